@@ -150,7 +150,9 @@ static void allow_helper(const struct fusefs *fs, struct stat *attr, double *tim
     }
 }
 
-void ops_helper_getattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino)
+/* is_set: the kernel takes the answer over whatever it has heard since, so it has to have the size of who still reads an
+ * older version. */
+static void reply_attr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino, bool is_set)
 {
     struct stat attr;
     if (fill_own(fs, ino, &attr)) {
@@ -162,8 +164,8 @@ void ops_helper_getattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino)
     fs_lock(fs);
     struct inode *inode = inode_find(&fs->cache.table, ino);
     if (inode) {
-        keeps_size = handle_keeps_size(inode);
-        attr_fill(fs, inode, NULL, &attr);
+        keeps_size = !is_set && handle_keeps_size(inode);
+        attr_fill(fs, inode, is_set ? handle_find(inode, handle_is_behind) : NULL, &attr);
         timeout = attr_timeout(inode);
         allow_helper(fs, &attr, &timeout);
     }
@@ -176,6 +178,16 @@ void ops_helper_getattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino)
     } else {
         fuse_reply_err(req, ESTALE);
     }
+}
+
+void ops_helper_getattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino)
+{
+    reply_attr(fs, req, ino, false);
+}
+
+void ops_helper_setattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino)
+{
+    reply_attr(fs, req, ino, true);
 }
 
 void ops_helper_open(fuse_req_t req, struct fuse_file_info *fi)

@@ -16,6 +16,7 @@ void ops_helper_delete(struct fusefs *fs, fuse_req_t req, fuse_ino_t parent, con
 void ops_helper_rename(struct fusefs *fs, fuse_req_t req, fuse_ino_t new_parent,
                        const char *new_name);
 void ops_helper_getattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino);
+void ops_helper_setattr(struct fusefs *fs, fuse_req_t req, fuse_ino_t ino);
 void ops_helper_open(fuse_req_t req, struct fuse_file_info *fi);
 
 #endif

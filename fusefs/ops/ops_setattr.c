@@ -331,7 +331,7 @@ static void ops_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int t
 {
     struct fusefs *fs = ops_begin(req, STATS_SETATTR);
     if (helper_is_asking(fs, req)) {
-        ops_helper_getattr(fs, req, ino);
+        ops_helper_setattr(fs, req, ino);
         return;
     }
     int err = ops_write_gate(fs);
