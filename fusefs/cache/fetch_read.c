@@ -246,24 +246,6 @@ static void note_no_memory(struct fetch_read *r)
     }
 }
 
-/* Not even the stat may be read: there is such a znode, and that is all that is known. It is shown as an empty file
- * without any permission, since whoever may not look at it may still delete it. The lock is held. */
-static void learn_refused(struct fetch_read *r)
-{
-    struct cache *c = &r->fs->cache;
-    struct inode *inode = inode_find_path(&c->table, r->path);
-    if (!inode || inode->kind != INODE_UNKNOWN) {
-        return;
-    }
-    inode_set_kind(inode, INODE_FILE);
-    inode->perms = 0;
-    inode->perms_known = true;
-    if (inode->announce) {
-        inode->announce = false;
-        c->on_change(c->owner, CHANGE_CREATED, inode);
-    }
-}
-
 /* Whether the znode was known as one that may not be read, before this answer, which has its Stat. What it grants is to be
  * read again then. The lock is held. */
 static bool end_refusal(struct inode *inode)
@@ -362,7 +344,10 @@ static void on_stat(void *arg, const struct zkc_result *result)
         inode_drop_watches(&r->fs->cache.table, r->path, true, false);
         r->path = NULL;
     } else if (result->rc == ZNOAUTH) {
-        learn_refused(r);
+        inode = inode_find_path(&r->fs->cache.table, r->path);
+        if (inode) {
+            cache_learn_refused(&r->fs->cache, inode);
+        }
     }
     fs_unlock(r->fs);
     fetch_send(&next);

@@ -198,6 +198,27 @@ static void announce(struct cache *c, struct inode *inode)
     report(c, CHANGE_CREATED, inode);
 }
 
+static void note_name_come(struct cache *c, struct inode *dir)
+{
+    dir->departures.come++;
+    dir->own_ms = 0;
+    times_entries_changed(dir, wall_ms(c));
+}
+
+/* Gives a znode its first kind, and lists it if it has been seen before its directory's names were read again: those are all
+ * that is known of it without a server, once the kernel has forgotten it. */
+static void set_first_kind(struct cache *c, struct inode *inode, enum inode_kind kind)
+{
+    struct inode *dir = inode->parent;
+    const char *name = inode_name(inode);
+    inode_set_kind(inode, kind);
+    if (dir && dir->listing && !lock_name_is_hidden(name) && !listing_has(dir->listing, name) &&
+        listing_add(&dir->listing, name)) {
+        note_name_come(c, dir);
+        inode->announce = true;
+    }
+}
+
 /* A directory stays one for as long as the inode lives, even when its last child goes: an ls or an inotify
  * watch on a service directory must survive the moment when no instance is left. */
 static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode_kind kind)
@@ -211,7 +232,7 @@ static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode
         next->stat_known = true;
         inode = next;
     }
-    inode_set_kind(inode, kind);
+    set_first_kind(c, inode, kind);
     if (kind == INODE_FILE) {
         listing_unref(inode->listing);
         inode->listing = NULL;
@@ -291,12 +312,24 @@ struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode)
     return inode;
 }
 
+void cache_learn_refused(struct cache *c, struct inode *inode)
+{
+    if (inode->kind != INODE_UNKNOWN) {
+        return;
+    }
+    set_first_kind(c, inode, INODE_FILE);
+    inode->perms = 0;
+    inode->perms_known = true;
+    if (inode->announce) {
+        announce(c, inode);
+    }
+}
+
 /* ---- names ------------------------------------------------------------------------------------------- */
 
 struct name_diff {
     struct cache *c;
     struct inode *dir;
-    size_t come;
 };
 
 static void on_name_removed(void *arg, const char *name)
@@ -318,9 +351,7 @@ static void on_name_removed(void *arg, const char *name)
 static void on_name_added(void *arg, const char *name)
 {
     struct name_diff *diff = arg;
-    diff->come++;
-    times_entries_changed(diff->dir, wall_ms(diff->c));
-    diff->dir->own_ms = 0;
+    note_name_come(diff->c, diff->dir);
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_UNKNOWN);
     if (!inode_is_znode(child)) {
         return; /* hides it */
@@ -353,19 +384,17 @@ struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struc
         return live;
     }
     live->listing = now;
-    size_t come = 0;
     if (old) {
         bool has_locks = old->lock_entries + live->listing->lock_entries > 0;
         live->listing->is_lock_traffic = has_locks && listing_is_equal(old, live->listing);
-        struct name_diff diff = { c, live, 0 };
+        struct name_diff diff = { c, live };
         inode_ref(live);
         listing_diff(old, live->listing, on_name_removed, on_name_added, &diff);
         listing_unref(old);
         live->refs--;
-        come = diff.come;
     }
     news_clear(&live->news);
-    departure_date(&c->table, live, stat, come);
+    departure_date(&c->table, live, stat);
     times_names_read(live, stat->pzxid, old != NULL, wall_ms(c));
     return live;
 }
@@ -400,7 +429,7 @@ bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *sta
     apply_stat(c, dir, stat, now_ms);
     struct news *news = dir->news;
     dir->news = NULL;
-    struct name_diff diff = { c, dir, 0 };
+    struct name_diff diff = { c, dir };
     bool is_kept = true;
     inode_ref(dir);
     for (size_t i = 0; i < news->count && is_kept; i++) {
@@ -409,7 +438,7 @@ bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *sta
     dir->refs--;
     news_clear(&news);
     if (is_kept) {
-        departure_date(&c->table, dir, stat, diff.come);
+        departure_date(&c->table, dir, stat);
         times_names_read(dir, stat->pzxid, true, wall_ms(c));
     }
     return is_kept;

@@ -68,6 +68,9 @@ void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *st
 void cache_learn_perms(struct cache *c, struct inode *inode, unsigned perms, int32_t aversion);
 /* The data may not be read, so null and empty cannot be told apart: a leaf is a file. */
 struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode);
+/* Not even the Stat may be read: there is such a znode, and that is all that is known. It is shown as an empty file without
+ * any permission, since whoever may not look at it may still delete it. */
+void cache_learn_refused(struct cache *c, struct inode *inode);
 /* The ensemble has no such znode. */
 void cache_learn_gone(struct cache *c, struct inode *inode);
 

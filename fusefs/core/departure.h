@@ -27,13 +27,13 @@ struct departures {
     int32_t cversion; /* when its names were read last */
     unsigned count;   /* names that have gone since */
     uint64_t ino;     /* node id of the last of them */
+    unsigned come;    /* names that have come since */
     int64_t zxid;     /* the last txn that is known to have deleted a name; 0: none */
 };
 
 /* The inode, which is about to die, has gone from its directory. */
 void departure_note(const struct inode *gone);
-/* The names have been read again: so many have come. */
-void departure_date(const struct inode_table *t, struct inode *dir, const struct Stat *stat,
-                    size_t come);
+/* The names have been read again. */
+void departure_date(const struct inode_table *t, struct inode *dir, const struct Stat *stat);
 
 #endif

@@ -504,6 +504,25 @@ static void test_rename_over_a_file(void **state)
     expect("ATTR /d;");
 }
 
+/* A look at a name can be answered before the directory's names are read again. Without a server they are all that is left of
+ * it once the kernel has forgotten the file. */
+static void test_name_that_is_seen_early_is_listed_and_announced_once(void **state)
+{
+    (void)state;
+    struct inode *file = inode_get_child(&cache.table, dir, "a", INODE_UNKNOWN);
+    struct inode *closed = inode_get_child(&cache.table, dir, "b", INODE_UNKNOWN);
+    struct Stat s = stat_at(10, 10, 3);
+    cache_learn_value(&cache, file, &s, "abc", 3, 0);
+    cache_learn_refused(&cache, closed);
+    assert_true(listing_has(dir->listing, "a"));
+    assert_true(listing_has(dir->listing, "b"));
+    expect("CREATED /d/a;CREATED /d/b;");
+
+    list(11, 2, (const char *[]){ "a", "b" });
+    expect("ATTR /d;");
+    assert_int_equal(dir->departures.come, 0);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -533,6 +552,7 @@ int main(void)
         TEST(test_directory_stays_one_without_children),
         TEST(test_values_are_dropped_longest_unused_first),
         TEST(test_rename_over_a_file),
+        TEST(test_name_that_is_seen_early_is_listed_and_announced_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,7 +39,7 @@ static void test_which_txn_deleted_a_name(void **state)
         struct inode *dir = inode_ref(inode_add(&t, t.root, "/d", INODE_DIR));
         struct inode *file = inode_ref(inode_add(&t, dir, "/d/f", INODE_FILE));
         struct Stat stat = { .cversion = 10, .pzxid = ZXID - 1 };
-        departure_date(&t, dir, &stat, 0);
+        departure_date(&t, dir, &stat);
         dir->departures.zxid = 0;
         for (unsigned n = 0; n < c->gone; n++) {
             departure_note(file);
@@ -47,7 +47,8 @@ static void test_which_txn_deleted_a_name(void **state)
         file->is_told_late = c->is_told_late;
         stat.cversion += c->steps;
         stat.pzxid = ZXID;
-        departure_date(&t, dir, &stat, c->come);
+        dir->departures.come = c->come;
+        departure_date(&t, dir, &stat);
         if ((dir->departures.zxid == ZXID) != c->is_dated ||
             (file->gone_zxid == ZXID) != (c->is_dated && c->gone == 1)) {
             fail_msg("%s", c->what);
