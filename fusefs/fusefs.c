@@ -2,41 +2,37 @@
 #include "fusefs/fusefs.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <fuse3/fuse_lowlevel.h>
-#include <stdio.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
+#include <fuse_lowlevel.h>
+
+#include "common/assert.h"
 #include "common/clock.h"
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/cache/handle.h"
-#include "fusefs/cache/missed.h"
-#include "fusefs/cache/perms.h"
-#include "fusefs/cache/refetch.h"
-#include "fusefs/cache/scratch.h"
-#include "fusefs/cache/tree_watch.h"
-#include "fusefs/core/number.h"
+#include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
-#include "fusefs/events/notify.h"
-#include "fusefs/events/poll.h"
-#include "fusefs/fs.h"
-#include "fusefs/ops/away.h"
-#include "fusefs/ops/ops.h"
-#include "fusefs/serve.h"
-#include "fusefs/session_io.h"
+#include "fusefs/options/options.h"
+#include "fusefs/shell/closes.h"
+#include "fusefs/shell/rescue.h"
+#include "fusefs/shell/serve.h"
+#include "fusefs/shell/session_io.h"
+#include "fusefs/shell/shell.h"
+#include "fusefs/zkc/zkc.h"
+#include "transport/security.h"
+#include "transport/transport.h"
 
-/* Values kept for readers; a value that is open is not counted. */
-#define VALUE_BYTES_MAX ((size_t)64 << 20)
-
-/* Requests under way at the end get this long. */
-enum { DRAIN_MS = 2000 };
+/* At the end, the ensemble gets this long to take what is in memory only, and then requests that are under way. */
+enum { STORE_MS = 5000, DRAIN_MS = 2000 };
 
 /* ---- options --------------------------------------------------------------------------------------------------- */
 
@@ -58,42 +54,6 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
     to->scratch = copy_str(from->scratch);
     to->replacers = copy_str(from->replacers);
     to->mount_options = copy_str(from->mount_options);
-}
-
-/* ---- the session ------------------------------------------------------------------------------------------------ */
-
-static void on_watch(void *owner, int type, const char *path)
-{
-    lock_on_watch(owner, path);
-    refetch_on_watch(owner, type, path);
-}
-
-static void on_state(void *owner, enum zkc_event event)
-{
-    struct fusefs *fs = owner;
-    if (event == ZKC_EXPIRED) {
-        atomic_store(&fs->expired_session_id, zkc_session_id(fs->zkc));
-    }
-    if (event == ZKC_NEW_SESSION) {
-        unwatch_new_session(fs);
-        refetch_everything(fs);
-    }
-    if (event == ZKC_NEW_SESSION || event == ZKC_CONNECTED) {
-        refetch_on_connected(fs);
-        tree_watch_on_connected(fs);
-    }
-    if (event == ZKC_DISCONNECTED) {
-        missed_on_disconnected(fs);
-    }
-    lock_on_state(fs, event);
-    if (event == ZKC_WENT_OFFLINE && fs->options.offline == FUSEFS_OFFLINE_ERROR) {
-        notify_forget_everything(fs);
-    }
-    if (event != ZKC_DOUBTFUL) { /* no state that anybody is shown */
-        atomic_fetch_add(&fs->session_changes, 1);
-        notify_session_changed(fs);
-        poll_wake_made(fs);
-    }
 }
 
 /* ---- FUSE -------------------------------------------------------------------------------------------------------- */
@@ -121,28 +81,12 @@ static void on_init(void *userdata, struct fuse_conn_info *conn)
                          FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_HANDLE_KILLPRIV_V2);
 }
 
-static void fill_ops(struct fuse_lowlevel_ops *ops)
-{
-    memset(ops, 0, sizeof(*ops));
-    ops->init = on_init;
-    ops_lookup_fill(ops);
-    ops_meta_fill(ops);
-    ops_setattr_fill(ops);
-    ops_dir_fill(ops);
-    ops_readdir_fill(ops);
-    ops_rename_fill(ops);
-    ops_open_fill(ops);
-    ops_file_fill(ops);
-    ops_xattr_fill(ops);
-    ops_poll_fill(ops);
-    ops_lock_fill(ops);
-}
-
 static struct fuse_session *new_session(struct fusefs *fs)
 {
     struct fuse_lowlevel_ops ops;
     struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
-    fill_ops(&ops);
+    kernel_fill_ops(&ops);
+    ops.init = on_init;
     fuse_opt_add_arg(&args, "zkfs");
     if (fs->options.mount_options && fs->options.mount_options[0]) {
         fuse_opt_add_arg(&args, "-o");
@@ -158,79 +102,65 @@ static struct fuse_session *new_session(struct fusefs *fs)
 
 /* ---- life -------------------------------------------------------------------------------------------------------- */
 
-/* Frees what is there from the beginning. */
-static void free_rest(struct fusefs *fs)
+static void step(struct fusefs *fs, enum mount_event_kind kind)
 {
-    cache_fini(&fs->cache);
-    moves_fini(&fs->moves);
-    interrupts_fini(&fs->interrupts);
-    fusefs_options_fini(&fs->options);
-    pthread_mutex_destroy(&fs->lock);
-    if (fs->stop_fd >= 0) {
-        close(fs->stop_fd);
+    shell_step(fs, &(struct mount_event){ .kind = kind });
+}
+
+static struct core *new_core(struct fusefs *fs)
+{
+    struct mount_setup setup = { .options = &fs->options,
+                                 .new_acl = zkc_new_acl(fs->zkc),
+                                 .host = fs->host,
+                                 .is_privileged = geteuid() == 0 };
+    gethostname(fs->host, sizeof(fs->host) - 1);
+    /* It is only interrupted beyond 256 bytes. */
+    bool has_chance = getrandom(&setup.seed, sizeof(setup.seed), 0) == sizeof(setup.seed) &&
+                      getrandom(setup.secret, sizeof(setup.secret), 0) == sizeof(setup.secret);
+    zk_assert(has_chance);
+    return mount_new(&setup);
+}
+
+static int start_threads(struct fusefs *fs)
+{
+    struct identity identity;
+    transport_get_identity(&fs->options.security, &identity);
+    shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_START, .identity = &identity });
+    int err = teller_start(fs);
+    err = err ? err : zkc_start(fs->zkc);
+    if (err) {
+        log_error("fusefs", "cannot start a thread: %s", strerror(-err));
     }
-    free(fs->mountpoint);
-    free(fs);
+    return err;
 }
 
 int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
 {
     struct fusefs *fs = xcalloc(1, sizeof(*fs));
+    const struct zkc_callbacks callbacks = ensemble_callbacks(fs);
     copy_options(&fs->options, options);
-    const char *chroot = strchr(fs->options.hosts, '/');
-    fs->chroot_bytes = chroot ? strlen(chroot) : 0;
     pthread_mutex_init(&fs->lock, NULL);
-    list_init(&fs->to_read);
-    list_init(&fs->to_arm);
-    list_init(&fs->unwatched.now);
-    list_init(&fs->unwatched.later);
-    lock_table_init(&fs->locks);
-    interrupts_init(&fs->interrupts);
-    unwatch_init(&fs->unwatch);
-    moves_init(&fs->moves);
+    clock_cond_init(&fs->teller_wake);
+    clock_cond_init(&fs->settled_wake);
+    list_init(&fs->asks);
     closes_init(&fs->closes);
-    fs->started_ms = clock_wall_ms();
-    uint64_t seed = 0;
-    if (getrandom(&seed, sizeof(seed), 0) != sizeof(seed)) {
-        seed = (uint64_t)clock_now_us();
-    }
-    cache_init(&fs->cache, seed, VALUE_BYTES_MAX, notify_on_change, fs);
-    fs->cache.wall_ms = clock_wall_ms;
-    fs->cache.table.drop_scratch = scratch_free;
-    fs->cache.table.root_hash = number_walk(0, chroot ? chroot : "/");
+    fs->zkc = zkc_new(&fs->options, &callbacks);
+    fs->core = new_core(fs);
+
     fs->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int err = fs->stop_fd < 0 ? -errno : thread_queue_init(&fs->notices);
-    if (err) {
-        goto err_free;
-    }
-    err = event_helper_start(&fs->helper);
+    int err = fs->stop_fd < 0 ? -errno : event_helper_start(&fs->helper);
     if (err) {
         log_error("fusefs", "cannot start the event helper: %s", strerror(-err));
-        goto err_queue;
+    } else {
+        atomic_store(&fs->helper_pid, event_helper_pid(fs->helper));
+        err = start_threads(fs);
     }
-    atomic_store(&fs->helper_pid, event_helper_pid(fs->helper));
-    struct zkc_callbacks callbacks = { on_watch, on_state, refetch_on_child, refetch_watch_bytes,
-                                       fs };
-    fs->zkc = zkc_new(&fs->options, &callbacks);
-    fs->cache.new_perms = perms_of_mount(zkc_new_acl(fs->zkc), &fs->options);
-    err = away_start(fs);
-    err = err ? err : notify_start(fs);
-    err = err ? err : zkc_start(fs->zkc);
     if (err) {
-        log_error("fusefs", "cannot start a thread: %s", strerror(-err));
         fusefs_free(fs);
         return err;
     }
-    unwatch_start(fs);
-    recheck_start(fs);
     *out = fs;
     return 0;
-
-err_queue:
-    thread_queue_fini(&fs->notices);
-err_free:
-    free_rest(fs);
-    return err;
 }
 
 int fusefs_mount(struct fusefs *fs, const char *mountpoint)
@@ -278,13 +208,9 @@ static void *wait_ready(void *arg)
 {
     struct ready *ready = arg;
     struct fusefs *fs = ready->fs;
-    fs_lock(fs);
-    bool is_connected = zkc_is_connected(fs->zkc);
-    if (!is_connected) {
-        refetch_note_unarmed(fs, fs->cache.table.root);
-    }
-    fs_unlock(fs);
-    if (is_connected && show_root(fs->mountpoint) != 0) {
+    struct mount_event mounted = { .kind = MOUNT_ON_MOUNTED };
+    shell_step(fs, &mounted);
+    if (mounted.state.is_connected && show_root(fs->mountpoint) != 0) {
         if (!atomic_load(&fs->stopping)) {
             log_error("fusefs", "the mount does not answer: %s", strerror(errno));
             ready->error = -errno;
@@ -303,18 +229,34 @@ static void *wait_ready(void *arg)
     return NULL;
 }
 
-/* Everybody is answered who waits for the ensemble, and the notify thread ends: it may wait for requests
- * of the mount, and must not write to a descriptor that unmounting has closed. */
+static void wait_until_settled(struct fusefs *fs)
+{
+    const struct timespec until = clock_deadline(STORE_MS);
+    int err = 0;
+    pthread_mutex_lock(&fs->lock);
+    while (!fs->is_settled && err == 0) {
+        err = pthread_cond_timedwait(&fs->settled_wake, &fs->lock, &until);
+    }
+    pthread_mutex_unlock(&fs->lock);
+}
+
+/* Everybody is answered who waits for the ensemble, and the teller ends: it may wait for requests of the mount, and must not
+ * write to a descriptor that unmounting has closed. */
 static void wind_down(void *arg)
 {
     struct fusefs *fs = arg;
-    atomic_store(&fs->stopping, true);
-    event_helper_detach(fs->helper);
-    away_stop(fs);
+    if (atomic_exchange(&fs->stopping, true)) {
+        return;
+    }
+    if (fs->helper) {
+        event_helper_detach(fs->helper);
+    }
+    step(fs, MOUNT_ON_STOP);
+    wait_until_settled(fs);
     zkc_drain(fs->zkc, DRAIN_MS);
     zkc_stop(fs->zkc);
-    lock_stop(fs);
-    notify_stop(fs);
+    teller_stop(fs);
+    step(fs, MOUNT_ON_CLOSED);
 }
 
 int fusefs_serve(struct fusefs *fs, void (*on_ready)(void *arg), void *arg)
@@ -348,16 +290,20 @@ void fusefs_free(struct fusefs *fs)
         fuse_session_unmount(fs->se);
     }
     event_helper_stop(fs->helper);
+    step(fs, MOUNT_ON_UNMOUNTED);
     if (fs->se) {
         fuse_session_destroy(fs->se);
     }
+    rescue_files(fs->core);
+    mount_free(fs->core);
     zkc_free(fs->zkc);
-    thread_queue_fini(&fs->notices);
-    readahead_clear_locked(fs); /* no thread is left */
-    refetch_fini(fs);
-    handle_release_all(&fs->cache);
-    away_fini(fs);
-    recheck_fini(fs);
-    unwatch_fini(&fs->unwatch);
-    free_rest(fs);
+    fusefs_options_fini(&fs->options);
+    pthread_cond_destroy(&fs->settled_wake);
+    pthread_cond_destroy(&fs->teller_wake);
+    pthread_mutex_destroy(&fs->lock);
+    if (fs->stop_fd >= 0) {
+        close(fs->stop_fd);
+    }
+    free(fs->mountpoint);
+    free(fs);
 }

@@ -3,10 +3,11 @@
 #define FUSEFS_FUSEFS_H
 
 /*
- * START HERE: the file system as a library. It shows a ZooKeeper tree as directories and files
+ * The file system as a library. It shows a ZooKeeper tree as directories and files
  * (docs/mount.md) and turns changes made elsewhere into inotify events (docs/inotify.md). It
  * speaks to any ZooKeeper 3.5+ through libzookeeper. It is not a program: the process around it,
- * daemonising, the pid file and the embedded server are mountd's.
+ * daemonising, the pid file and the embedded server are mountd's. What it does is decided in
+ * core/mount.h, and carried out by shell/shell.h.
  *
  * Life, all calls from one thread unless said otherwise:
  *
@@ -16,10 +17,6 @@
  * and after it has become a daemon.
  */
 #include <stdbool.h>
-
-/* Set on the root directory, to whatever value, it ends the refusal of changes that the ro option has begun. The kernel
- * leaves attributes of this kind to privileged processes. */
-#define FUSEFS_WRITABLE_ATTRIBUTE "trusted.zkfs.rw"
 
 struct fusefs;
 struct fusefs_options;

@@ -8,7 +8,7 @@
  * does this. It never holds /dev/fuse: if the daemon dies while the helper waits for an answer,
  * the connection aborts and nothing hangs (field note: the SIGKILL trap).
  *
- *      notify thread --- socketpair ---> helper --- open/fallocate/mkdir/... ---> VFS ---> /dev/fuse
+ *      teller --- socketpair ---> helper --- open/fallocate/mkdir/... ---> VFS ---> /dev/fuse
  *            ^                                                                            |
  *            |  file system recognises the helper by its pid, answers from memory <-------+
  *
@@ -20,23 +20,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum event_kind {
-    EVENT_FILE_CHANGED,  /* OPEN, MODIFY, CLOSE_WRITE */
-    EVENT_FILE_CREATED,  /* CREATE, OPEN, MODIFY, CLOSE_WRITE */
-    EVENT_FILE_DELETED,  /* DELETE, and DELETE_SELF on the file */
-    EVENT_DIR_CREATED,   /* CREATE,ISDIR */
-    EVENT_DIR_DELETED,   /* DELETE,ISDIR, and DELETE_SELF on the directory */
-    EVENT_ATTRIB,        /* ATTRIB: the ACL changed */
-    EVENT_FILE_MOVED_IN, /* MOVED_TO */
-    EVENT_FILE_MOVED,    /* MOVED_FROM too, with the same cookie, and MOVE_SELF on the file */
-};
-
-/* A directory below the root that only the helper is shown; no znode can have such a name. In it are the file that is moved
- * in, and the node that the event is of under another name: what is done to it there is heard of by who watches the node,
- * and not by who watches its directory. */
-#define EVENT_HELPER_DIR  "\001"
-#define EVENT_HELPER_FILE "new"
-#define EVENT_HELPER_NODE "node"
+#include "fusefs/core/base/event_kind.h"
 
 struct event_helper;
 
@@ -57,7 +41,7 @@ void event_helper_detach(struct event_helper *h);
 /* Process id of the helper; it is single-threaded, so this is what fuse_req_ctx()->pid shows. */
 pid_t event_helper_pid(const struct event_helper *h);
 
-/* Makes the system call for one event and waits until it has returned; from the notify thread
+/* Makes the system call for one event and waits until it has returned; from the teller
  * only, no lock held. path is relative to the mount point, without a leading slash, in file
  * names; "" is the root, which only knows EVENT_ATTRIB. A file that cannot be opened for
  * write (EACCES, ETXTBSY) gets MODIFY alone, by a SETATTR of the mtime that it has. Returns 0;
@@ -69,11 +53,11 @@ int event_helper_raise(struct event_helper *h, enum event_kind kind, const char 
 /* The same for EVENT_FILE_MOVED. */
 int event_helper_rename(struct event_helper *h, const char *from, const char *to);
 
-/* Has the kernel drop the names of this mount that nobody holds, and waits for that; from the notify thread only, no lock
+/* Has the kernel drop the names of this mount that nobody holds, and waits for that; from the teller only, no lock
  * held. What is freed comes as FORGET requests. 0; -EPERM without the privilege; else as event_helper_raise. */
 int event_helper_shrink(struct event_helper *h);
 
-/* Reaps a helper that was killed and forks another one, which has to attach; from the notify thread only. Its
+/* Reaps a helper that was killed and forks another one, which has to attach; from the teller only. Its
  * process id is a new one, and the old one is anybody's. 0 or -errno. */
 int event_helper_restart(struct event_helper *h);
 

@@ -10,10 +10,9 @@
 #include "common/buf.h"
 #include "common/hosts.h"
 #include "common/xalloc.h"
-#include "fusefs/options/acl_text.h"
+#include "fusefs/core/base/acl_text.h"
 #include "fusefs/options/option_table.h"
-#include "fusefs/options/replacer.h"
-#include "fusefs/options/scratch_pattern.h"
+#include "fusefs/core/base/scratch_pattern.h"
 #include "transport/auth_file.h"
 
 enum {

@@ -15,6 +15,13 @@
 struct buf;
 struct fuse_args;
 
+/* Set on the root directory, to whatever value, it ends the refusal of changes that the ro option has begun. The kernel
+ * leaves attributes of this kind to privileged processes. */
+#define FUSEFS_WRITABLE_ATTRIBUTE "trusted.zkfs.rw"
+
+/* The default of replacers: names as /proc/PID/comm has them, or patterns, each but the last followed by a colon. */
+#define REPLACERS "install:cp:mv:tar"
+
 enum fusefs_offline {
     FUSEFS_OFFLINE_STALE, /* without a server: what is cached stays readable, writes fail */
     FUSEFS_OFFLINE_ERROR, /* without a server: everything fails */
@@ -32,7 +39,7 @@ enum fusefs_control {
 };
 
 struct fusefs_options {
-    char *hosts;            /* owned: "h1:2181,h2:2181/chroot", ready for zookeeper_init */
+    char *hosts;        /* owned: "h1:2181,h2:2181/chroot", ready for zookeeper_init */
     const char *source; /* borrowed, until all is parsed: what the mount table shows; NULL: hosts */
     int session_timeout_ms; /* asked for; the server may change it */
     int timeout_ms;         /* how long a request waits for the ensemble; 0: the session timeout */
@@ -49,8 +56,8 @@ struct fusefs_options {
     int max_data;             /* bytes: the ensemble's jute.maxbuffer; a value must leave room in it
                                  for its path and 20 bytes */
     int child_watches;        /* children of a known directory that are watched too, at most */
-    int tree_watch;           /* files from which on a directory has one watch at the servers, see tree_watch.h; 0: never */
-    int recheck_time_ms;      /* how often cached znodes are looked at without a watch's word, see recheck.h; 0: never */
+    int tree_watch; /* files from which on a directory has one watch at the servers, see tree_watch.h; 0: never */
+    int recheck_time_ms; /* how often cached znodes are looked at without a watch's word, see recheck.h; 0: never */
     int idle_time_ms;         /* what nobody has used for so long is let go, see idle.h; 0: never */
     int announce;             /* enum fusefs_announce */
     char *scratch;            /* owned: patterns, see scratch_pattern.h; "off": no scratch files */

@@ -11,7 +11,7 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/options/acl_text.h"
+#include "fusefs/core/base/acl_text.h"
 #include "fusefs/options/options.h"
 #include "fusefs/zkc/zkc_call.h"
 #include "fusefs/zkc/zkc_keeper.h"
@@ -118,12 +118,16 @@ const struct ACL_vector *zkc_new_acl(const struct zkc *z)
     return z->acl.count > 0 ? &z->acl : &ZOO_OPEN_ACL_UNSAFE;
 }
 
-bool zkc_is_connected(struct zkc *z)
+/* What a new connection sets is written before it counts as connected, and so is read after that. */
+void zkc_get_state(struct zkc *z, struct zkc_state *out)
 {
-    pthread_mutex_lock(&z->lock);
-    bool connected = z->connected;
-    pthread_mutex_unlock(&z->lock);
-    return connected;
+    out->is_connected = z->connected;
+    out->is_read_only = out->is_connected && z->read_only;
+    out->is_offline = !out->is_connected && z->offline;
+    out->is_uncertain = clock_boot_ms() >= z->dial.certain_until_ms;
+    out->id = z->session_id;
+    out->lost_ms = z->lost_ms;
+    out->heard_zxid = z->trees.heard_zxid;
 }
 
 bool zkc_is_auth_refused(struct zkc *z)
@@ -132,43 +136,6 @@ bool zkc_is_auth_refused(struct zkc *z)
     bool refused = z->auth_refused;
     pthread_mutex_unlock(&z->lock);
     return refused;
-}
-
-bool zkc_is_offline(struct zkc *z)
-{
-    pthread_mutex_lock(&z->lock);
-    bool offline = z->offline;
-    pthread_mutex_unlock(&z->lock);
-    return offline;
-}
-
-int64_t zkc_lost_for_ms(struct zkc *z)
-{
-    pthread_mutex_lock(&z->lock);
-    int64_t ms = z->connected ? 0 : clock_now_ms() - z->lost_ms;
-    pthread_mutex_unlock(&z->lock);
-    return ms;
-}
-
-bool zkc_is_session_uncertain(struct zkc *z)
-{
-    return clock_boot_ms() >= atomic_load(&z->dial.certain_until_ms);
-}
-
-bool zkc_is_read_only(struct zkc *z)
-{
-    pthread_mutex_lock(&z->lock);
-    bool read_only = z->connected && z->read_only;
-    pthread_mutex_unlock(&z->lock);
-    return read_only;
-}
-
-int64_t zkc_session_id(struct zkc *z)
-{
-    pthread_mutex_lock(&z->lock);
-    int64_t id = z->client_id.client_id;
-    pthread_mutex_unlock(&z->lock);
-    return id;
 }
 
 static const char *state_name_locked(const struct zkc *z)

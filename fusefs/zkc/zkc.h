@@ -30,32 +30,10 @@
 #include <stdint.h>
 #include <zookeeper/zookeeper.h>
 
+#include "fusefs/core/base/ensemble.h"
+
 struct zkc;
 struct fusefs_options;
-
-enum zkc_event {
-    ZKC_CONNECTED,    /* the same session as before */
-    ZKC_NEW_SESSION,  /* connected, and there are no watches yet */
-    ZKC_DISCONNECTED, /* requests are parked from now on */
-    ZKC_DOUBTFUL,     /* without a server for so long that the session may have been ended */
-    ZKC_WENT_OFFLINE, /* the session timeout has passed without a server: ZKC_OFFLINE from now on */
-    ZKC_EXPIRED,      /* the session and its ephemerals are gone; a new one is being opened */
-};
-
-struct zkc_result {
-    int rc;                              /* ZOK or what failed; see ZKC_OFFLINE in errno_map.h */
-    bool has_no_children;                /* nor will it, before a watch has told of them as if zkc_children had left it */
-    const struct Stat *stat;             /* NULL unless the answer has one */
-    const char *value;                   /* zkc_get; NULL is null data */
-    int value_len;                       /* -1 for null data */
-    const struct String_vector *names;   /* zkc_children */
-    const struct ACL_vector *acl;        /* zkc_get_acl */
-    const char *name;                    /* zkc_create_mode: the path that was made */
-    const struct zoo_op_result *results; /* zkc_multi: one for each step; a create's value is its path */
-};
-
-/* Everything in result is valid during the call only. */
-typedef void (*zkc_done_fn)(void *arg, const struct zkc_result *result);
 
 struct zkc_callbacks {
     void (*on_watch)(void *owner, int type, const char *path);
@@ -65,31 +43,6 @@ struct zkc_callbacks {
     void (*on_child)(void *owner, int type, const char *dir, const char *name);
     size_t (*watch_bytes)(void *owner); /* length of all watched paths, with 4 bytes for each */
     void *owner;
-};
-
-enum {
-    ZKC_WATCH = 1,   /* leave a watch */
-    ZKC_PATIENT = 2, /* no deadline: for what the cache needs, not for a waiting process */
-    ZKC_MANY = 4,    /* one of many that are called one after the other: they are sent together */
-};
-
-/* What a process waits for, and may call back for as long as no change of it can have reached the ensemble. Zeroed at the
- * beginning; outlives the calls that are made for it. */
-struct zkc_errand {
-    unsigned changes;  /* by zkc's lock: begun, less those that the ensemble has refused */
-    bool is_withdrawn; /* by zkc's lock */
-};
-
-/* One step of a multi. */
-enum zkc_step_type { ZKC_STEP_CHECK, ZKC_STEP_CREATE, ZKC_STEP_SET, ZKC_STEP_DELETE };
-struct zkc_step {
-    enum zkc_step_type type;
-    const char *path;
-    const void *data; /* NULL with len -1: null data */
-    int len;
-    int version; /* -1: any */
-    int mode;    /* of a create: 0 or ZOO_EPHEMERAL ... */
-    const struct ACL_vector *acl; /* of a create; NULL: that of new znodes */
 };
 
 struct zkc_info {
@@ -116,38 +69,29 @@ void zkc_drain(struct zkc *z, int timeout_ms);
 void zkc_stop(struct zkc *z);
 void zkc_free(struct zkc *z);
 
-/* The calls. Arguments are copied; ZKC_NO_MEMORY if there is no memory for data, ACL or steps. errand: whose change it
- * is; NULL: nobody's who could call it back. */
+/* The calls. Arguments are copied; ZKC_NO_MEMORY if there is no memory for data, ACL or steps. errand: the number by which
+ * zkc_withdraw calls a change back; 0: nobody will. */
 void zkc_get(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 void zkc_exists(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 void zkc_children(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 /* With ZKC_WATCH it does the work of zkc_exists, too, for a znode that the watch of a tree tells of; ZBADARGUMENTS: none does. */
 void zkc_get_acl(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
-             struct zkc_errand *errand, zkc_done_fn done, void *arg);
+             uint64_t errand, zkc_done_fn done, void *arg);
 /* Replaces the ACL, if it still has that version (-1: any). */
 void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
-                 struct zkc_errand *errand, zkc_done_fn done, void *arg);
-/* len -1 creates null data. A persistent node with the mount's ACL. */
-void zkc_create(struct zkc *z, const char *path, const void *data, int len,
-                struct zkc_errand *errand, zkc_done_fn done, void *arg);
-/* The same of another kind: ZOO_EPHEMERAL, ZOO_EPHEMERAL_SEQUENTIAL, ZOO_CONTAINER ... */
-void zkc_create_mode(struct zkc *z, const char *path, const void *data, int len, int mode,
-                     struct zkc_errand *errand, zkc_done_fn done, void *arg);
-/* The same of a kind with a time to live: ZOO_PERSISTENT_WITH_TTL ... */
-void zkc_create_ttl(struct zkc *z, const char *path, const void *data, int len, int mode,
-                    int64_t ttl_ms, struct zkc_errand *errand, zkc_done_fn done, void *arg);
-void zkc_delete(struct zkc *z, const char *path, int version, struct zkc_errand *errand,
-                zkc_done_fn done, void *arg);
-void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, struct zkc_errand *errand,
+                 uint64_t errand, zkc_done_fn done, void *arg);
+/* Creates a znode with the mount's ACL. len -1 is null data. mode: ZOO_PERSISTENT, ZOO_EPHEMERAL ...; ttl_ms is -1 unless that
+ * has a time to live. */
+void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
+                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg);
+void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
+                void *arg);
+void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
                zkc_done_fn done, void *arg);
 
-/* Calls the errand back. True: nothing of it has been sent, nor will be; its calls, those that are made later too, are
- * answered with ZKC_WITHDRAWN. */
-bool zkc_withdraw(struct zkc *z, struct zkc_errand *errand);
-/* A change that needs no call is about to be made for the errand, which cannot be called back after that. False: it has
- * been. */
-bool zkc_begin_change(struct zkc *z, struct zkc_errand *errand);
+/* Calls the change with this number back if it is still parked. It is answered with ZKC_WITHDRAWN then. */
+void zkc_withdraw(struct zkc *z, uint64_t errand);
 
 /* Removes the session's watches of the path: of its data and existence, of its children.
  * ZNOWATCHER: there is none; ZUNIMPLEMENTED: the server is too old. What a read that was sent
@@ -160,38 +104,24 @@ void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_
  * they did, until the connection ends. Only of names on_child tells, not on_watch. ZUNIMPLEMENTED: the server has no such
  * watches; ZBADARGUMENTS: try again later. */
 void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg);
-/* All changes up to this zxid have been told by the connection that there is, or was last. */
-int64_t zkc_heard_zxid(struct zkc *z);
-/* Whether this connection has one, or has asked for it. */
-bool zkc_has_tree_watch(struct zkc *z, const char *path);
-/* Reads of the children leave their own watches again. zkc_unwatch_tree, which removes all of the path, has to follow. */
-void zkc_forget_tree_watch(struct zkc *z, const char *path);
+/* Removes all watches of the path. Reads of its children leave their own again, from this call on. */
 void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg);
-/* Removes the watches that children of such a path have at the server; some at a time. ZBADARGUMENTS as above. */
-void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names, size_t count, zkc_done_fn done,
-                      void *arg);
+/* Removes the watches that children of such a path have at the server; some at a time. ZBADARGUMENTS as above, and if this
+ * connection has no watch of the tree. */
+void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names, size_t count,
+                      zkc_done_fn done, void *arg);
 
 /* What new znodes get: the acl= option, else the open ACL. */
 const struct ACL_vector *zkc_new_acl(const struct zkc *z);
 
 /* Calls fn on the keeper thread once delay_ms have passed; with is_due false if the session is closed before,
  * which may be before this returns. */
-typedef void (*zkc_after_fn)(void *arg, bool is_due);
 void zkc_after(struct zkc *z, int delay_ms, zkc_after_fn fn, void *arg);
 
-bool zkc_is_connected(struct zkc *z);
-bool zkc_is_offline(struct zkc *z);
-/* How long there has been no connection; 0: there is one. */
-int64_t zkc_lost_for_ms(struct zkc *z);
-/* The daemon or its host stood still for so long that the session may have ended, and no server has said since whether
- * it has. What is asked of the ensemble now is answered after that. Costs a look at the clock. */
-bool zkc_is_session_uncertain(struct zkc *z);
-/* Connected to a server that is cut off from the quorum, which the ro_ok option allows. */
-bool zkc_is_read_only(struct zkc *z);
+/* Takes no lock, and costs a look at the clock. */
+void zkc_get_state(struct zkc *z, struct zkc_state *out);
 /* The ensemble has refused an identity, and goes on doing so. */
 bool zkc_is_auth_refused(struct zkc *z);
-/* Of the session that is, or was last, connected. */
-int64_t zkc_session_id(struct zkc *z);
 void zkc_get_info(struct zkc *z, struct zkc_info *out);
 /* Requests handed to libzookeeper, by kind: "get", "exists" ... NULL ends the list. */
 const char *zkc_request_name(int index);

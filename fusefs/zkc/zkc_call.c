@@ -8,9 +8,9 @@
 #include "common/clock.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/options/acl_text.h"
+#include "fusefs/core/base/acl_text.h"
 #include "fusefs/options/options.h"
-#include "fusefs/zkc/errno_map.h"
+#include "fusefs/core/base/errno_map.h"
 #include "fusefs/zkc/zkc_io.h"
 #include "transport/transport.h"
 
@@ -120,14 +120,6 @@ static bool is_unanswered_locked(struct zkc *z, int rc)
     return !is_up || zkc_is_lost(rc);
 }
 
-/* by: 1 if the call is about to be sent, -1 if it has changed nothing. */
-static void count_change_locked(struct zkc_call *call, int by)
-{
-    if (call->errand) {
-        call->errand->changes += (unsigned)by;
-    }
-}
-
 /* One function and one context for all watches: libzookeeper then keeps one entry a path, and tells of
  * a change of the session's state once, not once for each watch. */
 static void on_watch(zhandle_t *zh, int type, int state, const char *path, void *context)
@@ -164,8 +156,6 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
             zkc_trees_stand_in(z, call, result->stat, on_watch);
             result->has_no_children = result->stat->numChildren == 0;
         }
-    } else if (!is_unanswered) {
-        count_change_locked(call, -1);
     }
     z->auth_refused = z->auth_refused && (is_unanswered || is_unknown);
     if (is_unanswered) {
@@ -279,7 +269,6 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call)
     list_push_back(&z->in_flight, &call->link);
     z->in_flight_count++;
     z->requests[call->op]++;
-    count_change_locked(call, 1);
     if (call->is_covered) {
         transport_hide_watches(z->io.socket, true);
     }
@@ -299,7 +288,6 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call)
     list_remove(&call->link);
     z->in_flight_count--;
     z->requests[call->op]--;
-    count_change_locked(call, -1);
     if (zkc_is_lost(rc)) {
         zkc_call_park_locked(z, call);
         return ZOK;
@@ -339,8 +327,6 @@ void zkc_call_submit(struct zkc *z, struct zkc_call *call)
     pthread_mutex_lock(&z->lock);
     if (z->stopping) {
         rc = ZCLOSING;
-    } else if (call->errand && call->errand->is_withdrawn) {
-        rc = ZKC_WITHDRAWN;
     } else if (z->connected && zkc_io_is_mine_locked(z) && !must_gather_locked(z, call)) {
         zkc_call_send_parked_locked(z, SIZE_MAX, &refused); /* nobody overtakes */
         rc = hand_over_locked(z, call);
@@ -357,30 +343,18 @@ void zkc_call_submit(struct zkc *z, struct zkc_call *call)
     }
 }
 
-bool zkc_withdraw(struct zkc *z, struct zkc_errand *errand)
+void zkc_withdraw(struct zkc *z, uint64_t errand)
 {
     pthread_mutex_lock(&z->lock);
-    bool can_be = errand->changes == 0;
-    errand->is_withdrawn = can_be;
     list_for_each_safe (l, next, &z->parked) {
-        if (can_be && list_entry(l, struct zkc_call, link)->errand == errand) {
+        if (list_entry(l, struct zkc_call, link)->errand == errand) {
             list_remove(l);
             z->parked_count--;
             list_push_back(&z->withdrawn, l);
+            pthread_cond_signal(&z->wake);
         }
     }
-    pthread_cond_signal(&z->wake);
     pthread_mutex_unlock(&z->lock);
-    return can_be;
-}
-
-bool zkc_begin_change(struct zkc *z, struct zkc_errand *errand)
-{
-    pthread_mutex_lock(&z->lock);
-    bool may_be = !errand->is_withdrawn;
-    errand->changes += may_be;
-    pthread_mutex_unlock(&z->lock);
-    return may_be;
 }
 
 /* ---- making them ----------------------------------------------------------------------------------- */
@@ -445,7 +419,7 @@ void zkc_get_acl(struct zkc *z, const char *path, unsigned flags, zkc_done_fn do
 }
 
 void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
-             struct zkc_errand *errand, zkc_done_fn done, void *arg)
+             uint64_t errand, zkc_done_fn done, void *arg)
 {
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_SET, path, 0, done, arg);
     call->errand = errand;
@@ -455,7 +429,7 @@ void zkc_set(struct zkc *z, const char *path, const void *data, int len, int ver
 }
 
 void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
-                 struct zkc_errand *errand, zkc_done_fn done, void *arg)
+                 uint64_t errand, zkc_done_fn done, void *arg)
 {
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_SET_ACL, path, 0, done, arg);
     call->errand = errand;
@@ -463,8 +437,8 @@ void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, 
     submit_copied(z, call, acl_copy(acl, &call->acl) == 0);
 }
 
-void zkc_create_ttl(struct zkc *z, const char *path, const void *data, int len, int mode,
-                    int64_t ttl_ms, struct zkc_errand *errand, zkc_done_fn done, void *arg)
+void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
+                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg)
 {
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_CREATE, path, 0, done, arg);
     call->errand = errand;
@@ -474,20 +448,8 @@ void zkc_create_ttl(struct zkc *z, const char *path, const void *data, int len, 
     submit_copied(z, call, copy_data(data, len, &call->data));
 }
 
-void zkc_create_mode(struct zkc *z, const char *path, const void *data, int len, int mode,
-                     struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    zkc_create_ttl(z, path, data, len, mode, -1, errand, done, arg);
-}
-
-void zkc_create(struct zkc *z, const char *path, const void *data, int len,
-                struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    zkc_create_mode(z, path, data, len, ZOO_PERSISTENT, errand, done, arg);
-}
-
-void zkc_delete(struct zkc *z, const char *path, int version, struct zkc_errand *errand,
-                zkc_done_fn done, void *arg)
+void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
+                void *arg)
 {
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_DELETE, path, 0, done, arg);
     call->errand = errand;
@@ -536,7 +498,7 @@ static bool add_step(const struct zkc *z, struct zkc_steps *steps, const struct 
     return true;
 }
 
-void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, struct zkc_errand *errand,
+void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
                zkc_done_fn done, void *arg)
 {
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_MULTI, NULL, 0, done, arg);

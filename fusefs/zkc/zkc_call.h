@@ -49,17 +49,18 @@ struct zkc {
     bool keeper_runs;
     zhandle_t *zh; /* by lock and zkc_io.h; NULL while a session is being replaced */
     struct zkc_io io;
-    struct zkc_dial dial;                  /* the I/O thread's */
+    struct zkc_dial dial; /* the I/O thread's */
     struct zkc_trees trees;
     struct zkc_refusal refusal;            /* the I/O thread's */
     struct zkc_read_only read_only_server; /* the I/O thread's */
     char trouble[512];          /* by lock; what is wrong with the servers; "" while connected */
     char server[64];            /* by lock; that we are, or were last, connected with */
     clientid_t client_id;       /* by lock; of the last connected session */
+    _Atomic int64_t session_id; /* changed by lock; the number in that */
     bool closing;               /* by lock: events of the handle do not count any more */
-    bool connected;             /* by lock */
-    bool read_only;             /* by lock */
-    bool offline;               /* by lock */
+    atomic_bool connected;      /* changed by lock */
+    atomic_bool read_only;      /* changed by lock */
+    atomic_bool offline;        /* changed by lock */
     bool auth_refused;          /* by lock: an identity, at the last try */
     bool doubtful;              /* by lock */
     int timeout_ms;             /* by lock; negotiated */
@@ -68,7 +69,7 @@ struct zkc {
     bool has_no_watches;        /* by lock: the handle has not been connected yet */
     int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */
     bool stopping;              /* by lock */
-    int64_t lost_ms;            /* by lock: monotonic time when the connection went away */
+    _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
     struct zkc_history history; /* by lock */
     uint64_t connections;       /* by lock */
     int64_t connected_ms;       /* by lock: monotonic, of the last of them */
@@ -111,20 +112,21 @@ struct zkc_call {
     void *data; /* owned; NULL is null data */
     int len;
     int version;
-    int mode;                  /* of a create; of an unwatch ZooWatcherType; of a tree the request */
-    int64_t ttl_ms;            /* of a create; -1: none */
-    uint64_t connection;       /* of a tree: that it is for */
-    bool is_covered;           /* by the watch of a tree, when it was sent */
-    struct ACL_vector acl;     /* owned; ZKC_OP_SET_ACL only */
-    struct zkc_steps *steps;   /* owned; ZKC_OP_MULTI only */
-    int64_t deadline_ms;       /* monotonic; INT64_MAX: none */
-    struct zkc_errand *errand; /* borrowed; NULL: none */
+    int mode;                /* of a create; of an unwatch ZooWatcherType; of a tree the request */
+    int64_t ttl_ms;          /* of a create; -1: none */
+    uint64_t connection;     /* of a tree: that it is for */
+    bool is_covered;         /* by the watch of a tree, when it was sent */
+    struct ACL_vector acl;   /* owned; ZKC_OP_SET_ACL only */
+    struct zkc_steps *steps; /* owned; ZKC_OP_MULTI only */
+    int64_t deadline_ms;     /* monotonic; INT64_MAX: none */
+    uint64_t errand;         /* see zkc_withdraw */
     zkc_done_fn done;
     void *arg;
 };
 
 /* Without data, of any version. */
-struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, unsigned flags, zkc_done_fn done, void *arg);
+struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, unsigned flags,
+                              zkc_done_fn done, void *arg);
 /* Reads can be repeated. */
 bool zkc_call_is_read(const struct zkc_call *call);
 /* The server, or the library before it has sent the request, says by this that the session is the matter, or the

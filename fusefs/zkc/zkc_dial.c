@@ -338,7 +338,7 @@ static void extend_certainty(struct zkc *z, zhandle_t *zh)
  * whether the session lives. */
 static void notice_pause(struct zkc *z, zhandle_t *zh)
 {
-    if (!zkc_is_session_uncertain(z)) {
+    if (clock_boot_ms() < atomic_load(&z->dial.certain_until_ms)) {
         extend_certainty(z, zh);
     } else if (zkc_dial_is_up(zh)) {
         log_info("zkc", "stood still for so long that the session may have ended");

@@ -30,7 +30,7 @@ struct zkc_dial {
     struct security security; /* owned; the options', with the login as its files have it now */
     struct login_files login_files;
     bool is_refused; /* the login or the want of one, in the attempt that is under way */
-    struct answer_heads answers;      /* of the connection, as this and the next */
+    struct answer_heads answers; /* of the connection, as this and the next */
     struct first_answer first_answer;
     struct tls_context *tls; /* a reference; NULL: no TLS */
     struct zkc_line line;
@@ -38,10 +38,11 @@ struct zkc_dial {
     bool is_trying;          /* an attempt is under way */
     bool is_listed_twice;    /* the address that the library has: see give_address */
     int64_t looked_up_ms;    /* when the names were last sent for; 0: never */
-    int64_t troubled_ms;  /* since when no server gives a connection; 0: one does, or none was tried */
-    int64_t told_ms;      /* when the log was last told what is wrong; 0: not since a connection */
-    atomic_bool is_unfit; /* any thread: another connection is needed */
-    _Atomic int64_t certain_until_ms; /* any thread: see zkc_is_session_uncertain; since boot */
+    int64_t
+        troubled_ms; /* since when no server gives a connection; 0: one does, or none was tried */
+    int64_t told_ms; /* when the log was last told what is wrong; 0: not since a connection */
+    atomic_bool is_unfit;             /* any thread: another connection is needed */
+    _Atomic int64_t certain_until_ms; /* any thread: see zkc_state.is_uncertain; since boot */
 };
 
 /* What to wait for. */

@@ -72,7 +72,7 @@ void zkc_history_on_refusal(struct zkc *z, int64_t now_ms)
             r->answers = 0;
             zkc_session_take_over(z);
         }
-    } else if (refusing && zkc_is_offline(z) && now_ms - r->asked_ms >= ASK_PAUSE_MS) {
+    } else if (refusing && z->offline && now_ms - r->asked_ms >= ASK_PAUSE_MS) {
         r->asked_ms = now_ms;
         zkc_scout_ask_zxid(z->dial.scout, refusing, &z->dial.security);
     }

@@ -7,7 +7,7 @@
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/options/options.h"
-#include "fusefs/zkc/errno_map.h"
+#include "fusefs/core/base/errno_map.h"
 #include "fusefs/zkc/zkc_call.h"
 #include "fusefs/zkc/zkc_session.h"
 #include "fusefs/zkc/zkc_timer.h"

@@ -66,8 +66,9 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
     z->trees.is_unsupported = z->trees.is_unsupported && !is_new;
     z->client_id = *id;
     memcpy(z->server, server, sizeof(server));
-    z->connected = true;
+    z->session_id = id->client_id;
     z->read_only = read_only;
+    z->connected = true;
     z->offline = false;
     z->doubtful = false;
     z->timeout_ms = zoo_recv_timeout(zh);
@@ -138,8 +139,8 @@ static void on_disconnected(struct zkc *z)
     pthread_mutex_lock(&z->lock);
     bool was_connected = z->connected;
     if (was_connected) {
-        z->connected = false;
         z->lost_ms = clock_now_ms();
+        z->connected = false;
         is_refused = is_refused_locked(z);
         pthread_cond_signal(&z->wake);
     }

@@ -15,6 +15,8 @@
 
 /* Requests, and what they take. */
 enum { REMOVE_WATCHES = 18, ADD_WATCH = 106, RECURSIVE = 1 };
+/* No request of its own: REMOVE_WATCHES of the children of a tree that is watched. */
+enum { THIN_WATCHES = -REMOVE_WATCHES };
 
 struct tree {
     struct hlink link; /* first */
@@ -112,21 +114,6 @@ bool zkc_trees_cover_locked(struct zkc *z, const char *path)
     return z->trees.table.count > 0 && (find_locked(z, path, len) || is_child_locked(z, path, len));
 }
 
-bool zkc_has_tree_watch(struct zkc *z, const char *path)
-{
-    pthread_mutex_lock(&z->lock);
-    bool has = find_locked(z, path, strlen(path)) != NULL;
-    pthread_mutex_unlock(&z->lock);
-    return has;
-}
-
-void zkc_forget_tree_watch(struct zkc *z, const char *path)
-{
-    pthread_mutex_lock(&z->lock);
-    forget_locked(z, path);
-    pthread_mutex_unlock(&z->lock);
-}
-
 /* ---- requests -------------------------------------------------------------------------------------------- */
 
 static void put_int(struct buf *b, int32_t value)
@@ -182,7 +169,11 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
     if (call->connection != z->connections) {
         return ZBADARGUMENTS; /* what watches there are is another matter by now */
     }
-    if (call->mode == ADD_WATCH && !find_locked(z, call->path, strlen(call->path))) {
+    bool is_watched = find_locked(z, call->path, strlen(call->path)) != NULL;
+    if (call->mode == THIN_WATCHES && !is_watched) {
+        return ZBADARGUMENTS; /* nothing would stand in for them */
+    }
+    if (call->mode == ADD_WATCH && !is_watched) {
         size_t bytes = strlen(call->path) + 1;
         struct tree *t = xcalloc(1, sizeof(*t) + bytes);
         memcpy(t->path, call->path, bytes);
@@ -240,11 +231,6 @@ static void note_event(struct zkc *z, const struct answer_head *head)
         memcpy(e->name, path + name_at, len - name_at);
         list_push_back(&z->trees.events, &e->link);
     }
-}
-
-int64_t zkc_heard_zxid(struct zkc *z)
-{
-    return atomic_load(&z->trees.heard_zxid);
 }
 
 void zkc_trees_note_answer(struct zkc *z, const struct answer_head *head)
@@ -341,6 +327,9 @@ void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg
 void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
 {
     struct buf request = BUF_EMPTY;
+    pthread_mutex_lock(&z->lock);
+    forget_locked(z, path);
+    pthread_mutex_unlock(&z->lock);
     put_request(z, &request, REMOVE_WATCHES, path, ZWATCHTYPE_ANY);
     submit(z, REMOVE_WATCHES, path, &request, done, arg);
 }
@@ -357,5 +346,5 @@ void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names,
         put_request(z, &requests, REMOVE_WATCHES, (const char *)child.data, ZWATCHTYPE_ANY);
     }
     buf_fini(&child);
-    submit(z, REMOVE_WATCHES, path, &requests, done, arg);
+    submit(z, THIN_WATCHES, path, &requests, done, arg);
 }

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "common/xalloc.h"
-#include "fusefs/fs.h"
-#include "fusefs/serve.h"
-#include "fusefs/session_io.h"
+#include "fusefs/shell/shell.h"
+#include "fusefs/shell/serve.h"
+#include "fusefs/shell/session_io.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
@@ -283,7 +283,7 @@ static void work(void *arg)
     free(buf.mem);
 }
 
-/* fusefs/serve.h, for as long as the machine runs. */
+/* fusefs/shell/serve.h, for as long as the machine runs. */
 int serve_requests(struct fusefs *fs, int stop_fd, void (*wind_down)(void *arg), void *arg)
 {
     (void)fs;

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "fusefs/core/planted.h"
+#include "fusefs/core/base/planted.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/process_model.h"
@@ -66,10 +66,11 @@ enum planted_bug planted_bug;
 
 static bool plant(const char *name)
 {
-    static const char *const names[PLANTED_COUNT] = {
-        "",     "ATTR",  "BORN", "CREATED", "DOUBT",   "EVENT", "GONE", "GRANTED", "LOCKED", "LOOK",
-        "LOST", "NAMES", "NEWS", "PASS",    "SESSION", "TREE",  "TURN", "VERSION", "WATCH"
-    };
+    static const char *const names[PLANTED_COUNT] = { "",       "ATTR",  "BORN",    "CREATED",
+                                                      "DOUBT",  "EVENT", "GONE",    "GRANTED",
+                                                      "LOCKED", "LOOK",  "LOST",    "NAMES",
+                                                      "NEWS",   "PASS",  "SESSION", "SIGNAL",
+                                                      "TREE",   "TURN",  "VERSION", "WATCH" };
     for (int i = 1; i < PLANTED_COUNT; i++) {
         if (strcmp(name, names[i]) == 0) {
             planted_bug = (enum planted_bug)i;

@@ -5,8 +5,9 @@
 #include <string.h>
 
 #include "common/xalloc.h"
+#include "fusefs/core/base/planted.h"
 #include "fusefs/options/options.h"
-#include "fusefs/zkc/errno_map.h"
+#include "fusefs/core/base/errno_map.h"
 #include "tests/simfs/timeline.h"
 
 /* ---- how they end ------------------------------------------------------------------------------ */
@@ -68,9 +69,6 @@ void call_answer(struct call *c, int rc)
     }
     list_remove(&c->link);
     c->is_answered = true;
-    if (rc != ZOK && is_own && c->errand) {
-        c->errand->changes--;
-    }
     c->done(c->arg, &result);
     call_unref(c);
 }
@@ -111,8 +109,8 @@ void call_park(struct zkc *z, struct call *c)
     }
 }
 
-static struct call *new_call(struct zkc *z, enum op op, unsigned flags, int count,
-                             struct zkc_errand *errand, zkc_done_fn done, void *arg)
+static struct call *new_call(struct zkc *z, enum op op, unsigned flags, int count, uint64_t errand,
+                             zkc_done_fn done, void *arg)
 {
     struct call *c = xcalloc(1, sizeof(*c));
     c->refs = 1;
@@ -147,8 +145,6 @@ static void submit(struct call *c)
     struct zkc *z = c->z;
     if (z->is_stopping) {
         call_answer(c, ZCLOSING);
-    } else if (c->errand && c->errand->is_withdrawn) {
-        call_answer(c, ZKC_WITHDRAWN);
     } else if (z->is_connected) {
         line_send(z, c);
     } else if (z->is_offline && !(c->flags & ZKC_PATIENT)) {
@@ -161,7 +157,7 @@ static void submit(struct call *c)
 static void ask(struct zkc *z, enum op op, const char *path, unsigned flags, zkc_done_fn done,
                 void *arg)
 {
-    struct call *c = new_call(z, op, flags, 1, NULL, done, arg);
+    struct call *c = new_call(z, op, flags, 1, 0, done, arg);
     set_step(&c->steps[0], ZKC_STEP_CHECK, path, NULL, -1, -1, 0);
     submit(c);
 }
@@ -189,7 +185,7 @@ void zkc_get_acl(struct zkc *z, const char *path, unsigned flags, zkc_done_fn do
 void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_done_fn done,
                  void *arg)
 {
-    struct call *c = new_call(z, UNWATCH, 0, 1, NULL, done, arg);
+    struct call *c = new_call(z, UNWATCH, 0, 1, 0, done, arg);
     set_step(&c->steps[0], ZKC_STEP_CHECK, path, NULL, -1, -1, 0);
     c->kinds = (data ? WATCH_DATA : 0) | (children ? WATCH_KIDS : 0);
     submit(c);
@@ -198,21 +194,22 @@ void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_
 void call_trees(struct zkc *z, enum op op, const char *path, const char *const *names, int count,
                 zkc_done_fn done, void *arg)
 {
-    struct call *c = new_call(z, op, ZKC_PATIENT, count, NULL, done, arg);
+    struct call *c = new_call(z, op, ZKC_PATIENT, count, 0, done, arg);
     for (int i = 0; i < count; i++) {
         char full[ENSEMBLE_PATH_BYTES];
         snprintf(full, sizeof(full), "%s/%s", path, names[i]);
         set_step(&c->steps[i], ZKC_STEP_CHECK, names[i] == path ? path : full, NULL, -1, -1, 0);
     }
-    if (z->is_connected || z->is_stopping) {
+    bool is_vain = op == THIN && !trees_cover(z, path) && !PLANTED(TREE);
+    if ((z->is_connected && !is_vain) || z->is_stopping) {
         submit(c);
     } else {
         call_answer(c, ZBADARGUMENTS); /* it is for the connection that there was */
     }
 }
 
-static void change(struct zkc *z, enum op op, struct step step, struct zkc_errand *errand,
-                   zkc_done_fn done, void *arg)
+static void change(struct zkc *z, enum op op, struct step step, uint64_t errand, zkc_done_fn done,
+                   void *arg)
 {
     struct call *c = new_call(z, op, 0, 1, errand, done, arg);
     set_step(&c->steps[0], step.type, step.path, step.data, step.len, step.version, step.mode);
@@ -220,48 +217,36 @@ static void change(struct zkc *z, enum op op, struct step step, struct zkc_erran
 }
 
 void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
-             struct zkc_errand *errand, zkc_done_fn done, void *arg)
+             uint64_t errand, zkc_done_fn done, void *arg)
 {
     struct step s = { ZKC_STEP_SET, (char *)path, (char *)data, len, version, 0 };
     change(z, SET, s, errand, done, arg);
 }
 
 void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
-                 struct zkc_errand *errand, zkc_done_fn done, void *arg)
+                 uint64_t errand, zkc_done_fn done, void *arg)
 {
     (void)acl;
     struct step s = { ZKC_STEP_CHECK, (char *)path, NULL, -1, version, 0 };
     change(z, SET_ACL, s, errand, done, arg);
 }
 
-void zkc_create_ttl(struct zkc *z, const char *path, const void *data, int len, int mode,
-                    int64_t ttl_ms, struct zkc_errand *errand, zkc_done_fn done, void *arg)
+void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
+                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg)
 {
     (void)ttl_ms;
     struct step s = { ZKC_STEP_CREATE, (char *)path, (char *)data, len, -1, mode };
     change(z, CREATE, s, errand, done, arg);
 }
 
-void zkc_create_mode(struct zkc *z, const char *path, const void *data, int len, int mode,
-                     struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    zkc_create_ttl(z, path, data, len, mode, -1, errand, done, arg);
-}
-
-void zkc_create(struct zkc *z, const char *path, const void *data, int len,
-                struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    zkc_create_ttl(z, path, data, len, ZOO_PERSISTENT, -1, errand, done, arg);
-}
-
-void zkc_delete(struct zkc *z, const char *path, int version, struct zkc_errand *errand,
-                zkc_done_fn done, void *arg)
+void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
+                void *arg)
 {
     struct step s = { ZKC_STEP_DELETE, (char *)path, NULL, -1, version, 0 };
     change(z, DELETE, s, errand, done, arg);
 }
 
-void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, struct zkc_errand *errand,
+void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
                zkc_done_fn done, void *arg)
 {
     struct call *c = new_call(z, MULTI, 0, count, errand, done, arg);
@@ -278,27 +263,16 @@ static void end_withdrawn(void *arg)
     end_with(arg, ZKC_WITHDRAWN);
 }
 
-bool zkc_withdraw(struct zkc *z, struct zkc_errand *errand)
+void zkc_withdraw(struct zkc *z, uint64_t errand)
 {
-    if (errand->changes > 0) {
-        return false;
-    }
-    errand->is_withdrawn = true;
     list_for_each_safe (l, next, &z->parked) {
         struct call *c = list_entry(l, struct call, link);
         if (c->errand == errand) {
+            list_remove(l); /* it is not sent, whatever comes first */
             c->refs++;
             runner_do(&z->keeper, end_withdrawn, c);
         }
     }
-    return true;
-}
-
-bool zkc_begin_change(struct zkc *z, struct zkc_errand *errand)
-{
-    (void)z;
-    errand->changes += !errand->is_withdrawn;
-    return !errand->is_withdrawn;
 }
 
 /* ---- later ------------------------------------------------------------------------------------- */

@@ -267,42 +267,19 @@ void zkc_free(struct zkc *z)
 
 /* ---- what it is like --------------------------------------------------------------------------- */
 
-bool zkc_is_connected(struct zkc *z)
+void zkc_get_state(struct zkc *z, struct zkc_state *out)
 {
-    return z->is_connected;
-}
-
-bool zkc_is_offline(struct zkc *z)
-{
-    return z->is_offline;
-}
-
-int64_t zkc_lost_for_ms(struct zkc *z)
-{
-    return z->is_connected ? 0 : (timeline_now_us() - z->lost_us) / 1000;
-}
-
-bool zkc_is_session_uncertain(struct zkc *z)
-{
-    (void)z;
-    return false;
-}
-
-bool zkc_is_read_only(struct zkc *z)
-{
-    (void)z;
-    return false;
+    *out = (struct zkc_state){ .is_connected = z->is_connected,
+                               .is_offline = z->is_offline,
+                               .id = z->session_id,
+                               .lost_ms = z->lost_us / 1000,
+                               .heard_zxid = z->last_zxid };
 }
 
 bool zkc_is_auth_refused(struct zkc *z)
 {
     (void)z;
     return false;
-}
-
-int64_t zkc_session_id(struct zkc *z)
-{
-    return z->session_id;
 }
 
 const struct ACL_vector *zkc_new_acl(const struct zkc *z)

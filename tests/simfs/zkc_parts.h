@@ -54,9 +54,9 @@ struct call {
     unsigned flags;
     struct step *steps; /* owned; a single call has one */
     int count;
-    int kinds; /* of an unwatch */
+    int kinds;       /* of an unwatch */
     bool is_covered; /* a read that leaves no watch at the server */
-    struct zkc_errand *errand;
+    uint64_t errand;
     zkc_done_fn done;
     void *arg;
     int64_t deadline_us;
@@ -71,7 +71,7 @@ struct call {
     int value_len;
     char *names[CHILDREN_MAX]; /* owned */
     int name_count;
-    int perms; /* that the ACL gives to everybody */
+    int perms;                /* that the ACL gives to everybody */
     zoo_op_result_t *results; /* owned; of a multi */
     struct Stat *stats;       /* owned; theirs */
 };
@@ -124,8 +124,8 @@ void call_park(struct zkc *z, struct call *c);
 int64_t call_session_us(const struct zkc *z);
 
 /* names: in path, or path itself. */
-void call_trees(struct zkc *z, enum op op, const char *path, const char *const *names, int count, zkc_done_fn done,
-                void *arg);
+void call_trees(struct zkc *z, enum op op, const char *path, const char *const *names, int count,
+                zkc_done_fn done, void *arg);
 
 /* ---- zkc_trees.c ---- */
 

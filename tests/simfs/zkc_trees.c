@@ -10,21 +10,6 @@
 
 enum { ASKED = 1, THERE = 2 };
 
-bool zkc_has_tree_watch(struct zkc *z, const char *path)
-{
-    return watcher_has(&z->trees, path, ASKED | THERE);
-}
-
-void zkc_forget_tree_watch(struct zkc *z, const char *path)
-{
-    watcher_remove(&z->trees, path, ASKED | THERE);
-}
-
-int64_t zkc_heard_zxid(struct zkc *z)
-{
-    return z->last_zxid;
-}
-
 static void take_parent(const char *path, char parent[ENSEMBLE_PATH_BYTES])
 {
     snprintf(parent, ENSEMBLE_PATH_BYTES, "%s", path);
@@ -55,6 +40,7 @@ void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg
 
 void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
 {
+    watcher_remove(&z->trees, path, ASKED | THERE);
     call_trees(z, UNWATCH_A_TREE, path, &path, 1, done, arg);
 }
 

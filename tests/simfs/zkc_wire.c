@@ -157,8 +157,5 @@ void line_send(struct zkc *z, struct call *c)
     c->refs++;
     trees_note_sent(c);
     list_push_back(&z->sent, &c->link);
-    if (c->errand) {
-        c->errand->changes++;
-    }
     timeline_after(line_way_us(&z->up_us), arrive, m);
 }

@@ -3,8 +3,8 @@
 #define TESTS_UNIT_MOUNT_WORLD_H
 
 /*
- * A mount without a kernel and without an ensemble: what it asks of zkc.h waits here until the test answers it, in
- * whatever order and way. Takes the place of fusefs/zkc in the program that includes it. For cmocka tests only.
+ * A mount's core with a test for its shell: what it asks waits here until the test answers it, in whatever order and way. Between
+ * two events a step stays open, so that a test may also call the core's own functions. For cmocka tests only.
  */
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,61 +16,166 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/xalloc.h"
-#include "fusefs/cache/fetch.h"
-#include "fusefs/cache/refetch.h"
-#include "fusefs/fs.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/read/fetch.h"
 
-/* ---- what is asked ------------------------------------------------------------------------------------------------- */
+enum { NO_REPLY = -1, THREAD = 4711 };
 
-struct question {
-    struct list link;
-    char text[128]; /* "names /a", "data /a", "stat /a", "acl /a", "set /a" ... */
-    zkc_done_fn done;
-    void *arg;
-};
+static struct core *core;
+static struct fusefs_options options;
 
-struct timer {
-    struct list link;
-    zkc_after_fn fn;
-    void *arg;
-};
+/* What the test decides. */
+static struct zkc_state session;
+static int64_t now_ms;
+static int64_t peeked[PEEK_COUNT]; /* the answer to each kind of peek */
+static int reply_failure;          /* the kernel does not take answers: -errno; 0: it does */
 
-static struct fusefs fs;
-static struct list questions;
-static struct list timers;
-static bool is_closed; /* the session: everything is answered at once, with ZCLOSING */
+/* What the core has done. */
+static struct list questions; /* struct ask, but for timers */
+static struct list timers;    /* struct ask */
+static int reply; /* errno of the answer to the last operation; 0: it has succeeded; or NO_REPLY */
+static struct move replied; /* that answer, without its text */
+static int set_version;     /* of the last setData */
+static bool is_settled;     /* MOVE_SETTLED has come */
 
-/* One system call at a time is enough: what it was told. */
-enum { NO_REPLY = -1 };
-static int reply;
-static int last_version; /* of the last setData */
+static struct mount_moves open_step;
 
-static inline void ask(const char *what, const char *path, zkc_done_fn done, void *arg)
+/* ---- the shell ----------------------------------------------------------------------------------------------------- */
+
+static inline void take_step(struct mount_event ev);
+
+static inline void take_asks(struct list *asks)
 {
-    if (is_closed) {
-        done(arg, &(struct zkc_result){ .rc = ZCLOSING });
-        return;
+    for (struct list *l = list_pop_front(asks); l; l = list_pop_front(asks)) {
+        struct ask *a = list_entry(l, struct ask, link);
+        list_push_back(a->kind == ASK_WAKE ? &timers : &questions, l);
+        set_version = a->kind == ASK_SET ? a->version : set_version;
     }
-    struct question *q = xcalloc(1, sizeof(*q));
-    snprintf(q->text, sizeof(q->text), "%s %s", what, path);
-    q->done = done;
-    q->arg = arg;
-    list_push_back(&questions, &q->link);
+}
+
+static inline void carry_out_move(struct move *m)
+{
+    int err = m->req ? reply_failure : 0;
+    if (m->req) {
+        reply = m->kind == MOVE_REPLY_ERR ? (int)m->number : 0;
+        replied = *m;
+    }
+    if (m->kind == MOVE_PEEK) {
+        m->peek.found = peeked[m->peek.kind];
+    }
+    is_settled = is_settled || m->kind == MOVE_SETTLED;
+    if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
+        take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .move = m, .err = err });
+    }
+}
+
+static inline void carry_out_moves(struct mount_moves *moves)
+{
+    take_asks(&moves->asks);
+    for (size_t i = 0; i < moves->count; i++) {
+        carry_out_move(&moves->all[i]);
+    }
+    mount_moves_fini(moves);
+}
+
+static inline void take_step(struct mount_event ev)
+{
+    static atomic_uint notices[MOUNT_NOTICE_COUNTS];
+    struct mount_moves moves;
+    ev.now = (struct mount_time){ now_ms * 1000, now_ms, now_ms, notices };
+    ev.state = session;
+    mount_step(core, &ev, &moves);
+    carry_out_moves(&moves);
+}
+
+static inline void close_step(void)
+{
+    core->moves = NULL;
+    carry_out_moves(&open_step);
+}
+
+static inline void reopen_step(void)
+{
+    moves_init(&open_step);
+    core->moves = &open_step;
+}
+
+/* Carries out what the test's own calls have made the core do. */
+static inline void catch_up(void)
+{
+    close_step();
+    reopen_step();
+}
+
+static inline void tell(struct mount_event ev)
+{
+    close_step();
+    take_step(ev);
+    reopen_step();
+}
+
+/* ---- events -------------------------------------------------------------------------------------------------------- */
+
+/* The kernel asks for an operation, for THREAD unless another one is named. */
+static inline void call(struct op op)
+{
+    static char request;
+    op.req = (fuse_req_t)&request;
+    op.thread = op.thread ? op.thread : THREAD;
+    reply = NO_REPLY;
+    tell((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
+}
+
+/* Returns "names /a", "data /a", "stat /a", "acl /a", "set /a" ..., until it is called again. */
+static inline const char *text_of(const struct ask *a)
+{
+    static const char *const words[ASK_WAKE] = {
+        [ASK_GET] = "data",
+        [ASK_EXISTS] = "stat",
+        [ASK_CHILDREN] = "names",
+        [ASK_GET_ACL] = "acl",
+        [ASK_SET] = "set",
+        [ASK_SET_ACL] = "set acl",
+        [ASK_CREATE] = "create",
+        [ASK_DELETE] = "delete",
+        [ASK_MULTI] = "multi",
+        [ASK_UNWATCH] = "unwatch",
+        [ASK_WATCH_TREE] = "watch tree",
+        [ASK_UNWATCH_TREE] = "unwatch tree",
+        [ASK_THIN_WATCHES] = "thin",
+        [ASK_WITHDRAW] = "withdraw",
+    };
+    static char text[128];
+    snprintf(text, sizeof(text), "%s %s", words[a->kind], a->steps ? a->steps[0].path : a->path);
+    return text;
+}
+
+/* Returns the oldest question, or NULL. */
+static inline struct ask *next_question(void)
+{
+    catch_up();
+    return list_is_empty(&questions) ? NULL : list_entry(questions.next, struct ask, link);
+}
+
+static inline void answer_ask(struct ask *a, const struct zkc_result *result)
+{
+    list_remove(&a->link);
+    tell((struct mount_event){ .kind = MOUNT_ON_ANSWER, .ask = a, .result = result });
 }
 
 /* Answers the oldest question, which has to be this one. */
 static inline void answer(const char *text, const struct zkc_result *result)
 {
-    struct list *l = list_pop_front(&questions);
-    if (!l) {
+    struct ask *a = next_question();
+    if (!a) {
         fail_msg("nothing is asked, not even %s", text);
         return;
     }
-    struct question *q = list_entry(l, struct question, link);
-    assert_string_equal(q->text, text);
-    q->done(q->arg, result);
-    free(q);
+    assert_string_equal(text_of(a), text);
+    assert_int_equal(a->refusal, ZOK);
+    answer_ask(a, result);
 }
 
 /* "WHAT PATH" with nothing but an rc. */
@@ -113,277 +218,90 @@ static inline void answer_names(const char *text, const struct Stat *stat, const
 static inline void pass_time(void)
 {
     struct list due;
+    int longest_ms = 0;
+    catch_up();
     list_init(&due);
     list_move_all(&timers, &due);
+    list_for_each (l, &due) {
+        int delay_ms = list_entry(l, struct ask, link)->delay_ms;
+        longest_ms = delay_ms > longest_ms ? delay_ms : longest_ms;
+    }
+    now_ms += longest_ms;
     for (struct list *l = list_pop_front(&due); l; l = list_pop_front(&due)) {
-        struct timer *t = list_entry(l, struct timer, link);
-        t->fn(t->arg, true);
-        free(t);
+        answer_ask(list_entry(l, struct ask, link), &(struct zkc_result){ .rc = ZOK });
+    }
+}
+
+/* The session has a connection from now on, or none. */
+static inline void set_connected(bool is_connected)
+{
+    session.is_connected = is_connected;
+    session.lost_ms = now_ms;
+    tell((struct mount_event){ .kind = MOUNT_ON_SESSION,
+                               .session = is_connected ? ZKC_CONNECTED : ZKC_DISCONNECTED });
+}
+
+/* Everything that is asked is answered with ZCLOSING, until nothing is any more. */
+static inline void close_session(void)
+{
+    catch_up();
+    for (int left = 1000; !list_is_empty(&questions) || !list_is_empty(&timers); left--) {
+        struct list *first = list_is_empty(&questions) ? timers.next : questions.next;
+        assert_true(left > 0);
+        answer_ask(list_entry(first, struct ask, link), &(struct zkc_result){ .rc = ZCLOSING });
     }
 }
 
 static inline void expect_silence(void)
 {
-    if (!list_is_empty(&questions)) {
-        fail_msg("asks for %s", list_entry(questions.next, struct question, link)->text);
+    const struct ask *a = next_question();
+    if (a) {
+        fail_msg("asks for %s", text_of(a));
     }
+}
+
+static inline int last_version(void)
+{
+    catch_up();
+    return set_version;
 }
 
 /* ---- the mount ----------------------------------------------------------------------------------------------------- */
 
-static inline void on_change(void *owner, enum change change, struct inode *inode)
-{
-    if (change == CHANGE_LISTED) {
-        refetch_note_listed(owner, inode);
-    }
-}
-
+/* It is connected, and has not been started: so it has no timers of its own. */
 static inline int world_begin(void **state)
 {
     (void)state;
-    memset(&fs, 0, sizeof(fs));
+    fusefs_options_init(&options);
+    assert_int_equal(fusefs_options_set_hosts(&options, "world", NULL), 0);
+    core = mount_new(&(struct mount_setup){
+        .options = &options, .new_acl = &ZOO_OPEN_ACL_UNSAFE, .host = "here", .seed = 7 });
+    session = (struct zkc_state){ .is_connected = true, .id = 1 };
+    now_ms = 10000;
+    memset(peeked, 0, sizeof(peeked));
+    peeked[PEEK_REPLACER] = peeked[PEEK_OFFSET] = -1;
     reply = NO_REPLY;
-    is_closed = false;
+    reply_failure = 0;
+    is_settled = false;
     list_init(&questions);
     list_init(&timers);
-    unwatch_init(&fs.unwatch);
-    fusefs_options_init(&fs.options);
-    pthread_mutex_init(&fs.lock, NULL);
-    list_init(&fs.to_read);
-    list_init(&fs.to_arm);
-    list_init(&fs.unwatched.now);
-    list_init(&fs.unwatched.later);
-    list_init(&fs.aways.all);
-    list_init(&fs.aways.waiters);
-    list_init(&fs.births.files);
-    interrupts_init(&fs.interrupts);
-    moves_init(&fs.moves);
-    cache_init(&fs.cache, 7, 1000, on_change, &fs);
+    reopen_step();
+    tell((struct mount_event){ .kind = MOUNT_ON_MOUNTED });
     return 0;
 }
 
 static inline int world_end(void **state)
 {
     (void)state;
-    expect_silence(); /* what nobody answers is never freed either */
-    for (struct list *l = list_pop_front(&timers); l; l = list_pop_front(&timers)) {
-        free(list_entry(l, struct timer, link));
-    }
-    unwatch_fini(&fs.unwatch);
-    cache_fini(&fs.cache);
-    moves_fini(&fs.moves);
-    fusefs_options_fini(&fs.options);
-    pthread_mutex_destroy(&fs.lock);
+    expect_silence();
+    close_session();
+    tell((struct mount_event){ .kind = MOUNT_ON_CLOSED });
+    close_session();
+    tell((struct mount_event){ .kind = MOUNT_ON_UNMOUNTED });
+    close_step();
+    mount_free(core);
+    fusefs_options_fini(&options);
     return 0;
 }
-
-/* ---- zkc.h --------------------------------------------------------------------------------------------------------- */
-
-/* Most of what a call is given is of no interest here. */
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wunused-parameter"
-
-void zkc_get(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
-{
-    ask("data", path, done, arg);
-}
-
-void zkc_exists(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
-{
-    ask("stat", path, done, arg);
-}
-
-void zkc_children(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
-{
-    ask("names", path, done, arg);
-}
-
-void zkc_get_acl(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
-{
-    ask("acl", path, done, arg);
-}
-
-void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
-             struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    ask("set", path, done, arg);
-    last_version = version;
-}
-
-void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
-                 struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    ask("set acl", path, done, arg);
-}
-
-void zkc_create(struct zkc *z, const char *path, const void *data, int len,
-                struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    ask("create", path, done, arg);
-}
-
-void zkc_create_mode(struct zkc *z, const char *path, const void *data, int len, int mode,
-                     struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    ask("create", path, done, arg);
-}
-
-void zkc_create_ttl(struct zkc *z, const char *path, const void *data, int len, int mode,
-                    int64_t ttl_ms, struct zkc_errand *errand, zkc_done_fn done, void *arg)
-{
-    ask("create", path, done, arg);
-}
-
-void zkc_delete(struct zkc *z, const char *path, int version, struct zkc_errand *errand,
-                zkc_done_fn done, void *arg)
-{
-    ask("delete", path, done, arg);
-}
-
-void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, struct zkc_errand *errand,
-               zkc_done_fn done, void *arg)
-{
-    ask("multi", steps[0].path, done, arg);
-}
-
-void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_done_fn done,
-                 void *arg)
-{
-    ask("unwatch", path, done, arg);
-}
-
-/* There are no watches of trees. */
-int64_t zkc_heard_zxid(struct zkc *z)
-{
-    (void)z;
-    return 0;
-}
-
-bool zkc_has_tree_watch(struct zkc *z, const char *path)
-{
-    (void)z;
-    (void)path;
-    return false;
-}
-
-void zkc_forget_tree_watch(struct zkc *z, const char *path)
-{
-    (void)z;
-    (void)path;
-}
-
-void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
-{
-    (void)z;
-    (void)path;
-    done(arg, &(struct zkc_result){ .rc = ZUNIMPLEMENTED });
-}
-
-void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
-{
-    zkc_watch_tree(z, path, done, arg);
-}
-
-void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names, size_t count,
-                      zkc_done_fn done, void *arg)
-{
-    (void)names;
-    (void)count;
-    zkc_watch_tree(z, path, done, arg);
-}
-
-void zkc_after(struct zkc *z, int delay_ms, zkc_after_fn fn, void *arg)
-{
-    struct timer *t = xcalloc(1, sizeof(*t));
-    t->fn = fn;
-    t->arg = arg;
-    list_push_back(&timers, &t->link);
-}
-
-bool zkc_withdraw(struct zkc *z, struct zkc_errand *errand)
-{
-    return false;
-}
-
-bool zkc_begin_change(struct zkc *z, struct zkc_errand *errand)
-{
-    return true;
-}
-
-bool zkc_is_connected(struct zkc *z)
-{
-    return true;
-}
-
-bool zkc_is_offline(struct zkc *z)
-{
-    return false;
-}
-
-bool zkc_is_read_only(struct zkc *z)
-{
-    return false;
-}
-
-bool zkc_is_session_uncertain(struct zkc *z)
-{
-    return false;
-}
-
-int64_t zkc_lost_for_ms(struct zkc *z)
-{
-    return 0;
-}
-
-int64_t zkc_session_id(struct zkc *z)
-{
-    return 1;
-}
-
-const struct ACL_vector *zkc_new_acl(const struct zkc *z)
-{
-    return &ZOO_OPEN_ACL_UNSAFE;
-}
-
-void zkc_get_info(struct zkc *z, struct zkc_info *out)
-{
-    memset(out, 0, sizeof(*out));
-}
-
-const char *zkc_request_name(int index)
-{
-    return NULL;
-}
-
-uint64_t zkc_request_count(struct zkc *z, int index)
-{
-    return 0;
-}
-
-/* ---- libfuse ------------------------------------------------------------------------------------------------------- */
-
-int fuse_reply_err(fuse_req_t req, int err)
-{
-    assert_int_equal(reply, NO_REPLY);
-    reply = err;
-    return 0;
-}
-
-void *fuse_req_userdata(fuse_req_t req)
-{
-    return &fs;
-}
-
-const struct fuse_ctx *fuse_req_ctx(fuse_req_t req)
-{
-    static const struct fuse_ctx context = { .pid = INT32_MAX }; /* nobody */
-    return &context;
-}
-
-void fuse_req_interrupt_func(fuse_req_t req, fuse_interrupt_func_t func, void *data)
-{
-}
-
-#pragma GCC diagnostic pop
 
 #endif

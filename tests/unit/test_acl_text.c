@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "common/buf.h"
-#include "fusefs/options/acl_text.h"
+#include "fusefs/core/base/acl_text.h"
 #include "tests/lib/alloc_fault.h"
 
 static void test_text_comes_back(void **state)

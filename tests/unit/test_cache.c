@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fusefs/cache/perms.h"
-#include "fusefs/core/cache.h"
-#include "fusefs/core/listing.h"
-#include "fusefs/core/news.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/news.h"
 #include "tests/lib/alloc_fault.h"
 
 static struct cache cache;

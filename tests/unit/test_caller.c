@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <sys/syscall.h>
 
-#include "fusefs/caller.h"
-#include "fusefs/request.h"
+#include "fusefs/shell/caller.h"
+#include "fusefs/core/request.h"
 
 /* Signals by number, 0: none. */
 struct process {
@@ -128,10 +128,8 @@ static void test_who_is_let_go(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_dies),
-        cmocka_unit_test(test_who_asks),
-        cmocka_unit_test(test_who_waits_on),
-        cmocka_unit_test(test_who_only_reads),
+        cmocka_unit_test(test_who_dies),      cmocka_unit_test(test_who_asks),
+        cmocka_unit_test(test_who_waits_on),  cmocka_unit_test(test_who_only_reads),
         cmocka_unit_test(test_who_is_let_go),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "fusefs/closes.h"
+#include "fusefs/shell/closes.h"
 
 enum { WORK_MS = 50 };
 

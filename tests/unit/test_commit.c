@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/mount_world.h"
 
-#include "fusefs/cache/commit.h"
+#include "fusefs/core/file/commit.h"
 
 static struct inode *file; /* "/f", set to "old" at txn 7 */
 static const struct Stat old = { .czxid = 5, .mzxid = 7, .version = 2, .dataLength = 3 };
@@ -11,9 +11,9 @@ static const struct Stat newer = { .czxid = 5, .mzxid = 12, .version = 5, .dataL
 static int set_up(void **state)
 {
     world_begin(state);
-    file = inode_add(&fs.cache.table, fs.cache.table.root, "/f", INODE_UNKNOWN);
+    file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
-    cache_learn_value(&fs.cache, file, &old, "old", 3, 0);
+    cache_learn_value(&core->cache, file, &old, "old", 3, 0);
     file->cover.own = COVER_KIDS; /* the write uses the other one up */
     return 0;
 }
@@ -37,11 +37,11 @@ static void test_a_write_that_got_lost_is_sent_again_and_done_once(void **state)
 {
     (void)state;
     int end = OPEN;
-    commit_value(&fs, file, "new", 3, -1, NULL, on_done, &end);
-    assert_int_equal(last_version, -1);
+    commit_value(core, file, "new", 3, -1, NULL, on_done, &end);
+    assert_int_equal(last_version(), -1);
     answer_rc("set /f", ZCONNECTIONLOSS);
     answer_data("data /f", &old, "old");
-    assert_int_equal(last_version, old.version);
+    assert_int_equal(last_version(), old.version);
     answer_rc("set /f", ZBADVERSION); /* the first one has come after all */
     answer_data("data /f", &new, "new");
     assert_int_equal(end, ZOK);
@@ -54,7 +54,7 @@ static void test_what_was_appended_to_a_lost_write_is_there_too(void **state)
 {
     (void)state;
     int end = OPEN;
-    commit_value(&fs, file, "new", 3, old.version, NULL, on_done, &end);
+    commit_value(core, file, "new", 3, old.version, NULL, on_done, &end);
     answer_rc("set /f", ZCONNECTIONLOSS);
     answer_data("data /f", &newer, "newer");
     assert_int_equal(end, ZOK);
@@ -67,7 +67,7 @@ static void test_nobody_guesses_what_became_of_a_write(void **state)
 {
     (void)state;
     int end = OPEN;
-    commit_value(&fs, file, "new", 3, -1, NULL, on_done, &end);
+    commit_value(core, file, "new", 3, -1, NULL, on_done, &end);
     answer_rc("set /f", ZCONNECTIONLOSS);
     answer_data("data /f", &newer, "other");
     assert_int_equal(end, ZSYSTEMERROR);
@@ -86,12 +86,12 @@ static void test_what_was_read_too_early_is_read_again(void **state)
 {
     (void)state;
     int end = OPEN;
-    commit_edit(&fs, file, keep, 0, NULL, on_done, &end);
-    cache_learn_stat(&fs.cache, file, &newer, 0);
+    commit_edit(core, file, keep, 0, NULL, on_done, &end);
+    cache_learn_stat(&core->cache, file, &newer, 0);
     answer_data("data /f", &old, "old");
     assert_int_equal(end, OPEN);
     answer_data("data /f", &newer, "newer");
-    assert_int_equal(last_version, newer.version);
+    assert_int_equal(last_version(), newer.version);
     answer_rc("set /f", ZNOAUTH);
     assert_int_equal(end, ZNOAUTH);
     answer_acl("acl /f", &newer); /* whose rights are it that do not suffice? */

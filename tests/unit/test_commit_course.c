@@ -7,7 +7,7 @@
 
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/commit_course.h"
+#include "fusefs/core/file/commit_course.h"
 
 static const struct Stat old = { .mzxid = 7, .version = 2 };
 static const struct Stat new = { .mzxid = 9, .version = 3 };

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/core/cover.h"
+#include "fusefs/core/tree/cover.h"
 
 enum { EVENTS_MAX = 5 };
 

@@ -5,8 +5,8 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/core/departure.h"
-#include "fusefs/core/inode.h"
+#include "fusefs/core/tree/departure.h"
+#include "fusefs/core/tree/inode.h"
 
 enum { ZXID = 77 };
 

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "fusefs/core/due.h"
-#include "fusefs/core/listing.h"
+#include "fusefs/core/tree/due.h"
+#include "fusefs/core/tree/listing.h"
 
 enum { NOW_MS = 100000 };
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "fusefs/options/options.h"
-#include "fusefs/zkc/errno_map.h"
+#include "fusefs/core/base/errno_map.h"
 #include "fusefs/zkc/zkc.h"
 
 /* A session that is never opened: every call waits for a connection. */
@@ -50,43 +50,27 @@ static size_t count_parked(void)
 static void test_what_is_withdrawn_is_never_sent(void **state)
 {
     (void)state;
-    struct zkc_errand errand = { 0 };
-    struct zkc_errand other = { 0 };
-    int rcs[] = { OPEN, OPEN, OPEN, OPEN };
-    zkc_create(z, "/a", "", 0, &errand, on_done, &rcs[0]);
-    zkc_delete(z, "/b", -1, &other, on_done, &rcs[1]);
-    zkc_set(z, "/c", "", 0, -1, NULL, on_done, &rcs[2]);
+    int rcs[] = { OPEN, OPEN, OPEN };
+    zkc_create(z, "/a", "", 0, ZOO_PERSISTENT, -1, 1, on_done, &rcs[0]);
+    zkc_delete(z, "/b", -1, 2, on_done, &rcs[1]);
+    zkc_set(z, "/c", "", 0, -1, 0, on_done, &rcs[2]);
     assert_int_equal(count_parked(), 3);
-    assert_true(zkc_withdraw(z, &errand));
+
+    zkc_withdraw(z, 1);
     assert_int_equal(count_parked(), 2);
-    zkc_set(z, "/a", "", 0, -1, &errand, on_done, &rcs[3]);
-    assert_int_equal(rcs[3], ZKC_WITHDRAWN);
-    assert_false(zkc_begin_change(z, &errand));
+    zkc_withdraw(z, 3); /* it has been answered, or sent */
     assert_int_equal(count_parked(), 2);
+
     zkc_stop(z);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(rcs[i], ZCLOSING);
     }
 }
 
-static void test_what_has_begun_is_not_withdrawn(void **state)
-{
-    (void)state;
-    struct zkc_errand errand = { 0 };
-    int rc = OPEN;
-    assert_true(zkc_begin_change(z, &errand));
-    assert_false(zkc_withdraw(z, &errand));
-    zkc_delete(z, "/a", -1, &errand, on_done, &rc);
-    assert_int_equal(count_parked(), 1);
-    zkc_stop(z);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_what_is_withdrawn_is_never_sent, open_session,
-                                        close_session),
-        cmocka_unit_test_setup_teardown(test_what_has_begun_is_not_withdrawn, open_session,
                                         close_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

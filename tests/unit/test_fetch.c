@@ -4,7 +4,7 @@
 /* A directory that the kernel knows, with one file x in it; nothing of it has been read. */
 static struct inode *add_dir(const char *path)
 {
-    struct inode *dir = inode_add(&fs.cache.table, fs.cache.table.root, path, INODE_DIR);
+    struct inode *dir = inode_add(&core->cache.table, core->cache.table.root, path, INODE_DIR);
     dir->nlookup = 1;
     return dir;
 }
@@ -36,12 +36,12 @@ static void test_an_armed_directory_is_watched_with_all_that_is_in_it(void **sta
     (void)state;
     int done = 0;
     struct inode *dir = add_dir("/a");
-    fetch_arm(&fs, dir, count_done, &done);
-    fetch_arm(&fs, dir, count_done, &done);
+    fetch_arm(core, dir, count_done, &done);
+    fetch_arm(core, dir, count_done, &done);
     answer_arming("/a");
     answer_names("names /a/x", &file_stat, ""); /* it would be a directory with a child */
     assert_int_equal(done, 2);
-    fetch_arm(&fs, dir, count_done, &done);
+    fetch_arm(core, dir, count_done, &done);
     assert_int_equal(done, 3);
     expect_silence();
 }
@@ -53,11 +53,11 @@ test_a_directory_that_is_renamed_while_it_is_armed_is_armed_by_its_new_name(void
     (void)state;
     int done = 0;
     struct inode *dir = add_dir("/a");
-    fetch_arm(&fs, dir, NULL, NULL);
+    fetch_arm(core, dir, NULL, NULL);
     answer_data("data /a", &dir_stat, NULL);
     answer_names("names /a", &dir_stat, "x");
-    cache_renamed(&fs.cache, dir, fs.cache.table.root, "b");
-    fetch_arm(&fs, dir, count_done, &done);
+    cache_renamed(&core->cache, dir, core->cache.table.root, "b");
+    fetch_arm(core, dir, count_done, &done);
     answer_rc("stat /a/x", ZNONODE);
     answer_rc("acl /a/x", ZNONODE);
     assert_int_equal(done, 0);
@@ -72,13 +72,13 @@ static void test_a_directory_that_could_not_be_armed_is_once_there_is_a_connecti
 {
     (void)state;
     struct inode *dir = add_dir("/a");
-    fetch_arm(&fs, dir, NULL, NULL);
+    fetch_arm(core, dir, NULL, NULL);
     answer_data("data /a", &dir_stat, NULL);
     answer_names("names /a", &dir_stat, "x");
     answer_rc("stat /a/x", ZOPERATIONTIMEOUT);
     answer_rc("acl /a/x", ZOPERATIONTIMEOUT);
     expect_silence();
-    refetch_on_connected(&fs);
+    set_connected(true);
     answer_stat("stat /a/x", &file_stat);
     answer_acl("acl /a/x", &file_stat);
     answer_names("names /a/x", &file_stat, "");
@@ -90,10 +90,9 @@ static void test_what_cannot_be_read_any_more_is_let_go(void **state)
 {
     (void)state;
     struct inode *dir = add_dir("/a");
-    fetch_value(&fs, dir, NULL, NULL);
+    fetch_value(core, dir, NULL, NULL);
     answer_rc("data /a", ZOPERATIONTIMEOUT);
-    is_closed = true;
-    refetch_on_connected(&fs);
+    close_session();
     assert_true(list_is_empty(&dir->unwatched));
 }
 
@@ -102,15 +101,15 @@ static void test_nobody_reads_the_names_of_a_directory_that_was_left(void **stat
 {
     (void)state;
     struct inode *dir = add_dir("/a");
-    fs.cache.table.root->cover.below = COVER_ARMED;
-    fetch_arm(&fs, dir, NULL, NULL);
+    core->cache.table.root->cover.below = COVER_ARMED;
+    fetch_arm(core, dir, NULL, NULL);
     answer_arming("/a");
     answer_names("names /a/x", &file_stat, "");
-    inode_forget(&fs.cache.table, dir, 1);
-    assert_ptr_equal(inode_find_path(&fs.cache.table, "/a"), dir); /* for its parent's sake */
-    refetch_on_watch(&fs, ZOO_CHILD_EVENT, "/a");
+    inode_forget(&core->cache.table, dir, 1);
+    assert_ptr_equal(core_find_path(core, "/a"), dir); /* for its parent's sake */
+    refetch_on_watch(core, ZOO_CHILD_EVENT, "/a");
     expect_silence();
-    refetch_on_watch(&fs, ZOO_CHANGED_EVENT, "/a");
+    refetch_on_watch(core, ZOO_CHANGED_EVENT, "/a");
     answer_stat("stat /a", &dir_stat);
     expect_silence();
 }

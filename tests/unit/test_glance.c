@@ -5,9 +5,9 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/core/cache.h"
-#include "fusefs/core/glance.h"
-#include "fusefs/core/listing.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/listing.h"
 
 enum { READ_MS = 5000 };
 

@@ -1,19 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/mount_world.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 
-#include "fusefs/cache/handle.h"
-#include "fusefs/core/cache.h"
+#include "fusefs/core/file/handle.h"
 #include "tests/lib/alloc_fault.h"
 
-static struct cache cache;
 static struct inode *file; /* "/f" with "abc", covered by its watches */
 
 enum { NOW_MS = 10000, LATE_MS = 20000 };
@@ -26,7 +19,7 @@ static void on_change(void *owner, enum change change, struct inode *inode)
 }
 
 /* Somebody else sets the data. */
-static void change(const char *data, int64_t mzxid, int64_t now_ms)
+static void change(const char *data, int64_t mzxid, int64_t at_ms)
 {
     struct Stat s;
     memset(&s, 0, sizeof(s));
@@ -35,39 +28,34 @@ static void change(const char *data, int64_t mzxid, int64_t now_ms)
     s.mzxid = mzxid;
     s.version = (int32_t)mzxid;
     s.dataLength = (int32_t)strlen(data);
-    cache_learn_value(&cache, file, &s, data, s.dataLength, now_ms);
+    cache_learn_value(&core->cache, file, &s, data, s.dataLength, at_ms);
     handle_advance_readers(file);
 }
 
 static int set_up(void **state)
 {
-    (void)state;
-    cache_init(&cache, 7, 1000, on_change, NULL);
-    file = inode_add(&cache.table, cache.table.root, "/f", INODE_UNKNOWN);
+    world_begin(state);
+    core->cache.on_change = on_change;
+    file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
     file->cover.own = COVER_BOTH;
     change("abc", 1, 0);
     return 0;
 }
 
-static int tear_down(void **state)
-{
-    (void)state;
-    cache_fini(&cache);
-    return 0;
-}
-
-static struct handle *open_reader(struct fuse_file_info *fi, int64_t now_ms)
+static struct handle *open_reader(struct fuse_file_info *fi, int64_t at_ms)
 {
     memset(fi, 0, sizeof(*fi));
-    struct handle *h = handle_new(file, file, O_RDONLY, 0);
-    handle_open_reader(&cache, h, fi, now_ms);
+    core->now.ms = at_ms;
+    core->now.us = at_ms * 1000;
+    struct handle *h = handle_new(core, file, file, O_RDONLY, 0);
+    handle_open_reader(h, fi);
     return h;
 }
 
 static struct handle *open_writer(int flags)
 {
-    struct handle *h = handle_new(file, file, flags, 42);
+    struct handle *h = handle_new(core, file, file, flags, 42);
     h->value = value_ref(file->value);
     return h;
 }
@@ -96,9 +84,9 @@ static void test_quiet_file_is_read_through_the_page_cache(void **state)
     struct handle *third = open_reader(&fi, NOW_MS);
     assert_false(fi.direct_io);
     assert_true(fi.keep_cache);
-    handle_release(&cache, first);
-    handle_release(&cache, second);
-    handle_release(&cache, third);
+    handle_release(first);
+    handle_release(second);
+    handle_release(third);
 }
 
 static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
@@ -108,7 +96,7 @@ static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
     file->telling = 1;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **state)
@@ -118,13 +106,14 @@ static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_false(handle_keeps_size(file));
     change("other", 2, NOW_MS + 1);
+    core->now.ms = LATE_MS;
     assert_false(handle_keeps_size(file)); /* it was not seen to read */
     assert_true(handle_look(h, 1));
     assert_true(handle_keeps_size(file));
     assert_ptr_equal(handle_find(file, handle_is_behind), h);
     file->size_moved = true; /* by a write in this kernel */
     assert_false(handle_keeps_size(file));
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_changing_file_is_read_directly(void **state)
@@ -134,15 +123,15 @@ static void test_changing_file_is_read_directly(void **state)
     change("xyz", 2, NOW_MS);
     struct handle *h = open_reader(&fi, NOW_MS + 1);
     assert_false(fi.direct_io); /* one change is none that goes on */
-    handle_release(&cache, h);
+    handle_release(h);
     change("uvw", 3, NOW_MS + 100);
     h = open_reader(&fi, NOW_MS + 101);
     assert_true(fi.direct_io);
-    handle_release(&cache, h);
+    handle_release(h);
     h = open_reader(&fi, NOW_MS + 1000);
     assert_false(fi.direct_io);
     assert_false(fi.keep_cache);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_file_that_is_open_for_write_is_read_directly(void **state)
@@ -153,19 +142,19 @@ static void test_file_that_is_open_for_write_is_read_directly(void **state)
     writer->used_ms = NOW_MS;
     struct handle *reader = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
-    handle_release(&cache, reader);
+    handle_release(reader);
     reader = open_reader(&fi, NOW_MS + 1000);
     assert_false(fi.direct_io); /* it is open, and that is all */
-    handle_release(&cache, reader);
+    handle_release(reader);
     writer->is_flushed = true;
     reader = open_reader(&fi, NOW_MS);
     assert_false(fi.direct_io); /* it has been closed, and RELEASE is on its way */
-    handle_release(&cache, reader);
+    handle_release(reader);
     handle_write(writer, "x", 1, 0);
     reader = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io); /* it was a duplicate that was closed */
-    handle_release(&cache, writer);
-    handle_release(&cache, reader);
+    handle_release(writer);
+    handle_release(reader);
 }
 
 static void test_uncovered_file_is_read_directly(void **state)
@@ -175,7 +164,7 @@ static void test_uncovered_file_is_read_directly(void **state)
     file->cover.own = COVER_KIDS;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
@@ -195,8 +184,8 @@ static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
     assert_false(handle_look(old, 3));
     assert_reads(old, 0, "other");
     assert_false(handle_find(file, handle_is_behind));
-    handle_release(&cache, old);
-    handle_release(&cache, late);
+    handle_release(old);
+    handle_release(late);
 }
 
 /* It was opened a second earlier. */
@@ -218,7 +207,7 @@ test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version(v
     assert_true(handle_recall(h, 2)); /* no page was read since */
     assert_true(handle_look(h, 2));
     assert_reads(h, 0, "abc");
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 /* The kernel's pages are one reader's, then the other's. */
@@ -235,9 +224,9 @@ static void test_new_readers_are_direct_while_one_may_be_at_an_old_version(void 
     assert_reads(h, 0, "other"); /* it has */
     struct handle *next = open_reader(&fi, NOW_MS + 5000);
     assert_false(fi.direct_io);
-    handle_release(&cache, next);
-    handle_release(&cache, late);
-    handle_release(&cache, h);
+    handle_release(next);
+    handle_release(late);
+    handle_release(h);
 }
 
 static void test_cached_reader_who_has_read_nothing_gets_what_he_opened(void **state)
@@ -255,8 +244,8 @@ static void test_cached_reader_who_has_read_nothing_gets_what_he_opened(void **s
     assert_false(handle_look(first, 0)); /* he starts over */
     second->opened_us -= 1000;           /* from those pages he may have read without a word */
     assert_false(handle_look(second, 0));
-    handle_release(&cache, first);
-    handle_release(&cache, second);
+    handle_release(first);
+    handle_release(second);
 }
 
 static void test_cached_reader_who_starts_over_or_asks_for_more_gets_the_present(void **state)
@@ -276,9 +265,9 @@ static void test_cached_reader_who_starts_over_or_asks_for_more_gets_the_present
     assert_false(handle_keeps_version(more, 3, LATE_MS));
     assert_false(handle_keeps_version(more, 0, LATE_MS));
     assert_reads(mapped, 0, "other");
-    handle_release(&cache, over);
-    handle_release(&cache, more);
-    handle_release(&cache, mapped);
+    handle_release(over);
+    handle_release(more);
+    handle_release(mapped);
 }
 
 static void test_first_read_gets_what_was_opened_unless_it_was_written_to_here(void **state)
@@ -293,7 +282,7 @@ static void test_first_read_gets_what_was_opened_unless_it_was_written_to_here(v
     assert_false(handle_moves_on(h, 0, NOW_MS + 1)); /* its size may have been asked for */
     handle_outdate_readers(file);
     assert_true(handle_moves_on(h, 0, NOW_MS + 1));
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_asker_is_who_has_opened_the_file_last(void **state)
@@ -309,9 +298,9 @@ static void test_asker_is_who_has_opened_the_file_last(void **state)
                      theirs); /* another thread of the process, perhaps */
     struct handle *later = open_writer(O_RDWR);
     assert_ptr_equal(handle_find_asker(file, 42), later);
-    handle_release(&cache, ours);
-    handle_release(&cache, theirs);
-    handle_release(&cache, later);
+    handle_release(ours);
+    handle_release(theirs);
+    handle_release(later);
 }
 
 static void test_cached_reader_goes_on_in_a_value_that_continues_its_own(void **state)
@@ -322,7 +311,7 @@ static void test_cached_reader_goes_on_in_a_value_that_continues_its_own(void **
     change("abc and more", 2, NOW_MS);
     assert_false(handle_is_behind(h));
     assert_reads(h, 3, "abc and more");
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_direct_reader_changes_version_only_where_it_starts_over(void **state)
@@ -337,7 +326,7 @@ static void test_direct_reader_changes_version_only_where_it_starts_over(void **
     assert_reads(h, 1, "abc");
     assert_reads(h, 0, "new");
     assert_reads(h, 1, "new");
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_write_changes_nothing_but_the_buffer(void **state)
@@ -350,7 +339,7 @@ static void test_write_changes_nothing_but_the_buffer(void **state)
     assert_false(h->any_version);
     assert_reads(h, 0, "aZc");
     assert_memory_equal(file->value->bytes, "abc", 3);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_write_past_the_end_leaves_zeros(void **state)
@@ -364,7 +353,7 @@ static void test_write_past_the_end_leaves_zeros(void **state)
     assert_int_equal(handle_truncate(h, 2), 0);
     assert_int_equal(handle_truncate(h, 4), 0);
     assert_memory_equal(h->data, "ab\0\0", 4);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_truncation_replaces_unless_the_old_value_was_read(void **state)
@@ -381,8 +370,8 @@ static void test_truncation_replaces_unless_the_old_value_was_read(void **state)
     assert_reads(seeing, 0, "abc");
     assert_int_equal(handle_truncate(seeing, 0), 0);
     assert_false(seeing->any_version);
-    handle_release(&cache, blind);
-    handle_release(&cache, seeing);
+    handle_release(blind);
+    handle_release(seeing);
 }
 
 static void test_append_ignores_the_offset(void **state)
@@ -395,20 +384,20 @@ static void test_append_ignores_the_offset(void **state)
     assert_int_equal(h->len, 6);
     assert_memory_equal(h->data, "onetwo", 6);
     assert_int_equal(handle_size(h), 9);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_value_has_to_be_loaded_before_it_is_changed(void **state)
 {
     (void)state;
-    struct handle *h = handle_new(file, file, O_WRONLY, 42);
+    struct handle *h = handle_new(core, file, file, O_WRONLY, 42);
     size_t len = 0;
     assert_null(handle_read(h, 0, LATE_MS, &len));
     assert_int_equal(handle_make_private(h), HANDLE_NOT_LOADED);
     assert_int_equal(handle_truncate(h, 0), 0); /* needs no old value */
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_size(h), 0);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_without_memory_the_buffer_stays_as_it_is(void **state)
@@ -428,7 +417,7 @@ static void test_without_memory_the_buffer_stays_as_it_is(void **state)
     assert_int_equal(handle_truncate(h, 0), 0);
     alloc_fault_set(0);
     assert_true(h->is_dirty);
-    handle_release(&cache, h);
+    handle_release(h);
 }
 
 static void test_opener_that_truncates_is_found_while_its_handle_is_fresh(void **state)
@@ -440,16 +429,16 @@ static void test_opener_that_truncates_is_found_while_its_handle_is_fresh(void *
     assert_null(handle_find_opened(file, 43));
     assert_int_equal(handle_truncate(newer, 0), 0);
     assert_ptr_equal(handle_find_opened(file, 42), older);
-    handle_release(&cache, older);
+    handle_release(older);
     assert_null(handle_find_opened(file, 42));
-    handle_release(&cache, newer);
+    handle_release(newer);
     assert_int_equal(file->writers, 0);
     assert_int_equal(file->refs, 0);
 }
 
 int main(void)
 {
-#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
+#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
     const struct CMUnitTest tests[] = {
         TEST(test_quiet_file_is_read_through_the_page_cache),
         TEST(test_pages_are_used_once_the_kernel_has_been_told),

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fusefs/core/inode.h"
+#include "fusefs/core/tree/inode.h"
 
 static struct inode_table table;
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "fusefs/core/listing.h"
+#include "fusefs/core/tree/listing.h"
 #include "tests/lib/alloc_fault.h"
 
 /* Names in the order in which the difference was reported: "-a" removed, "+b" added. */

@@ -16,7 +16,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "common/prng.h"
-#include "fusefs/core/lock_course.h"
+#include "fusefs/core/lock/lock_course.h"
 
 enum { SEEDS = 1000, STEPS = 400, MOUNTS = 2, PLAYERS = 6, ENTRIES_MAX = 64, MAIL_MAX = 512 };
 

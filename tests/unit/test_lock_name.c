@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/lock_name.h"
+#include "fusefs/core/base/lock_name.h"
 
 /* Names as the clients made them (kazoo 2.8, Curator 5.4). */
 static void test_parse(void **state)

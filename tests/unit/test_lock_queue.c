@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/lock_queue.h"
+#include "fusefs/core/lock/lock_queue.h"
 
 #define A      "a0000000000000000000000000000001"
 #define B      "b0000000000000000000000000000002"

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/core/lockers.h"
+#include "fusefs/core/lock/lockers.h"
 
 static void test_each_lock_has_a_greater_number(void **state)
 {

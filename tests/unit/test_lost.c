@@ -8,7 +8,7 @@
 #include <string.h>
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/lost.h"
+#include "fusefs/core/base/lost.h"
 
 enum { ANY = -1 };
 

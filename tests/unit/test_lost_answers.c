@@ -4,13 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "fusefs/cache/scratch.h"
-#include "fusefs/control/control_create.h"
-#include "fusefs/ops/away.h"
-#include "fusefs/ops/delete.h"
-#include "fusefs/ops/make.h"
-#include "fusefs/ops/ops.h"
-#include "fusefs/zkc/errno_map.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/control/control_create.h"
+#include "fusefs/core/base/errno_map.h"
 
 /* System calls whose change has lost its answer. */
 
@@ -21,9 +17,9 @@ static const struct Stat anew = { .czxid = 9, .mzxid = 9, .dataLength = 3 };
 static int set_up(void **state)
 {
     world_begin(state);
-    struct inode *file = inode_add(&fs.cache.table, fs.cache.table.root, "/f", INODE_UNKNOWN);
+    struct inode *file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
-    cache_learn_value(&fs.cache, file, &old, "old", 3, 0);
+    cache_learn_value(&core->cache, file, &old, "old", 3, 0);
     file->perms_known = true;
     file->cover.own = COVER_BOTH;
     return 0;
@@ -31,12 +27,12 @@ static int set_up(void **state)
 
 static bool is_there(const char *path)
 {
-    return inode_find_path(&fs.cache.table, path);
+    return core_find_path(core, path);
 }
 
 static void start_delete(void)
 {
-    delete_node(&fs, NULL, inode_ref(fs.cache.table.root), "f", EISDIR);
+    call((struct op){ .kind = OP_UNLINK, .ino = INODE_ROOT, .name = "f" });
     answer_rc("delete /f", ZCONNECTIONLOSS);
 }
 
@@ -74,7 +70,7 @@ static void test_delete_of_which_nobody_knows(void **state)
 static void test_rmdir_of_what_another_host_deletes_while_queues_of_locks_are(void **state)
 {
     (void)state;
-    delete_node(&fs, NULL, inode_ref(fs.cache.table.root), "d", ENOTEMPTY);
+    call((struct op){ .kind = OP_RMDIR, .ino = INODE_ROOT, .name = "d" });
     answer_rc("delete /d", ZNOTEMPTY);
     answer_names("names /d", &old, ".zklock.a");
     answer_rc("delete /d/.zklock.a", ZNONODE);
@@ -86,7 +82,7 @@ static void test_rmdir_of_what_another_host_deletes_while_queues_of_locks_are(vo
 /* /d is not empty, and what is in it is not told: rc. */
 static void check_rmdir_of_unlisted(int rc, int err)
 {
-    delete_node(&fs, NULL, inode_ref(fs.cache.table.root), "d", ENOTEMPTY);
+    call((struct op){ .kind = OP_RMDIR, .ino = INODE_ROOT, .name = "d" });
     answer_rc("delete /d", ZNOTEMPTY);
     answer_rc("names /d", rc);
     assert_int_equal(reply, err);
@@ -114,7 +110,7 @@ static void test_rmdir_of_what_may_not_be_listed(void **state)
 static void test_mkdir_that_somebody_has_done(void **state)
 {
     (void)state;
-    make_node(&fs, NULL, inode_ref(fs.cache.table.root), "d", INODE_DIR, true, NULL);
+    call((struct op){ .kind = OP_MKDIR, .ino = INODE_ROOT, .name = "d" });
     answer_rc("create /d", ZCONNECTIONLOSS);
     answer_rc("stat /d", ZNONODE);
     answer_rc("create /d", ZNODEEXISTS); /* perhaps by the first one */
@@ -127,12 +123,16 @@ static void test_mkdir_that_somebody_has_done(void **state)
 static void test_create_that_somebody_has_done(void **state)
 {
     (void)state;
-    const struct fuse_file_info fi = { .flags = O_RDONLY };
-    make_node(&fs, NULL, inode_ref(fs.cache.table.root), "n", INODE_FILE, false, &fi);
+    call((struct op){ .kind = OP_CREATE,
+                      .ino = INODE_ROOT,
+                      .name = "n",
+                      .has_file = true,
+                      .file.flags = O_RDONLY });
     answer_rc("create /n", ZCONNECTIONLOSS);
     answer_rc("stat /n", ZNONODE);
     answer_rc("create /n", ZCONNECTIONLOSS);
     answer_stat("stat /n", &anew);
+    set_connected(false);
     answer_rc("names /n", ZOPERATIONTIMEOUT);
     answer_rc("data /n", ZOPERATIONTIMEOUT);
     answer_rc("acl /n", ZOPERATIONTIMEOUT);
@@ -148,9 +148,9 @@ static void on_control_made(void *arg, int rc, struct inode *take_node)
 static void start_control(enum inode_kind kind, int *end)
 {
     const struct control_wish wish = {
-        .kind = kind, .ttl_ms = -1, .dir = fs.cache.table.root, .name = "e"
+        .kind = kind, .ttl_ms = -1, .dir = core->cache.table.root, .name = "e"
     };
-    control_create(&fs, &wish, NULL, on_control_made, end);
+    control_create(core, &wish, NULL, on_control_made, end);
     answer_rc("create /e", ZCONNECTIONLOSS);
 }
 
@@ -192,10 +192,10 @@ static void test_ephemeral_that_comes_too_late(void **state)
     (void)state;
     static const struct Stat ours = { .czxid = 9, .ephemeralOwner = 1 };
     const struct control_wish wish = {
-        .kind = INODE_CONTROL_EPHEMERAL, .ttl_ms = -1, .dir = fs.cache.table.root, .name = "e"
+        .kind = INODE_CONTROL_EPHEMERAL, .ttl_ms = -1, .dir = core->cache.table.root, .name = "e"
     };
     int end = NO_REPLY;
-    control_create(&fs, &wish, NULL, on_control_made, &end);
+    control_create(core, &wish, NULL, on_control_made, &end);
     answer_rc("create /e", ZOPERATIONTIMEOUT);
     assert_int_equal(end, ZOPERATIONTIMEOUT);
     answer_stat("stat /e", &ours);
@@ -237,6 +237,16 @@ static void test_container_of_which_nobody_knows(void **state)
     assert_int_equal(end, ZOPERATIONTIMEOUT);
 }
 
+static void rename_f(const char *to, unsigned flags)
+{
+    call((struct op){ .kind = OP_RENAME,
+                      .ino = INODE_ROOT,
+                      .name = "f",
+                      .new_dir = INODE_ROOT,
+                      .new_name = to,
+                      .flags = flags });
+}
+
 /* Up to the multi, in which f becomes g. */
 static void read_both_ends(void)
 {
@@ -251,9 +261,7 @@ static void read_both_ends(void)
 
 static void start_rename(void)
 {
-    struct fuse_lowlevel_ops ops;
-    ops_rename_fill(&ops);
-    ops.rename(NULL, INODE_ROOT, "f", INODE_ROOT, "g", 0);
+    rename_f("g", 0);
     read_both_ends();
     answer_rc("multi /g", ZCONNECTIONLOSS);
 }
@@ -292,9 +300,9 @@ static void test_rename_that_was_not_done(void **state)
 /* What is there after the rename, whoever asks for it, and in which order. */
 static void answer_all_after_rename(void)
 {
-    while (!list_is_empty(&questions)) {
-        char text[sizeof(((struct question *)0)->text)];
-        strcpy(text, list_entry(questions.next, struct question, link)->text);
+    while (next_question()) {
+        char text[128];
+        snprintf(text, sizeof(text), "%s", text_of(next_question()));
         if (strstr(text, " /f")) {
             answer_rc(text, ZNONODE);
         } else if (strncmp(text, "names", 5) == 0) {
@@ -312,46 +320,47 @@ static void test_rename_that_was_done_and_is_heard_of(void **state)
 {
     (void)state;
     start_rename();
-    refetch_on_watch(&fs, ZOO_DELETED_EVENT, "/f");
+    refetch_on_watch(core, ZOO_DELETED_EVENT, "/f");
     answer_all_after_rename();
     assert_int_equal(reply, 0);
     assert_false(is_there("/f"));
     assert_true(is_there("/g"));
-    assert_true(cache_is_covered(inode_find_path(&fs.cache.table, "/g")));
+    assert_true(cache_is_covered(core_find_path(core, "/g")));
 }
 
 /* Who looks at the directory is to hear of the next change, also if nobody looks the file up again. */
 static void test_renamed_file_is_watched_once_there_is_a_connection(void **state)
 {
     (void)state;
-    fs.cache.table.root->cover = (struct cover){ COVER_BOTH, COVER_ARMED };
+    core->cache.table.root->cover = (struct cover){ COVER_BOTH, COVER_ARMED };
     start_rename();
     answer_rc("data /f", ZNONODE);
     answer_data("data /g", &anew, "old");
+    set_connected(false);
     answer_rc("names /g", ZOPERATIONTIMEOUT);
     answer_rc("data /g", ZOPERATIONTIMEOUT);
     answer_rc("acl /g", ZOPERATIONTIMEOUT);
     assert_int_equal(reply, 0);
     expect_silence();
-    refetch_on_connected(&fs);
+    set_connected(true);
     answer_names("names /g", &anew, "");
     answer_data("data /g", &anew, "old");
     expect_silence();
-    assert_true(cache_is_covered(inode_find_path(&fs.cache.table, "/g")));
+    assert_true(cache_is_covered(core_find_path(core, "/g")));
 }
 
 /* Both ends are as they were, and then the lost multi is carried out. */
 static void test_rename_that_is_done_late(void **state)
 {
     (void)state;
-    fs.cache.table.root->cover = (struct cover){ COVER_BOTH, COVER_ARMED };
+    core->cache.table.root->cover = (struct cover){ COVER_BOTH, COVER_ARMED };
     start_rename();
     answer_data("data /f", &old, "old");
     answer_rc("data /g", ZNONODE);
     answer_all_after_rename();
     assert_int_equal(reply, 0);
     assert_false(is_there("/f"));
-    assert_true(cache_is_covered(inode_find_path(&fs.cache.table, "/g")));
+    assert_true(cache_is_covered(core_find_path(core, "/g")));
 }
 
 /* The same when f and g exchange their names: another exchange would undo the first. */
@@ -361,9 +370,7 @@ static void test_exchange_that_is_done_late(void **state)
     static const struct Stat g_old = { .czxid = 6, .mzxid = 6, .dataLength = 1 };
     static const struct Stat g_new = { .czxid = 6, .mzxid = 9, .version = 1, .dataLength = 3 };
     static const struct Stat f_new = { .czxid = 5, .mzxid = 9, .version = 3, .dataLength = 1 };
-    struct fuse_lowlevel_ops ops;
-    ops_rename_fill(&ops);
-    ops.rename(NULL, INODE_ROOT, "f", INODE_ROOT, "g", RENAME_EXCHANGE);
+    rename_f("g", RENAME_EXCHANGE);
     answer_data("data /f", &old, "old");
     answer_names("names /g", &g_old, "");
     answer_data("data /g", &g_old, "g");
@@ -375,8 +382,9 @@ static void test_exchange_that_is_done_late(void **state)
         answer_data("data /f", &f_new, "g");
         answer_data("data /g", &g_new, "old");
     }
-    while (!list_is_empty(&questions)) {
-        answer_rc(list_entry(questions.next, struct question, link)->text, ZOPERATIONTIMEOUT);
+    set_connected(false);
+    while (next_question()) {
+        answer_ask(next_question(), &(struct zkc_result){ .rc = ZOPERATIONTIMEOUT });
     }
     assert_int_equal(reply, 0);
 }
@@ -385,10 +393,8 @@ static void test_exchange_that_is_done_late(void **state)
 static void test_scratch_file_that_becomes_a_znode_late(void **state)
 {
     (void)state;
-    struct fuse_lowlevel_ops ops;
-    ops_rename_fill(&ops);
-    scratch_start(&fs, inode_find_path(&fs.cache.table, "/f"), "old", 3, 0);
-    ops.rename(NULL, INODE_ROOT, "f", INODE_ROOT, "g", RENAME_NOREPLACE);
+    scratch_start(core, core_find_path(core, "/f"), "old", 3, 0);
+    rename_f("g", RENAME_NOREPLACE);
     answer_rc("names /g", ZNONODE);
     answer_rc("data /g", ZNONODE);
     answer_rc("acl /g", ZNONODE);
@@ -412,18 +418,13 @@ static void test_rename_of_which_nobody_knows(void **state)
 /* f is renamed to a scratch file's name, and nothing follows: its multi is sent, and lost. */
 static void start_away(void)
 {
-    struct fuse_lowlevel_ops ops;
-    ops_rename_fill(&ops);
-    ops.rename(NULL, INODE_ROOT, "f", INODE_ROOT, "f~", 0);
+    rename_f("f~", 0);
     answer_data("data /f", &old, "old");
     answer_rc("names /f~", ZNONODE);
     answer_rc("data /f~", ZNONODE);
     answer_rc("acl /f~", ZNONODE);
     assert_int_equal(reply, 0);
-    int64_t wait_ms = 0;
-    fs_lock(&fs);
-    assert_true(away_start_next(&fs, &wait_ms));
-    fs_unlock(&fs);
+    pass_time(); /* its process has ended */
     answer_acl("acl /f", &old);
     answer_rc("multi /f~", ZCONNECTIONLOSS);
 }
@@ -433,7 +434,7 @@ static void finish_away(void)
     answer_names("names /f~", &anew, "");
     answer_data("data /f~", &anew, "old");
     answer_acl("acl /f~", &anew);
-    assert_int_equal(inode_find_path(&fs.cache.table, "/f~")->kind, INODE_FILE);
+    assert_int_equal(core_find_path(core, "/f~")->kind, INODE_FILE);
     expect_silence();
 }
 

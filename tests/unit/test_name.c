@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/name.h"
+#include "fusefs/core/base/name.h"
 
 static void test_names_that_zookeeper_takes_or_refuses(void **state)
 {

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fusefs/core/number.h"
+#include "fusefs/core/base/number.h"
 
 static void test_a_znode_has_one_number_on_every_mount(void **state)
 {

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/core/pass.h"
+#include "fusefs/core/file/pass.h"
 
 /* Of a file of 10 bytes that has changed since: who reads on at an offset after a story. */
 enum { LEN = 10, SOON_MS = PASS_OPEN_MS / 2, LATE_MS = PASS_OPEN_MS * 2 };

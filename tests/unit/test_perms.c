@@ -7,7 +7,8 @@
 
 #include <sys/stat.h>
 
-#include "fusefs/cache/perms.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
 static char digest[] = "digest";

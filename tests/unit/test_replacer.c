@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "fusefs/options/replacer.h"
+#include "fusefs/options/options.h"
+#include "fusefs/shell/replacer.h"
 
 static void test_programs_are_known_by_their_names(void **state)
 {

@@ -5,17 +5,11 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/core/cache.h"
-#include "fusefs/core/times.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/times.h"
 
 static struct cache cache;
 static struct inode *dir;
-static int64_t now_ms;
-
-static int64_t wall_ms(void)
-{
-    return now_ms;
-}
 
 static void on_change(void *owner, enum change change, struct inode *inode)
 {
@@ -49,8 +43,7 @@ static int set_up(void **state)
 {
     (void)state;
     cache_init(&cache, 7, 100, on_change, NULL);
-    cache.wall_ms = wall_ms;
-    now_ms = 5000;
+    cache.wall_ms = 5000;
     dir = look_up("/d", 1, 1000);
     return 0;
 }
@@ -89,7 +82,7 @@ static void test_directory_never_goes_back(void **state)
     assert_int_equal(mtime_of(dir), 1000);
     learn_names(names, 1, 11);
     assert_int_equal(mtime_of(dir), 5000);
-    now_ms = 2000; /* somebody has set the clock */
+    cache.wall_ms = 2000; /* somebody has set the clock */
     learn_names(names, 2, 12);
     assert_int_equal(mtime_of(dir), 5001);
 
@@ -110,7 +103,7 @@ static void test_a_time_that_was_set_lasts_until_the_data_change(void **state)
 {
     (void)state;
     const struct timespec old = { .tv_sec = -2, .tv_nsec = 500000001 };
-    assert_true(times_set(&cache.table, dir, NULL, &old, now_ms));
+    assert_true(times_set(&cache.table, dir, NULL, &old, cache.wall_ms));
     inode_unref(&cache.table, dir);
     dir = look_up("/d", 1, 1000);
     assert_int_equal(mtime_of(dir), -1500);
@@ -128,7 +121,7 @@ static void test_another_znode_of_that_name_has_its_own_times(void **state)
 {
     (void)state;
     const struct timespec old = { .tv_sec = 2 };
-    assert_true(times_set(&cache.table, dir, &old, &old, now_ms));
+    assert_true(times_set(&cache.table, dir, &old, &old, cache.wall_ms));
     uint64_t number = dir->number;
     inode_unref(&cache.table, dir);
     dir = look_up("/d", 30, 7000);

@@ -7,12 +7,12 @@ static const struct Stat stat_now = { .czxid = 5, .mzxid = 5, .pzxid = 5, .dataL
 static int set_up(void **state)
 {
     world_begin(state);
-    unwatch_start(&fs);
-    struct inode *file = inode_add(&fs.cache.table, fs.cache.table.root, "/f", INODE_FILE);
+    unwatch_start(core);
+    struct inode *file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_FILE);
     file->nlookup = 1;
     file->cover.own = COVER_BOTH;
-    inode_forget(&fs.cache.table, file, 1);
-    assert_null(inode_find_path(&fs.cache.table, "/f"));
+    inode_forget(&core->cache.table, file, 1);
+    assert_null(core_find_path(core, "/f"));
     pass_time();
     expect_silence(); /* who has looked often looks again */
     return 0;
@@ -20,9 +20,9 @@ static int set_up(void **state)
 
 static struct inode *look_again(void)
 {
-    struct inode *file = inode_add(&fs.cache.table, fs.cache.table.root, "/f", INODE_UNKNOWN);
+    struct inode *file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
-    fetch_value(&fs, file, NULL, NULL);
+    fetch_value(core, file, NULL, NULL);
     return file;
 }
 
@@ -53,13 +53,13 @@ static void test_who_comes_back_while_they_are_removed_looks_again(void **state)
     (void)state;
     pass_time();
     struct inode *file = look_again();
-    struct question *removal = list_entry(list_pop_front(&questions), struct question, link);
-    assert_string_equal(removal->text, "unwatch /f");
+    struct ask *removal = next_question();
+    assert_string_equal(text_of(removal), "unwatch /f");
+    list_remove(&removal->link);
     answer_data("data /f", &stat_now, "ab");
     answer_names("names /f", &stat_now, "");
     assert_int_equal(file->cover.own, COVER_BOTH);
-    removal->done(removal->arg, &(struct zkc_result){ .rc = ZOK });
-    free(removal);
+    answer_ask(removal, &(struct zkc_result){ .rc = ZOK });
     answer_data("data /f", &stat_now, "ab");
     answer_names("names /f", &stat_now, ""); /* for the watch that is gone */
     answer_names("names /f", &stat_now, ""); /* for the new data */

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "fusefs/core/value.h"
+#include "fusefs/core/base/value.h"
 #include "tests/lib/alloc_fault.h"
 
 static void test_bytes_stay_while_somebody_holds_them(void **state)

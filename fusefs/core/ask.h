@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_ASK_H
+#define FUSEFS_CORE_ASK_H
+
+/*
+ * Asks the ensemble, from inside a step. Each function adds one ask to the step's moves, and means what the function of the same
+ * name in fusefs/zkc/zkc.h does. done gets the answer in a later step, never before the function has returned; NULL: nobody
+ * wants it. Asks are sent, and answered, in the order in which they were made.
+ *
+ * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the answer.
+ *
+ * A change has an asker: the request that waits for it, and may call it back for as long as nothing of it has been sent
+ * (request.h). The answer is ZKC_WITHDRAWN then. NULL: nobody can call it back. The asker has to outlive the ask.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "fusefs/core/base/ensemble.h"
+
+struct ACL_vector;
+struct ask;
+struct core;
+struct request;
+
+void ask_get(struct core *core, const char *path, unsigned flags, zkc_done_fn done, void *arg);
+void ask_exists(struct core *core, const char *path, unsigned flags, zkc_done_fn done, void *arg);
+void ask_children(struct core *core, const char *path, unsigned flags, zkc_done_fn done, void *arg);
+void ask_get_acl(struct core *core, const char *path, unsigned flags, zkc_done_fn done, void *arg);
+
+void ask_set(struct core *core, const char *path, const void *data, int len, int version,
+             struct request *asker, zkc_done_fn done, void *arg);
+void ask_set_acl(struct core *core, const char *path, const struct ACL_vector *acl, int version,
+                 struct request *asker, zkc_done_fn done, void *arg);
+/* Creates a persistent znode with the ACL of new znodes. */
+void ask_create(struct core *core, const char *path, const void *data, int len,
+                struct request *asker, zkc_done_fn done, void *arg);
+/* Creates one of another mode. ttl_ms is -1 unless that has a time to live. */
+void ask_create_mode(struct core *core, const char *path, const void *data, int len, int mode,
+                     int64_t ttl_ms, struct request *asker, zkc_done_fn done, void *arg);
+void ask_delete(struct core *core, const char *path, int version, struct request *asker,
+                zkc_done_fn done, void *arg);
+void ask_multi(struct core *core, const struct zkc_step *steps, int count, struct request *asker,
+               zkc_done_fn done, void *arg);
+
+void ask_unwatch(struct core *core, const char *path, bool data, bool children, zkc_done_fn done,
+                 void *arg);
+void ask_watch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg);
+void ask_unwatch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg);
+void ask_thin_watches(struct core *core, const char *path, const char *const *names, size_t count,
+                      zkc_done_fn done, void *arg);
+
+/* Calls the change with this id back, if it still waits for a connection. */
+void ask_withdraw(struct core *core, uint64_t id);
+
+/* Calls fn once delay_ms have passed; earlier, with is_due false, if the session is closed. */
+void ask_wake(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
+
+/* Hands the answer to whoever has asked, and frees the ask. For mount_step. */
+void ask_on_answer(struct ask *take, const struct zkc_result *result);
+
+#endif

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/base/acl_text.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/buf.h"
+#include "common/try_alloc.h"
+
+/* In zkCli's order. */
+static const struct {
+    char letter;
+    int perm;
+} letters[] = { { 'c', 4 }, { 'd', 8 }, { 'r', 1 }, { 'w', 2 }, { 'a', 16 } };
+
+enum { LETTER_COUNT = sizeof(letters) / sizeof(letters[0]) };
+
+/* A line's two colons and its end. */
+enum { LINE_EXTRA_BYTES = 3 };
+
+int acl_print(const struct ACL_vector *acl, struct buf *out)
+{
+    size_t bytes = 1; /* printf's NUL */
+    for (int i = 0; acl && i < acl->count; i++) {
+        const struct Id *id = &acl->data[i].id;
+        bytes += strlen(id->scheme) + strlen(id->id) + LETTER_COUNT + LINE_EXTRA_BYTES;
+    }
+    if (!buf_try_reserve(out, bytes)) {
+        return -ENOMEM;
+    }
+    for (int i = 0; acl && i < acl->count; i++) {
+        const struct ACL *entry = &acl->data[i];
+        buf_printf(out, "%s:%s:", entry->id.scheme, entry->id.id);
+        for (size_t k = 0; k < LETTER_COUNT; k++) {
+            if (entry->perms & letters[k].perm) {
+                buf_append(out, &letters[k].letter, 1);
+            }
+        }
+        buf_append(out, "\n", 1);
+    }
+    return 0;
+}
+
+static int perms_parse(const char *text, size_t len, int32_t *out)
+{
+    int32_t perms = 0;
+    for (size_t i = 0; i < len; i++) {
+        size_t k = 0;
+        while (k < LETTER_COUNT && letters[k].letter != text[i]) {
+            k++;
+        }
+        if (k == LETTER_COUNT) {
+            return -EINVAL;
+        }
+        perms |= letters[k].perm;
+    }
+    *out = perms;
+    return 0;
+}
+
+static int entry_init(struct ACL *out, const char *scheme, size_t scheme_len, const char *id,
+                      size_t id_len, int32_t perms)
+{
+    out->perms = perms;
+    out->id.scheme = try_strndup(scheme, scheme_len);
+    out->id.id = try_strndup(id, id_len);
+    if (out->id.scheme && out->id.id) {
+        return 0;
+    }
+    free(out->id.scheme);
+    free(out->id.id);
+    return -ENOMEM;
+}
+
+static int entry_parse(const char *line, size_t len, struct ACL *out)
+{
+    const char *first = memchr(line, ':', len);
+    const char *last = memrchr(line, ':', len);
+    if (!first || first == last || first == line) {
+        return -EINVAL;
+    }
+    int32_t perms = 0;
+    int err = perms_parse(last + 1, (size_t)(line + len - last - 1), &perms);
+    return err ? err
+               : entry_init(out, line, (size_t)(first - line), first + 1,
+                            (size_t)(last - first - 1), perms);
+}
+
+/* One more entry, which is not counted yet; 0 or -ENOMEM. */
+static int make_room(struct ACL_vector *acl)
+{
+    struct ACL *data = try_realloc(acl->data, ((size_t)acl->count + 1) * sizeof(acl->data[0]));
+    acl->data = data ? data : acl->data;
+    return data ? 0 : -ENOMEM;
+}
+
+int acl_parse(const char *text, size_t len, struct ACL_vector *out)
+{
+    struct ACL_vector acl = { 0, NULL };
+    int err = memchr(text, '\0', len) ? -EINVAL : 0;
+    for (size_t at = 0; !err && at < len;) {
+        const char *end = memchr(text + at, '\n', len - at);
+        size_t line_len = end ? (size_t)(end - text) - at : len - at;
+        if (line_len > 0) {
+            err = make_room(&acl);
+            err = err ? err : entry_parse(text + at, line_len, &acl.data[acl.count]);
+            acl.count += err == 0;
+        }
+        at += line_len + 1;
+    }
+    if (err || acl.count == 0) {
+        acl_free(&acl);
+        return err ? err : -EINVAL;
+    }
+    *out = acl;
+    return 0;
+}
+
+void acl_free(struct ACL_vector *acl)
+{
+    for (int i = 0; i < acl->count; i++) {
+        free(acl->data[i].id.scheme);
+        free(acl->data[i].id.id);
+    }
+    free(acl->data);
+    *acl = (struct ACL_vector){ 0, NULL };
+}
+
+int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out)
+{
+    struct ACL_vector copy = { 0, try_calloc((size_t)acl->count, sizeof(struct ACL)) };
+    int err = copy.data ? 0 : -ENOMEM;
+    while (!err && copy.count < acl->count) {
+        const struct ACL *from = &acl->data[copy.count];
+        err = entry_init(&copy.data[copy.count], from->id.scheme, strlen(from->id.scheme),
+                         from->id.id, strlen(from->id.id), from->perms);
+        copy.count += err == 0;
+    }
+    if (err) {
+        acl_free(&copy);
+    } else {
+        *out = copy;
+    }
+    return err;
+}
+
+bool acl_is_equal(const struct ACL_vector *a, const struct ACL_vector *b)
+{
+    bool is_equal = a->count == b->count;
+    for (int i = 0; is_equal && i < a->count; i++) {
+        is_equal = a->data[i].perms == b->data[i].perms &&
+                   strcmp(a->data[i].id.scheme, b->data[i].id.scheme) == 0 &&
+                   strcmp(a->data[i].id.id, b->data[i].id.id) == 0;
+    }
+    return is_equal;
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_BASE_LOST_H
+#define FUSEFS_CORE_BASE_LOST_H
+
+/*
+ * What has become of a change whose answer was lost with the connection. Its znode is read back:
+ *
+ *      as it was            it has not been done, and is sent again
+ *      as it was to be      it has been done
+ *      otherwise            it has failed, if that is certain; else nobody can tell: ZSYSTEMERROR, which is EIO
+ *
+ * The lost request may still be carried out after that: what is sent again is refused then, and read back once more. Pure.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+struct Stat;
+
+enum lost_kind {
+    LOST_ENSURE, /* a create; a znode that is there is ZNODEEXISTS, whoever has made it */
+    LOST_CLAIM,  /* a create that has to tell who has made it, as O_EXCL and mkdir have */
+    LOST_CREATE, /* a create with bytes by which it is known again */
+    LOST_SET,    /* a setData */
+    LOST_DELETE,
+};
+
+/* The change as it was sent. */
+struct lost_change {
+    enum lost_kind kind;
+    int32_t version;   /* set, delete: only of that version; -1: of any */
+    int64_t mzxid;     /* of the znode before; 0: there was none, or it is not known */
+    int64_t czxid;     /* delete: of the life that is to end; 0: not known */
+    const void *bytes; /* create, set; not owned */
+    int len;           /* of them; -1: null data */
+    int resent;        /* how often it was sent again */
+    bool is_looking;   /* lost_step's: the next answer is what was read of its znode */
+};
+
+/* How often that is done. */
+enum { LOST_RESEND_MAX = 3 };
+
+/* Like no rc of libzookeeper. */
+enum { LOST_AGAIN = 1, LOST_LOOK };
+
+/* Returns what has become of the change, by what was read back of its znode: rc, the Stat if rc is ZOK, and the data if the
+ * change has bytes.
+ *
+ *      ZOK           it has been done
+ *      LOST_AGAIN    it has not been done, and is to be sent again. That is counted, and a setData is then for the version
+ *                    that is there now, so that it cannot be done twice
+ *      else          it has failed: ZNONODE, ZBADVERSION, or ZSYSTEMERROR if nobody can tell */
+int lost_settle(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len);
+
+/* Returns what is next after an answer to the change. LOST_LOOK: its znode is to be read, and the answer to that to be given
+ * here, too. LOST_AGAIN: it is to be sent again. Anything else is its outcome. */
+int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len);
+
+/* Whether this answer leaves open if the change was done: there was none, or it is refused because of what an earlier
+ * sending may have done. */
+bool lost_is_open(const struct lost_change *c, int rc);
+
+/* Whether there was no answer, so that it is open if anything was done. */
+bool lost_is_unknown(int rc);
+
+/* For a change that is made by looking first, and then only to the version that was seen: whether this answer leads back
+ * to the look, which shows what is still to be done. */
+bool lost_looks_again(int rc);
+
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_BASE_SCRATCH_PATTERN_H
+#define FUSEFS_CORE_BASE_SCRATCH_PATTERN_H
+
+/* Which names are those of scratch files, by the list of option scratch=. PURE. */
+#include <stdbool.h>
+
+/* Shell patterns, each but the last followed by a colon. See docs/mount.md for whose names they are. */
+#define SCRATCH_PATTERNS                                                                           \
+    ".*.sw?:.*.swpx:4913:*~:.#*:#*#:*.tmp:.goutputstream-*:config.lock:.gitconfig.lock:"           \
+    "sed??????:XX??????:.*.??????"
+
+/* Those among them that stay for as long as an editor is at work, and tell others on this host of that: swap files, lock
+ * files and what emacs saves by itself. */
+#define SCRATCH_SESSION_PATTERNS ".*.sw?:.*.swpx:.#*:#*#"
+
+/* Those that only the program which made them goes on with. The others are renamed by the next command of a script, too. */
+#define SCRATCH_OWN_PATTERNS "*~:.goutputstream-*:config.lock:.gitconfig.lock"
+
+/* Whether one of the patterns matches. One that ends in ?????? stands for what mkstemp(3) makes up: it
+ * matches only what is created as mkstemp does, since any word of six letters would fit. */
+bool scratch_pattern_match(const char *patterns, const char *name, bool is_mkstemp);
+
+/* The name of the file that a scratch file of this name is about, by the habits of those programs: f~, f.tmp, #f#, .f.swp
+ * and .f.AbCdEf are about f. Owned; NULL: the name says none. */
+char *scratch_pattern_origin(const char *name);
+
+#endif

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/control/control.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/stats.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+static const struct {
+    const char *name;
+    enum inode_kind kind;
+    bool root_only;
+} files[] = {
+    { "acl", INODE_CONTROL_ACL, false },
+    { "container", INODE_CONTROL_CONTAINER, false },
+    { "data", INODE_CONTROL_DATA, false },
+    { "ephemeral", INODE_CONTROL_EPHEMERAL, false },
+    { "ephemeral-sequential", INODE_CONTROL_EPHEMERAL_SEQUENTIAL, false },
+    { "lock", INODE_CONTROL_LOCK, false },
+    { "sequential", INODE_CONTROL_SEQUENTIAL, false },
+    { "service", INODE_CONTROL_SERVICE, false },
+    { "stat", INODE_CONTROL_STAT, false },
+    { "ttl", INODE_CONTROL_TTL, false },
+    { "session", INODE_CONTROL_SESSION, true },
+    { "stats", INODE_CONTROL_STATS, true },
+};
+
+/* The most that ZooKeeper's encoding of a TTL has room for. */
+#define TTL_MS_MAX INT64_C(0xffffffffff)
+
+enum { FILE_COUNT = sizeof(files) / sizeof(files[0]) };
+
+const char *control_file_name(const struct inode *dir, size_t index)
+{
+    if (dir->kind != INODE_CONTROL_DIR) {
+        return NULL;
+    }
+    bool is_root = !dir->parent->parent;
+    return index < FILE_COUNT && (is_root || !files[index].root_only) ? files[index].name : NULL;
+}
+
+bool control_is_name(const struct core *core, const struct inode *dir, const char *name)
+{
+    return dir->kind == INODE_DIR && core->options->control != FUSEFS_CONTROL_OFF &&
+           strcmp(name, core->options->control_name) == 0;
+}
+
+static struct inode *get_child(struct core *core, struct inode *dir, const char *name,
+                               enum inode_kind kind)
+{
+    list_for_each (l, &dir->kids) {
+        struct inode *kid = list_entry(l, struct inode, sibling);
+        if (kid->kind == kind && !kid->dead && strcmp(inode_name(kid), name) == 0) {
+            return kid;
+        }
+    }
+    char *path = name_join(dir->path, name);
+    struct inode *kid = inode_add(&core->cache.table, dir, path, kind);
+    free(path);
+    return kid;
+}
+
+struct inode *control_get_dir(struct core *core, struct inode *dir)
+{
+    return dir->control ? dir->control
+                        : get_child(core, dir, core->options->control_name, INODE_CONTROL_DIR);
+}
+
+int64_t control_ttl_ms(const char *name)
+{
+    int64_t seconds = 0;
+    for (const char *p = name; *p; p++) {
+        if (*p < '0' || *p > '9' || *name == '0' || seconds > TTL_MS_MAX / 1000) {
+            return 0;
+        }
+        seconds = seconds * 10 + (*p - '0');
+    }
+    return seconds <= TTL_MS_MAX / 1000 ? seconds * 1000 : 0;
+}
+
+struct inode *control_get_file(struct core *core, struct inode *control_dir, const char *name)
+{
+    if (control_dir->kind == INODE_CONTROL_TTL && control_ttl_ms(name) > 0) {
+        return get_child(core, control_dir, name, INODE_CONTROL_TTL_SECONDS);
+    }
+    if (control_dir->kind != INODE_CONTROL_DIR) {
+        return NULL;
+    }
+    bool is_root = !control_dir->parent->parent;
+    for (size_t i = 0; i < FILE_COUNT; i++) {
+        if (strcmp(files[i].name, name) == 0 && (is_root || !files[i].root_only)) {
+            return get_child(core, control_dir, name, files[i].kind);
+        }
+    }
+    return NULL;
+}
+
+/* ---- what the shell prints ------------------------------------------------------------------------------------------ */
+
+static void measure(const struct core *core, struct gauges *g)
+{
+    const struct inode_table *t = &core->cache.table;
+    *g = (struct gauges){ .inodes = t->count,
+                          .value_bytes = t->value_bytes,
+                          .scratch_files = t->scratch_count,
+                          .scratch_bytes = t->scratch_bytes,
+                          .notices = core->notices.count };
+    list_for_each (l, &t->all) {
+        const struct inode *inode = list_entry(l, struct inode, all);
+        g->data_watches += cover_has_data(inode->cover);
+        g->child_watches += cover_has_kids(inode->cover);
+        list_for_each (k, &inode->handles) {
+            g->handles++;
+        }
+    }
+}
+
+struct report *control_report(const struct core *core, struct inode *file)
+{
+    struct report *report = xcalloc(1, sizeof(*report));
+    if (file->kind == INODE_CONTROL_STAT) {
+        report->of = REPORT_OF_STAT;
+        report->stat = inode_owner(file)->stat;
+    } else if (file->kind == INODE_CONTROL_SESSION) {
+        report->of = REPORT_OF_SESSION;
+    } else {
+        report->of = REPORT_OF_STATS;
+        report->stats = core->stats;
+        measure(core, &report->gauges);
+    }
+    return report;
+}

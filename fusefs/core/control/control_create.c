@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/control/control_create.h"
+
+#include <stdlib.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control_gone.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+struct creation {
+    struct core *core;
+    struct request *asker; /* may be NULL */
+    control_created_fn done;
+    void *arg;
+    enum inode_kind kind;
+    int64_t ttl_ms;
+    struct inode *dir;   /* referenced */
+    struct inode *node;  /* referenced and held, once it is made */
+    struct value *value; /* counted; NULL: none */
+    char *name;          /* owned; as it was given */
+    char *path;          /* owned; in dir */
+    struct lost_change change;
+};
+
+bool control_is_sequential(enum inode_kind kind)
+{
+    return kind == INODE_CONTROL_SEQUENTIAL || kind == INODE_CONTROL_EPHEMERAL_SEQUENTIAL;
+}
+
+static bool is_ephemeral(enum inode_kind kind)
+{
+    return kind == INODE_CONTROL_EPHEMERAL || kind == INODE_CONTROL_SERVICE ||
+           kind == INODE_CONTROL_EPHEMERAL_SEQUENTIAL;
+}
+
+int64_t control_session(enum inode_kind kind, const struct inode *node)
+{
+    return is_ephemeral(kind) ? node->stat.ephemeralOwner : 0;
+}
+
+static int create_mode(enum inode_kind kind)
+{
+    switch (kind) {
+    case INODE_CONTROL_EPHEMERAL:
+    case INODE_CONTROL_SERVICE:
+        return ZOO_EPHEMERAL;
+    case INODE_CONTROL_SEQUENTIAL:
+        return ZOO_PERSISTENT_SEQUENTIAL;
+    case INODE_CONTROL_EPHEMERAL_SEQUENTIAL:
+        return ZOO_EPHEMERAL_SEQUENTIAL;
+    case INODE_CONTROL_CONTAINER:
+        return ZOO_CONTAINER;
+    default:
+        return ZOO_PERSISTENT_WITH_TTL;
+    }
+}
+
+static void create_send(struct creation *c);
+
+/* ---- its end --------------------------------------------------------------------------------------------------- */
+
+void control_let_go(struct core *core, struct inode *take_node, int64_t session_id)
+{
+    if (--take_node->holders == 0 && session_id != 0) {
+        control_gone(core, take_node, session_id);
+    }
+    core_unref(core, take_node);
+}
+
+static void create_end(struct creation *c, int rc)
+{
+    struct core *core = c->core;
+    struct inode *node = c->node;
+    if (rc != ZOK && node) {
+        control_let_go(core, node, control_session(c->kind, node));
+        node = NULL;
+    } else if (lost_is_unknown(rc) && is_ephemeral(c->kind)) {
+        control_forsake(core, c->dir, c->name, control_is_sequential(c->kind));
+    }
+    c->done(c->arg, rc, node);
+    core_unref(core, c->dir);
+    value_unref(c->value);
+    free(c->name);
+    free(c->path);
+    free(c);
+}
+
+/* ---- the znode is there ---------------------------------------------------------------------------------------- */
+
+static void on_node_known(void *arg, int rc)
+{
+    create_end(arg, rc == ZNOAUTH ? ZOK : rc); /* it may be made by who may not read it */
+}
+
+/* The znode of that name exists, and is ours. */
+static void learn_node(struct creation *c, const char *name, const struct Stat *stat)
+{
+    struct core *core = c->core;
+    enum inode_kind kind = c->kind == INODE_CONTROL_CONTAINER ? INODE_DIR : INODE_FILE;
+    c->node = inode_ref(cache_made(&core->cache, c->dir, name, stat, kind));
+    c->node->holders++; /* before any later answer of the session can find it unheld */
+    fetch_node(core, c->node, on_node_known, c);
+}
+
+/* ---- it may be there ------------------------------------------------------------------------------------------- */
+
+/* Sends it again if rc is ZOK: nothing is in the way any more. */
+static void create_again(void *arg, int rc)
+{
+    struct creation *c = arg;
+    if (rc == ZOK && c->change.resent++ < LOST_RESEND_MAX) {
+        create_send(c);
+    } else {
+        create_end(c, rc == ZOK ? ZCONNECTIONLOSS : rc);
+    }
+}
+
+static void on_remains_deleted(void *arg, const struct zkc_result *result)
+{
+    bool may_be_gone = result->rc == ZNONODE || lost_looks_again(result->rc);
+    create_again(arg, may_be_gone ? ZOK : result->rc);
+}
+
+/* The name is taken, or may be: by the remains of an earlier try, or of a descriptor that was closed a moment
+ * ago. What this session owns and nobody holds makes way; adopting it instead would hand it to a deletion
+ * that is on its way. */
+static void on_looked_for(void *arg, const struct zkc_result *result)
+{
+    struct creation *c = arg;
+    if (result->rc != ZOK) {
+        create_again(c, result->rc == ZNONODE ? ZOK : result->rc);
+    } else if (!is_ephemeral(c->kind)) {
+        create_end(c, ZSYSTEMERROR); /* nothing tells who has made it */
+    } else if (result->stat->ephemeralOwner != c->core->session.id ||
+               control_is_held(c->core, c->path)) {
+        create_end(c, ZNODEEXISTS);
+    } else {
+        ask_delete(c->core, c->path, result->stat->version, c->asker, on_remains_deleted, c);
+    }
+}
+
+static void settle(struct creation *c)
+{
+    struct core *core = c->core;
+    if (!control_is_sequential(c->kind)) {
+        ask_exists(core, c->path, 0, on_looked_for, c);
+    } else if (is_ephemeral(c->kind)) {
+        control_sweep(core, c->dir, c->name, create_again, c);
+    } else {
+        create_end(c, ZCONNECTIONLOSS); /* nothing tells which of many numbers would be ours */
+    }
+}
+
+/* ---- the request ----------------------------------------------------------------------------------------------- */
+
+static void on_created(void *arg, const struct zkc_result *result)
+{
+    struct creation *c = arg;
+    bool may_make_way = result->rc == ZNODEEXISTS && is_ephemeral(c->kind);
+    if (lost_is_open(&c->change, result->rc) || may_make_way) {
+        settle(c);
+    } else if (result->rc != ZOK) {
+        create_end(c, result->rc);
+    } else {
+        learn_node(c, name_base(result->name), result->stat);
+    }
+}
+
+static void create_send(struct creation *c)
+{
+    int len = c->value ? (int)c->value->len : c->kind == INODE_CONTROL_CONTAINER ? -1 : 0;
+    ask_create_mode(c->core, c->path, c->value ? c->value->bytes : "", len, create_mode(c->kind),
+                    c->ttl_ms, c->asker, on_created, c);
+}
+
+void control_create(struct core *core, const struct control_wish *wish, struct request *asker,
+                    control_created_fn done, void *arg)
+{
+    struct creation *c = xcalloc(1, sizeof(*c));
+    c->core = core;
+    c->asker = asker;
+    c->done = done;
+    c->arg = arg;
+    c->kind = wish->kind;
+    c->ttl_ms = wish->ttl_ms;
+    c->value = wish->value ? value_ref(wish->value) : NULL;
+    c->name = xstrdup(wish->name);
+    c->change.kind = LOST_CLAIM;
+    c->dir = inode_ref(wish->dir);
+    c->path = name_join(c->dir->path, wish->name);
+    create_send(c);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_CONTROL_CONTROL_CREATE_H
+#define FUSEFS_CORE_CONTROL_CONTROL_CREATE_H
+
+/*
+ * The request behind a name in the control directory (control_make.h): one create, certainty about its outcome also if the
+ * connection was lost under it, and a look at what was made. An ephemeral znode that this session owns and that nobody holds
+ * makes way: it is what an earlier try, or a descriptor that was closed a moment ago, has left.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fusefs/core/tree/inode.h"
+
+struct core;
+struct request;
+struct value;
+
+/* What is to be made. */
+struct control_wish {
+    enum inode_kind kind; /* of the control directory's directory in which the name was created */
+    int64_t ttl_ms;       /* -1: none */
+    struct inode *dir;    /* where the znode is to be */
+    const char *name;     /* without the digits that ZooKeeper adds */
+    struct value *value;  /* its first data; NULL: none */
+};
+
+/* Takes the outcome: ZOK, or the rc of what failed. With ZOK it gets the znode's inode with a reference, and with its holders
+ * counted up by one (inode.h); control_made_bear takes both over. This kernel has not been told of the znode yet, and may have
+ * been told that there is nothing of the name. */
+typedef void (*control_created_fn)(void *arg, int rc, struct inode *take_node);
+
+/* Creates the znode, and calls done in a later step. All that the wish points to is copied or referenced. asker: see ask.h. */
+void control_create(struct core *core, const struct control_wish *wish, struct request *asker,
+                    control_created_fn done, void *arg);
+
+/* Gives the reference and the hold back. The end of the last holder deletes an ephemeral znode of that session; 0: it is none. */
+void control_let_go(struct core *core, struct inode *take_node, int64_t session_id);
+
+/* Returns the session that a znode of that kind lives in; 0: it outlives sessions. */
+int64_t control_session(enum inode_kind kind, const struct inode *node);
+
+/* Whether ZooKeeper adds digits to the name. */
+bool control_is_sequential(enum inode_kind kind);
+
+#endif

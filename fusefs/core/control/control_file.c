@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/control/control_file.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/buf.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control.h"
+#include "fusefs/core/control/control_made.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/commit_acl.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/poll.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+/* Opens the file with this text, and answers. */
+static void reply_text(struct request *r, struct inode *inode, const struct handle_ops *ops,
+                       const void *text, size_t len, struct fuse_file_info fi)
+{
+    struct value *value = value_new(text, len, 0, 0);
+    if (!value) {
+        reply_err(r, ENOMEM);
+        return;
+    }
+    bool is_lock = inode->kind == INODE_CONTROL_LOCK;
+    struct handle *h =
+        handle_new(r->core, inode, is_lock ? inode_owner(inode) : inode, fi.flags, r->thread);
+    h->value = value;
+    h->is_text = true;
+    h->ops = ops;
+    poll_mark_seen(h);
+    inode->told = h->seen;
+    fi.direct_io = 1;
+    fi.noflush =
+        !ops_is_for_writing(&fi) && !is_lock; /* its close ends the process's fcntl locks */
+    ops_reply_open(r, h, &fi);
+}
+
+/* ---- stat, session, stats ---------------------------------------------------------------------------------------------- */
+
+struct text_read {
+    struct request r;
+    struct handle *handle; /* referenced */
+    size_t size;
+    off_t offset;
+};
+
+static void on_printed(struct core *core, const struct move *m, int err)
+{
+    struct text_read *t = m->arg;
+    struct value *value = value_new(m->text, m->number, 0, 0);
+    (void)core;
+    (void)err; /* there is none */
+    if (!value) {
+        reply_err(&t->r, ENOMEM);
+    } else {
+        value_unref(t->handle->value);
+        t->handle->value = value;
+    }
+    if (request_is_open(&t->r)) {
+        ops_reply_read(&t->r, t->handle, t->size, t->offset);
+    }
+    handle_unref(t->handle);
+    free(t);
+}
+
+static void text_read(struct request *r, struct handle *h, const struct op *op)
+{
+    if (op->offset != 0 && !h->is_fresh) {
+        ops_reply_read(r, h, op->size, op->offset);
+        return;
+    }
+    struct text_read *t = request_keep(r, sizeof(*t), REQUEST_READS);
+    if (!t) {
+        return;
+    }
+    t->handle = handle_ref(h);
+    t->size = op->size;
+    t->offset = op->offset;
+    poll_mark_seen(h); /* before: what changes meanwhile is news */
+    move_add(r->core, &(struct move){ .kind = MOVE_PRINT,
+                                      .more = control_report(r->core, h->inode),
+                                      .report = REPORT_ALWAYS,
+                                      .done = on_printed,
+                                      .arg = t });
+}
+
+static const struct handle_ops text_ops = { .read = text_read };
+
+/* ---- acl --------------------------------------------------------------------------------------------------------------- */
+
+struct acl_flush {
+    struct request r;
+    struct handle *handle; /* referenced */
+};
+
+static void on_acl_committed(void *arg, int err)
+{
+    struct acl_flush *f = arg;
+    f->handle->is_dirty = f->handle->is_dirty || err != 0;
+    move_drop_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
+    reply_err(&f->r, err);
+    handle_unref(f->handle);
+    free(f);
+}
+
+/* Parses what the file contains: 0, ENOMEM or EINVAL. */
+static int parse_written(const struct handle *h, struct ACL_vector *out)
+{
+    struct buf text = BUF_EMPTY;
+    size_t old_len = h->is_append && h->value ? h->value->len : 0;
+    if (!buf_try_reserve(&text, old_len + h->len)) {
+        return ENOMEM;
+    }
+    if (old_len > 0) {
+        buf_append(&text, h->value->bytes, old_len);
+    }
+    buf_append(&text, h->data, h->len);
+    int err = -acl_parse((const char *)buf_head(&text), buf_readable(&text), out);
+    buf_fini(&text);
+    return err;
+}
+
+static void acl_flush(struct request *r, struct handle *h)
+{
+    /* A shell closes a duplicate between truncating and writing. */
+    bool has_text = h->is_dirty && !h->only_truncated && !h->spoiled;
+    struct ACL_vector acl = { 0, NULL };
+    int err = has_text ? parse_written(h, &acl) : h->spoiled;
+    if (!has_text || err) {
+        reply_err(r, err);
+        return;
+    }
+    struct acl_flush *f = request_keep(r, sizeof(*f), REQUEST_CHANGES);
+    if (f) {
+        h->is_dirty = false;
+        f->handle = handle_ref(h);
+        commit_acl(&f->r, inode_owner(h->inode), &acl, true, on_acl_committed, f);
+    }
+    acl_free(&acl);
+}
+
+static void acl_release(struct handle *h)
+{
+    h->is_dirty = false; /* close has said why */
+}
+
+static const struct handle_ops acl_ops = { .flush = acl_flush, .release = acl_release };
+
+/* ---- lock -------------------------------------------------------------------------------------------------------------- */
+
+static void lock_write(struct request *r, struct handle *h, const struct op *op)
+{
+    (void)op;
+    reply_err(r, handle_is_lock_in_order(h) ? EPERM : EIO);
+}
+
+/* An empty file to lock the directory by; fcntl's exclusive lock wants it open for write. */
+static const struct handle_ops lock_ops = { .write = lock_write };
+
+/* ---- open -------------------------------------------------------------------------------------------------------------- */
+
+struct text_open {
+    struct request r;
+    struct inode *inode; /* referenced */
+    struct fuse_file_info fi;
+};
+
+static void text_open_end(struct text_open *o, int err, const struct handle_ops *ops,
+                          const void *text, size_t len)
+{
+    if (err) {
+        reply_err(&o->r, err);
+    } else if (request_is_open(&o->r)) {
+        reply_text(&o->r, o->inode, ops, text, len, o->fi);
+    }
+    core_unref(o->r.core, o->inode);
+    free(o);
+}
+
+static void on_stat_known(void *arg, int rc)
+{
+    text_open_end(arg, errno_of_inode(rc), &text_ops, NULL, 0);
+}
+
+static void on_acl_read(void *arg, const struct zkc_result *result)
+{
+    struct text_open *o = arg;
+    struct buf text = BUF_EMPTY;
+    fetch_learn_acl(o->r.core, inode_owner(o->inode), result);
+    int err = result->rc == ZOK ? -acl_print(result->acl, &text) : errno_of_inode(result->rc);
+    text_open_end(o, err, &acl_ops, buf_head(&text), buf_readable(&text));
+    buf_fini(&text);
+}
+
+static void open_asking(struct request *r, const struct op *op, struct inode *inode)
+{
+    struct text_open *o = request_keep(r, sizeof(*o), REQUEST_READS);
+    if (!o) {
+        return;
+    }
+    o->inode = inode_ref(inode);
+    o->fi = op->file;
+    if (inode->kind == INODE_CONTROL_ACL) {
+        ask_get_acl(r->core, inode_owner(inode)->path, 0, on_acl_read, o);
+    } else {
+        fetch_node(r->core, inode_owner(inode), on_stat_known, o);
+    }
+}
+
+static int open_gate(const struct core *core, const struct inode *inode,
+                     const struct fuse_file_info *fi)
+{
+    if (!ops_is_for_writing(fi) || inode->kind == INODE_CONTROL_LOCK) {
+        return 0;
+    }
+    return inode->kind == INODE_CONTROL_ACL ? ops_open_write_gate(core) : EACCES;
+}
+
+void control_open(struct request *r, const struct op *op, struct inode *inode)
+{
+    if (inode->kind == INODE_CONTROL_MADE) {
+        control_made_reopen(r, op, inode);
+        return;
+    }
+    int err = open_gate(r->core, inode, &op->file);
+    bool has_old_stat = inode->kind == INODE_CONTROL_STAT &&
+                        !cache_is_covered(inode_owner(inode)) && r->core->session.is_connected;
+    if (err) {
+        reply_err(r, err);
+    } else if (inode->kind == INODE_CONTROL_ACL || has_old_stat) {
+        open_asking(r, op, inode);
+    } else {
+        reply_text(r, inode, inode->kind == INODE_CONTROL_LOCK ? &lock_ops : &text_ops, NULL, 0,
+                   op->file);
+    }
+}

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/control/control_made.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control_create.h"
+#include "fusefs/core/control/unborn.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+
+/* The kernel sends 256 pages in one request. A write that may touch more of them, because it does not begin
+ * at one's start, would arrive in two and become two setData. */
+enum { WRITE_BYTES_MAX = 255 * 4096 };
+
+/* Returns what every use of the descriptor fails with; 0: nothing. */
+static int handle_errno(const struct handle *h)
+{
+    return h->spoiled ? h->spoiled : handle_is_lost(h) ? ESTALE : 0;
+}
+
+/* The offset does not count, since writes move it too. */
+static void made_read(struct request *r, struct handle *h, const struct op *op)
+{
+    int err = handle_errno(h);
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
+    size_t left = h->value->len - h->cursor;
+    size_t count = left < op->size ? left : op->size;
+    reply_bytes(r, h->value->bytes + h->cursor, count);
+    h->cursor = count > 0 ? h->cursor + count : 0; /* after its end it begins again */
+}
+
+struct made_write {
+    struct request r;
+    struct handle *handle; /* referenced */
+    struct value *value;   /* counted; what is to be set once there is a znode; NULL: nothing is */
+    size_t len;
+};
+
+static void write_end(struct made_write *w, int err)
+{
+    reply_write(&w->r, err, w->len);
+    handle_unref(w->handle);
+    value_unref(w->value);
+    free(w);
+}
+
+static void on_written(void *arg, int rc)
+{
+    write_end(arg, errno_of_inode(rc));
+}
+
+static void on_born(void *arg, int rc)
+{
+    struct made_write *w = arg;
+    int err = handle_errno(w->handle);
+    (void)rc; /* the handle knows */
+    if (err || !w->value) {
+        write_end(w, err);
+    } else {
+        commit_announced(w->r.core, w->handle->node, w->value->bytes, (int)w->len, &w->r,
+                         on_written, w);
+    }
+}
+
+/* Its first bytes go along with the create, if both fit into one request. */
+static void write_unborn(struct made_write *w, struct unborn *u, const void *bytes)
+{
+    struct core *core = w->r.core;
+    size_t limit =
+        core_value_limit(core, w->handle->inode->path); /* which is longer than the znode's */
+    struct value *value = value_new(bytes, w->len, 0, 0);
+    if (!value) {
+        write_end(w, ENOMEM);
+        return;
+    }
+    if (!u->is_sent && w->len + birth_acl_bytes(core->new_acl) <= limit) {
+        u->first = value;
+    } else {
+        w->value = value;
+    }
+    unborn_make(u, on_born, w);
+}
+
+static void made_write(struct request *r, struct handle *h, const struct op *op)
+{
+    struct unborn *u = unborn_find(h);
+    int err = handle_errno(h);
+    if (err || op->size > handle_limit(h) || op->size > WRITE_BYTES_MAX) {
+        reply_err(r, err ? err : EFBIG);
+        return;
+    }
+    struct made_write *w = request_keep(r, sizeof(*w), u ? REQUEST_STANDS : REQUEST_CHANGES);
+    if (!w) {
+        return;
+    }
+    w->len = op->size;
+    w->handle = handle_ref(h);
+    if (u) {
+        write_unborn(w, u, op->bytes);
+    } else {
+        commit_announced(r->core, h->node, op->bytes, (int)op->size, &w->r, on_written, w);
+    }
+}
+
+/* close and fsync: each write is in the ensemble already. */
+static void made_flush(struct request *r, struct handle *h)
+{
+    reply_err(r, h->spoiled);
+}
+
+void control_made_release(struct handle *h)
+{
+    struct unborn *u = unborn_find(h);
+    if (u) {
+        u->is_closed = true; /* it is made, and let go, all the same */
+        unborn_make(u, NULL, NULL);
+    } else if (!h->spoiled) {
+        control_let_go(h->core, inode_ref(h->node), h->session_id);
+    }
+}
+
+static void made_abandon(struct handle *h)
+{
+    unborn_cancel(h);
+    control_made_release(h);
+}
+
+static const struct handle_ops made_ops = { .read = made_read,
+                                            .write = made_write,
+                                            .flush = made_flush,
+                                            .release = control_made_release,
+                                            .abandon = made_abandon };
+
+static struct handle *open_made(struct core *core, struct inode *made, struct fuse_file_info *fi)
+{
+    struct handle *h = handle_new(core, made, inode_owner(made), fi->flags, 0);
+    h->ops = &made_ops;
+    h->is_text = true;
+    h->seen = made->told = 0; /* what it shows never changes */
+    fi->fh = handle_to_fh(h);
+    fi->direct_io = 1;
+    fi->nonseekable = 1;
+    fi->noflush = 1;
+    return h;
+}
+
+struct handle *control_made_new(struct core *core, struct inode *maker, const char *name,
+                                struct fuse_file_info *fi)
+{
+    char *path = name_join(maker->path, name);
+    struct inode *made = inode_add(&core->cache.table, maker, path, INODE_CONTROL_MADE);
+    free(path);
+    return open_made(core, made, fi);
+}
+
+/* take_line: what h reads. */
+static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
+                 struct value *take_line)
+{
+    core_unref(h->core, h->node);
+    h->node = take_node;
+    h->session_id = session_id;
+    h->value = take_line;
+}
+
+bool control_made_bear(struct handle *h, struct inode *take_node)
+{
+    int64_t session_id = control_session(h->inode->parent->kind, take_node);
+    const char *name = inode_name(take_node);
+    size_t len = strlen(name);
+    struct value *line = value_alloc(len + 1);
+    if (!line) {
+        control_let_go(h->core, take_node, session_id);
+        return false;
+    }
+    memcpy(line->bytes, name, len);
+    line->bytes[len] = '\n';
+    hold(h, take_node, session_id, line);
+    return true;
+}
+
+static const struct handle *first_holder(const struct inode *made)
+{
+    const struct handle *h =
+        list_is_empty(&made->handles) ? NULL : list_entry(made->handles.next, struct handle, link);
+    return h && !h->spoiled ? h : NULL;
+}
+
+struct inode *control_made_node(const struct inode *made)
+{
+    const struct handle *h = first_holder(made);
+    return h ? h->node : NULL;
+}
+
+void control_made_reopen(struct request *r, const struct op *op, struct inode *made)
+{
+    const struct handle *first = first_holder(made);
+    struct fuse_file_info fi = op->file;
+    struct handle *h = NULL;
+    if (first && first->node->holders > 0) {
+        first->node->holders++;
+        h = open_made(r->core, made, &fi);
+        hold(h, inode_ref(first->node), first->session_id, value_ref(first->value));
+    }
+    ops_reply_open(r, h, &fi);
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/control/control_make.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/control/control.h"
+#include "fusefs/core/control/control_create.h"
+#include "fusefs/core/control/control_made.h"
+#include "fusefs/core/control/unborn.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+
+static void reply_opened(struct request *r, struct handle *h, const struct fuse_file_info *fi)
+{
+    struct fuse_entry_param e;
+    attr_fill_entry(r->core, h->inode, &e);
+    ops_reply_made(r, &e, fi);
+}
+
+/* ---- the znode comes first --------------------------------------------------------------------------------------------- */
+
+struct making {
+    struct request r;
+    struct inode *maker; /* referenced */
+    struct inode *node;  /* as control_create has given it */
+    struct fuse_file_info fi;
+};
+
+static void making_end(struct making *m, int err)
+{
+    reply_err(&m->r, err);
+    core_unref(m->r.core, m->maker);
+    free(m);
+}
+
+static void on_told(struct core *core, uint64_t id)
+{
+    struct making *m = (struct making *)(uintptr_t)id;
+    struct handle *h = control_made_new(core, m->maker, inode_name(m->node), &m->fi);
+    if (!control_made_bear(h, m->node)) {
+        handle_release(h);
+    } else if (request_is_open(&m->r)) {
+        reply_opened(&m->r, h, &m->fi);
+    } else {
+        handle_abandon(h);
+    }
+    making_end(m, ENOMEM);
+}
+
+/* The caller goes on when the kernel knows of it. */
+static void on_created(void *arg, int rc, struct inode *take_node)
+{
+    struct making *m = arg;
+    if (rc != ZOK) {
+        making_end(m, errno_from_zk(rc));
+        return;
+    }
+    m->node = take_node;
+    notify_after(m->r.core, on_told, (uint64_t)(uintptr_t)m);
+}
+
+static void create_first(struct request *r, const struct op *op, struct inode *maker)
+{
+    struct making *m = request_keep(r, sizeof(*m), REQUEST_CHANGES);
+    if (!m) {
+        return;
+    }
+    m->maker = inode_ref(maker);
+    m->fi = op->file;
+    bool is_ttl = maker->kind == INODE_CONTROL_TTL_SECONDS;
+    const struct control_wish wish = { .kind = maker->kind,
+                                       .ttl_ms = is_ttl ? control_ttl_ms(inode_name(maker)) : -1,
+                                       .dir = inode_owner(maker),
+                                       .name = op->name };
+    control_create(r->core, &wish, &m->r, on_created, m);
+}
+
+/* ---- the open file comes first ----------------------------------------------------------------------------------------- */
+
+static void open_first(struct request *r, const struct op *op, struct inode *maker)
+{
+    struct fuse_file_info opened = op->file;
+    struct handle *h = control_made_new(r->core, maker, op->name, &opened);
+    opened.noflush = 0; /* whoever closes it is told whether it was made */
+    unborn_add(h, op->thread);
+    reply_opened(r, h, &opened);
+}
+
+/* ---- create ------------------------------------------------------------------------------------------------------------ */
+
+/* Digits that ZooKeeper adds. */
+enum { SEQUENCE_BYTES = 10 };
+
+static int check_name(const struct core *core, enum inode_kind kind, const struct inode *dir,
+                      const char *name)
+{
+    int err = name_check(name);
+    if (!err && control_is_sequential(kind)) {
+        return strlen(name) > NAME_MAX - SEQUENCE_BYTES ? ENAMETOOLONG : 0;
+    }
+    return !err && control_is_name(core, dir, name) ? EEXIST : err;
+}
+
+/* Whether opening the file tells nobody that he has won. */
+static bool can_come_later(enum inode_kind kind)
+{
+    return control_is_sequential(kind) || kind == INODE_CONTROL_SERVICE;
+}
+
+void control_make(struct request *r, const struct op *op, struct inode *maker)
+{
+    const struct inode *dir = inode_owner(maker);
+    int err = ops_open_write_gate(r->core);
+    err = err ? err : check_name(r->core, maker->kind, dir, op->name);
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
+    /* Ephemeral znodes end with a close, and their names are free again. */
+    if (held_knows_plain(r, op, PEEK_CLOSES_DONE, NULL)) {
+        bool may_wait = can_come_later(maker->kind) && birth_may_wait(r->core, dir, op->file.flags);
+        (may_wait ? open_first : create_first)(r, op, maker);
+    }
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_CORE_H
+#define FUSEFS_CORE_CORE_H
+
+/*
+ * The state of one mount; private to fusefs/core. Every function of the core runs inside a step (mount.h), so nothing changes
+ * under it but by what it calls. An operation that has to wait keeps its request (request.h) and a reference on each inode
+ * that it goes on with, and names the function that takes the answer in a later step (ask.h, moves.h).
+ *
+ *      base/      names, values, ACLs, errors: no state of a mount
+ *      tree/      what is known of the tree: inodes, listings, what watches cover
+ *      read/      how that is read, and read again
+ *      file/      open files, and how what is written reaches the ensemble
+ *      notice/    what the kernel and inotify watchers are told
+ *      lock/      locks that hold in the whole cluster
+ *      ops/       the kernel's operations
+ *      control/   those on the control directory, .zk
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/types.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/chores.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lockers.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/notice/helper_view.h"
+#include "fusefs/core/notice/idle.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notice/renames.h"
+#include "fusefs/core/read/readahead.h"
+#include "fusefs/core/read/recheck.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/read/unwatch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/stats.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+#include "transport/security.h"
+
+struct ACL_vector;
+
+enum core_phase {
+    CORE_SERVING,
+    CORE_STOPPING, /* stores what is in memory only, and tells the kernel of no more changes */
+    CORE_SETTLED,  /* has done so */
+    CORE_CLOSED,   /* has no session and no teller any more */
+};
+
+/* Threads whose last look-ups are remembered, see ops_lookup.c. */
+enum { CORE_USERS_MAX = 16 };
+
+struct core {
+    const struct fusefs_options *options;
+    const struct ACL_vector *new_acl; /* that new znodes get */
+    size_t chroot_bytes;              /* in front of each path that leaves for the ensemble */
+    bool is_read_only;                /* the option ro, until the mount is made writable */
+    bool is_privileged;               /* the daemon runs as root */
+    int64_t started_ms;               /* wall; the time of files that are no znodes */
+    enum core_phase phase;
+
+    /* Of the step that is being taken. */
+    struct mount_moves *moves;
+    struct mount_time now;
+    struct zkc_state session;
+    struct identity identity;
+
+    int64_t session_changes;    /* of the session's state, so far */
+    int64_t expired_session_id; /* the last session that is known to be lost; 0: none */
+    int64_t
+        told_zxid; /* the last change that the connection before this one has told of, see missed.h */
+    unsigned tree_watch_round; /* connections so far, see tree_watch.c */
+
+    struct cache cache;
+    struct requests requests;
+    struct refetch refetch;
+    struct readahead readahead;
+    struct unwatch unwatch;
+    struct recheck recheck;
+    struct births births;
+    struct aways aways;
+    struct list added; /* struct handle, the oldest first; see added.h */
+    struct chores chores;
+    struct notices notices;
+    struct renames renames;
+    struct helper_view view;
+    struct idle idle;
+    struct lock_table locks;
+    struct lockers lockers;
+    struct stats stats;
+    pid_t users[CORE_USERS_MAX];   /* threads that look at files, by their number */
+    pid_t walkers[CORE_USERS_MAX]; /* threads that have read a directory */
+};
+
+/* Gives a reference on the inode back, which may free it. NULL is fine. */
+static inline void core_unref(struct core *core, struct inode *inode)
+{
+    inode_unref(&core->cache.table, inode);
+}
+
+/* Returns the live inode at the path, or NULL. */
+static inline struct inode *core_find_path(const struct core *core, const char *path)
+{
+    return inode_find_path(&core->cache.table, path);
+}
+
+/* Bytes of a request that are neither path nor value (measured on ZooKeeper 3.8.0). */
+enum { REQUEST_OVERHEAD_BYTES = 20 };
+/* What a multi adds to that: its headers, and a second step with this path. */
+enum { MULTI_OVERHEAD_BYTES = 35 };
+
+/* Returns what a path of the mount takes in a request. */
+static inline size_t core_path_bytes(const struct core *core, const char *path)
+{
+    return core->chroot_bytes + strlen(path);
+}
+
+/* Returns the length of the longest value that fits one request for this path. A server closes the connection of who sends
+ * more. */
+static inline size_t core_value_limit(const struct core *core, const char *path)
+{
+    size_t used = REQUEST_OVERHEAD_BYTES + core_path_bytes(core, path);
+    size_t max = (size_t)core->options->max_data;
+    return max > used ? max - used : 0;
+}
+
+#endif

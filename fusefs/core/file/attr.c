@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/attr.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/times.h"
+#include "fusefs/options/options.h"
+
+/* Seconds; the kernel's way to say "until told otherwise". */
+#define FOREVER 1e9
+
+enum { BLOCK_BYTES = 4096, STAT_BLOCK_BYTES = 512, NS_PER_MS = 1000000 };
+
+static mode_t control_mode(const struct core *core, enum inode_kind kind)
+{
+    mode_t umask_bits = (mode_t)core->options->umask;
+    switch (kind) {
+    case INODE_CONTROL_DIR:
+    case INODE_CONTROL_TTL:
+        return S_IFDIR | (0555 & ~umask_bits);
+    case INODE_CONTROL_EPHEMERAL:
+    case INODE_CONTROL_SERVICE:
+    case INODE_CONTROL_SEQUENTIAL:
+    case INODE_CONTROL_EPHEMERAL_SEQUENTIAL:
+    case INODE_CONTROL_CONTAINER:
+    case INODE_CONTROL_TTL_SECONDS:
+        return S_IFDIR | (0777 & ~umask_bits);
+    case INODE_CONTROL_DATA:
+    case INODE_CONTROL_ACL:
+    case INODE_CONTROL_MADE:
+    case INODE_CONTROL_LOCK:
+        return S_IFREG | (0666 & ~umask_bits);
+    default:
+        return S_IFREG | (0444 & ~umask_bits);
+    }
+}
+
+static nlink_t dir_links(const struct inode *dir)
+{
+    if (dir->cover.below == COVER_ARMED) {
+        return 2 + dir->subdirs;
+    }
+    /* 1 is how file systems say that they do not count. */
+    return dir->glance ? 2 + dir->glance->subdirs : 1;
+}
+
+static void set_size(struct stat *out, size_t len)
+{
+    out->st_size = (off_t)len;
+    out->st_blocks = (blkcnt_t)((len + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
+}
+
+static void fill_control(const struct core *core, const struct inode *inode, struct stat *out)
+{
+    out->st_mode = control_mode(core, inode->kind);
+    out->st_nlink = 1;
+    out->st_mtim = times_from_ms(core->started_ms);
+    if (inode->kind == INODE_CONTROL_DATA) {
+        const struct inode *node = inode->parent->parent;
+        out->st_mtim = times_from_ms(node->stat.mtime);
+        set_size(out, (size_t)node->stat.dataLength);
+    }
+    out->st_ctim = out->st_atim = out->st_mtim;
+}
+
+/* vim creates "4913" to see whether a new file gets the mode of the one that is edited. It must not: vim would
+ * rename the original away and write a new znode, which has lost its ACL, version and watchers; as it is,
+ * vim writes in place. */
+static bool is_probe(const struct inode *inode)
+{
+    return inode->kind == INODE_SCRATCH && strcmp(inode_name(inode), "4913") == 0;
+}
+
+static void fill_znode(const struct core *core, const struct inode *inode, struct stat *out)
+{
+    mode_t umask_bits = (mode_t)core->options->umask;
+    unsigned perms = inode->perms_known ? inode->perms : PERMS_ALL;
+    times_show(inode, out);
+    if (inode->scratch && !times_is_set(inode)) { /* NULL: there was no memory for it */
+        /* Two changes in one millisecond: the kernel drops its pages by the time. */
+        out->st_mtim.tv_nsec += (long)(inode->scratch->changes % NS_PER_MS);
+    }
+    if (inode->kind == INODE_DIR) {
+        out->st_mode = perms_mask_mode(S_IFDIR | (0777 & ~umask_bits), perms);
+        out->st_nlink = dir_links(inode);
+        return;
+    }
+    out->st_mode = S_IFREG | (0666 & ~umask_bits);
+    out->st_mode = is_probe(inode) ? S_IFREG | 0400 : perms_mask_mode(out->st_mode, perms);
+    out->st_nlink = inode->dead ? 0 : 1;
+    set_size(out, (size_t)inode->stat.dataLength);
+}
+
+ino_t attr_number(const struct inode *inode)
+{
+    return inode->number | inode_is_dir(inode);
+}
+
+void attr_fill(const struct core *core, const struct inode *inode, const struct handle *h,
+               struct stat *out)
+{
+    memset(out, 0, sizeof(*out));
+    out->st_ino = attr_number(inode);
+    out->st_uid = (uid_t)core->options->uid;
+    out->st_gid = (gid_t)core->options->gid;
+    out->st_blksize = BLOCK_BYTES;
+    if (inode_is_control(inode)) {
+        fill_control(core, inode, out);
+    } else {
+        fill_znode(core, inode, out);
+        if (h && handle_has_own_size(h)) {
+            set_size(out, handle_size(h));
+        }
+    }
+}
+
+double attr_timeout(const struct inode *inode)
+{
+    bool is_settled = cache_is_covered(inode) && inode->writers == 0 && !inode->closing &&
+                      !handle_find(inode, handle_is_behind) &&
+                      !handle_find(inode, handle_is_locked);
+    bool is_complete =
+        inode->perms_known && (inode->kind != INODE_DIR || cover_is_armed(inode->cover));
+    return (is_settled && is_complete) || PLANTED(ATTR) ? FOREVER : 0;
+}
+
+bool attr_keeps_names(const struct inode *dir)
+{
+    return dir->leaving == 0;
+}
+
+/* A name stays valid as long as its directory's watch, or the node's own, would tell of its end. A
+ * directory that is not armed is looked up each time, so that whoever wants to watch it arms it. */
+static double entry_timeout(const struct inode *inode)
+{
+    bool is_told = cover_has_data(inode->cover) && !inode->dead && !inode_is_control(inode) &&
+                   (!inode->parent || attr_keeps_names(inode->parent));
+    return is_told && (inode->kind != INODE_DIR || cover_is_armed(inode->cover)) ? FOREVER : 0;
+}
+
+void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *out)
+{
+    memset(out, 0, sizeof(*out));
+    out->ino = inode->ino;
+    out->generation = 1;
+    attr_fill(core, inode, NULL, &out->attr);
+    out->attr_timeout = attr_timeout(inode);
+    inode->size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->size_mzxid;
+    out->entry_timeout = entry_timeout(inode);
+    inode->nlookup++;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_ATTR_H
+#define FUSEFS_CORE_FILE_ATTR_H
+
+/* Attributes as stat(2) shows them, and how long the kernel may keep them. */
+#include <stdbool.h>
+#include <sys/stat.h>
+#include <sys/types.h>
+
+#include <fuse_lowlevel.h>
+
+struct core;
+struct handle;
+struct inode;
+
+/* Returns the inode number that programs see. */
+ino_t attr_number(const struct inode *inode);
+
+/* Fills in the published state; with the size that h sees, if h is not NULL and sees another one. */
+void attr_fill(const struct core *core, const struct inode *inode, const struct handle *h,
+               struct stat *out);
+
+/* Returns the seconds for which the kernel may keep them: practically for ever while a watch covers the copy and no handle needs
+ * the kernel to ask again, otherwise 0. */
+double attr_timeout(const struct inode *inode);
+
+/* Whether the kernel may keep what it is told of a name in dir. Not while a deletion there waits to be announced: the event helper
+ * has to find the name as it was, and not what somebody else has looked up since. */
+bool attr_keeps_names(const struct inode *dir);
+
+/* Fills in an entry with attributes, and counts the kernel's reference. ops_entry_sent gives that back if the answer fails. */
+void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *out);
+
+#endif

@@ -1,0 +1,517 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/birth.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/added.h"
+#include "fusefs/core/file/chores.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+/* Between two steps of a tool that writes a copy and renames it there is less than IDLE_MS. */
+enum { IDLE_MS = 500, OPEN_MS = 30000, LOOK_MS = 100, SESSION_LOOK_MS = 1000 };
+/* How long a new file waits for more bytes. */
+enum { NEXT_WRITE_MS = 100 };
+enum { RETRY_MS = 10000, TRIES_MAX = 10 };
+
+struct birth {
+    struct core *core;
+    struct inode *inode; /* referenced once it is sent */
+    bool is_sent;
+    bool is_new;           /* see scratch.is_new */
+    bool is_opener_idle;   /* of a new file: no bytes are to be expected */
+    char *path;            /* owned; where the znode is being made */
+    struct value *value;   /* counted; what it gets */
+    uint64_t changes;      /* scratch.changes of that */
+    struct ACL_vector acl; /* owned; what it gets; empty: that of new znodes */
+    bool has_acl;          /* it is known what it gets */
+    bool is_strange;       /* the znode's Stat or ACL is not known */
+    bool sets;             /* somebody else has made a znode of the name */
+    int tries;
+    struct list waiters; /* see awaited.h */
+};
+
+void births_init(struct births *all)
+{
+    list_init(&all->files);
+    list_init(&all->unborn);
+}
+
+/* ---- the znode is there ------------------------------------------------------------------------------------------------ */
+
+/* Who has the file open and is going to close it: what has been written meanwhile is stored with what he writes next. */
+static bool is_writing(const struct handle *h)
+{
+    return h->is_writable && !h->is_flushed;
+}
+
+/* Returns what was written after the bytes of the create had been taken; NULL: nothing, or a writer has it now. */
+static struct value *take_newer(const struct birth *b)
+{
+    struct inode *inode = b->inode;
+    const struct scratch *s = inode->scratch;
+    if (s->changes == b->changes) {
+        return NULL;
+    }
+    struct handle *h = handle_find(inode, is_writing);
+    bool has_it = h && (h->is_append || handle_truncate(h, 0) == 0) &&
+                  (s->len == 0 || handle_write(h, s->data, s->len, 0) == 0);
+    if (has_it) {
+        added_note(h);
+    }
+    return has_it ? NULL : scratch_value(inode);
+}
+
+/* Has the inode show the znode from now on. */
+static void become_znode(struct birth *b, const struct Stat *stat)
+{
+    struct core *core = b->core;
+    struct inode *inode = b->inode;
+    struct inode *dir = inode->parent;
+    char *name = xstrdup(inode_name(inode));
+    scratch_end(&core->cache.table, inode);
+    if (b->is_strange) {
+        cache_renamed(&core->cache, inode, dir, name);
+    } else {
+        cache_forget(&core->cache, inode);
+        cache_created(&core->cache, dir, name, stat, INODE_FILE);
+        cache_learn_value(&core->cache, inode, stat, b->value->bytes, (int)b->value->len,
+                          core->now.ms);
+        list_for_each (l, &inode->handles) {
+            handle_start_new(list_entry(l, struct handle, link), inode->value);
+        }
+        refetch_note_own(core, inode, dir);
+    }
+    free(name);
+}
+
+/* ---- its end ----------------------------------------------------------------------------------------------------------- */
+
+static void birth_free(struct birth *b, int rc)
+{
+    awaited_tell(&b->waiters, rc);
+    core_unref(b->core, b->inode);
+    value_unref(b->value);
+    acl_free(&b->acl);
+    free(b->path);
+    free(b);
+}
+
+static void on_shown(void *arg, int rc)
+{
+    (void)rc; /* it is stored; what it shows is otherwise learned at the next look */
+    birth_free(arg, ZOK);
+}
+
+static void on_newer_stored(void *arg, int rc)
+{
+    struct birth *b = arg;
+    if (rc != ZOK) {
+        move_log(b->core, LOG_ERROR, "scratch",
+                 "what was written last could not be stored path=%s: %s", b->path,
+                 strerror(errno_from_zk(rc)));
+    }
+    fetch_node(b->core, b->inode, on_shown, b);
+}
+
+static void end_born(struct birth *b, const struct Stat *stat)
+{
+    struct value *newer = NULL;
+    if (b->inode->scratch) {
+        newer = take_newer(b);
+        become_znode(b, stat);
+    }
+    if (newer) {
+        commit_value(b->core, b->inode, newer->bytes, (int)newer->len, -1, NULL, on_newer_stored,
+                     b);
+        value_unref(newer);
+    } else if (b->is_strange) {
+        fetch_node(b->core, b->inode, on_shown, b);
+    } else {
+        birth_free(b, ZOK);
+    }
+}
+
+/* A scratch file stays as it was. A new file is none after all, which its writer is told when he closes it. */
+static void note_refused(struct core *core, struct scratch *s, int rc)
+{
+    struct inode *inode = s->inode;
+    if (s->is_new) {
+        list_for_each (l, &inode->handles) {
+            list_entry(l, struct handle, link)->spoiled = errno_from_zk(rc);
+        }
+        cache_learn_gone(&core->cache, inode);
+        return;
+    }
+    if (s->retry_ms == 0) {
+        move_log(core, LOG_WARN, "scratch", "in memory only, and cannot be stored path=%s: %s",
+                 inode->path, strerror(errno_from_zk(rc)));
+    }
+    s->retry_ms = core->now.ms + RETRY_MS;
+}
+
+static void birth_end(struct birth *b, int rc, const struct Stat *stat)
+{
+    struct core *core = b->core;
+    struct inode *inode = b->inode;
+    core->births.count--;
+    if (inode->scratch) {
+        inode->scratch->birth = NULL;
+    }
+    if (rc == ZOK && !inode->dead && strcmp(inode->path, b->path) == 0) {
+        end_born(b, stat);
+        return;
+    }
+    if (rc == ZOK) {
+        /* Deleted, or in another place, since. Without an answer the bytes stay, which is the lesser evil. */
+        ask_delete(core, b->path, stat ? stat->version : 0, NULL, NULL, NULL);
+    } else if (inode->scratch && !inode->dead) {
+        note_refused(core, inode->scratch, rc);
+    }
+    chores_wake(core, LOOK_MS); /* the file may be in memory still */
+    birth_free(b, rc);
+}
+
+/* ---- the create -------------------------------------------------------------------------------------------------------- */
+
+static void birth_send(struct birth *b);
+
+/* What is there already; it was made by an earlier try of ours, or by somebody else. */
+static void on_found(void *arg, const struct zkc_result *result)
+{
+    struct birth *b = arg;
+    bool is_file = result->rc == ZOK && result->value && result->stat->numChildren == 0;
+    struct lost_change made = { .kind = LOST_CREATE,
+                                .bytes = b->value->bytes,
+                                .len = (int)b->value->len };
+    int rc = lost_settle(&made, result->rc, result->stat, result->value, result->value_len);
+    b->is_strange = true;
+    if (is_file && (rc == ZOK || b->is_new)) {
+        b->changes -= rc != ZOK; /* who has it open writes it as one that was there */
+        birth_end(b, ZOK, result->stat);
+    } else if (is_file || rc == LOST_AGAIN) {
+        b->sets = is_file;
+        birth_send(b);
+    } else {
+        birth_end(b, result->rc == ZOK ? ZNODEEXISTS : result->rc, NULL);
+    }
+}
+
+static void on_answer(void *arg, const struct zkc_result *result)
+{
+    struct birth *b = arg;
+    int rc = result->rc;
+    if (rc == ZOK || ++b->tries >= TRIES_MAX) {
+        birth_end(b, rc, result->stat);
+    } else if (rc == ZCONNECTIONLOSS || rc == ZNODEEXISTS) {
+        ask_get(b->core, b->path, 0, on_found, b);
+    } else if (rc == ZNONODE && b->sets) {
+        b->sets = false;
+        birth_send(b);
+    } else {
+        birth_end(b, rc, NULL);
+    }
+}
+
+/* A copy is not for more eyes than the original. */
+static void on_origin_acl(void *arg, const struct zkc_result *result)
+{
+    struct birth *b = arg;
+    int rc = result->rc == ZOK       ? perms_copy_acl(result->acl, &b->acl)
+             : result->rc == ZNONODE ? ZOK
+                                     : result->rc;
+    b->has_acl = rc == ZOK;
+    if (rc == ZOK) {
+        birth_send(b);
+    } else {
+        birth_end(b, rc, NULL);
+    }
+}
+
+/* Asks for the ACL of the file that this one is a copy of, by its name. False: there is none. */
+static bool ask_for_origin(struct birth *b)
+{
+    char *name = scratch_pattern_origin(inode_name(b->inode));
+    if (!name) {
+        return false;
+    }
+    char *path = name_join(b->inode->parent->path, name);
+    ask_get_acl(b->core, path, 0, on_origin_acl, b);
+    free(path);
+    free(name);
+    return true;
+}
+
+static void birth_create(struct birth *b)
+{
+    if (b->acl.count == 0) {
+        ask_create(b->core, b->path, b->value->bytes, (int)b->value->len, NULL, on_answer, b);
+        return;
+    }
+    const struct zkc_step step = { .type = ZKC_STEP_CREATE,
+                                   .path = b->path,
+                                   .data = b->value->bytes,
+                                   .len = (int)b->value->len,
+                                   .acl = &b->acl };
+    b->is_strange = true;
+    ask_multi(b->core, &step, 1, NULL, on_answer, b);
+}
+
+size_t birth_acl_bytes(const struct ACL_vector *acl)
+{
+    size_t bytes = 8;
+    for (int i = 0; i < acl->count; i++) {
+        bytes += 12 + strlen(acl->data[i].id.scheme) + strlen(acl->data[i].id.id);
+    }
+    return bytes;
+}
+
+/* Takes what is to be sent: ZOK, ZNONODE if the file is gone, or why it cannot be. */
+static int take_bytes(struct birth *b)
+{
+    const struct scratch *s = b->inode->scratch;
+    free(b->path);
+    b->path = xstrdup(b->inode->path);
+    value_unref(b->value);
+    b->value = NULL;
+    if (!s || b->inode->dead) {
+        return ZNONODE;
+    }
+    if (s->acl.count > 0) {
+        acl_free(&b->acl);
+        b->has_acl = acl_copy(&s->acl, &b->acl) == 0;
+        if (!b->has_acl) {
+            return ZKC_NO_MEMORY;
+        }
+    }
+    size_t limit = core_value_limit(b->core, b->path);
+    if (s->len > limit) {
+        return ZKC_TOO_LARGE;
+    }
+    size_t acl_bytes = birth_acl_bytes(b->acl.count ? &b->acl : b->core->new_acl);
+    bool is_whole =
+        (b->sets || s->len + acl_bytes <= limit) && (!s->is_new || s->is_complete || s->len == 0);
+    b->value = is_whole ? scratch_value(b->inode) : value_new("", 0, 0, 0);
+    b->changes = is_whole ? s->changes : s->changes - 1; /* the bytes follow */
+    return b->value ? ZOK : ZKC_NO_MEMORY;
+}
+
+static void birth_send(struct birth *b)
+{
+    int rc = take_bytes(b);
+    if (rc != ZOK) {
+        birth_end(b, rc, NULL);
+    } else if (b->sets) {
+        ask_set(b->core, b->path, b->value->bytes, (int)b->value->len, -1, NULL, on_answer, b);
+    } else if (b->has_acl || !ask_for_origin(b)) {
+        birth_create(b);
+    }
+}
+
+static struct birth *birth_new(struct core *core, struct inode *inode)
+{
+    struct birth *b = xcalloc(1, sizeof(*b));
+    struct scratch *s = inode->scratch;
+    b->core = core;
+    b->inode = inode;
+    b->is_new = b->has_acl = s->is_new;
+    list_init(&b->waiters);
+    s->birth = b;
+    core->births.count++;
+    list_remove(&s->link); /* those that are being born are in front */
+    list_push_front(&core->births.files, &s->link);
+    return b;
+}
+
+bool birth_may_wait(const struct core *core, const struct inode *dir, int flags)
+{
+    bool is_allowed = dir->perms_known && (dir->perms & (unsigned)ZOO_PERM_CREATE) && !dir->dead;
+    bool writes = (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_EXCL | O_DSYNC));
+    return writes && is_allowed && core->session.is_connected && !core->session.is_read_only;
+}
+
+void birth_expect(struct core *core, struct inode *inode)
+{
+    inode->scratch->is_new = true;
+    birth_new(core, inode);
+}
+
+bool birth_is_written(const struct inode *inode)
+{
+    return inode->scratch->changes > 1; /* the first was its beginning */
+}
+
+void birth_forget(struct birth *b)
+{
+    if (!b->is_sent) {
+        b->core->births.count--;
+        free(b);
+    }
+}
+
+void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg)
+{
+    struct scratch *s = inode->dead ? NULL : inode->scratch;
+    if (!s) {
+        if (done) {
+            done(arg, inode->dead ? ZNONODE : ZOK);
+        }
+        return;
+    }
+    struct birth *b = s->birth ? s->birth : birth_new(core, inode);
+    awaited_add(&b->waiters, done, arg);
+    if (!b->is_sent) {
+        b->is_sent = true;
+        inode_ref(inode);
+        birth_send(b);
+    }
+}
+
+/* ---- when -------------------------------------------------------------------------------------------------------------- */
+
+/* Whether there is something to be done for the file here. away.c looks after the copies of what is away. */
+static bool is_waiting(const struct scratch *s)
+{
+    return (!s->birth || !s->birth->is_sent) && !s->holder && !s->inode->dead;
+}
+
+/* Returns the thread that has opened a new file and has written nothing yet; -1: there is none. */
+static pid_t silent_opener(const struct scratch *s)
+{
+    bool is_silent =
+        s->is_new && s->birth && !birth_is_written(s->inode) && !list_is_empty(&s->inode->handles);
+    return is_silent ? list_entry(s->inode->handles.next, struct handle, link)->opener : -1;
+}
+
+static int64_t new_due_in_ms(const struct scratch *s, int64_t now_ms)
+{
+    if (list_is_empty(&s->inode->handles)) {
+        return 0;
+    }
+    if (birth_is_written(s->inode)) {
+        return s->used_ms + NEXT_WRITE_MS - now_ms;
+    }
+    int64_t left_ms = s->made_ms + BIRTH_FIRST_WRITE_MS - now_ms;
+    bool may_be_late = s->birth && !s->birth->is_opener_idle && now_ms < s->made_ms + BIRTH_BUSY_MS;
+    return left_ms <= 0 && may_be_late ? BIRTH_FIRST_WRITE_MS : left_ms;
+}
+
+/* Whether only the program that has made the file goes on with it. */
+static bool is_makers_own(const struct scratch *s)
+{
+    return s->maker && scratch_pattern_match(SCRATCH_OWN_PATTERNS, inode_name(s->inode), false);
+}
+
+/* Whether the file stays in memory for as long as its maker runs. For the empty ones see acl_first.h. */
+static bool waits_for_maker(const struct scratch *s)
+{
+    return scratch_is_session(s->inode) || (s->acl.count > 0 && s->len == 0);
+}
+
+/* Returns the milliseconds until the file is to be stored, or looked at again. */
+static int64_t due_in_ms(struct scratch *s, int64_t now_ms)
+{
+    if (s->is_new) {
+        return new_due_in_ms(s, now_ms);
+    }
+    bool is_open = !list_is_empty(&s->inode->handles);
+    s->used_ms = is_open ? now_ms : s->used_ms;
+    if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
+        return SESSION_LOOK_MS;
+    }
+    bool is_its_own = is_makers_own(s);
+    int64_t idle_ms = is_its_own && !s->has_maker ? 0 : IDLE_MS;
+    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : s->used_ms + idle_ms;
+    int64_t left_ms = (due_ms > s->retry_ms ? due_ms : s->retry_ms) - now_ms;
+    bool may_change = is_open || is_its_own; /* it may be closed, or its maker end, at any time */
+    return may_change && left_ms > LOOK_MS ? LOOK_MS : left_ms;
+}
+
+void birth_peek(struct core *core)
+{
+    list_for_each (l, &core->births.files) {
+        const struct scratch *s = list_entry(l, struct scratch, link);
+        if (!is_waiting(s)) {
+            continue;
+        }
+        if (silent_opener(s) >= 0 && core->now.ms >= s->made_ms + BIRTH_FIRST_WRITE_MS) {
+            chores_peek(core, PEEK_IS_BUSY, silent_opener(s));
+        } else if (s->has_maker && (waits_for_maker(s) || is_makers_own(s))) {
+            chores_peek(core, PEEK_IS_ALIVE, s->maker);
+        }
+    }
+}
+
+void birth_note_ended(struct core *core, pid_t process)
+{
+    list_for_each (l, &core->births.files) {
+        struct scratch *s = list_entry(l, struct scratch, link);
+        s->has_maker = s->has_maker && s->maker != process;
+    }
+}
+
+void birth_note_idle(struct core *core, pid_t thread)
+{
+    list_for_each (l, &core->births.files) {
+        const struct scratch *s = list_entry(l, struct scratch, link);
+        if (silent_opener(s) == thread) {
+            s->birth->is_opener_idle = true;
+        }
+    }
+}
+
+static bool is_untried(const struct scratch *s)
+{
+    return is_waiting(s) && s->retry_ms == 0;
+}
+
+void birth_start_due(struct core *core)
+{
+    list_for_each_safe (l, next, &core->births.files) {
+        struct scratch *s = list_entry(l, struct scratch, link);
+        bool is_serving = core->phase == CORE_SERVING;
+        if (!(is_serving ? is_waiting(s) : is_untried(s))) {
+            continue;
+        }
+        int64_t left_ms = is_serving ? due_in_ms(s, core->now.ms) : 0;
+        if (left_ms <= 0) {
+            birth_now(core, s->inode, NULL, NULL);
+        } else {
+            chores_wake(core, left_ms);
+        }
+    }
+}
+
+struct inode *birth_find_untried(struct core *core)
+{
+    list_for_each (l, &core->births.files) {
+        const struct scratch *s = list_entry(l, struct scratch, link);
+        if (is_untried(s)) {
+            return s->inode;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_BIRTH_H
+#define FUSEFS_CORE_FILE_BIRTH_H
+
+/*
+ * How a file that is in this process's memory becomes a znode under its own name: one create with all its bytes. The
+ * inode stays, and open descriptors go on in the znode.
+ *
+ * A new file is one of these for a moment, so that others never see it empty which is about to be written. It is born with
+ * the first value: when it is closed. Before that, and with what it has been told to be so far, which is nothing, when
+ * anybody else looks (birth_gate.h), or when a few milliseconds have passed. What stands against it is what close returns,
+ * and the file is gone. Somebody else may have made a file of the name meanwhile; then that one is written.
+ *
+ * A scratch file (scratch.h) is stored when nobody works with it any more:
+ *
+ *      closed, and not used for a moment      at once; what is renamed or deleted before was never there for others. The
+ *                                             end of its maker is enough where nobody else goes on with it
+ *      open for longer                        after half a minute, as a local disk would have it
+ *      of an editor's session                 when the editor has ended (scratch_is_session)
+ *      fsync, or the mount is about to end    at once (birth_gate.h), and whoever asks waits for it
+ *
+ * It gets the ACL of the file that it is a copy of, as far as its name says (f~), so that nobody can read the copy who
+ * cannot read the original; else that of new znodes.
+ *
+ * What the ensemble refuses stays in memory, is named in the log and tried again. What is still there when the mount
+ * ends goes to a local folder (mount_each_unstored).
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "common/list.h"
+#include "fusefs/core/read/awaited.h"
+
+struct ACL_vector;
+struct birth;
+struct core;
+struct inode;
+
+/* How long a new file waits for its first byte, and how long at most if its opener is still busy. */
+enum { BIRTH_FIRST_WRITE_MS = 10, BIRTH_BUSY_MS = 200 };
+
+struct births {
+    struct list files;  /* struct scratch, all; those that are being born first */
+    struct list unborn; /* struct unborn, see unborn.h */
+    unsigned count;     /* of those, and of the files that are being born */
+};
+
+void births_init(struct births *all);
+
+/* Creates the file's znode, or waits for the one who does. done gets ZOK, also if there is a znode already, or why there is none.
+ * It may be NULL. */
+void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Marks the scratch file as a new file, which will be born in a moment. */
+void birth_expect(struct core *core, struct inode *inode);
+
+/* Whether a file that is made in dir with these flags of open(2) can get its znode a moment later: it is opened for write, it does
+ * not ask for more certainty, and nothing is known that stands against a znode there. */
+bool birth_may_wait(const struct core *core, const struct inode *dir, int flags);
+
+/* Whether something has been written to the new file. */
+bool birth_is_written(const struct inode *inode);
+
+/* Ends the birth of a file that has gone, unless it has been sent. For scratch.c. */
+void birth_forget(struct birth *b);
+
+/* Returns a file that is not being born and has not been refused yet, or NULL. */
+struct inode *birth_find_untried(struct core *core);
+
+/* Returns what a create with this ACL takes in a request, beyond what a setData of the same value takes. */
+size_t birth_acl_bytes(const struct ACL_vector *acl);
+
+/* ---- for chores.c ------------------------------------------------------------------------------------------------------ */
+
+/* Asks about the makers of those files whose time depends on them. */
+void birth_peek(struct core *core);
+/* Takes in that this process has ended. */
+void birth_note_ended(struct core *core, pid_t process);
+/* Takes in that this thread is not busy, and so not about to write what it has opened. */
+void birth_note_idle(struct core *core, pid_t thread);
+/* Begins the births that are due; all, if the mount stops. */
+void birth_start_due(struct core *core);
+
+#endif

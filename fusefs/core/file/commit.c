@@ -1,0 +1,465 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/commit.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/commit_course.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+
+struct commit {
+    struct core *core;
+    struct commit_course course;
+    struct list link;      /* in handle->waiters, then in node->appends */
+    struct request *asker; /* whose it is; NULL: nobody's */
+    bool is_flush;         /* the asker waits for nothing else */
+    done_fn done;          /* may be NULL */
+    void *arg;
+    struct inode *node;    /* referenced */
+    struct handle *handle; /* referenced; what has been written through it; NULL: see edit */
+    size_t sent;           /* how much of its data is in this setData */
+    commit_edit_fn edit;   /* makes the value; NULL: it is given */
+    int64_t param;
+    bool is_announced;   /* watchers of the inode do not know */
+    struct value *value; /* counted, nobody else's until it is there; NULL: null data */
+    char *path;          /* owned */
+    char *guard;         /* owned; only while this znode exists; NULL: in any case */
+};
+
+/* ---- the setData ------------------------------------------------------------------------------------------------------- */
+
+/* Makes the value of what the handle has, behind what is there if it is an append. */
+static int take_written(struct commit *c)
+{
+    struct handle *h = c->handle;
+    const struct value *base = h->is_append ? c->node->value : NULL;
+    const struct value *replaced = base || h->any_version ? base : h->value; /* NULL: any */
+    size_t at = base ? base->len : 0;
+    if ((base || h->guard) && at + h->len > handle_limit(h)) {
+        return ZKC_TOO_LARGE; /* or it was locked after it had been written */
+    }
+    c->sent = c->course.only_adds ? handle_added_lines(h) : h->len;
+    c->value = value_alloc(at + c->sent);
+    if (!c->value) {
+        return ZKC_NO_MEMORY;
+    }
+    if (base) {
+        memcpy(c->value->bytes, base->bytes, at);
+    }
+    if (c->sent > 0) {
+        memcpy(c->value->bytes + at, h->data, c->sent);
+    }
+    h->is_dirty = c->sent < h->len;
+    c->course.change.version = replaced ? replaced->version : -1;
+    return ZOK;
+}
+
+/* Whether the setData can be sent: ZOK, or why not. */
+static int prepare(struct commit *c)
+{
+    struct inode *node = c->node;
+    int rc = c->handle ? take_written(c) : ZOK;
+    if (c->edit) {
+        c->value = c->edit(node->value, c->param);
+        c->course.change.version = node->value->version;
+        rc = c->value ? ZOK : ZKC_NO_MEMORY;
+    }
+    if (rc != ZOK) {
+        return rc;
+    }
+    free(c->path); /* of an earlier try */
+    free(c->guard);
+    c->path = xstrdup(node->path);
+    c->guard = c->handle && c->handle->guard ? xstrdup(c->handle->guard) : NULL;
+    c->course.change = (struct lost_change){ .kind = LOST_SET,
+                                             .version = c->course.change.version,
+                                             .mzxid = node->stat_known ? node->stat.mzxid : 0,
+                                             .bytes = c->value ? c->value->bytes : NULL,
+                                             .len = c->value ? (int)c->value->len : -1 };
+    node->writing++;
+    return ZOK;
+}
+
+/* Has the handle go on from the version that it has just written. */
+static void adopt_written(struct handle *h, size_t sent)
+{
+    if (h->node->value) {
+        value_unref(h->value);
+        h->value = value_ref(h->node->value);
+    }
+    if (h->is_at_end && h->len == sent && !h->is_dirty) {
+        h->is_append = true; /* as it was opened: what others add from now on stays */
+        h->is_at_end = false;
+        h->any_version = false;
+    }
+    if (h->is_append && sent > 0) {
+        memmove(h->data, h->data + sent, h->len - sent);
+        h->len -= sent;
+    }
+}
+
+/* Takes in that the znode has this stat, and the commit's data. */
+static void learn_written(struct commit *c, const struct Stat *stat)
+{
+    struct core *core = c->core;
+    struct value *v = c->value;
+    if (v) {
+        v->mzxid = stat->mzxid;
+        v->version = stat->version;
+    }
+    if (!c->is_announced) {
+        cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
+        handle_outdate_readers(c->node);
+    } else if (!c->node->dead) {
+        cache_learn_value(&core->cache, c->node, stat, v ? v->bytes : NULL, v ? (int)v->len : -1,
+                          core->now.ms);
+    }
+    /* The watch has told of it, or the server has forgotten that: docs/mount.md. */
+    cover_step(&c->node->cover, COVER_DATA_FIRED);
+    if (c->handle) {
+        adopt_written(c->handle, c->sent);
+    }
+}
+
+/* Takes in what has become of the setData. */
+static void learn_settled(struct commit *c, const struct commit_event *ev, struct commit_moves *out)
+{
+    struct inode *node = c->node;
+    bool is_longer = ev->answered == COMMIT_MOVE_LOOK && c->value && (int)c->value->len != ev->len;
+    if (out->rc == ZOK && is_longer) {
+        value_unref(c->value); /* the stat that was read back is that of the bytes that were */
+        c->value = value_new(ev->bytes, (size_t)ev->len, 0, 0);
+        out->rc = c->value ? ZOK : ZKC_NO_MEMORY;
+    }
+    node->writing--;
+    if (out->rc == ZOK) {
+        learn_written(c, ev->stat);
+    } else if (out->rc == ZNOAUTH) {
+        fetch_perms(c->core, node, NULL, NULL); /* no watch has told of this ACL */
+    }
+    if (!cover_has_data(node->cover)) {
+        node->own_ms =
+            out->rc == ZOK ? node->own_ms : 0; /* the watch told of somebody else's change */
+        refetch_note_own(c->core, node, node);
+    }
+    value_unref(c->value);
+    c->value = NULL;
+}
+
+/* ---- the end ----------------------------------------------------------------------------------------------------------- */
+
+static void on_read(void *arg, int rc);
+static void take_step(struct commit *c, struct commit_event *ev);
+
+static void commit_start(struct commit *c)
+{
+    take_step(c, &(struct commit_event){ .answered = COMMIT_MOVE_END });
+}
+
+/* Lets the next append begin; all of them if there may be no server, so that they wait for it at the same time. */
+static void end_turn(struct core *core, struct inode *node, int rc)
+{
+    node->is_appending = !list_is_empty(&node->appends);
+    for (struct list *l; (l = list_pop_front(&node->appends)) != NULL;) {
+        fetch_value(core, node, on_read, list_entry(l, struct commit, link));
+        if (rc == ZOK || rc == ZKC_WITHDRAWN) {
+            break;
+        }
+    }
+}
+
+/* Hands the handle on to the next commit in line. */
+static void hand_on(struct handle *h)
+{
+    struct list *next = list_pop_front(&h->waiters);
+    h->committing = false;
+    if (next) {
+        commit_start(list_entry(next, struct commit, link));
+    }
+}
+
+static void commit_end(struct commit *c, int rc)
+{
+    struct handle *h = c->handle;
+    if (h) {
+        rc = scratch_is(h->node)
+                 ? ZOK
+                 : rc; /* deleted here meanwhile, it lives on with what was written: orphan.h */
+        h->is_dirty = h->is_dirty || rc != ZOK;
+    }
+    if (h && c->course.has_turn) {
+        end_turn(c->core, h->node, rc);
+    }
+    if (h && rc == ZOK) {
+        hand_on(h);
+    }
+    if (c->done) {
+        c->done(c->arg, rc);
+    }
+    if (h && rc != ZOK) {
+        hand_on(h); /* what done has taken back is not for the next in line */
+    }
+    handle_unref(h);
+    core_unref(c->core, c->node);
+    value_unref(c->value);
+    free(c->guard);
+    free(c->path);
+    free(c);
+}
+
+/* ---- its steps --------------------------------------------------------------------------------------------------------- */
+
+static void take_answer(struct commit *c, enum commit_move to, const struct zkc_result *result)
+{
+    take_step(c, &(struct commit_event){ .answered = to,
+                                         .rc = result->rc,
+                                         .stat = result->stat,
+                                         .bytes = result->value,
+                                         .len = result->value_len });
+}
+
+static void on_read(void *arg, int rc)
+{
+    take_step(arg, &(struct commit_event){ .answered = COMMIT_MOVE_READ, .rc = rc });
+}
+
+static void on_set(void *arg, const struct zkc_result *result)
+{
+    take_answer(arg, COMMIT_MOVE_SEND, result);
+}
+
+static void on_guarded(void *arg, const struct zkc_result *result)
+{
+    struct zkc_result set = *result;
+    if (result->rc == ZOK) {
+        set.stat = result->results[1].stat;
+    } else if (result->rc == ZNONODE && result->results[0].err == ZNONODE) {
+        set.rc = ZSYSTEMERROR; /* the lock is lost */
+    }
+    on_set(arg, &set);
+}
+
+static void on_looked(void *arg, const struct zkc_result *result)
+{
+    take_answer(arg, COMMIT_MOVE_LOOK, result);
+}
+
+static void send_set(struct commit *c)
+{
+    const struct lost_change *set = &c->course.change;
+    if (!c->guard) {
+        ask_set(c->core, c->path, set->bytes, set->len, PLANTED(VERSION) ? -1 : set->version,
+                c->asker, on_set, c);
+        return;
+    }
+    const struct zkc_step steps[] = {
+        { .type = ZKC_STEP_CHECK, .path = c->guard, .version = -1 },
+        { .type = ZKC_STEP_SET,
+          .path = c->path,
+          .data = set->bytes,
+          .len = set->len,
+          .version = set->version },
+    };
+    ask_multi(c->core, steps, 2, c->asker, on_guarded, c);
+}
+
+static void carry_out(struct commit *c, const struct commit_moves *out)
+{
+    int rc = ZOK;
+    switch (out->move) {
+    case COMMIT_MOVE_WAIT:
+        list_push_back(&c->handle->waiters, &c->link);
+        break;
+    case COMMIT_MOVE_WAIT_TURN:
+        list_push_back(&c->node->appends, &c->link);
+        break;
+    case COMMIT_MOVE_READ:
+        c->node->is_appending = c->node->is_appending || c->handle;
+        fetch_value(c->core, c->node, on_read, c);
+        break;
+    case COMMIT_MOVE_SET:
+        rc = prepare(c);
+        if (rc == ZOK) {
+            send_set(c);
+        } else {
+            commit_end(c, rc);
+        }
+        break;
+    case COMMIT_MOVE_SEND:
+        send_set(c);
+        break;
+    case COMMIT_MOVE_LOOK:
+        ask_get(c->core, c->path, 0, on_looked, c);
+        break;
+    case COMMIT_MOVE_END:
+        commit_end(c, out->rc);
+        break;
+    }
+}
+
+/* Fills in what commit_step has to know. */
+static void look_around(const struct commit *c, struct commit_event *ev)
+{
+    const struct handle *h = c->handle;
+    ev->has_data = c->node->value != NULL;
+    ev->is_gone = c->node->dead;
+    ev->is_change = h ? h->is_append : c->edit != NULL;
+    if (h) {
+        ev->is_busy = h->committing;
+        ev->is_clean = c->course.only_adds ? handle_added_lines(h) == 0 : !h->is_dirty;
+        ev->is_forbidden = !handle_is_lock_in_order(h);
+        ev->is_appending = c->node->is_appending;
+    }
+}
+
+/* Takes the step that commit_course.h says, and carries it out. */
+static void take_step(struct commit *c, struct commit_event *ev)
+{
+    struct commit_moves out;
+    look_around(c, ev);
+    commit_step(&c->course, ev, &out);
+    if (out.is_settled) {
+        learn_settled(c, ev, &out);
+    }
+    if (c->handle) {
+        c->handle->committing = true;
+    }
+    if (c->is_flush) {
+        /* While another one is under way, that may carry out what this one is for. */
+        c->asker->kind = out.move == COMMIT_MOVE_WAIT ? REQUEST_STANDS : REQUEST_CHANGES;
+    }
+    carry_out(c, &out);
+}
+
+/* ---- what is to be stored ---------------------------------------------------------------------------------------------- */
+
+static struct commit *commit_new(struct core *core, struct inode *node, struct request *asker,
+                                 done_fn done, void *arg)
+{
+    struct commit *c = xmalloc(sizeof(*c));
+    *c = (struct commit){
+        .core = core, .node = inode_ref(node), .asker = asker, .done = done, .arg = arg
+    };
+    return c;
+}
+
+/* Stores these data; null data if len is -1. */
+static void start_with(struct commit *c, const void *data, int len, int32_t version)
+{
+    c->course.change.version = version;
+    c->value = len < 0 ? NULL : value_new(data, (size_t)len, 0, 0);
+    if (len >= 0 && !c->value) {
+        commit_end(c, ZKC_NO_MEMORY);
+    } else {
+        commit_start(c);
+    }
+}
+
+void commit_value(struct core *core, struct inode *inode, const void *data, int len,
+                  int32_t version, struct request *asker, done_fn done, void *arg)
+{
+    start_with(commit_new(core, inode, asker, done, arg), data, len, version);
+}
+
+void commit_announced(struct core *core, struct inode *inode, const void *data, int len,
+                      struct request *asker, done_fn done, void *arg)
+{
+    struct commit *c = commit_new(core, inode, asker, done, arg);
+    c->is_announced = true;
+    start_with(c, data, len, -1);
+}
+
+void commit_edit(struct core *core, struct inode *inode, commit_edit_fn edit, int64_t param,
+                 struct request *asker, done_fn done, void *arg)
+{
+    struct commit *c = commit_new(core, inode, asker, done, arg);
+    c->course.has_turn = true;
+    c->edit = edit;
+    c->param = param;
+    commit_start(c);
+}
+
+/* ---- what was written through a handle --------------------------------------------------------------------------------- */
+
+static struct commit *commit_of(struct handle *h, struct request *asker, done_fn done, void *arg)
+{
+    struct commit *c = commit_new(h->core, h->node, asker, done, arg);
+    c->handle = handle_ref(h);
+    return c;
+}
+
+static void on_flushed(void *arg, int rc)
+{
+    reply_err(arg, errno_of_inode(rc));
+    free(arg);
+}
+
+void commit_handle(struct request *r, struct handle *h)
+{
+    int err = h->spoiled;
+    if (err && h->is_append && !h->committing) {
+        handle_drop_added(h); /* what is added after this is whole again */
+    }
+    if (err || (!h->is_dirty && !h->committing)) {
+        reply_err(r, err);
+        return;
+    }
+    struct request *kept = request_keep(r, sizeof(*kept), REQUEST_CHANGES);
+    if (kept) {
+        struct commit *c = commit_of(h, kept, on_flushed, kept);
+        c->is_flush = true;
+        commit_start(c);
+    }
+}
+
+void commit_before(struct handle *h, struct request *asker, done_fn done, void *arg)
+{
+    if ((h->is_dirty ? !h->only_truncated : h->committing) && !h->spoiled) {
+        commit_start(commit_of(h, asker, done, arg));
+    } else {
+        done(arg, ZOK);
+    }
+}
+
+void commit_lines(struct handle *h)
+{
+    struct commit *c = commit_of(h, NULL, NULL, NULL);
+    c->course.only_adds = true;
+    commit_start(c);
+}
+
+static void on_released(void *arg, int rc)
+{
+    struct handle *h = arg;
+    h->node->closing--;
+    if (rc != ZOK) {
+        move_log(h->core, LOG_WARN, "commit", "truncation of a closed file failed: %s", zerror(rc));
+    }
+}
+
+void commit_release(struct handle *h)
+{
+    if (h->is_dirty && h->only_truncated && !h->spoiled && !h->node->dead) {
+        h->node->closing++;
+        commit_start(commit_of(h, NULL, on_released, h));
+    }
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/commit_acl.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+enum { TRIES_MAX = 20 };
+
+struct acl_write {
+    struct core *core;
+    struct inode *inode; /* the caller holds it */
+    char *path;          /* owned */
+    struct ACL_vector acl;
+    int32_t aversion; /* of the ACL that is replaced */
+    bool announces;
+    int tries;
+    struct request *asker;
+    void (*done)(void *arg, int err);
+    void *arg;
+};
+
+static void acl_write_end(struct acl_write *w, int err)
+{
+    w->done(w->arg, err);
+    acl_free(&w->acl);
+    free(w->path);
+    free(w);
+}
+
+static void on_known(void *arg, int rc)
+{
+    (void)rc; /* the ACL is set; what cannot be read now is read at the next look */
+    acl_write_end(arg, 0);
+}
+
+static void on_acl_read(void *arg, const struct zkc_result *result);
+
+static void on_acl_set(void *arg, const struct zkc_result *result)
+{
+    struct acl_write *w = arg;
+    bool is_open = lost_looks_again(result->rc);
+    if (is_open && ++w->tries < TRIES_MAX) {
+        ask_get_acl(w->core, w->path, 0, on_acl_read, w);
+    } else if (result->rc != ZOK) {
+        acl_write_end(w, is_open ? EIO : errno_from_zk(result->rc));
+    } else {
+        if (!w->announces) {
+            cache_acl_was_set(&w->core->cache, w->inode, w->aversion);
+        }
+        fetch_node(w->core, w->inode, on_known, w); /* no watch tells of a new ACL */
+    }
+}
+
+static void on_acl_read(void *arg, const struct zkc_result *result)
+{
+    struct acl_write *w = arg;
+    fetch_learn_acl(w->core, w->inode, result);
+    if (result->rc != ZOK || !result->acl || !result->stat) {
+        acl_write_end(w, errno_of_inode(result->rc));
+    } else if (acl_is_equal(result->acl, &w->acl)) {
+        fetch_node(w->core, w->inode, on_known, w);
+    } else {
+        w->aversion = result->stat->aversion;
+        ask_set_acl(w->core, w->path, &w->acl, w->aversion, w->asker, on_acl_set, w);
+    }
+}
+
+void commit_acl(struct request *asker, struct inode *inode, struct ACL_vector *take_acl,
+                bool announces, void (*done)(void *arg, int err), void *arg)
+{
+    struct acl_write *w = xmalloc(sizeof(*w));
+    *w = (struct acl_write){ .core = asker->core,
+                             .inode = inode,
+                             .path = xstrdup(inode->path),
+                             .acl = *take_acl,
+                             .announces = announces,
+                             .asker = asker,
+                             .done = done,
+                             .arg = arg };
+    *take_acl = (struct ACL_vector){ 0, NULL };
+    ask_get_acl(w->core, w->path, 0, on_acl_read, w);
+}

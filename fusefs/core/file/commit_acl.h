@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_COMMIT_ACL_H
+#define FUSEFS_CORE_FILE_COMMIT_ACL_H
+
+/*
+ * Setting a znode's ACL. The current one is read first: an ACL that is there already (cp -a copies it along
+ * with the file) costs no change, and a lost connection is settled by reading again. The last writer wins.
+ */
+#include <stdbool.h>
+
+struct ACL_vector;
+struct inode;
+struct request;
+
+/* Gives the inode's znode the ACL, which it takes over. With announces, watchers of the inode in this kernel are told, as of
+ * anybody's change; without, the caller's system call tells them. done gets 0 or an errno, in a later step. The caller holds the
+ * inode until then. */
+void commit_acl(struct request *asker, struct inode *inode, struct ACL_vector *take_acl,
+                bool announces, void (*done)(void *arg, int err), void *arg);
+
+#endif

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/commit_kind.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+enum { TRIES_MAX = 20 };
+
+struct turn {
+    struct request r;
+    struct inode *inode; /* referenced */
+    char *path;          /* owned */
+    int64_t czxid;       /* of the life that is meant; 0: not known yet */
+    enum inode_kind kind;
+    int tries;
+};
+
+static void turn_end(struct turn *t, int err)
+{
+    reply_err(&t->r, err);
+    core_unref(t->r.core, t->inode);
+    free(t->path);
+    free(t);
+}
+
+/* Returns the live inode of the znode that was meant; NULL: it is gone. */
+static struct inode *find_live(struct turn *t)
+{
+    struct inode *live = core_find_path(t->r.core, t->path);
+    bool is_known = live && live->stat_known && live->kind != INODE_UNKNOWN;
+    if (is_known && t->czxid == 0) {
+        t->czxid = live->stat.czxid;
+    }
+    return is_known && live->stat.czxid == t->czxid ? live : NULL;
+}
+
+static void on_read(void *arg, int rc);
+
+static void on_set(void *arg, const struct zkc_result *result)
+{
+    struct turn *t = arg;
+    struct core *core = t->r.core;
+    bool is_open = lost_looks_again(result->rc);
+    if (is_open && ++t->tries < TRIES_MAX) {
+        fetch_value(core, t->inode, on_read, t);
+        return;
+    }
+    struct inode *live = result->rc == ZOK ? find_live(t) : NULL;
+    if (live && live->kind == INODE_DIR && t->kind == INODE_FILE) {
+        cache_turn_into_file(&core->cache, live, result->stat, "", 0, core->now.ms);
+    } else if (live) {
+        cache_learn_value(&core->cache, live, result->stat, NULL, -1, core->now.ms);
+    }
+    turn_end(t, is_open ? EIO : errno_from_zk(result->rc));
+}
+
+static void on_read(void *arg, int rc)
+{
+    struct turn *t = arg;
+    struct core *core = t->r.core;
+    struct inode *live = rc == ZOK ? find_live(t) : NULL;
+    if (!live) {
+        turn_end(t, rc == ZOK ? ESTALE : errno_of_inode(rc));
+    } else if (live->kind == t->kind) {
+        turn_end(t, 0);
+    } else if (!live->parent) {
+        turn_end(t, EBUSY);
+    } else if ((t->kind == INODE_FILE ? live->stat.numChildren : live->stat.dataLength) > 0) {
+        turn_end(t, ENOTEMPTY);
+    } else if (live->stat.dataLength > 0) {
+        cache_turn_into_file(&core->cache, live, &live->stat, NULL, -1, core->now.ms);
+        turn_end(t, 0);
+    } else {
+        ask_set(core, t->path, "", t->kind == INODE_DIR ? -1 : 0, live->stat.version, &t->r, on_set,
+                t);
+    }
+}
+
+void commit_kind(struct request *r, struct inode *inode, enum inode_kind kind)
+{
+    struct turn *t = request_keep(r, sizeof(*t), REQUEST_CHANGES);
+    if (t) {
+        t->inode = inode_ref(inode);
+        t->path = xstrdup(inode->path);
+        t->czxid = inode->stat_known ? inode->stat.czxid : 0;
+        t->kind = kind;
+        fetch_value(t->r.core, inode, on_read, t);
+    }
+}

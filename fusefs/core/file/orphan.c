@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/orphan.h"
+
+#include <string.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/tree/inode.h"
+
+bool orphan_is(const struct inode *inode)
+{
+    return inode->dead && scratch_is(inode) && !list_is_empty(&inode->handles);
+}
+
+bool orphan_needs_value(const struct inode *inode)
+{
+    return inode->kind == INODE_FILE && !inode->dead && !inode->value &&
+           !list_is_empty(&inode->handles);
+}
+
+/* What was written through the handle and is not in the ensemble. */
+static bool has_news(const struct handle *h)
+{
+    return h->is_writable && (h->is_dirty || h->committing);
+}
+
+/* The file as its writers have left it: the last whole content, and what was added to it. NULL without memory, or if
+ * nobody knows the bytes. */
+static struct value *compose(const struct inode *inode, struct value *last)
+{
+    struct value *whole = inode->value ? inode->value : last;
+    whole = whole ? value_ref(whole) : NULL;
+    list_for_each (l, &inode->handles) {
+        const struct handle *h = list_entry(l, struct handle, link);
+        size_t kept = h->is_append && whole ? whole->len : 0;
+        if (!has_news(h) || (h->is_append && !whole)) {
+            continue;
+        }
+        struct value *next = value_alloc(kept + h->len);
+        if (next && kept > 0) {
+            memcpy(next->bytes, whole->bytes, kept);
+        }
+        if (next && h->len > 0) {
+            memcpy(next->bytes + kept, h->data, h->len);
+        }
+        value_unref(whole);
+        whole = next;
+        if (!next) {
+            return NULL;
+        }
+    }
+    return whole;
+}
+
+void orphan_keep(struct core *core, struct inode *inode, struct value *last)
+{
+    if (inode->kind != INODE_FILE || list_is_empty(&inode->handles)) {
+        return;
+    }
+    struct Stat stat = inode->stat;
+    uint64_t number = inode->number;
+    struct value *whole = compose(inode, last);
+    if (whole && scratch_start(core, inode, whole->bytes, whole->len, 0) == 0) {
+        stat.dataLength = (int32_t)whole->len;
+        inode_set_stat(&core->cache.table, inode, &stat);
+        inode->number = number; /* by which those know it who have it open */
+        list_for_each (l, &inode->handles) {
+            handle_share(list_entry(l, struct handle, link), core->now.ms);
+        }
+    }
+    value_unref(whole);
+}

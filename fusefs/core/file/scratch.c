@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/scratch.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/chores.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/times.h"
+#include "fusefs/options/options.h"
+
+/* ---- the bytes --------------------------------------------------------------------------------------------- */
+
+static bool has_room(const struct core *core, size_t bytes)
+{
+    size_t max = (size_t)core->options->scratch_max;
+    size_t used = core->cache.table.scratch_bytes;
+    return used <= max && bytes <= max - used;
+}
+
+/* What is asked for and nothing more when the room is nearly used up, else with room to grow. */
+static int reserve(struct core *core, struct scratch *s, size_t len)
+{
+    if (len <= s->cap) {
+        return 0;
+    }
+    size_t cap = len + len / 2;
+    if (!has_room(core, cap - s->cap)) {
+        cap = len;
+    }
+    if (!s->is_new && !has_room(core, cap - s->cap)) {
+        return ENOSPC;
+    }
+    char *data = try_realloc(s->data, cap);
+    if (!data) {
+        return ENOMEM;
+    }
+    s->data = data;
+    core->cache.table.scratch_bytes += cap - s->cap;
+    s->cap = cap;
+    return 0;
+}
+
+static void note_change(struct core *core, struct inode *inode)
+{
+    struct scratch *s = inode->scratch;
+    times_data_changed(inode);
+    s->changes++;
+    s->used_ms = core->now.ms;
+    const struct Stat stat = { .dataLength = (int32_t)s->len,
+                               .mtime = core->now.wall_ms,
+                               .ctime = core->now.wall_ms };
+    inode_set_stat(&core->cache.table, inode, &stat);
+}
+
+bool scratch_is_session(const struct inode *inode)
+{
+    return scratch_pattern_match(SCRATCH_SESSION_PATTERNS, inode_name(inode), false);
+}
+
+/* What is going to be stored has to fit a request, and who writes it is told now. */
+static bool is_too_large(const struct core *core, const struct inode *inode, size_t len)
+{
+    return len > INT32_MAX ||
+           (len > core_value_limit(core, inode->path) && !scratch_is_session(inode));
+}
+
+static int resize(struct core *core, struct inode *inode, size_t len)
+{
+    struct scratch *s = inode->scratch;
+    int err = is_too_large(core, inode, len) ? EFBIG : reserve(core, s, len);
+    if (err) {
+        return err;
+    }
+    if (len > s->len) {
+        memset(s->data + s->len, 0, len - s->len);
+    }
+    s->len = len;
+    return 0;
+}
+
+int scratch_write(struct core *core, struct inode *inode, const char *bytes, size_t len,
+                  size_t offset)
+{
+    size_t old = inode->scratch->len;
+    size_t end = offset + len;
+    int err = end > old && len > 0 ? resize(core, inode, end) : 0;
+    if (!err && len > 0) {
+        memcpy(inode->scratch->data + offset, bytes, len);
+        note_change(core, inode);
+    }
+    if (inode->scratch->is_new) {
+        if (err) {
+            inode->scratch->len = 0; /* a part of a value is none */
+            note_change(core, inode);
+        }
+        /* Nobody else has opened it yet. */
+        list_for_each (l, &inode->handles) {
+            struct handle *h = list_entry(l, struct handle, link);
+            h->is_flushed = h->is_fresh = false;
+            h->spoiled = err;
+        }
+    }
+    return err;
+}
+
+int scratch_setattr(struct core *core, struct inode *inode, const struct stat *attr,
+                    unsigned to_set)
+{
+    int err = 0;
+    if (to_set & FUSE_SET_ATTR_SIZE) {
+        err = resize(core, inode, (size_t)attr->st_size);
+    }
+    if (!err && (to_set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW))) {
+        note_change(core, inode);
+    }
+    return err;
+}
+
+bool scratch_has_room(const struct core *core, size_t len)
+{
+    return has_room(core, SCRATCH_FILE_BYTES + len);
+}
+
+int scratch_start(struct core *core, struct inode *inode, const char *bytes, size_t len,
+                  pid_t maker)
+{
+    if (!scratch_has_room(core, len)) {
+        return ENOSPC;
+    }
+    struct scratch *s = try_calloc(1, sizeof(*s));
+    int err = s ? reserve(core, s, len) : ENOMEM;
+    if (err) {
+        free(s);
+        return err;
+    }
+    core->cache.table.scratch_bytes += SCRATCH_FILE_BYTES;
+    core->cache.table.scratch_count++;
+    cache_forget(&core->cache, inode);
+    inode->scratch = s;
+    s->inode = inode;
+    s->maker = maker;
+    s->has_maker = maker != 0;
+    s->made_ms = core->now.ms;
+    list_push_back(&core->births.files, &s->link);
+    chores_wake(core, BIRTH_FIRST_WRITE_MS);
+    inode_set_kind(inode, INODE_SCRATCH);
+    inode->stat_known = true;
+    inode->perms_known = true;
+    inode->perms = PERMS_ALL;
+    if (len > 0) {
+        memcpy(s->data, bytes, len);
+        s->len = len;
+    }
+    note_change(core, inode);
+    return 0;
+}
+
+void scratch_free(struct inode_table *t, struct inode *inode)
+{
+    struct scratch *s = inode->scratch;
+    if (s) {
+        t->scratch_bytes -= s->cap + SCRATCH_FILE_BYTES;
+        t->scratch_count--;
+        list_remove(&s->link);
+        if (s->birth) {
+            birth_forget(s->birth);
+        }
+        if (s->holder) {
+            *s->holder = NULL;
+        }
+        acl_free(&s->acl);
+        free(s->data);
+        free(s);
+        inode->scratch = NULL;
+    }
+}
+
+void scratch_end(struct inode_table *t, struct inode *inode)
+{
+    scratch_free(t, inode);
+    inode_set_kind(inode, INODE_FILE);
+}
+
+void scratch_set_acl(struct scratch *s, struct ACL_vector *take_acl)
+{
+    acl_free(&s->acl);
+    s->acl = *take_acl;
+    *take_acl = (struct ACL_vector){ 0, NULL };
+}
+
+struct value *scratch_value(const struct inode *inode)
+{
+    return value_new(inode->scratch->data, inode->scratch->len, 0, 0);
+}
+
+/* ---- names --------------------------------------------------------------------------------------------------- */
+
+bool scratch_is_name(const struct core *core, const char *name)
+{
+    return scratch_pattern_match(core->options->scratch, name, false);
+}
+
+bool scratch_add_names(const struct inode *dir, struct listing **names)
+{
+    if (dir->scratches == 0) {
+        return true;
+    }
+    list_for_each (l, &dir->kids) {
+        const struct inode *kid = list_entry(l, struct inode, sibling);
+        if (scratch_is(kid) && !kid->dead && !listing_add(names, inode_name(kid))) {
+            return false;
+        }
+    }
+    return true;
+}

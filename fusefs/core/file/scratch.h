@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_SCRATCH_H
+#define FUSEFS_CORE_FILE_SCRATCH_H
+
+/*
+ * Scratch files: the swap files, backups and temporary copies of editors and tools. While they are being worked with
+ * they live in this process's memory and are seen in this mount only; what is left of them then becomes a znode
+ * (birth.h). Which they are is said by name, scratch_pattern.h. Renamed onto any other name, the bytes become a znode's
+ * at once (ops_rename.c); away.h has the other direction.
+ *
+ * A scratch file is an inode of kind INODE_SCRATCH, whose Stat holds its size and times. It shadows a znode
+ * of the same name that somebody else creates later.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+#include <sys/types.h>
+
+#include <zookeeper/zookeeper.h>
+
+#include "common/list.h"
+#include "fusefs/core/tree/inode.h"
+
+struct birth;
+struct core;
+struct listing;
+struct value;
+
+/* What a file takes beside its bytes, roughly: so that empty ones are limited too. */
+enum { SCRATCH_FILE_BYTES = 512 };
+
+struct scratch {
+    char *data; /* owned */
+    size_t len;
+    size_t cap;            /* counted in inode_table.scratch_bytes, with SCRATCH_FILE_BYTES */
+    uint64_t changes;      /* how often the bytes were changed */
+    struct ACL_vector acl; /* owned; that its znode is to get; empty: nobody has set one */
+    struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
+    struct list link;      /* in core->births.files */
+    struct inode *inode;   /* whose this is */
+    struct birth *birth;   /* owned until it is sent; NULL: no znode is on its way */
+    bool is_new;           /* an ordinary file, which is born with its first value: birth_expect */
+    bool is_complete;      /* ... and has been closed, or synced */
+    pid_t maker;           /* process that made it; 0: not to be seen from here */
+    bool has_maker;        /* that was still running when it was last looked at */
+    int64_t made_ms;       /* monotonic */
+    int64_t used_ms;       /* monotonic time when it was seen open last, or changed */
+    int64_t retry_ms;      /* monotonic; of the next try, after it has been refused; else 0 */
+};
+
+static inline bool scratch_is(const struct inode *inode)
+{
+    return inode->kind == INODE_SCRATCH;
+}
+
+/* Whether a name that something is renamed to is a scratch file's. */
+bool scratch_is_name(const struct core *core, const char *name);
+
+/* Whether the file belongs to an editor's session, of which it would tell others. It is not stored while that lasts. */
+bool scratch_is_session(const struct inode *inode);
+
+/* Whether the option scratch_max leaves room for one more file of that length. */
+bool scratch_has_room(const struct core *core, size_t len);
+
+/* Turns the inode, whose copy is forgotten, into a scratch file with these bytes, made by this process. 0, or ENOSPC or ENOMEM,
+ * and nothing has changed. */
+int scratch_start(struct core *core, struct inode *inode, const char *bytes, size_t len,
+                  pid_t maker);
+
+/* Writes to the file. 0, ENOSPC, EFBIG or ENOMEM. */
+int scratch_write(struct core *core, struct inode *inode, const char *bytes, size_t len,
+                  size_t offset);
+
+/* Sets its size, or the present as its time, as the FUSE_SET_ATTR_ bits say. Errors as for a write. */
+int scratch_setattr(struct core *core, struct inode *inode, const struct stat *attr,
+                    unsigned to_set);
+
+/* Takes over the ACL that its znode is to get. */
+void scratch_set_acl(struct scratch *s, struct ACL_vector *take_acl);
+
+/* Returns a counted copy of its bytes, or NULL without memory. */
+struct value *scratch_value(const struct inode *inode);
+
+/* Adds the scratch files of dir to its names; *names is replaced. False without memory. */
+bool scratch_add_names(const struct inode *dir, struct listing **names);
+
+/* Makes the inode a znode's again, and drops its bytes. */
+void scratch_end(struct inode_table *t, struct inode *inode);
+
+/* Drops the bytes of an inode that nobody can read any more, if it has any. */
+void scratch_free(struct inode_table *t, struct inode *inode);
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/lock/lock.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lock_run.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+
+void lock_table_init(struct lock_table *t, const char *host,
+                     const uint8_t secret[LOCK_SECRET_BYTES])
+{
+    list_init(&t->all);
+    t->host = host;
+    memcpy(t->secret, secret, sizeof(t->secret));
+}
+
+struct lock *lock_find_granted(const struct core *core, const struct inode *inode, uint64_t owner,
+                               bool is_flock)
+{
+    list_for_each (i, &core->locks.all) {
+        struct lock *l = list_entry(i, struct lock, link);
+        if (lock_course_is_granted(&l->course) && l->inode == inode && l->owner == owner &&
+            l->is_flock == is_flock) {
+            return l;
+        }
+    }
+    return NULL;
+}
+
+struct lock *lock_find_held(const struct lock_wish *wish)
+{
+    return lock_find_granted(wish->handle->core, wish->handle->node, wish->owner, wish->is_flock);
+}
+
+char *lock_queue_path(const struct inode *inode)
+{
+    return inode->kind == INODE_DIR ? xstrdup(inode->path) : lock_name_queue(inode->path);
+}
+
+/* ---- acquire ----------------------------------------------------------------------------------------------------------- */
+
+/* No other lock has it, here or on another mount. The id is in its middle: lock_name_guid changes the first byte, and
+ * lock_name_next_guid counts in the last four. */
+static void make_guid(const struct lock_table *t, struct lock *l)
+{
+    uint8_t unique[LOCK_SECRET_BYTES];
+    memcpy(unique, t->secret, sizeof(unique));
+    for (size_t i = 0; i < sizeof(l->id); i++) {
+        unique[4 + i] ^= (uint8_t)(l->id >> 8 * i);
+    }
+    lock_name_guid(unique, l->course.guid);
+}
+
+/* NULL without memory. */
+static struct lock *lock_new(struct core *core, const struct lock_wish *wish)
+{
+    struct lock *l = try_calloc(1, sizeof(*l));
+    if (!l) {
+        return NULL;
+    }
+    l->id = ++core->locks.last_id;
+    l->core = core;
+    l->refs = 1;
+    l->inode = inode_ref(wish->handle->node);
+    l->handle = wish->handle;
+    l->owner = wish->owner;
+    l->is_flock = wish->is_flock;
+    l->pid = wish->pid;
+    snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks.host, (int)l->pid);
+    l->queue = lock_queue_path(l->inode);
+    l->course.blocks = wish->blocks;
+    l->course.mode = wish->mode;
+    l->course.is_dir = l->inode->kind == INODE_DIR;
+    make_guid(&core->locks, l);
+    list_push_back(&core->locks.all, &l->link);
+    return l;
+}
+
+/* The process has been told EINTR, or is dead. */
+static void on_given_up(struct request *r)
+{
+    lock_take_plain(list_entry(r, struct lock, asker), LOCK_ON_LEAVE);
+}
+
+/* Makes a new lock. If it is to take the place of a shared one that is held: flock(2) gives that up first, so two who do this do
+ * not wait for each other; fcntl(2) keeps it until then. */
+static void contend(struct request *r, const struct lock_wish *wish, struct lock *held)
+{
+    struct lock *l = lock_new(r->core, wish);
+    if (!l) {
+        reply_err(r, ENOMEM);
+        return;
+    }
+    if (held && l->is_flock) {
+        lock_take_plain(held, LOCK_ON_LEAVE);
+    } else if (held) {
+        l->course.holds_shared = true;
+        memcpy(l->course.guid, held->course.guid, sizeof(l->course.guid));
+    }
+    request_keep_at(r, &l->asker, REQUEST_READS); /* it is given back */
+    l->asker.on_given_up = on_given_up;
+    lock_take_plain(l, LOCK_ON_ASKED);
+}
+
+void lock_acquire(struct request *r, const struct lock_wish *wish)
+{
+    struct lock *held = lock_find_held(wish);
+    if (held && held->course.mode == wish->mode) {
+        reply_err(r, 0);
+    } else if (!held || held->course.mode != LOCK_EXCLUSIVE) {
+        contend(r, wish, held);
+    } else if (held->course.ask != LOCK_ASK_NOTHING) {
+        reply_err(r, EAGAIN); /* another thread is just making it a shared one, or unlocking it */
+    } else {
+        request_keep_at(r, &held->asker, REQUEST_STANDS);
+        lock_take_plain(held, LOCK_ON_LESS);
+    }
+}
+
+/* ---- release ----------------------------------------------------------------------------------------------------------- */
+
+void lock_release(struct request *r, const struct lock_wish *wish)
+{
+    struct lock *l = lock_find_held(wish);
+    if (!l || l->course.ask != LOCK_ASK_NOTHING) {
+        reply_err(r, 0);
+        return;
+    }
+    request_keep_at(r, &l->asker, REQUEST_STANDS);
+    lock_take_plain(l, LOCK_ON_UNLOCK); /* its move is LOCK_MOVE_COMMIT, of this handle */
+    commit_before(wish->handle, NULL, lock_on_committed, l);
+}
+
+void lock_drop_owner(struct handle *h, uint64_t owner)
+{
+    struct lock *l = lock_find_granted(h->core, h->node, owner, false);
+    if (l) {
+        lock_take_plain(l, LOCK_ON_LEAVE);
+    }
+}
+
+void lock_drop_handle(const struct handle *h)
+{
+    list_for_each_safe (i, next, &h->core->locks.all) {
+        struct lock *l = list_entry(i, struct lock, link);
+        if (l->handle == h) {
+            l->refs++;
+            lock_take_plain(l, LOCK_ON_LEAVE);
+            l->handle = NULL;
+            lock_unref(l);
+        }
+    }
+}

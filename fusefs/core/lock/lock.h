@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_LOCK_LOCK_H
+#define FUSEFS_CORE_LOCK_LOCK_H
+
+/*
+ * Locks that hold in the whole cluster: flock(2) and whole-file fcntl(2) locks, each with entries in a queue in ZooKeeper.
+ * lock_course.h decides what a lock does next; here that is carried out.
+ *
+ * The owner of a flock lock is the open file description, that of an fcntl lock the process; the kernel gives a number for
+ * either.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/request.h"
+
+struct core;
+struct handle;
+struct inode;
+
+enum { LOCK_SECRET_BYTES = 16, LOCK_IDENTITY_BYTES = 96 };
+
+struct lock_table {
+    struct list all; /* struct lock, oldest first */
+    uint64_t last_id;
+    const char *host;                  /* borrowed; the name of this one */
+    uint8_t secret[LOCK_SECRET_BYTES]; /* random; with a lock's id it makes its GUID */
+    bool has_refused_range;            /* that has been logged */
+    bool is_doubtful;       /* nobody knows whether the session lives, and so whose the locks are */
+    bool has_no_containers; /* the server cannot make them: queues are deleted by who leaves last */
+};
+
+struct lock {
+    struct request asker; /* of the process that is to be answered, if that is open */
+    struct list link;     /* in lock_table.all */
+    uint64_t id;
+    struct core *core;
+    unsigned refs;         /* one until it is over, one for each ask, and one during a step of it */
+    struct inode *inode;   /* referenced; what is locked */
+    struct handle *handle; /* through which; borrowed, NULL once that is released */
+    uint64_t owner;
+    bool is_flock;
+    pid_t pid;
+    char identity
+        [LOCK_IDENTITY_BYTES]; /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
+    char *queue;               /* owned; path of the znode whose children are the entries */
+    struct lock_course course;
+};
+
+void lock_table_init(struct lock_table *t, const char *host,
+                     const uint8_t secret[LOCK_SECRET_BYTES]);
+
+/* What a process asks for, through a descriptor. */
+struct lock_wish {
+    struct handle *handle;
+    uint64_t owner;
+    bool is_flock;
+    pid_t pid;
+    enum lock_mode mode;
+    bool blocks; /* else EWOULDBLOCK if it cannot be had at once */
+};
+
+/* Takes the lock, or changes the mode of one that the owner holds, and answers the request when that is done. */
+void lock_acquire(struct request *r, const struct lock_wish *wish);
+
+/* Stores what was written through the handle, gives the owner's lock back, and answers the request. */
+void lock_release(struct request *r, const struct lock_wish *wish);
+
+/* Answers F_GETLK with the lock that would be in the way. */
+void lock_query(struct request *r, const struct lock_wish *wish);
+
+/* Returns the lock that the owner holds of the handle's file, and has been told of; NULL: none. */
+struct lock *lock_find_held(const struct lock_wish *wish);
+
+/* Ends the fcntl lock of a process that has closed a descriptor of the file. */
+void lock_drop_owner(struct handle *h, uint64_t owner);
+
+/* Ends what was locked through a handle whose last descriptor is closed. */
+void lock_drop_handle(const struct handle *h);
+
+/* Returns the token of the lock that this process, or else another of this host, holds of the file; 0: none. It is
+ * greater than those of all who held a conflicting lock before. */
+int64_t lock_fence(const struct core *core, const struct inode *inode, pid_t pid);
+
+/* ---- for mount_step ---------------------------------------------------------------------------------------------------- */
+
+/* Takes in that the watch of this path has fired. */
+void lock_on_watch(struct core *core, const char *path);
+/* Takes in a new state of the session. What was held in one that has ended is lost. */
+void lock_on_state(struct core *core, enum zkc_event event);
+/* Ends all locks and answers whoever waits, since the session is closed. */
+void lock_stop(struct core *core);
+/* Returns the room that the locks' watches take in the request which sets them again. */
+size_t lock_watch_bytes(const struct core *core);
+
+#endif

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lock_queue.h"
+#include "fusefs/core/lock/lock_run.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+struct query {
+    struct request r;
+    enum lock_mode mode;
+    char mine[LOCK_GUID_SIZE]; /* "": none */
+};
+
+/* Returns the process of this host whose entry it is, or 0. */
+static pid_t pid_of(const struct core *core, const struct lock_entry *entry)
+{
+    pid_t pid = 0;
+    list_for_each (i, &core->locks.all) {
+        const struct lock *l = list_entry(i, struct lock, link);
+        pid = strcmp(l->course.guid, entry->guid) == 0 ? l->pid : pid;
+    }
+    return pid;
+}
+
+static void on_queried(void *arg, const struct zkc_result *result)
+{
+    struct query *q = arg;
+    struct flock answer = { .l_type = F_UNLCK, .l_whence = SEEK_SET };
+    struct lock_entry entry;
+    const char *mine = q->mine;
+    const char *other = NULL;
+    if (result->rc == ZOK) {
+        other = lock_queue_conflict((const char *const *)result->names->data,
+                                    (size_t)result->names->count, q->mode, &mine, 1);
+    }
+    if (other && lock_name_parse(other, &entry)) {
+        answer.l_type = entry.mode == LOCK_SHARED ? F_RDLCK : F_WRLCK;
+        answer.l_pid = pid_of(q->r.core, &entry);
+    }
+    if (result->rc != ZOK && result->rc != ZNONODE) {
+        reply_err(&q->r, errno_from_zk(result->rc));
+    } else if (request_is_open(&q->r)) {
+        reply_with(&q->r, &(struct move){ .kind = MOVE_REPLY_LOCK, .range = answer });
+    }
+    free(q);
+}
+
+void lock_query(struct request *r, const struct lock_wish *wish)
+{
+    struct query *q = request_keep(r, sizeof(*q), REQUEST_READS);
+    if (!q) {
+        return;
+    }
+    const struct lock *held = lock_find_held(wish);
+    q->mode = wish->mode;
+    if (held) {
+        memcpy(q->mine, held->course.guid, sizeof(q->mine));
+    }
+    char *queue = lock_queue_path(wish->handle->node);
+    ask_children(q->r.core, queue, 0, on_queried, q);
+    free(queue);
+}
+
+int64_t lock_fence(const struct core *core, const struct inode *inode, pid_t pid)
+{
+    int64_t fence = 0;
+    list_for_each (i, &core->locks.all) {
+        const struct lock *l = list_entry(i, struct lock, link);
+        if (!lock_course_is_granted(&l->course) || l->inode != inode) {
+            continue;
+        }
+        if (l->pid == pid) {
+            return l->course.fence;
+        }
+        fence = l->course.fence > fence ? l->course.fence : fence;
+    }
+    return fence;
+}

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/lock/lock_run.h"
+
+#include <stdlib.h>
+
+#include "common/assert.h"
+#include "common/list.h"
+#include "common/log.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lockers.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+
+/* Binds what is written through the handle (NULL: none) to a lock that is held through it. */
+static void mark_handle(struct core *core, struct handle *h)
+{
+    if (!h) {
+        return;
+    }
+    free(h->guard);
+    h->guard = NULL;
+    list_for_each (i, &core->locks.all) {
+        const struct lock *l = list_entry(i, struct lock, link);
+        if (!h->guard && l->handle == h && lock_course_binds(&l->course)) {
+            h->guard = name_join(l->queue, l->course.names[LOCK_FORM_KAZOO]);
+        }
+    }
+    h->is_lock_doubtful = h->guard && h->is_lock_doubtful;
+}
+
+static void lose(struct lock *l)
+{
+    if (l->handle) {
+        move_log(l->core, LOG_WARN, "lock", "lost queue=%s pid=%d", l->queue, (int)l->pid);
+        l->handle->is_lock_lost = true;
+        notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
+    }
+}
+
+/* Its turn has come. All that the last holder did is known by now, since whatever a watch has told of since was
+ * read again before this answer. */
+static void hold(struct lock *l)
+{
+    lockers_note(&l->core->lockers, l->pid);
+    if (l->handle && handle_start_over(l->handle)) {
+        notify_pages(l->core, l->handle->inode);
+    }
+    lock_tell(l);
+}
+
+void lock_unref(struct lock *l)
+{
+    struct core *core = l->core;
+    if (--l->refs > 0) {
+        return;
+    }
+    zk_assert(!request_is_open(&l->asker));
+    if (!l->course.is_dir && core->locks.has_no_containers) {
+        ask_delete(core, l->queue, -1, NULL, NULL,
+                   NULL); /* most likely somebody else has entries in it */
+    }
+    list_remove(&l->link);
+    core_unref(core, l->inode);
+    lock_course_free(&l->course);
+    free(l->queue);
+    free(l);
+}
+
+/* Takes the step, and does all of it but for the answer to the lock's asker, and the asks. */
+static void step(struct lock *l, const struct lock_event *ev, struct lock_moves *moves)
+{
+    bool bound = lock_course_binds(&l->course);
+    bool was_over = l->course.phase == LOCK_OVER;
+    enum lock_mode mode = l->course.mode;
+    l->refs++;
+    lock_step(&l->course, ev, moves);
+    if (moves->is_lost) {
+        lose(l);
+    }
+    if (moves->is_held) {
+        hold(l);
+    }
+    if (bound != lock_course_binds(&l->course) || mode != l->course.mode) {
+        mark_handle(l->core, l->handle);
+    }
+    if (l->course.phase == LOCK_WAITING) {
+        l->asker.kind = REQUEST_QUEUES;
+    }
+    l->refs -= l->course.phase == LOCK_OVER && !was_over;
+}
+
+/* Does the rest, and gives the step's reference back or hands it to its ask. */
+static void end_step(struct lock *l, const struct lock_moves *moves)
+{
+    if (moves->answers) {
+        reply_err(&l->asker, moves->err);
+    }
+    for (size_t i = 0; i < moves->extra_count; i++) {
+        lock_send_delete_extra(l, moves->extra[i]);
+    }
+    if (moves->request != LOCK_MOVE_NONE) {
+        lock_send(l, moves->request, moves->name);
+    } else {
+        lock_unref(l);
+    }
+}
+
+void lock_take(struct lock *l, const struct lock_event *ev)
+{
+    struct lock_moves moves;
+    step(l, ev, &moves);
+    end_step(l, &moves);
+}
+
+void lock_take_plain(struct lock *l, enum lock_event_type type)
+{
+    lock_take(l, &(struct lock_event){ .type = type });
+}
+
+/* ---- telling its owner ------------------------------------------------------------------------------------------------- */
+
+static struct lock *find(const struct core *core, uint64_t id)
+{
+    list_for_each (i, &core->locks.all) {
+        struct lock *l = list_entry(i, struct lock, link);
+        if (l->id == id) {
+            return l;
+        }
+    }
+    return NULL;
+}
+
+/* Nobody has taken the answer. */
+static void on_unheard(struct core *core, const struct move *m, int err)
+{
+    struct lock *l = find(core, m->ino);
+    (void)err;
+    if (l) {
+        lock_take_plain(l, LOCK_ON_LEAVE);
+    }
+}
+
+/* What other clients have changed before, under this lock or another, has been told to the kernel by now: a
+ * process that gets the lock sees it. While nobody knows whether it is still his, who may wait for that does
+ * (lock_on_state), and everybody else does not get it. */
+static void on_granted(struct core *core, uint64_t id)
+{
+    struct lock *l = find(core, id);
+    if (l && core->locks.is_doubtful && !l->course.blocks) {
+        lock_take_plain(l, LOCK_ON_LEAVE);
+        return;
+    }
+    if (!l || core->locks.is_doubtful) {
+        return;
+    }
+    struct lock *old = lock_find_granted(core, l->inode, l->owner, l->is_flock);
+    struct lock_moves moves;
+    step(l, &(struct lock_event){ .type = LOCK_ON_GRANTED }, &moves);
+    if (moves.answers && request_is_open(&l->asker)) {
+        if (old) {
+            lock_take_plain(old, LOCK_ON_LEAVE);
+        }
+        if (l->handle && l->handle->is_cached) {
+            move_drop_attr(
+                core, l->handle->inode
+                          ->ino); /* each read under the lock is to ask: see handle_is_locked */
+        }
+        reply_with(&l->asker, &(struct move){ .kind = MOVE_REPLY_ERR,
+                                              .ino = id,
+                                              .report = REPORT_FAILURE,
+                                              .done = on_unheard });
+    }
+    end_step(l, &moves);
+}
+
+void lock_tell(struct lock *l)
+{
+    notify_after(l->core, on_granted, l->id);
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <string.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lock_run.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/tree/cache.h"
+
+/* Whether the znode is an entry of the lock's queue. */
+static bool is_in_queue(const struct lock *l, const char *path)
+{
+    size_t parent_len = (size_t)(name_base(path) - path) - 1;
+    size_t queue_len = strlen(l->queue) - (strcmp(l->queue, "/") == 0);
+    return parent_len == queue_len && strncmp(path, l->queue, queue_len) == 0;
+}
+
+void lock_on_watch(struct core *core, const char *path)
+{
+    const struct lock_event changed = { .type = LOCK_ON_CHANGED, .name = name_base(path) };
+    struct lock_entry entry;
+    if (!lock_name_parse(changed.name, &entry)) {
+        return;
+    }
+    list_for_each_safe (i, next, &core->locks.all) {
+        struct lock *l = list_entry(i, struct lock, link);
+        if (is_in_queue(l, path)) {
+            lock_take(l, &changed);
+        }
+    }
+}
+
+/* Until it is known whether the session lives, nobody is to believe that he holds a lock. Who has his since then hears of it
+ * afterwards. */
+static void set_doubtful(struct lock *l, bool is_doubtful)
+{
+    bool is_granted = lock_course_is_granted(&l->course);
+    if (is_granted && l->handle && l->handle->is_lock_doubtful != is_doubtful) {
+        l->handle->is_lock_doubtful = is_doubtful;
+        notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
+    } else if (!is_granted && l->course.phase == LOCK_HELD && !is_doubtful) {
+        lock_tell(l);
+    }
+}
+
+void lock_on_state(struct core *core, enum zkc_event event)
+{
+    bool is_new = event == ZKC_NEW_SESSION;
+    const struct lock_event ended = { .type = LOCK_ON_SESSION,
+                                      .session_id = is_new ? core->session.id : 0 };
+    bool was_doubtful = core->locks.is_doubtful;
+    core->locks.is_doubtful =
+        !core->session.is_connected && !PLANTED(DOUBT) && (event == ZKC_DOUBTFUL || was_doubtful);
+    list_for_each_safe (i, next, &core->locks.all) {
+        struct lock *l = list_entry(i, struct lock, link);
+        int64_t was = l->course.session_id;
+        if (core->locks.is_doubtful != was_doubtful) {
+            set_doubtful(l, core->locks.is_doubtful);
+        }
+        if (event == ZKC_EXPIRED || (is_new && was && was != core->session.id)) {
+            lock_take(l, &ended);
+        } else if (is_new) {
+            lock_take_plain(l, LOCK_ON_UNWATCHED);
+        }
+    }
+}
+
+size_t lock_watch_bytes(const struct core *core)
+{
+    size_t bytes = 0;
+    list_for_each (i, &core->locks.all) {
+        const struct lock *l = list_entry(i, struct lock, link);
+        size_t entry = core_path_bytes(core, l->queue) + LOCK_NAME_SIZE;
+        bytes += l->course.predecessor ? 2 * entry + 4 : entry;
+    }
+    return bytes;
+}
+
+void lock_stop(struct core *core)
+{
+    list_for_each_safe (i, next, &core->locks.all) {
+        lock_take_plain(list_entry(i, struct lock, link), LOCK_ON_LEAVE);
+    }
+}

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/mount.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/assert.h"
+#include "common/list.h"
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/number.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/chores.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/idle.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notice/poll.h"
+#include "fusefs/core/notice/renames.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/read/recheck.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/read/tree_watch.h"
+#include "fusefs/core/read/unwatch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/options/options.h"
+
+/* Values that are kept for readers; a value that is open is not counted. */
+#define VALUE_BYTES_MAX ((size_t)64 << 20)
+
+struct core *mount_new(const struct mount_setup *setup)
+{
+    struct core *core = xcalloc(1, sizeof(*core));
+    const char *chroot = strchr(setup->options->hosts, '/');
+    core->options = setup->options;
+    core->new_acl = setup->new_acl;
+    core->chroot_bytes = chroot ? strlen(chroot) : 0;
+    core->is_privileged = setup->is_privileged;
+    core->is_read_only = setup->options->ro;
+
+    cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
+    core->cache.table.drop_scratch = scratch_free;
+    core->cache.table.root_hash = number_walk(0, chroot ? chroot : "/");
+
+    requests_init(&core->requests);
+    refetch_init(&core->refetch);
+    unwatch_init(&core->unwatch);
+    births_init(&core->births);
+    aways_init(&core->aways);
+    list_init(&core->added);
+    chores_init(&core->chores);
+    notices_init(&core->notices);
+    renames_init(&core->renames);
+    lock_table_init(&core->locks, setup->host, setup->secret);
+    return core;
+}
+
+void mount_free(struct core *core)
+{
+    aways_fini(&core->aways);
+    unwatch_fini(&core->unwatch);
+    cache_fini(&core->cache);
+    free(core);
+}
+
+/* ---- events ------------------------------------------------------------------------------------------------------------ */
+
+static void on_start(struct core *core)
+{
+    core->started_ms = core->now.wall_ms;
+    core->cache.new_perms = perms_of_mount(core, core->new_acl);
+    idle_start(core);
+    unwatch_start(core);
+    recheck_start(core);
+}
+
+static void on_op(struct core *core, const struct op *op)
+{
+    struct request r;
+    request_begin(&r, core, op);
+    ops_count(core, op);
+    ops_run(&r, op);
+    core->moves->waiting_id = request_is_waiting(core, r.id) ? r.id : 0;
+}
+
+static void on_connected(struct core *core, bool is_new_session)
+{
+    if (is_new_session) {
+        unwatch_new_session(core);
+        refetch_everything(core);
+    }
+    refetch_on_connected(core);
+    tree_watch_on_connected(core);
+    chores_wake(core, 0);
+}
+
+static void on_session(struct core *core, enum zkc_event event)
+{
+    if (event == ZKC_NEW_SESSION || event == ZKC_CONNECTED) {
+        on_connected(core, event == ZKC_NEW_SESSION);
+    } else if (event == ZKC_EXPIRED) {
+        core->expired_session_id = core->session.id;
+    } else if (event == ZKC_DISCONNECTED) {
+        core->told_zxid = core->session.heard_zxid;
+    } else if (event == ZKC_WENT_OFFLINE && core->options->offline == FUSEFS_OFFLINE_ERROR) {
+        notify_forget_everything(core);
+    }
+    lock_on_state(core, event);
+    if (event != ZKC_DOUBTFUL) { /* which is no state that anybody is shown */
+        core->session_changes++;
+        notify_session_changed(core);
+        poll_wake_made(core);
+    }
+}
+
+static void on_closed(struct core *core)
+{
+    core->phase = CORE_CLOSED;
+    lock_stop(core);
+    away_stop(core);
+    idle_stop(core);
+}
+
+static void take_event(struct core *core, const struct mount_event *ev)
+{
+    switch (ev->kind) {
+    case MOUNT_ON_START:
+        on_start(core);
+        break;
+    case MOUNT_ON_MOUNTED:
+        if (!core->session.is_connected) {
+            refetch_note_unarmed(core, core->cache.table.root);
+        }
+        break;
+    case MOUNT_ON_OP:
+        on_op(core, ev->op);
+        break;
+    case MOUNT_ON_SIGNAL:
+        request_on_signal(core, ev->id);
+        break;
+    case MOUNT_ON_ANSWER:
+        ask_on_answer(ev->ask, ev->result);
+        break;
+    case MOUNT_ON_WATCH:
+        lock_on_watch(core, ev->path);
+        refetch_on_watch(core, ev->type, ev->path);
+        break;
+    case MOUNT_ON_CHILD:
+        refetch_on_child(core, ev->type, ev->path, ev->name);
+        break;
+    case MOUNT_ON_SESSION:
+        on_session(core, ev->session);
+        break;
+    case MOUNT_ON_DONE:
+        ev->move->done(core, ev->move, ev->err);
+        break;
+    case MOUNT_ON_TELL:
+        idle_run(core);
+        notify_tell_next(core);
+        break;
+    case MOUNT_ON_STOP:
+        core->phase = CORE_STOPPING;
+        break;
+    case MOUNT_ON_CLOSED:
+        on_closed(core);
+        break;
+    case MOUNT_ON_UNMOUNTED:
+        handle_release_all(core);
+        break;
+    }
+}
+
+/* Does what any event may have made due, behind the answers that somebody waits for. */
+static void end_step(struct core *core)
+{
+    refetch_own(core);
+    if (core->phase == CORE_STOPPING) {
+        chores_finish(core);
+    } else if (core->phase == CORE_CLOSED) {
+        notify_drop_all(core);
+    }
+    int64_t notice_ms = notify_due_ms(core);
+    core->moves->tell_ms = notice_ms < core->idle.due_ms ? notice_ms : core->idle.due_ms;
+}
+
+void mount_step(struct core *core, const struct mount_event *event, struct mount_moves *moves)
+{
+    zk_assert(!core->moves);
+    moves_init(moves);
+    core->moves = moves;
+    core->now = event->now;
+    core->cache.wall_ms = event->now.wall_ms;
+    core->session = event->state;
+    if (event->identity) {
+        core->identity = *event->identity;
+    }
+
+    take_event(core, event);
+    end_step(core);
+    core->moves = NULL;
+}
+
+/* ---- questions --------------------------------------------------------------------------------------------------------- */
+
+void mount_each_unstored(const struct core *core,
+                         void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
+                         void *arg)
+{
+    list_for_each (l, &core->births.files) {
+        const struct scratch *s = list_entry(l, struct scratch, link);
+        if (!s->inode->dead) {
+            fn(arg, s->inode->path, s->data, s->len);
+        }
+    }
+}
+
+size_t mount_watch_bytes(const struct core *core)
+{
+    return refetch_watch_bytes(core) + lock_watch_bytes(core);
+}

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * How one notice is told. Its moves wait for the kernel, and the report of the last one is the next step:
+ *
+ *      drop what the kernel has cached --> raise the event --> drop the name, if that has failed --> wake who polls
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/event_kind.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/helper_view.h"
+#include "fusefs/core/notice/notice.h"
+#include "fusefs/core/notice/poll.h"
+#include "fusefs/core/notice/renames.h"
+#include "fusefs/core/ops/rename.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+/* Whether a file's new bytes are told as a copy that was renamed over it, as it was or as the option says. */
+static bool is_told_as_move(const struct core *core, const struct notice *n)
+{
+    bool is_file = inode_is_znode(n->inode) && n->inode->kind != INODE_DIR;
+    bool is_new = n->type == NOTICE_CREATED || n->type == NOTICE_DATA;
+    bool is_always = core->options->announce == FUSEFS_ANNOUNCE_MOVED_TO;
+    return is_file && is_new &&
+           (is_always || (n->type == NOTICE_DATA && renames_is_moved_in(n->inode)));
+}
+
+/* Fills in the notice's task. From here on a further change of its inode gets a notice of its own. */
+static void take_task(struct core *core, struct notice *n)
+{
+    struct inode *inode = n->inode;
+    struct task *t = &n->task;
+    t->keeps_pages = n->type == NOTICE_ATTR || n->type == NOTICE_ACL;
+    /* A change made here leaves readers where they are, but for those who wait for news. Pages are left to readers
+     * through them, who ask before each read: one who has just asked would get new pages with the old size. */
+    if (n->type == NOTICE_DATA ||
+        (n->type == NOTICE_ATTR && handle_find(inode, handle_is_polled))) {
+        handle_advance_readers(inode);
+        t->keeps_pages = handle_find(inode, handle_is_cached);
+    }
+    if (n->type == NOTICE_DATA) {
+        inode->event_queued = PLANTED(EVENT);
+    } else if (n->type == NOTICE_ATTR) {
+        inode->attr_queued = false;
+    } else if (n->type == NOTICE_CREATED) {
+        inode->create_queued = false;
+        inode->create_skipped = inode->dead;
+    }
+    t->is_known = notice_is_known(inode);
+    /* Who has looked it up meanwhile has to hear of its end, and so does the kernel. */
+    t->is_void = n->type == NOTICE_DELETED ? inode->create_skipped && !t->is_known : inode->dead;
+    t->parent_ino = inode->parent ? inode->parent->ino : 0;
+    free(t->path);
+    t->path = xstrdup(inode->path + 1);
+    t->is_dir = inode_is_dir(inode);
+    t->is_move = n->source || is_told_as_move(core, n);
+    bool has_event = n->type <= NOTICE_ACL && !t->is_void;
+    t->has_view = has_event && helper_view_set(core, inode, n->source ? n->source->inode : NULL,
+                                               t->is_move || n->type == NOTICE_CREATED);
+}
+
+/* ---- moves ------------------------------------------------------------------------------------------------------------- */
+
+/* Goes on with fn once the moves so far have been carried out. */
+static void then(struct core *core, struct notice *n,
+                 void (*fn)(struct core *core, const struct move *m, int err))
+{
+    move_add(core,
+             &(struct move){ .kind = MOVE_NOTHING, .report = REPORT_ALWAYS, .done = fn, .arg = n });
+}
+
+static void drop_inode(struct core *core, const struct notice *n)
+{
+    if (n->task.is_known) {
+        core->stats.invalidations++;
+        move_add(core,
+                 &(struct move){ .kind = n->task.keeps_pages ? MOVE_DROP_ATTR : MOVE_DROP_PAGES,
+                                 .ino = n->inode->ino });
+    }
+}
+
+static void drop_name(struct core *core, const struct notice *n)
+{
+    if (n->task.parent_ino) {
+        core->stats.invalidations++;
+        move_add(core, &(struct move){ .kind = MOVE_DROP_NAME,
+                                       .ino = n->task.parent_ino,
+                                       .text = xstrdup(name_base(n->task.path)) });
+    }
+}
+
+static void on_told(struct core *core, const struct move *m, int err)
+{
+    struct notice *n = m->arg;
+    (void)err;
+    if (n->source) {
+        poll_wake(core, n->source->inode);
+    }
+    poll_wake(core, n->inode);
+    struct notice *oldest = list_entry(core->notices.queue.next, struct notice, link);
+    notice_finish(core, oldest); /* the other end of a rename leaves when its turn comes */
+}
+
+/* ---- the event --------------------------------------------------------------------------------------------------------- */
+
+static enum event_kind event_of(const struct notice *n)
+{
+    if (n->task.is_move) {
+        return n->source ? EVENT_FILE_MOVED : EVENT_FILE_MOVED_IN;
+    }
+    switch (n->type) {
+    case NOTICE_CREATED:
+        return n->task.is_dir ? EVENT_DIR_CREATED : EVENT_FILE_CREATED;
+    case NOTICE_DELETED:
+        return n->task.is_dir ? EVENT_DIR_DELETED : EVENT_FILE_DELETED;
+    default:
+        return n->type == NOTICE_ACL ? EVENT_ATTRIB : EVENT_FILE_CHANGED;
+    }
+}
+
+static void tell_alone(struct core *core, struct notice *n);
+
+/* The event of a rename has been raised, or both ends are to be told each for itself. */
+static void end_rename(struct core *core, struct notice *now, bool is_told)
+{
+    struct notice *gone = now->source;
+    if (!is_told) {
+        now->source = NULL;
+        tell_alone(core, list_entry(core->notices.queue.next, struct notice, link));
+        return;
+    }
+    /* The kernel has moved the old inode to the new name, where the znode's own is to be found. Whoever watches the old one
+     * hears of its end. */
+    core->stats.invalidations++;
+    move_add(core, &(struct move){ .kind = MOVE_DELETE_NAME,
+                                   .ino = now->task.parent_ino,
+                                   .number = gone->inode->ino,
+                                   .text = xstrdup(name_base(now->task.path)) });
+    gone->end.is_told = now->end.is_told = true;
+    then(core, now, on_told);
+}
+
+static void on_raised(struct core *core, const struct move *m, int err)
+{
+    struct notice *n = m->arg;
+    enum event_kind kind = event_of(n);
+    if (err != -ETIMEDOUT) {
+        helper_view_clear(core); /* nobody is kept for its sake */
+    }
+    if (err) {
+        core->stats.events_failed++;
+        move_log(core, LOG_DEBUG, "notify", "event not raised kind=%s path=/%s: %s",
+                 event_kind_name(kind), n->task.path, strerror(-err));
+    } else {
+        core->stats.events[kind]++;
+    }
+
+    if (n->source) {
+        end_rename(core, n, err == 0);
+    } else if (err && (n->type == NOTICE_CREATED || n->type == NOTICE_DELETED)) {
+        drop_name(core, n); /* as the event would have done */
+        then(core, n, on_told);
+    } else {
+        on_told(core, m, 0);
+    }
+}
+
+static void on_too_deep(struct core *core, const struct move *m, int err)
+{
+    (void)err;
+    on_raised(core, m, -ENAMETOOLONG);
+}
+
+static void raise_event(struct core *core, struct notice *n)
+{
+    if (!n->task.has_view) {
+        then(core, n, on_too_deep);
+        return;
+    }
+    if (n->task.is_move && n->type == NOTICE_DATA) {
+        /* Who watches the file itself is to hear of its new bytes, and to go on. */
+        move_add(core, &(struct move){ .kind = MOVE_RAISE,
+                                       .number = EVENT_FILE_CHANGED,
+                                       .text = xstrdup(EVENT_HELPER_DIR "/" EVENT_HELPER_NODE) });
+        /* A file that has a second name is not seen to end when it is deleted. */
+        move_add(core, &(struct move){ .kind = MOVE_DROP_NAME,
+                                       .ino = HELPER_DIR_INO,
+                                       .text = xstrdup(EVENT_HELPER_NODE) });
+    }
+    move_add(core, &(struct move){ .kind = MOVE_RAISE,
+                                   .number = event_of(n),
+                                   .text = xstrdup(n->task.path),
+                                   .more = n->source ? xstrdup(n->source->task.path) : NULL,
+                                   .report = REPORT_ALWAYS,
+                                   .done = on_raised,
+                                   .arg = n });
+}
+
+/* The kernel has nothing of the old version any more: new readers may use its pages. */
+static void on_data_dropped(struct core *core, const struct move *m, int err)
+{
+    struct notice *n = m->arg;
+    (void)err;
+    n->inode->telling -= n->inode->telling > 0;
+    if (n->task.is_move) {
+        drop_name(
+            core,
+            n); /* nothing is replaced for the kernel: it would end the watches of the file itself */
+    }
+    raise_event(core, n);
+}
+
+/* Tells of a file or directory that is new, or of new bytes. */
+static void tell_new(struct core *core, struct notice *n)
+{
+    if (n->type == NOTICE_DATA) {
+        drop_inode(core, n);
+        then(core, n, on_data_dropped);
+    } else if (PLANTED(CREATED)) {
+        then(core, n, on_told);
+    } else {
+        raise_event(core, n);
+    }
+}
+
+/* ---- one notice -------------------------------------------------------------------------------------------------------- */
+
+static void tell_alone(struct core *core, struct notice *n)
+{
+    take_task(core, n);
+    if (n->task.is_void) {
+        then(core, n, on_told);
+        return;
+    }
+    switch (n->type) {
+    case NOTICE_CREATED:
+    case NOTICE_DATA:
+        tell_new(core, n);
+        break;
+    case NOTICE_DELETED:
+        if (n->inode->dead && core_find_path(core, n->inode->path)) {
+            drop_name(
+                core,
+                n); /* a rename has taken it along, and the helper would delete what was renamed */
+        }
+        raise_event(core, n);
+        break;
+    case NOTICE_ACL:
+        drop_inode(core, n);
+        raise_event(core, n);
+        break;
+    default:
+        drop_inode(core, n);
+        if (n->type == NOTICE_FORGET && !n->task.is_dir) {
+            drop_name(core, n);
+        }
+        then(core, n, on_told);
+    }
+}
+
+void tell_notice(struct core *core, struct notice *n)
+{
+    struct rename_end *end = renames_find_other(core, &n->end);
+    if (!end) {
+        tell_alone(core, n);
+        return;
+    }
+    struct notice *other = list_entry(end, struct notice, end);
+    struct notice *gone = n->type == NOTICE_DELETED ? n : other;
+    struct notice *now = gone == n ? other : n;
+    now->source = gone;
+    take_task(core, gone);
+    take_task(core, now);
+    drop_name(core, gone); /* or the kernel would keep the old inode under the new name */
+    tell_new(core, now);
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/ops/acl_first.h"
+
+#include <stdlib.h>
+
+#include "common/list.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+struct taking_back {
+    struct request r;
+    struct inode *inode; /* referenced */
+    struct ACL_vector acl;
+    pid_t maker;
+};
+
+static void on_deleted(void *arg, const struct zkc_result *result)
+{
+    struct taking_back *t = arg;
+    struct inode *inode = t->inode;
+    int err = errno_from_zk(result->rc);
+    inode->deleting--;
+    if (!err && !inode->dead) {
+        if (inode->parent->listing) {
+            listing_remove(&inode->parent->listing, inode_name(inode));
+        }
+        err = scratch_start(t->r.core, inode, "", 0, t->maker);
+        if (!err) {
+            scratch_set_acl(inode->scratch, &t->acl);
+        }
+    }
+    reply_err(&t->r, err);
+    core_unref(t->r.core, inode);
+    acl_free(&t->acl);
+    free(t);
+}
+
+/* Whether it is a file that nobody has written or has open. */
+static bool is_blank(const struct inode *inode)
+{
+    const struct Stat *s = &inode->stat;
+    return inode->kind == INODE_FILE && inode->stat_known && !inode->dead && s->version == 0 &&
+           s->dataLength == 0 && s->ephemeralOwner == 0 && list_is_empty(&inode->handles);
+}
+
+bool acl_first_set(struct request *r, const struct op *op, struct inode *inode,
+                   struct ACL_vector *acl)
+{
+    struct core *core = r->core;
+    int64_t started_ms = -1;
+    int64_t maker = 0;
+    if ((perms_of_mount(core, acl) & (unsigned)ZOO_PERM_WRITE) || !is_blank(inode) ||
+        !scratch_has_room(core, 0)) {
+        return false;
+    }
+    if (!held_knows_plain(r, op, PEEK_REPLACER, &started_ms) ||
+        !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
+        return true;
+    }
+    if (started_ms < 0 || inode->parent->own_ms < started_ms) {
+        return false;
+    }
+    struct taking_back *t = request_keep(r, sizeof(*t), REQUEST_CHANGES);
+    if (t) {
+        t->inode = inode_ref(inode);
+        t->acl = *acl;
+        t->maker = (pid_t)maker;
+        *acl = (struct ACL_vector){ 0, NULL };
+        inode->deleting++;
+        ask_delete(core, inode->path, 0, &t->r, on_deleted, t);
+    }
+    return true;
+}

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Deleting one znode on behalf of a request. After a lost connection it is looked for, and so is whether it is
+ * still the same one: what can be settled that way is, the rest is EIO.
+ *
+ * A file that is deleted by a program that is going to create it again (PEEK_REPLACER) keeps its znode: the ensemble
+ * is only asked whether it would delete it, and the znode is away until then (away.h). Unless the program may have
+ * read it: mv and tar --remove-files read what they delete for good.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/orphan.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+/* How often a directory is tried again after queues of locks in it were deleted. */
+enum { CLEARINGS_MAX = 3 };
+
+struct gone {
+    struct request r;
+    struct inode *dir;   /* referenced */
+    struct inode *inode; /* referenced; what is to be deleted, if that is known */
+    char *path;          /* owned */
+    struct lost_change change;
+    int clearings; /* how often queues of locks in it were deleted */
+    int64_t
+        replacer_ms; /* monotonic time when the caller began, if he is one who replaces files; else -1 */
+    struct Stat old;     /* put off: what the ensemble is asked about */
+    struct value *value; /* counted; for who has it open, or NULL */
+    int not_empty;
+};
+
+static void learn_deleted(struct gone *g)
+{
+    struct core *core = g->r.core;
+    struct inode *inode = core_find_path(core, g->path);
+    bool is_known = inode && inode->stat_known && g->change.czxid != 0;
+    if (inode && (!is_known || inode->stat.czxid == g->change.czxid)) {
+        inode_ref(inode);
+        orphan_keep(core, inode, g->value);
+        cache_removed(&core->cache, inode);
+        core_unref(core, inode);
+        g->dir->own_ms = core->now.ms;
+    }
+}
+
+static void gone_end(struct gone *g, int err)
+{
+    struct core *core = g->r.core;
+    if (!err) {
+        learn_deleted(g);
+    }
+    if (g->inode) {
+        g->inode->deleting--;
+        if (err && !g->inode->dead && !cover_has_data(g->inode->cover)) {
+            fetch_value(core, g->inode, NULL, NULL); /* what its watch has told was not our doing */
+        }
+    }
+    reply_err(&g->r, err);
+    core_unref(core, g->inode);
+    core_unref(core, g->dir);
+    value_unref(g->value);
+    free(g->path);
+    free(g);
+}
+
+static void on_gone(void *arg, const struct zkc_result *result);
+
+static void gone_send(void *arg)
+{
+    struct gone *g = arg;
+    ask_delete(g->r.core, g->path, -1, &g->r, on_gone, g);
+}
+
+/* A directory in which there is nothing but queues of files' locks that nobody holds is empty. Whether all of them are gone shows
+ * when the directory is deleted. */
+static void on_gone_listed(void *arg, const struct zkc_result *result)
+{
+    struct gone *g = arg;
+    bool may_look = result->rc != ZNOAUTH;
+    if (result->rc != ZOK && may_look) {
+        on_gone(g, result); /* the deletion would be told the same by now, or nobody knows */
+        return;
+    }
+    bool is_empty = may_look && g->clearings++ < CLEARINGS_MAX;
+    for (int i = 0; is_empty && i < result->names->count; i++) {
+        is_empty = lock_name_is_queue(result->names->data[i]);
+    }
+    for (int i = 0; is_empty && i < result->names->count; i++) {
+        char *path = name_join(g->path, result->names->data[i]);
+        ask_delete(g->r.core, path, -1, NULL, NULL, NULL);
+        free(path);
+    }
+    if (is_empty) {
+        gone_send(g);
+    } else {
+        gone_end(g, ENOTEMPTY);
+    }
+}
+
+static void on_gone(void *arg, const struct zkc_result *result)
+{
+    struct gone *g = arg;
+    int rc = lost_step(&g->change, result->rc, result->stat, NULL, -1);
+    if (rc == LOST_LOOK) {
+        ask_exists(g->r.core, g->path, 0, on_gone, g);
+    } else if (rc == LOST_AGAIN) {
+        gone_send(g);
+    } else if (rc == ZNOTEMPTY && g->not_empty == ENOTEMPTY) {
+        ask_children(g->r.core, g->path, 0, on_gone_listed, g);
+    } else {
+        gone_end(g, rc == ZNOTEMPTY ? g->not_empty : errno_from_zk(rc));
+    }
+}
+
+/* ---- put off ----------------------------------------------------------------------------------------------------------- */
+
+static void on_tried(void *arg, const struct zkc_result *result)
+{
+    struct gone *g = arg;
+    struct core *core = g->r.core;
+    const struct zoo_op_result *steps = result->results;
+    bool would_do = steps && result->rc == ZNONODE && steps[0].err == ZOK && steps[1].err == ZOK &&
+                    steps[2].err == ZNONODE;
+    if (!would_do || g->inode->dead || core->phase != CORE_SERVING) {
+        gone_send(g); /* whatever there is against it is told by that */
+        return;
+    }
+    /* The inode dies as with any deletion, but its name stays in the directory's listing: nothing is missing there. */
+    away_add(core, g->path, &g->old, NULL, g->r.thread);
+    orphan_keep(core, g->inode, g->value);
+    inode_kill(&core->cache.table, g->inode);
+    gone_end(g, 0);
+}
+
+/* Asks whether the znode could be set and deleted now: by a multi that does both, and then fails. The version of its last step is
+ * one that no znode has. */
+static void gone_try(struct gone *g)
+{
+    g->old = g->inode->stat;
+    const struct zkc_step steps[] = {
+        { .type = ZKC_STEP_SET, .path = g->path, .data = "", .version = g->old.version },
+        { .type = ZKC_STEP_DELETE, .path = g->path, .len = -1, .version = -1 },
+        { .type = ZKC_STEP_CHECK, .path = g->path, .len = -1, .version = INT32_MAX },
+    };
+    ask_multi(g->r.core, steps, 3, &g->r, on_tried, g);
+}
+
+/* Whether the deletion of the inode could be put off. Not of what belongs to a session, or has a time to live, nor of what
+ * somebody is writing to. */
+static bool can_be_replaced(const struct core *core, const struct inode *inode)
+{
+    return inode && inode->kind == INODE_FILE && inode->stat_known && !inode->dead &&
+           inode->stat.ephemeralOwner == 0 && !handle_has_writer(inode, 0) &&
+           core->session.is_connected;
+}
+
+static void gone_start(struct gone *g)
+{
+    if (g->replacer_ms >= 0 && can_be_replaced(g->r.core, g->inode) &&
+        !handle_may_have_read(g->inode, g->r.thread, g->replacer_ms)) {
+        gone_try(g);
+    } else {
+        away_settle(g->r.core, g->path, gone_send, g);
+    }
+}
+
+/* Without the value, which may not be read perhaps, the znode can be deleted all the same. */
+static void on_gone_read(void *arg, int rc)
+{
+    struct gone *g = arg;
+    (void)rc;
+    g->value = g->inode->value ? value_ref(g->inode->value) : NULL;
+    gone_start(g);
+}
+
+void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty)
+{
+    struct core *core = r->core;
+    struct inode *inode = inode_find_child(&core->cache.table, dir, op->name);
+    int64_t replacer_ms = -1;
+    if (inode && inode->scratches > 0) {
+        reply_err(r, not_empty);
+        return;
+    }
+    if (op->kind == OP_UNLINK && can_be_replaced(core, inode) &&
+        !held_knows_plain(r, op, PEEK_REPLACER, &replacer_ms)) {
+        return;
+    }
+    struct gone *g = request_keep(r, sizeof(*g), REQUEST_CHANGES);
+    if (!g) {
+        return;
+    }
+    g->dir = inode_ref(dir);
+    g->path = name_join(dir->path, op->name);
+    g->not_empty = not_empty;
+    g->replacer_ms = replacer_ms;
+    g->change = (struct lost_change){ .kind = LOST_DELETE,
+                                      .version = -1,
+                                      .czxid = inode && inode->stat_known ? inode->stat.czxid : 0 };
+    if (inode) {
+        g->inode = inode_ref(inode);
+        inode->deleting++;
+    }
+    if (inode && orphan_needs_value(inode)) {
+        fetch_value(core, inode, on_gone_read, g);
+    } else {
+        gone_start(g);
+    }
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_OPS_DIR_HANDLE_H
+#define FUSEFS_CORE_OPS_DIR_HANDLE_H
+
+/*
+ * One open directory: the names as they were when it was opened, and the reading ahead of what they stand
+ * for. While the kernel takes one buffer of entries after the other, the next ones are read in bursts:
+ *
+ *      names   0 ......... at ......... known ............ asked ......... count
+ *              listed      buffer to    a burst is under   not yet
+ *                          be filled    way
+ *
+ * What has been read is held for as long as the kernel may want it, and forgotten if it does not.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "common/list.h"
+
+struct core;
+struct glance;
+struct inode;
+struct listing;
+
+struct dir_handle {
+    unsigned refs;         /* the kernel's, each request's, the burst's */
+    struct inode *dir;     /* referenced */
+    struct listing *names; /* counted; NULL: a control directory */
+    struct glance *glance; /* counted; tells what they are until the directory is armed; or NULL */
+    bool shows_control;    /* lists the control directory too */
+    bool was_read;         /* from its beginning, at least once */
+
+    size_t at;    /* index of the first name that was wanted last */
+    size_t known; /* names before it have been read */
+    size_t asked; /* ... or are being read */
+    bool is_reading;
+    unsigned round;      /* grows when the reader goes back */
+    struct list waiters; /* struct dir_waiter */
+    struct inode **held; /* a ring, each referenced or NULL; NULL before the first burst */
+    size_t next_held;
+};
+
+/* A request that waits for entries; embedded in it. */
+struct dir_waiter {
+    struct list link;
+    size_t end;
+    void (*go_on)(struct dir_waiter *w);
+};
+
+/* Opens the directory. Returns a handle with one reference, or NULL without memory. */
+struct dir_handle *dir_handle_new(struct core *core, struct inode *dir);
+struct dir_handle *dir_handle_ref(struct dir_handle *d);
+void dir_handle_unref(struct core *core, struct dir_handle *d);
+
+/* Takes the names as they are now, for rewinddir. False without memory: nothing has changed. */
+bool dir_handle_renew(struct core *core, struct dir_handle *d);
+
+/* Calls the waiter's go_on once, when count names from index on have been read or cannot be. That may be at once. The waiter
+ * holds a reference on d until then. */
+void dir_handle_want(struct core *core, struct dir_handle *d, size_t index, size_t count,
+                     struct dir_waiter *w);
+
+#endif

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_OPS_HELD_H
+#define FUSEFS_CORE_OPS_HELD_H
+
+/*
+ * An operation that has done nothing yet, and is run again from its beginning when what it waits for has come: a new file's
+ * znode (birth_gate.h), or a fact about its caller.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fusefs/core/mount.h"
+#include "fusefs/core/request.h"
+
+/* What has been found out about the caller of a held operation. */
+struct facts {
+    unsigned known;            /* a bit for each enum peek_kind */
+    int64_t found[PEEK_COUNT]; /* peek.found of those */
+    uint64_t id;               /* peek.id of the last question that had one */
+};
+
+struct held {
+    struct request r;
+    struct op op; /* its strings and bytes are in copies */
+    struct facts facts;
+    char copies[];
+};
+
+/* Keeps the request with a copy of its operation. Without memory it answers ENOMEM and returns NULL. */
+struct held *held_new(struct request *r, const struct op *op, enum request_kind kind);
+
+/* Runs the operation again unless its request has been answered or given up, and frees it. */
+void held_resume(struct held *take);
+
+/* Whether the answer to this question about the caller is known, and so in *found. If not, the operation is held until it is,
+ * and has to return now. The question's thread is filled in here; path is as for move_peek. found may be NULL. */
+bool held_knows(struct request *r, const struct op *op, struct peek question, const char *path,
+                int64_t *found);
+
+/* The same for a question that has nothing but its kind. */
+bool held_knows_plain(struct request *r, const struct op *op, enum peek_kind kind, int64_t *found);
+
+#endif

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creating one znode on behalf of a request. After a lost connection the znode is looked for: what can be settled that way is,
+ * the rest is EIO. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lockers.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+struct make {
+    struct request r;
+    struct inode *dir;  /* referenced */
+    struct inode *node; /* referenced, once known */
+    char *path;         /* owned */
+    enum inode_kind kind;
+    struct lost_change change; /* LOST_CLAIM: it must not be there yet */
+    bool opens;
+    bool is_new;   /* we made it */
+    bool was_away; /* renamed away a moment ago: its znode gets the new bytes, see away.h */
+    struct fuse_file_info fi;
+};
+
+static void make_send(void *arg);
+
+/* err 0: it has been answered. */
+static void make_end(struct make *m, int err)
+{
+    reply_err(&m->r, err);
+    core_unref(m->r.core, m->node);
+    core_unref(m->r.core, m->dir);
+    free(m->path);
+    free(m);
+}
+
+static void hold_node(struct make *m, struct inode *node)
+{
+    inode_ref(node);
+    core_unref(m->r.core, m->node);
+    m->node = node;
+}
+
+static void open_made(struct make *m, struct inode *node)
+{
+    struct handle *h = handle_new(m->r.core, node, node, m->fi.flags, m->r.thread);
+    h->used_ms = m->r.core->now.ms;
+    h->made_ms = m->is_new ? h->used_ms : 0;
+    h->value = node->value ? value_ref(node->value) : NULL;
+    bool is_emptied = (m->fi.flags & O_TRUNC) || m->was_away;
+    if (is_emptied && h->is_writable && !m->is_new) {
+        (void)handle_truncate(h, 0);
+    }
+    m->fi.fh = handle_to_fh(h);
+    m->fi.direct_io = 1;
+    m->fi.keep_cache = 1;
+    m->fi.noflush = !h->is_writable;
+}
+
+/* Returns 0, or why the node that has the name by now is not what was asked for. */
+static int check_made(const struct make *m, const struct inode *node)
+{
+    if (!node || node->kind == INODE_UNKNOWN) {
+        return ESTALE; /* deleted by somebody else since; the kernel looks again */
+    }
+    if (m->opens && node->kind == INODE_DIR) {
+        return EISDIR;
+    }
+    bool writes_old = m->opens && !m->is_new && ops_is_for_writing(&m->fi);
+    return writes_old && node->perms_known && !(node->perms & (unsigned)ZOO_PERM_WRITE) ? EACCES
+                                                                                        : 0;
+}
+
+/* Everything about the node is known and watched: answer. */
+static void on_known(void *arg, int rc)
+{
+    struct make *m = arg;
+    struct core *core = m->r.core;
+    if (rc == ZNONODE && m->was_away) {
+        m->was_away = false; /* deleted elsewhere meanwhile */
+        make_send(m);
+        return;
+    }
+    struct inode *node = inode_find_child(&core->cache.table, m->dir, name_base(m->path));
+    int err = rc == ZOK || rc == ZNONODE ? check_made(m, node) : errno_from_zk(rc);
+    if (!err && request_is_open(&m->r)) {
+        struct fuse_entry_param e;
+        attr_fill_entry(core, node, &e);
+        if (m->is_new && m->change.kind == LOST_CLAIM) {
+            lockers_note(&core->lockers, m->r.thread);
+        }
+        if (m->opens) {
+            open_made(m, node);
+            e.attr_timeout = 0;
+        }
+        ops_reply_made(&m->r, &e, m->opens ? &m->fi : NULL);
+    }
+    make_end(m, err);
+}
+
+/* All is known of a new node but its watches: they are set behind the answer, which the kernel is told not to keep. */
+static void learn_new(struct make *m, const struct Stat *stat)
+{
+    struct core *core = m->r.core;
+    m->is_new = true;
+    hold_node(m, cache_created(&core->cache, m->dir, name_base(m->path), stat, m->kind));
+    if (m->kind == INODE_DIR) {
+        struct inode *dir = inode_ref(m->node);
+        on_known(m, ZOK);
+        fetch_arm(core, dir, NULL, NULL);
+        core_unref(core, dir);
+    } else {
+        refetch_note_own(core, m->node, m->dir);
+        on_known(m, ZOK);
+    }
+}
+
+static void on_emptied(void *arg, int rc)
+{
+    struct make *m = arg;
+    if (rc == ZOK) {
+        fetch_node(m->r.core, m->node, on_known, m);
+    } else {
+        on_known(m, rc);
+    }
+}
+
+/* Only a file is opened that is there already. */
+static void open_existing(struct make *m)
+{
+    struct core *core = m->r.core;
+    hold_node(m, inode_get_child(&core->cache.table, m->dir, name_base(m->path), INODE_UNKNOWN));
+    if (m->was_away && !(m->opens && ops_is_for_writing(&m->fi))) {
+        commit_value(core, m->node, "", 0, -1, &m->r, on_emptied, m);
+    } else {
+        fetch_node(core, m->node, on_known, m);
+    }
+}
+
+static void on_made(void *arg, const struct zkc_result *result)
+{
+    struct make *m = arg;
+    int rc = lost_step(&m->change, result->rc, result->stat, NULL, -1);
+    if (rc == LOST_LOOK) {
+        ask_exists(m->r.core, m->path, 0, on_made, m);
+    } else if (rc == LOST_AGAIN) {
+        make_send(m);
+    } else if (rc == ZNODEEXISTS && m->change.kind == LOST_ENSURE) {
+        open_existing(m);
+    } else if (rc != ZOK) {
+        make_end(m, errno_from_zk(rc));
+    } else {
+        learn_new(m, result->stat);
+    }
+}
+
+/* Null data is a directory, empty data a file. */
+static void make_send(void *arg)
+{
+    struct make *m = arg;
+    ask_create(m->r.core, m->path, "", m->kind == INODE_DIR ? -1 : 0, &m->r, on_made, m);
+}
+
+void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
+               bool is_exclusive)
+{
+    struct make *m = request_keep(r, sizeof(*m), REQUEST_CHANGES);
+    if (!m) {
+        return;
+    }
+    m->dir = inode_ref(dir);
+    m->path = name_join(dir->path, op->name);
+    m->kind = kind;
+    m->change.kind = is_exclusive ? LOST_CLAIM : LOST_ENSURE;
+    m->opens = op->has_file;
+    m->fi = op->file;
+    m->was_away = kind == INODE_FILE && away_take(r->core, m->path);
+    if (m->was_away) {
+        open_existing(m);
+    } else {
+        away_settle(r->core, m->path, make_send, m);
+    }
+}

@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/ops/ops.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/assert.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/orphan.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/ops/birth_gate.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/stats.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+/* ---- operations that need no file of their own ------------------------------------------------------------------------- */
+
+static void refuse_link(struct request *r, const struct op *op)
+{
+    (void)op;
+    reply_err(r, EPERM);
+}
+
+/* A name is in ZooKeeper when the call that made it has returned. */
+static void ops_fsyncdir(struct request *r, const struct op *op)
+{
+    (void)op;
+    reply_err(r, 0);
+}
+
+static void ops_fallocate(struct request *r, const struct op *op)
+{
+    reply_err(r, op->file.fh == HANDLE_HELPER_FH ? 0 : EOPNOTSUPP);
+}
+
+/* ZooKeeper has no size to be full at, but without free space tools would refuse to write: so there is 1 GiB of it. */
+static void ops_statfs(struct request *r, const struct op *op)
+{
+    enum { BLOCK_BYTES = 512, FREE_BLOCKS = 2 << 20 };
+    const struct inode_table *t = &r->core->cache.table;
+    uint64_t bytes = t->data_bytes;
+    const struct statvfs out = { .f_bsize = 4096,
+                                 .f_frsize = BLOCK_BYTES,
+                                 .f_namemax = 255,
+                                 .f_blocks = (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES + FREE_BLOCKS,
+                                 .f_bfree = FREE_BLOCKS,
+                                 .f_bavail = FREE_BLOCKS,
+                                 .f_files = t->count + FREE_BLOCKS,
+                                 .f_ffree = FREE_BLOCKS,
+                                 .f_favail = FREE_BLOCKS };
+    (void)op;
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_STATFS, .statfs = out });
+}
+
+/* ---- all of them ------------------------------------------------------------------------------------------------------- */
+
+static const struct {
+    enum stats_op counted_as;
+    op_fn *of_user;
+    op_fn *of_helper; /* NULL: the same */
+} table[] = {
+    [OP_LOOKUP] = { STATS_LOOKUP, ops_lookup, ops_helper_lookup },
+    [OP_FORGET] = { STATS_FORGET, ops_forget, NULL },
+    [OP_GETATTR] = { STATS_GETATTR, ops_getattr, ops_helper_attr },
+    [OP_SETATTR] = { STATS_SETATTR, ops_setattr, ops_helper_attr },
+    [OP_MKNOD] = { STATS_MKNOD, ops_mknod, NULL },
+    [OP_MKDIR] = { STATS_MKDIR, ops_mkdir, ops_helper_create },
+    [OP_UNLINK] = { STATS_UNLINK, ops_unlink, ops_helper_delete },
+    [OP_RMDIR] = { STATS_RMDIR, ops_rmdir, ops_helper_delete },
+    [OP_RENAME] = { STATS_RENAME, ops_rename, ops_helper_rename },
+    [OP_SYMLINK] = { STATS_SYMLINK, refuse_link, NULL },
+    [OP_LINK] = { STATS_LINK, refuse_link, NULL },
+    [OP_CREATE] = { STATS_CREATE, ops_create, ops_helper_create },
+    [OP_OPEN] = { STATS_OPEN, ops_open, ops_helper_open },
+    [OP_READ] = { STATS_READ, ops_read, NULL },
+    [OP_WRITE] = { STATS_WRITE, ops_write, NULL },
+    [OP_FLUSH] = { STATS_FLUSH, ops_flush, NULL },
+    [OP_FSYNC] = { STATS_FSYNC, ops_fsync, NULL },
+    [OP_RELEASE] = { STATS_RELEASE, ops_release, NULL },
+    [OP_FALLOCATE] = { STATS_FALLOCATE, ops_fallocate, NULL },
+    [OP_POLL] = { STATS_POLL, ops_poll, NULL },
+    [OP_OPENDIR] = { STATS_OPENDIR, ops_opendir, NULL },
+    [OP_READDIR] = { STATS_READDIR, ops_readdir, NULL },
+    [OP_READDIRPLUS] = { STATS_READDIRPLUS, ops_readdir, NULL },
+    [OP_FSYNCDIR] = { STATS_FSYNC, ops_fsyncdir, NULL },
+    [OP_RELEASEDIR] = { STATS_RELEASEDIR, ops_releasedir, NULL },
+    [OP_STATFS] = { STATS_STATFS, ops_statfs, NULL },
+    [OP_GETXATTR] = { STATS_GETXATTR, ops_getxattr, NULL },
+    [OP_SETXATTR] = { STATS_SETXATTR, ops_setxattr, NULL },
+    [OP_LISTXATTR] = { STATS_LISTXATTR, ops_listxattr, NULL },
+    [OP_REMOVEXATTR] = { STATS_SETXATTR, ops_removexattr, NULL },
+    [OP_GETLK] = { STATS_LOCK, ops_getlk, NULL },
+    [OP_SETLK] = { STATS_LOCK, ops_setlk, NULL },
+    [OP_FLOCK] = { STATS_LOCK, ops_flock, NULL },
+};
+
+void ops_count(struct core *core, const struct op *op)
+{
+    /* A RELEASE does not say who has closed the file. */
+    bool is_helpers = op->is_helper || (op->kind == OP_RELEASE && op->file.fh == HANDLE_HELPER_FH);
+    core->stats.ops[is_helpers ? STATS_HELPER : table[op->kind].counted_as]++;
+}
+
+void ops_run(struct request *r, const struct op *op)
+{
+    op_fn *of_helper = op->is_helper ? table[op->kind].of_helper : NULL;
+    if (!birth_gate_holds(r, op)) {
+        (of_helper ? of_helper : table[op->kind].of_user)(r, op);
+    }
+    zk_assert(!request_is_open(r));
+}
+
+/* ---- what they share --------------------------------------------------------------------------------------------------- */
+
+int ops_gate(const struct core *core)
+{
+    bool needs_server = core->options->offline == FUSEFS_OFFLINE_ERROR;
+    return needs_server && (core->session.is_offline || core->session.is_uncertain) ? EHOSTDOWN : 0;
+}
+
+int ops_write_gate(const struct core *core)
+{
+    return core->is_read_only ? EROFS : ops_gate(core);
+}
+
+int ops_open_write_gate(const struct core *core)
+{
+    int err = ops_write_gate(core);
+    if (err) {
+        return err;
+    }
+    return core->session.is_offline ? EHOSTDOWN : core->session.is_read_only ? EROFS : 0;
+}
+
+bool ops_is_usable(const struct inode *inode)
+{
+    return !inode->dead || orphan_is(inode) || PLANTED(GONE);
+}
+
+struct inode *ops_find(struct request *r, uint64_t ino, int err)
+{
+    struct inode *inode = err ? NULL : inode_find(&r->core->cache.table, ino);
+    if (!inode || !ops_is_usable(inode)) {
+        reply_err(r, err ? err : ESTALE);
+        return NULL;
+    }
+    return inode;
+}
+
+bool ops_is_current(const struct core *core, const struct inode *inode)
+{
+    if (!inode_is_znode(inode)) {
+        return true;
+    }
+    if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode->closing) {
+        return false;
+    }
+    bool is_covered = inode->kind == INODE_DIR
+                          ? cover_is_armed(inode->cover) || glance_lasts(inode, core->now.ms)
+                          : cache_is_covered(inode);
+    return is_covered || !core->session.is_connected;
+}
+
+bool ops_is_lock_uncertain(const struct handle *h)
+{
+    return h && h->guard && h->core->session.is_uncertain;
+}
+
+/* ---- answers that give the kernel something to keep -------------------------------------------------------------------- */
+
+void ops_give_back(struct core *core, uint64_t ino, uint64_t count)
+{
+    struct inode *inode = inode_find(&core->cache.table, ino);
+    if (inode) {
+        inode_forget(&core->cache.table, inode, count);
+    }
+}
+
+static bool is_same_attr(const struct stat *a, const struct stat *b)
+{
+    return a->st_size == b->st_size && a->st_mode == b->st_mode && a->st_nlink == b->st_nlink &&
+           a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
+}
+
+void ops_entry_sent(struct core *core, const struct fuse_entry_param *e, int err)
+{
+    struct inode *inode = inode_find(&core->cache.table, e->ino);
+    struct stat now;
+    if (inode && err) {
+        inode_forget(&core->cache.table, inode, 1);
+    } else if (inode && e->attr_timeout > 0) {
+        attr_fill(core, inode, NULL, &now);
+        if (!is_same_attr(&e->attr, &now)) {
+            notify_on_change(core, CHANGE_ATTR, inode);
+        }
+    }
+}
+
+static void on_sent(struct core *core, const struct move *m, int err)
+{
+    if (err && m->kind != MOVE_REPLY_ENTRY && m->file.fh != HANDLE_HELPER_FH) {
+        handle_abandon(handle_from_fh(m->file.fh));
+    }
+    if (m->kind != MOVE_REPLY_OPEN) {
+        ops_entry_sent(core, &m->entry, err);
+    }
+}
+
+void ops_reply_made(struct request *r, const struct fuse_entry_param *e,
+                    const struct fuse_file_info *opened)
+{
+    struct move m = { .kind = opened ? MOVE_REPLY_CREATE : MOVE_REPLY_ENTRY,
+                      .entry = *e,
+                      .report = e->attr_timeout > 0 ? REPORT_DOUBT : REPORT_FAILURE,
+                      .done = on_sent };
+    if (opened) {
+        m.file = *opened;
+    }
+    reply_with(r, &m);
+}
+
+void ops_reply_entry(struct request *r, const struct fuse_entry_param *e)
+{
+    struct inode *inode = e->attr_timeout == 0 ? inode_find(&r->core->cache.table, e->ino) : NULL;
+    if (inode && handle_keeps_size(inode)) {
+        move_drop_attr(r->core, e->ino);
+    } else if (inode) {
+        inode->size_mzxid = inode->stat.mzxid;
+    }
+    ops_reply_made(r, e, NULL);
+}
+
+void ops_reply_open(struct request *r, struct handle *h, const struct fuse_file_info *fi)
+{
+    if (!h) {
+        reply_err(r, ESTALE);
+        return;
+    }
+    struct move m = {
+        .kind = MOVE_REPLY_OPEN, .file = *fi, .report = REPORT_FAILURE, .done = on_sent
+    };
+    m.file.fh = handle_to_fh(h);
+    reply_with(r, &m);
+}
+
+void ops_reply_attr(struct request *r, const struct stat *attr, double timeout)
+{
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_ATTR,
+                                  .entry = { .attr = *attr, .attr_timeout = timeout } });
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_OPS_OPS_H
+#define FUSEFS_CORE_OPS_OPS_H
+
+/*
+ * The kernel's operations. Each takes its request and its arguments, and answers the request or keeps it (request.h). The inode
+ * that an operation names is held by the kernel for the step; one that waits takes a reference.
+ *
+ *      ops_run --> birth_gate.h: has it to wait for a new file? --> the helper's (ops_helper.c), or a user's (ops_*.c)
+ *         ^                        |                                                                   |
+ *         +-- held.h: runs it again when the file is there, or when a fact about its caller is known --+
+ */
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+#include <sys/types.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/tree/inode.h"
+
+struct core;
+struct handle;
+struct op;
+struct request;
+
+/* Counts the operation for .zk/stats. For mount_step, as the next one. */
+void ops_count(struct core *core, const struct op *op);
+/* Carries the operation out. Its request is answered or kept afterwards. */
+void ops_run(struct request *r, const struct op *op);
+
+/* ---- the operations ---------------------------------------------------------------------------------------------------- */
+
+typedef void op_fn(struct request *r, const struct op *op);
+
+op_fn ops_lookup, ops_forget;                                           /* ops_lookup.c */
+op_fn ops_getattr;                                                      /* ops_getattr.c */
+op_fn ops_setattr;                                                      /* ops_setattr.c */
+op_fn ops_mknod, ops_mkdir, ops_create, ops_unlink, ops_rmdir;          /* ops_dir.c */
+op_fn ops_rename;                                                       /* ops_rename.c */
+op_fn ops_open;                                                         /* ops_open.c */
+op_fn ops_read, ops_write, ops_flush, ops_fsync, ops_release, ops_poll; /* ops_file.c */
+op_fn ops_opendir, ops_readdir, ops_releasedir;                         /* ops_readdir.c */
+op_fn ops_getxattr, ops_setxattr, ops_listxattr, ops_removexattr;       /* ops_xattr.c */
+op_fn ops_getlk, ops_setlk, ops_flock;                                  /* ops_lock.c */
+/* The event helper's are answered from what helper_view.h shows, never by a request to the ensemble. */
+op_fn ops_helper_lookup, ops_helper_attr, ops_helper_create, ops_helper_delete, ops_helper_rename,
+    ops_helper_open;
+
+/* ---- parts of them ----------------------------------------------------------------------------------------------------- */
+
+/* make.c: creates the znode of op->name in dir, and answers with an entry, or with an open file if op opens one. Unless it is
+ * exclusive, a file that is there already is opened instead. */
+void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
+               bool is_exclusive);
+
+/* delete.c: deletes the znode of op->name in dir, and answers. One that has children stays, and not_empty is the errno. */
+void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty);
+
+/* ops_scratch.c: creates op->name in dir as a scratch file (scratch.h), or as a new file that is born a moment later (birth.h).
+ * False: it is to be neither, and nothing has been done. */
+bool scratch_make(struct request *r, const struct op *op, struct inode *dir);
+
+/* ops_scratch.c: opens a file that is in memory, and fills in what the kernel is to do. */
+struct handle *scratch_open(struct request *r, struct inode *inode, struct fuse_file_info *fi);
+
+/* ops_open.c: whether the ACL has to be read before a file is opened for write, or is truncated by that open. */
+bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates);
+/* ops_open.c: returns 0, or the errno of that open, once fetch_perms has ended with rc. */
+int write_check_errno(const struct core *core, const struct inode *node, int rc);
+
+/* ops_file.c: answers with what h has at this offset. */
+void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offset);
+
+/* ---- what they share: ops.c -------------------------------------------------------------------------------------------- */
+
+/* Returns why nothing can be done now: EHOSTDOWN with offline=error and no server; else 0. */
+int ops_gate(const struct core *core);
+/* The same for a change, which is EROFS on a read-only mount. */
+int ops_write_gate(const struct core *core);
+/* The same for an open for write, which is EHOSTDOWN without a server, since the write could only fail at a close that shells
+ * do not look at. */
+int ops_open_write_gate(const struct core *core);
+
+/* Whether there is a znode, or who has the file open keeps its bytes. */
+bool ops_is_usable(const struct inode *inode);
+
+/* Returns the inode of this node id, unless err is an errno or the inode is not usable: then it answers with err or ESTALE, and
+ * returns NULL. */
+struct inode *ops_find(struct request *r, uint64_t ino, int err);
+
+/* Whether the copy can be answered from: it is covered by its watches, or there is no server to ask. A directory has to be
+ * armed for that. */
+bool ops_is_current(const struct core *core, const struct inode *inode);
+
+/* Whether a lock is held through h as far as is known, and only the ensemble can tell, since the daemon or its host stood
+ * still. h may be NULL. */
+bool ops_is_lock_uncertain(const struct handle *h);
+
+static inline bool ops_is_for_writing(const struct fuse_file_info *fi)
+{
+    return (fi->flags & O_ACCMODE) != O_RDONLY;
+}
+
+/* The next four answer a request that is open. What the kernel does not take is given back. */
+
+/* Answers a LOOKUP with an entry, of attr_fill_entry or one that says that there is no such name. */
+void ops_reply_entry(struct request *r, const struct fuse_entry_param *e);
+/* Answers with the entry of what has been made; and with its open file, unless opened is NULL. */
+void ops_reply_made(struct request *r, const struct fuse_entry_param *e,
+                    const struct fuse_file_info *opened);
+/* Answers with the open file h. NULL: nothing is left to be opened, which makes the kernel look the name up again. */
+void ops_reply_open(struct request *r, struct handle *h, const struct fuse_file_info *fi);
+/* Answers with attributes, which the kernel may keep for so many seconds. */
+void ops_reply_attr(struct request *r, const struct stat *attr, double timeout);
+
+/* Takes in how an entry has reached the kernel. err: it has not taken the reference. Else the entry is compared with the inode
+ * once more, because a change that came before the kernel had it found nothing there to be dropped. */
+void ops_entry_sent(struct core *core, const struct fuse_entry_param *e, int err);
+
+/* Gives so many of the kernel's references on the inode back. */
+void ops_give_back(struct core *core, uint64_t ino, uint64_t count);
+
+#endif

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/control/control.h"
+#include "fusefs/core/control/control_make.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+
+/* Returns the directory in which op->name is to be changed; or answers why it may not be, and returns NULL. control_err is the
+ * errno if the name is that of the control directory. */
+static struct inode *begin_change(struct request *r, const struct op *op, int control_err)
+{
+    struct inode *dir = ops_find(r, op->ino, ops_write_gate(r->core));
+    if (!dir) {
+        return NULL;
+    }
+    int err = inode_is_control(dir)                     ? EPERM
+              : control_is_name(r->core, dir, op->name) ? control_err
+                                                        : name_check(op->name);
+    if (err) {
+        reply_err(r, err);
+        return NULL;
+    }
+    return dir;
+}
+
+void ops_mkdir(struct request *r, const struct op *op)
+{
+    struct inode *dir = begin_change(r, op, EEXIST);
+    if (dir) {
+        make_node(r, op, dir, INODE_DIR, true);
+    }
+}
+
+void ops_mknod(struct request *r, const struct op *op)
+{
+    if (!S_ISREG(op->flags)) {
+        reply_err(r, EPERM);
+        return;
+    }
+    struct inode *dir = begin_change(r, op, EEXIST);
+    if (dir && !scratch_make(r, op, dir)) {
+        make_node(r, op, dir, INODE_FILE, true);
+    }
+}
+
+void ops_create(struct request *r, const struct op *op)
+{
+    struct inode *maker = inode_find(&r->core->cache.table, op->ino);
+    if (maker && !maker->dead && inode_is_maker(maker)) {
+        control_make(r, op, maker);
+        return;
+    }
+    struct inode *dir = begin_change(r, op, EISDIR);
+    if (dir && !scratch_make(r, op, dir)) {
+        make_node(r, op, dir, INODE_FILE, op->file.flags & O_EXCL);
+    }
+}
+
+void ops_unlink(struct request *r, const struct op *op)
+{
+    struct inode_table *t = &r->core->cache.table;
+    struct inode *dir = begin_change(r, op, EPERM);
+    struct inode *inode = dir ? inode_find_child(t, dir, op->name) : NULL;
+    if (inode && scratch_is(inode)) {
+        inode_kill(t, inode);
+        inode_reap(t, inode);
+        reply_err(r, 0);
+    } else if (dir) {
+        delete_node(r, op, dir, EISDIR);
+    }
+}
+
+void ops_rmdir(struct request *r, const struct op *op)
+{
+    struct inode *dir = begin_change(r, op, EPERM);
+    if (dir) {
+        delete_node(r, op, dir, ENOTEMPTY);
+    }
+}

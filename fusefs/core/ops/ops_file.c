@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/added.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/commit_course.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lockers.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notice/poll.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+
+/* ---- read -------------------------------------------------------------------------------------------------------------- */
+
+/* Copies what there is of bytes from offset on, len at most, and returns the count. */
+static size_t copy_part(const char *bytes, size_t have, size_t offset, size_t len, char *out)
+{
+    size_t count = offset >= have ? 0 : have - offset < len ? have - offset : len;
+    if (count > 0) {
+        memcpy(out, bytes + offset, count);
+    }
+    return count;
+}
+
+void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offset)
+{
+    char *out = try_malloc(len);
+    if (!out) {
+        reply_err(r, ENOMEM);
+        return;
+    }
+    if (h->is_cached && handle_recall(h, offset)) {
+        notify_on_change(r->core, CHANGE_ATTR,
+                         h->inode); /* the kernel is to ask for the size again */
+    }
+    size_t have = 0;
+    const char *bytes = handle_read(h, offset, r->core->now.ms, &have);
+    if (!bytes) {
+        free(out);
+        reply_err(r, ESTALE);
+        return;
+    }
+    size_t at = (size_t)offset;
+    size_t copied = copy_part(bytes, have, at, len, out);
+    if (h->is_append && at + copied >= have) {
+        /* What has been added and not committed follows. */
+        copied += copy_part(h->data, h->len, at + copied - have, len - copied, out + copied);
+    }
+    handle_note_read(h);
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_BYTES, .text = out, .number = copied });
+}
+
+/* ---- write ------------------------------------------------------------------------------------------------------------- */
+
+/* Returns 0, or EFBIG if the new content would be too large. */
+static int check_size(const struct handle *h, size_t len, off_t offset)
+{
+    size_t limit = handle_limit(h);
+    size_t start = h->is_append || h->is_at_end ? handle_size(h) : (size_t)offset;
+    return start > limit || len > limit - start ? EFBIG : 0;
+}
+
+/* Puts the bytes into the handle's buffer: 0, an errno, or HANDLE_NOT_LOADED. */
+static int copy_in(struct handle *h, const struct op *op)
+{
+    h->changer = op->thread;
+    h->used_ms = h->core->now.ms;
+    if (scratch_is(h->inode)) {
+        size_t at = h->is_append ? h->inode->scratch->len : (size_t)op->offset;
+        return h->spoiled ? h->spoiled : scratch_write(h->core, h->inode, op->bytes, op->size, at);
+    }
+    int err = check_size(h, op->size, op->offset);
+    err = err ? err : handle_make_private(h);
+    err = err ? err : handle_write(h, op->bytes, op->size, op->offset);
+    /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
+    bool is_over = !err && h->is_append && h->spoiled == EFBIG && !h->inode->dead;
+    h->spoiled = err > 0 ? err : is_over ? 0 : h->spoiled;
+    h->inode->size_moved = true;
+    added_note(h);
+    return err;
+}
+
+/* A write that is answered when its bytes, which are in the handle, are in the ensemble. */
+struct sync_write {
+    struct request r;
+    struct handle *handle; /* its commit holds it */
+    size_t len;
+};
+
+static void on_write_synced(void *arg, int rc)
+{
+    struct sync_write *w = arg;
+    if (rc == ZKC_WITHDRAWN) {
+        handle_undo_write(w->handle, w->len);
+    } else if (rc != ZOK) {
+        handle_take_back(w->handle, w->len);
+    }
+    reply_write(&w->r, errno_of_inode(rc), w->len);
+    free(w);
+}
+
+/* Answers a write whose copy_in has ended with err. With O_SYNC, O_DSYNC, or the RWF_ flag of the one call it waits for the
+ * ensemble. So does an append while there is no server: shells do not look at how closing a redirection ends, but at each write
+ * of echo, and an append is whole by itself. */
+static void end_write(struct request *r, struct handle *h, const struct op *op, int err)
+{
+    bool is_doubtful = h->is_append && !r->core->session.is_connected;
+    bool is_synchronous = is_doubtful || (op->file.flags & O_DSYNC); /* O_SYNC includes it */
+    if (err || !is_synchronous || op->size == 0 || scratch_is(h->inode)) {
+        reply_write(r, err == HANDLE_NOT_LOADED ? ESTALE : err, op->size);
+        return;
+    }
+    struct sync_write *w = request_keep(r, sizeof(*w), REQUEST_CHANGES);
+    if (w) {
+        w->handle = h;
+        w->len = op->size;
+        commit_before(h, &w->r, on_write_synced, w);
+    }
+}
+
+/* ---- a read or a write that needs the value first ---------------------------------------------------------------------- */
+
+struct load {
+    struct held *held;     /* owned */
+    struct handle *handle; /* referenced */
+    int tries;
+};
+
+static void end_loaded(struct request *r, struct handle *h, const struct op *op, int rc)
+{
+    if (!handle_is_lock_in_order(h)) {
+        reply_err(r, EIO); /* lost while it waited for the value */
+    } else if (rc == ZNOAUTH || (rc != ZOK && !h->value)) {
+        /* Without a server he goes on in the version that he has, but not if the present one is kept from him. */
+        reply_err(r, errno_of_inode(rc));
+    } else if (op->kind == OP_WRITE) {
+        end_write(r, h, op, copy_in(h, op));
+    } else {
+        ops_reply_read(r, h, op->size, op->offset);
+    }
+}
+
+static void on_loaded(void *arg, int rc)
+{
+    struct load *l = arg;
+    struct handle *h = l->handle;
+    if (rc == ZOK && !h->value) {
+        h->value = handle_first_value(h->node);
+        bool has_none = !h->node->value && h->node->kind != INODE_DIR;
+        if (has_none && !h->node->dead && ++l->tries < COMMIT_TRIES_MAX) {
+            fetch_value(h->core, h->node, on_loaded, l); /* somebody has written since */
+            return;
+        }
+        rc = h->value || has_none ? ZOK : ZKC_NO_MEMORY;
+    }
+    if (request_is_open(&l->held->r)) {
+        end_loaded(&l->held->r, h, &l->held->op, rc);
+    }
+    handle_unref(h);
+    free(l->held);
+    free(l);
+}
+
+/* The bytes of a write are only taken over when the value has come. */
+static void load_first(struct request *r, struct handle *h, const struct op *op)
+{
+    struct held *held = held_new(r, op, REQUEST_READS);
+    if (held) {
+        struct load *l = xmalloc(sizeof(*l));
+        *l = (struct load){ .held = held, .handle = handle_ref(h) };
+        fetch_value(r->core, h->node, on_loaded, l);
+    }
+}
+
+/* Whether the reader has no value yet, or moves on to the present one, which is not kept. */
+static bool must_load(const struct handle *h, off_t offset)
+{
+    if (h->is_text || scratch_is(h->inode) || (h->has_data && !h->is_append)) {
+        return false;
+    }
+    if (!h->value || ops_is_lock_uncertain(h)) {
+        return true;
+    }
+    const struct inode *node = h->node;
+    return !node->value && node->kind == INODE_FILE && h->core->session.is_connected &&
+           handle_moves_on(h, offset, h->core->now.ms);
+}
+
+/* Whether the value has to be read again because who reads has taken a lock since. */
+static bool must_renew(struct handle *h, pid_t thread)
+{
+    uint64_t last_lock = lockers_last(&h->core->lockers, thread);
+    if (last_lock <= h->last_lock || h->is_text || h->is_dirty || h->committing ||
+        scratch_is(h->inode)) {
+        return false;
+    }
+    h->last_lock = last_lock;
+    h->pass.is_over = true;
+    return !(cover_has_data(h->node->cover) && h->node->value) && h->core->session.is_connected;
+}
+
+void ops_read(struct request *r, const struct op *op)
+{
+    struct handle *h = handle_from_fh(op->file.fh);
+    int err = !handle_is_lock_in_order(h) ? EIO : h->is_text ? 0 : ops_gate(r->core);
+    if (err) {
+        reply_err(r, err);
+    } else if (h->ops && h->ops->read) {
+        h->ops->read(r, h, op);
+    } else if (must_renew(h, op->thread) || must_load(h, op->offset)) {
+        load_first(r, h, op);
+    } else {
+        ops_reply_read(r, h, op->size, op->offset);
+    }
+}
+
+void ops_write(struct request *r, const struct op *op)
+{
+    struct handle *h = handle_from_fh(op->file.fh);
+    if (h->ops && h->ops->write) {
+        h->ops->write(r, h, op);
+        return;
+    }
+    int err = handle_is_lock_in_order(h) ? copy_in(h, op) : EIO;
+    if (err == HANDLE_NOT_LOADED) {
+        load_first(r, h, op);
+    } else {
+        end_write(r, h, op, err);
+    }
+}
+
+/* ---- the end of writing ------------------------------------------------------------------------------------------------ */
+
+/* FLUSH comes with each close of a duplicate. A shell opens with O_TRUNC, duplicates the descriptor and closes one of the two
+ * before anything is written. An empty value at that moment would be seen everywhere, so a mere truncation waits for more, unless
+ * the process closes its last descriptor of the file; at the latest until the file is released. */
+static void flush_znode(struct request *r, struct handle *h, const struct op *op)
+{
+    bool may_wait = h->is_dirty && h->only_truncated && !h->spoiled;
+    const struct peek question = { .kind = PEEK_CLOSES_LAST, .opener = h->opener };
+    int64_t is_last = false;
+    if (may_wait && !held_knows(r, op, question, h->inode->path, &is_last)) {
+        return;
+    }
+    h->is_flushed = true;
+    if (is_last) {
+        h->only_truncated = false; /* who closes it is told, and release has nothing left to do */
+    }
+    if (may_wait && !is_last) {
+        reply_err(r, 0);
+    } else {
+        commit_handle(r, h); /* sent before the lock is given back */
+    }
+    lock_drop_owner(h, op->file.lock_owner);
+}
+
+void ops_flush(struct request *r, const struct op *op)
+{
+    struct handle *h = handle_from_fh(op->file.fh);
+    if (op->file.fh == HANDLE_HELPER_FH) {
+        reply_err(r, 0);
+    } else if (h->ops && h->ops->flush) {
+        h->ops->flush(r, h);
+    } else {
+        flush_znode(r, h, op);
+    }
+}
+
+void ops_fsync(struct request *r, const struct op *op)
+{
+    struct handle *h = handle_from_fh(op->file.fh);
+    (h->ops && h->ops->flush ? h->ops->flush : commit_handle)(r, h);
+}
+
+void ops_release(struct request *r, const struct op *op)
+{
+    struct handle *h = handle_from_fh(op->file.fh);
+    if (op->file.fh != HANDLE_HELPER_FH) {
+        (h->ops && h->ops->release ? h->ops->release : commit_release)(h);
+        lock_drop_handle(h);
+        if (h->is_dirty && !h->committing && !h->only_truncated && !h->spoiled) {
+            move_log(r->core, LOG_DEBUG, "file",
+                     "a write that close reported as failed was dropped");
+        }
+        handle_release(h);
+    }
+    reply_err(r, 0);
+}
+
+/* ---- poll -------------------------------------------------------------------------------------------------------------- */
+
+void ops_poll(struct request *r, const struct op *op)
+{
+    struct handle *h = handle_from_fh(op->file.fh);
+    if (op->poll) {
+        move_free_poll(r->core, h->poll);
+        h->poll = op->poll;
+    }
+    if (!h->is_polled && handle_is_behind(h)) {
+        notify_on_change(r->core, CHANGE_ATTR, h->inode);
+    }
+    h->is_polled = true;
+    unsigned events = POLLIN | POLLOUT | POLLRDNORM | POLLWRNORM | poll_tell(h);
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_POLL, .number = events });
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/event_kind.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/notice/helper_view.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+/* The file in the helper's own directory, EVENT_HELPER_DIR. No inode has the number of either, nor will one. */
+#define HELPER_FILE_INO (UINT64_MAX - 2)
+
+/* Fills in the attributes of one of the two; false: it is none. */
+static bool fill_own(const struct core *core, uint64_t ino, struct stat *out)
+{
+    if (ino != HELPER_DIR_INO && ino != HELPER_FILE_INO) {
+        return false;
+    }
+    *out = (struct stat){ .st_ino = ino,
+                          .st_mode = ino == HELPER_DIR_INO ? S_IFDIR | 0777 : S_IFREG | 0666,
+                          .st_nlink = 1,
+                          .st_uid = (uid_t)core->options->uid,
+                          .st_gid = (gid_t)core->options->gid };
+    return true;
+}
+
+static uint64_t find_own(const struct op *op)
+{
+    bool is_dir = op->ino == FUSE_ROOT_ID && strcmp(op->name, EVENT_HELPER_DIR) == 0;
+    bool is_file = op->ino == HELPER_DIR_INO && strcmp(op->name, EVENT_HELPER_FILE) == 0;
+    return is_dir ? HELPER_DIR_INO : is_file ? HELPER_FILE_INO : 0;
+}
+
+/* Returns the node that the event is of, if it is asked for by its name in the helper's directory; else NULL. */
+static struct inode *find_node(const struct core *core, const struct op *op)
+{
+    const struct helper_path *path = &core->view.node;
+    bool is_meant = op->ino == HELPER_DIR_INO && strcmp(op->name, EVENT_HELPER_NODE) == 0;
+    return is_meant && path->count > 0 ? path->chain[path->count - 1] : NULL;
+}
+
+/* Returns the node that the event is of, if it has this name in this directory; else NULL. */
+static struct inode *find_last(const struct core *core, uint64_t dir, const char *name)
+{
+    bool is_last = false;
+    struct inode *inode = helper_view_find(core, dir, name, &is_last);
+    return is_last ? inode : NULL;
+}
+
+void ops_helper_lookup(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct fuse_entry_param e = { .ino = find_own(op), .generation = 1 };
+    if (fill_own(core, e.ino, &e.attr)) {
+        ops_reply_entry(r, &e); /* not kept: under the file's new name the znode is to be found */
+        return;
+    }
+    bool is_last = false;
+    struct inode *node = find_node(core, op);
+    struct inode *inode = node ? node : helper_view_find(core, op->ino, op->name, &is_last);
+    if (!inode || (is_last && core->view.creates)) {
+        reply_err(r, ENOENT);
+        return;
+    }
+    attr_fill_entry(core, inode, &e);
+    e.entry_timeout = inode->dead || node ? 0 : e.entry_timeout;
+    ops_reply_entry(r, &e);
+}
+
+static struct fuse_file_info open_nothing(const struct op *op)
+{
+    struct fuse_file_info fi = op->file;
+    fi.fh = HANDLE_HELPER_FH;
+    fi.keep_cache = 1;
+    fi.noflush = 1;
+    return fi;
+}
+
+void ops_helper_open(struct request *r, const struct op *op)
+{
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_OPEN, .file = open_nothing(op) });
+}
+
+void ops_helper_create(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct inode *inode = core->view.creates ? find_last(core, op->ino, op->name) : NULL;
+    if (inode && inode->dead) {
+        inode->create_skipped = true; /* deleted since, and here that has had its event */
+    }
+    if (!inode || inode->dead) {
+        reply_err(r, EEXIST);
+        return;
+    }
+    struct fuse_entry_param e;
+    const struct fuse_file_info fi = open_nothing(op);
+    attr_fill_entry(core, inode, &e);
+    if (handle_keeps_size(inode)) {
+        /* The kernel takes this one over whatever it has heard since: it is to stay as its reader needs it. */
+        attr_fill(core, inode, handle_find(inode, handle_is_behind), &e.attr);
+    }
+    core->view.creates = false;
+    ops_reply_made(r, &e, op->has_file ? &fi : NULL);
+}
+
+void ops_helper_delete(struct request *r, const struct op *op)
+{
+    const struct inode *gone = find_last(r->core, op->ino, op->name);
+    if (gone) {
+        notify_deleting(r->core, gone);
+    }
+    reply_err(r, 0);
+}
+
+void ops_helper_rename(struct request *r, const struct op *op)
+{
+    struct helper_view *view = &r->core->view;
+    struct inode *inode = find_last(r->core, op->new_dir, op->new_name);
+    if (inode && view->creates && inode->dead) {
+        inode->create_skipped = true; /* deleted since, and here that has had its event */
+        inode = NULL;
+    }
+    view->creates = view->creates && !inode;
+    reply_err(r, inode ? 0 : ENOENT);
+}
+
+/* Adds mode bits that only the helper is shown. An ordinary user's kernel refuses an open for write by the mode it has, but asks
+ * once more before it does so; everybody else asks again, since the answer is not kept. */
+static void allow_helper(const struct core *core, struct stat *attr, double *timeout)
+{
+    const mode_t writable = S_IWUSR | S_IWGRP | S_IWOTH;
+    bool is_checked = core->options->default_permissions || core->options->allow_other;
+    if (is_checked && !core->is_privileged && (attr->st_mode & writable) != writable) {
+        attr->st_mode |= writable;
+        *timeout = 0;
+    }
+}
+
+/* The kernel takes the answer to a SETATTR over whatever it has heard since, so that has the size of who still reads an older
+ * version. */
+void ops_helper_attr(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct inode *inode = inode_find(&core->cache.table, op->ino);
+    struct stat attr;
+    if (fill_own(core, op->ino, &attr)) {
+        ops_reply_attr(r, &attr, 0);
+        return;
+    }
+    if (!inode) {
+        reply_err(r, ESTALE);
+        return;
+    }
+    bool is_set = op->kind == OP_SETATTR;
+    double timeout = attr_timeout(inode);
+    attr_fill(core, inode, is_set ? handle_find(inode, handle_is_behind) : NULL, &attr);
+    allow_helper(core, &attr, &timeout);
+    if (!is_set && handle_keeps_size(inode)) {
+        move_drop_attr(core, op->ino);
+    }
+    ops_reply_attr(r, &attr, timeout);
+}

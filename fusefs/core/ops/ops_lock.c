@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "common/log.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+
+/* Whether it is a znode, or stands for one. */
+static bool can_be_locked(const struct handle *h)
+{
+    enum inode_kind kind = h->inode->kind;
+    return kind == INODE_CONTROL_LOCK || kind == INODE_CONTROL_DATA ||
+           !(inode_is_control(h->inode) || scratch_is(h->inode));
+}
+
+/* Whether the locks that have ended with a close before this operation are known to have ended. If not, it is held. */
+static bool knows_of_closes(struct request *r, const struct op *op)
+{
+    return held_knows_plain(r, op, PEEK_CLOSES_DONE, NULL);
+}
+
+static void acquire(struct request *r, const struct op *op, const struct lock_wish *wish)
+{
+    int err = !can_be_locked(wish->handle) ? ENOLCK
+              : wish->handle->is_lock_lost ? EIO
+                                           : ops_write_gate(r->core);
+    if (err) {
+        reply_err(r, err);
+    } else if (knows_of_closes(r, op)) {
+        lock_acquire(r, wish);
+    }
+}
+
+/* ZooKeeper has locks of a znode, not of some of its bytes. */
+static bool is_whole_file(const struct flock *range)
+{
+    return range->l_start == 0 && range->l_len == 0;
+}
+
+/* Programs say of it that the file is locked, or nothing. Logged once: they try again and again. */
+static void refuse_range(struct request *r, const struct handle *h)
+{
+    struct core *core = r->core;
+    if (!core->locks.has_refused_range) {
+        move_log(core, LOG_INFO, "lock",
+                 "refused path=%s: a file can be locked as a whole, not some of its bytes; "
+                 "SQLite takes ?vfs=unix-dotfile",
+                 h->inode->path);
+    }
+    core->locks.has_refused_range = true;
+    reply_err(r, ENOLCK);
+}
+
+static struct lock_wish posix_wish(const struct op *op)
+{
+    return (struct lock_wish){ .handle = handle_from_fh(op->file.fh),
+                               .owner = op->file.lock_owner,
+                               .pid = op->range.l_pid,
+                               .mode = op->range.l_type == F_RDLCK ? LOCK_SHARED : LOCK_EXCLUSIVE,
+                               .blocks = op->flags };
+}
+
+void ops_getlk(struct request *r, const struct op *op)
+{
+    const struct lock_wish wish = posix_wish(op);
+    if (!is_whole_file(&op->range)) {
+        refuse_range(r, wish.handle);
+    } else if (!can_be_locked(wish.handle)) {
+        reply_err(r, ENOLCK);
+    } else if (knows_of_closes(r, op)) {
+        lock_query(r, &wish);
+    }
+}
+
+void ops_setlk(struct request *r, const struct op *op)
+{
+    const struct lock_wish wish = posix_wish(op);
+    bool is_whole = is_whole_file(&op->range);
+    if (op->range.l_type == F_UNLCK && is_whole) {
+        lock_release(r, &wish);
+    } else if (op->range.l_type == F_UNLCK) {
+        reply_err(r, lock_find_held(&wish)
+                         ? ENOLCK
+                         : 0); /* part of a lock cannot be given back; of none, everything can */
+    } else if (is_whole) {
+        acquire(r, op, &wish);
+    } else {
+        refuse_range(r, wish.handle);
+    }
+}
+
+void ops_flock(struct request *r, const struct op *op)
+{
+    const struct lock_wish wish = { .handle = handle_from_fh(op->file.fh),
+                                    .owner = op->file.lock_owner,
+                                    .is_flock = true,
+                                    .pid = op->thread,
+                                    .mode = op->flags & LOCK_SH ? LOCK_SHARED : LOCK_EXCLUSIVE,
+                                    .blocks = !(op->flags & LOCK_NB) };
+    if (op->flags & LOCK_UN) {
+        lock_release(r, &wish);
+    } else {
+        acquire(r, op, &wish);
+    }
+}

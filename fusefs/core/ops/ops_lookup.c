@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/control/control.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/readahead.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/options/options.h"
+
+/* How long a negative entry holds that a directory's watch covers; seconds. */
+#define FOREVER 1e9
+
+struct lookup {
+    struct request r;
+    struct inode *dir;   /* referenced */
+    struct inode *child; /* referenced; what was read last, or NULL */
+    bool was_read;
+    bool was_armed;
+    bool was_dir_armed;
+    bool had_perms_read;
+    bool was_refused; /* it exists, and that is all that we may know */
+    char name[];
+};
+
+static void lookup_go_on(struct lookup *l);
+
+static void lookup_free(struct lookup *l)
+{
+    core_unref(l->r.core, l->child);
+    core_unref(l->r.core, l->dir);
+    free(l);
+}
+
+static void on_fetched(void *arg, int rc)
+{
+    struct lookup *l = arg;
+    l->was_refused = l->was_refused || rc == ZNOAUTH;
+    if (rc != ZOK && rc != ZNONODE && rc != ZNOAUTH) {
+        reply_err(&l->r, errno_from_zk(rc));
+    }
+    lookup_go_on(l);
+}
+
+/* Holds it until the end: a directory that nobody holds is not kept armed. */
+static struct inode *hold_child(struct lookup *l, struct inode *child)
+{
+    inode_ref(child);
+    core_unref(l->r.core, l->child);
+    l->child = child;
+    return child;
+}
+
+/* ---- a directory that is not armed ------------------------------------------------------------------------------------- */
+
+static void on_walker_seen(void *arg, const struct peek *p)
+{
+    struct lookup *l = arg;
+    (p->found ? fetch_glance : fetch_arm)(l->r.core, l->child, on_fetched, l);
+}
+
+static void on_passer_seen(void *arg, const struct peek *p)
+{
+    struct lookup *l = arg;
+    if (p->found) {
+        lookup_go_on(l);
+    } else {
+        fetch_arm(l->r.core, l->child, on_fetched, l);
+    }
+}
+
+/* To arm a directory takes three requests for each name in it. For who only passes through on the way to one of them that is put
+ * off, until so many have passed that looking it up again each time would be no cheaper. */
+enum { NAMES_A_PASS = 100 };
+
+/* Arms the directory that is looked up, unless the caller only walks or passes through. A walk begins when somebody who has read
+ * one directory looks up the next. The first one is armed, as `ls -l' needs it. */
+static void arm_child(struct lookup *l)
+{
+    struct core *core = l->r.core;
+    struct inode *dir = l->child;
+    struct peek question = { .kind = PEEK_CANNOT_WATCH, .thread = l->r.thread };
+    size_t slot = (unsigned)l->r.thread % CORE_USERS_MAX;
+    if (core->walkers[slot] == l->r.thread && core->users[slot] != l->r.thread) {
+        question.kind = glance_lasts(dir, core->now.ms) ? PEEK_ONLY_READS : PEEK_CANNOT_WATCH;
+        move_peek(core, question, NULL, on_walker_seen, l);
+    } else if ((dir->passes + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
+        dir->passes++;
+        move_peek(core, question, NULL, on_passer_seen, l);
+    } else {
+        fetch_arm(core, dir, on_fetched, l);
+    }
+}
+
+/* Whether the directory was only walked through so far, and this name in it is used: so others will be. */
+static bool ends_walk(const struct lookup *l)
+{
+    const struct inode *dir = l->dir;
+    const struct glance_entry *seen = glance_find(dir->glance, l->name);
+    return dir->glance && !cover_is_armed(dir->cover) && !l->was_dir_armed &&
+           !(seen && seen->kind == INODE_DIR);
+}
+
+/* ---- answering --------------------------------------------------------------------------------------------------------- */
+
+/* is_told: a watch tells when the name appears. */
+static void end_absent(struct lookup *l, bool is_told)
+{
+    if (is_told) {
+        ops_reply_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = FOREVER });
+    } else {
+        reply_err(&l->r, l->was_refused ? EACCES : ENOENT);
+    }
+    lookup_free(l);
+}
+
+/* Whether whoever looks the node up is about to be let in or not by its mode. Else the mode can wait until somebody asks
+ * for it, since opening a file does not. */
+static bool needs_mode(const struct core *core, const struct inode *inode)
+{
+    return inode->kind != INODE_FILE || core->options->default_permissions ||
+           core->options->allow_other;
+}
+
+/* There is such a znode: reads what else is needed of it, or answers. */
+static void go_on_found(struct lookup *l, struct inode *child)
+{
+    struct core *core = l->r.core;
+    bool is_connected = core->session.is_connected;
+    bool is_unarmed = child->kind == INODE_DIR && !cover_is_armed(child->cover);
+    if (is_unarmed && is_connected && !l->was_armed) {
+        l->was_armed = true;
+        hold_child(l, child);
+        arm_child(l);
+        return;
+    }
+    if (!child->perms_known && needs_mode(core, child) && !l->had_perms_read && is_connected) {
+        l->had_perms_read = true;
+        fetch_perms(core, hold_child(l, child), on_fetched, l);
+        return;
+    }
+    if (is_unarmed && !is_connected) {
+        refetch_note_unarmed(core, child);
+    }
+    struct fuse_entry_param e;
+    attr_fill_entry(core, child, &e);
+    ops_reply_entry(&l->r, &e);
+    lookup_free(l);
+}
+
+/* Answers from the cache, or reads the next thing that is missing. */
+static void lookup_go_on(struct lookup *l)
+{
+    struct core *core = l->r.core;
+    struct inode *dir = l->dir;
+    bool is_connected = core->session.is_connected;
+    if (!request_is_open(&l->r) || away_is(core, dir, l->name)) {
+        end_absent(l, false);
+        return;
+    }
+    if (is_connected && ends_walk(l)) {
+        l->was_dir_armed = true;
+        core->users[(unsigned)l->r.thread % CORE_USERS_MAX] =
+            l->r.thread; /* its next directory is armed at once */
+        fetch_arm(core, dir, on_fetched, l);
+        return;
+    }
+    struct inode *child = inode_find_child(&core->cache.table, dir, l->name);
+    bool is_listed = !dir->listing || listing_has(dir->listing, l->name);
+    bool is_unknown = !child || child->kind == INODE_UNKNOWN;
+    if (is_unknown && (l->was_read || (!is_connected && !is_listed))) {
+        end_absent(l, !is_listed && cover_has_kids(dir->cover) && attr_keeps_names(dir) &&
+                          !l->was_refused && !lock_name_is_hidden(l->name));
+        return;
+    }
+    if (!child) {
+        child = inode_get_child(&core->cache.table, dir, l->name, INODE_UNKNOWN);
+        if (!is_connected) {
+            fetch_recall(core, child);
+        }
+    }
+    if (l->was_read || ops_is_current(core, child) ||
+        (child->kind == INODE_DIR && child->stat_known)) {
+        go_on_found(l, child);
+        return;
+    }
+    /* What is not listed is most likely absent; but the notice of a name that somebody has just made may be on its way. */
+    l->was_read = true;
+    (is_listed ? fetch_node : fetch_value)(core, hold_child(l, child), on_fetched, l);
+}
+
+/* Looks the control directory up, or a name in it. */
+static void lookup_control(struct request *r, struct inode *dir, const char *name)
+{
+    struct inode *found = inode_is_control(dir) ? control_get_file(r->core, dir, name)
+                                                : control_get_dir(r->core, dir);
+    struct fuse_entry_param e;
+    if (found) {
+        attr_fill_entry(r->core, found, &e);
+        ops_reply_entry(r, &e);
+    } else {
+        reply_err(r, ENOENT);
+    }
+}
+
+void ops_lookup(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct inode *dir = ops_find(r, op->ino, 0);
+    if (!dir) {
+        return;
+    }
+    if (inode_is_control(dir) || control_is_name(core, dir, op->name)) {
+        lookup_control(r, dir, op->name);
+        return;
+    }
+    int err = ops_gate(core);
+    err = err ? err : name_check(op->name);
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
+    size_t name_bytes = strlen(op->name) + 1;
+    struct lookup *l = request_keep(r, sizeof(*l) + name_bytes, REQUEST_READS);
+    if (l) {
+        l->dir = inode_ref(dir);
+        memcpy(l->name, op->name, name_bytes);
+        readahead_note_lookup(core, dir, op->name);
+        lookup_go_on(l);
+    }
+}
+
+void ops_forget(struct request *r, const struct op *op)
+{
+    const struct fuse_forget_data *forgets = op->bytes;
+    for (size_t i = 0; i < op->size / sizeof(*forgets); i++) {
+        ops_give_back(r->core, forgets[i].ino, forgets[i].nlookup);
+    }
+}

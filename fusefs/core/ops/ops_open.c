@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * OPEN. The bytes that are written go to ZooKeeper at close, whose errno hardly anybody looks at, and a mere truncation only after
+ * the last close, which tells nobody. So what can be known before is said by open: EACCES, EROFS, ESTALE, EHOSTDOWN, ETIMEDOUT. A
+ * file that is covered by its watch, with a server connected and an ACL that allows it, is opened without a request; otherwise the
+ * ACL is read first, which tells whether there is a server and a znode as well.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control_file.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+
+static bool is_write_refused(const struct inode *node)
+{
+    return node->perms_known && !(node->perms & (unsigned)ZOO_PERM_WRITE);
+}
+
+/* A new ACL fires no watch: what it forbade it may allow by now. To truncate it must be known that the file is there; who writes
+ * is told at close. */
+bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates)
+{
+    /* What was just set here is watched again a little later. */
+    bool is_there = node->perms_known && (cover_has_data(node->cover) || node->own_ms > 0);
+    return is_write_refused(node) || (truncates && !(is_there && core->session.is_connected));
+}
+
+int write_check_errno(const struct core *core, const struct inode *node, int rc)
+{
+    if (rc != ZOK && rc != ZNOAUTH) {
+        return errno_of_inode(rc);
+    }
+    return node->dead ? ESTALE : is_write_refused(node) ? EACCES : ops_open_write_gate(core);
+}
+
+/* ---- the open file ----------------------------------------------------------------------------------------------------- */
+
+/* Whether the kept value can be served. */
+static bool has_current_value(const struct core *core, const struct inode *node)
+{
+    return node->value && !node->dead && !node->closing &&
+           (cover_has_data(node->cover) || !core->session.is_connected);
+}
+
+/* NULL if the value has gone meanwhile. A directory's null data read as empty. */
+static struct handle *make_reader(struct request *r, struct inode *inode, struct fuse_file_info *fi)
+{
+    struct inode *node = inode_owner(inode);
+    if (node->dead || (inode == node && !node->value)) {
+        return NULL;
+    }
+    struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
+    if (inode == node) {
+        handle_open_reader(h, fi);
+    } else {
+        h->value = handle_first_value(node);
+        fi->direct_io = 1;
+        fi->noflush = 1;
+    }
+    if (inode->telling > 0) {
+        move_drop_attr(
+            r->core, inode->ino); /* the kernel shows the size of an older version until it asks */
+    }
+    return h;
+}
+
+/* NULL if the file has been deleted meanwhile. */
+static struct handle *make_writer(struct request *r, struct inode *inode, struct fuse_file_info *fi)
+{
+    struct inode *node = inode_owner(inode);
+    if (!ops_is_usable(inode)) {
+        return NULL;
+    }
+    struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
+    if (has_current_value(r->core, node)) {
+        h->value = value_ref(node->value);
+    }
+    h->used_ms = h->pass.opened_ms = r->core->now.ms;
+    fi->direct_io = 1;
+    fi->keep_cache = 1; /* what readers have cached stays right until the new value is there */
+    return h;
+}
+
+static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
+{
+    struct handle *h = (ops_is_for_writing(&fi) ? make_writer : make_reader)(r, inode, &fi);
+    ops_reply_open(r, h, &fi);
+}
+
+/* ---- asking first ------------------------------------------------------------------------------------------------------ */
+
+struct open {
+    struct request r;
+    struct inode *inode; /* referenced */
+    struct fuse_file_info fi;
+};
+
+static void on_fetched(void *arg, int rc)
+{
+    struct open *o = arg;
+    int err = ops_is_for_writing(&o->fi) ? write_check_errno(o->r.core, inode_owner(o->inode), rc)
+                                         : errno_of_inode(rc);
+    if (err) {
+        reply_err(&o->r, err);
+    } else if (request_is_open(&o->r)) {
+        reply_opened(&o->r, o->inode, o->fi);
+    }
+    core_unref(o->r.core, o->inode);
+    free(o);
+}
+
+static void open_asking(struct request *r, const struct op *op, struct inode *inode)
+{
+    struct inode *node = inode_owner(inode);
+    struct open *o = request_keep(r, sizeof(*o), REQUEST_READS);
+    if (!o) {
+        return;
+    }
+    o->inode = inode_ref(inode);
+    o->fi = op->file;
+    (ops_is_for_writing(&o->fi) ? fetch_perms : fetch_value)(r->core, node, on_fetched, o);
+    if (!node->perms_known) {
+        fetch_perms(r->core, node, NULL, NULL); /* most who open a file look at it next */
+    }
+}
+
+void ops_open(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct inode *inode = ops_find(r, op->ino, 0);
+    if (!inode) {
+        return;
+    }
+    if (inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA) {
+        control_open(r, op, inode);
+        return;
+    }
+    if (scratch_is(inode)) {
+        struct fuse_file_info fi = op->file;
+        struct handle *h = scratch_open(r, inode, &fi);
+        ops_reply_open(r, h, &fi);
+        return;
+    }
+    const struct inode *node = inode_owner(inode);
+    bool writes = ops_is_for_writing(&op->file);
+    int err = writes ? ops_open_write_gate(core) : ops_gate(core);
+    if (err) {
+        reply_err(r, err);
+    } else if (writes ? write_check_must_ask(core, node, false) : !has_current_value(core, node)) {
+        open_asking(r, op, inode);
+    } else {
+        reply_opened(r, inode, op->file);
+    }
+}

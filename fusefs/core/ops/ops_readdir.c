@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/control/control.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/times.h"
+#include "fusefs/options/options.h"
+
+/* ---- opening them ------------------------------------------------------------------------------ */
+
+static struct dir_handle *dir_from_fh(uint64_t fh)
+{
+    return (struct dir_handle *)(uintptr_t)fh;
+}
+
+static void on_opendir_unheard(struct core *core, const struct move *m, int err)
+{
+    (void)err;
+    dir_handle_unref(core, dir_from_fh(m->file.fh));
+}
+
+static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file_info fi)
+{
+    struct dir_handle *d = dir_handle_new(r->core, dir);
+    if (!d) {
+        reply_err(r, ENOMEM);
+        return;
+    }
+    fi.fh = (uint64_t)(uintptr_t)d;
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_OPEN,
+                                  .file = fi,
+                                  .report = REPORT_FAILURE,
+                                  .done = on_opendir_unheard });
+}
+
+static bool has_current_names(const struct core *core, const struct inode *dir)
+{
+    return inode_is_control(dir) || (cover_is_armed(dir->cover) && cover_has_kids(dir->cover)) ||
+           (dir->listing && !core->session.is_connected) ||
+           (glance_is_fresh(dir, core->now.ms) && !dir->glance->is_used);
+}
+
+struct opendir {
+    struct request r;
+    struct inode *dir; /* referenced */
+    struct fuse_file_info fi;
+};
+
+static void on_opendir_fetched(void *arg, int rc)
+{
+    struct opendir *o = arg;
+    if (rc != ZOK || o->dir->dead) {
+        reply_err(&o->r, rc == ZOK ? ESTALE : errno_of_inode(rc));
+    } else if (request_is_open(&o->r)) {
+        reply_opendir(&o->r, o->dir, o->fi);
+    }
+    core_unref(o->r.core, o->dir);
+    free(o);
+}
+
+void ops_opendir(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct inode *dir = ops_find(r, op->ino, ops_gate(core));
+    if (!dir) {
+        return;
+    }
+    core->walkers[(unsigned)op->thread % CORE_USERS_MAX] = op->thread;
+    if (has_current_names(core, dir)) {
+        reply_opendir(r, dir, op->file);
+        return;
+    }
+    struct opendir *o = request_keep(r, sizeof(*o), REQUEST_READS);
+    if (o) {
+        o->dir = inode_ref(dir);
+        o->fi = op->file;
+        (cover_is_armed(dir->cover) ? fetch_node : fetch_dir)(core, dir, on_opendir_fetched, o);
+    }
+}
+
+void ops_releasedir(struct request *r, const struct op *op)
+{
+    dir_handle_unref(r->core, dir_from_fh(op->file.fh));
+    reply_err(r, 0);
+}
+
+/* ---- reading them ----------------------------------------------------------------------------------------------- */
+
+/* Offsets: 0 ".", 1 "..", 2 the control directory (listed or not), then the names. */
+enum { FIRST_NAME = 3 };
+
+/* The shortest entry with attributes takes as much. */
+enum { ENTRY_BYTES_MIN = 160 };
+
+/* One buffer to be filled. */
+struct readdir {
+    struct request r;
+    struct dir_waiter waiter;
+    struct dir_handle *d; /* referenced */
+    size_t size;
+    off_t offset;
+    bool plus;
+};
+
+static const char *entry_name(const struct core *core, const struct dir_handle *d, off_t at)
+{
+    if (at < 2) {
+        return at == 0 ? "." : "..";
+    }
+    if (at == 2) {
+        return d->shows_control ? core->options->control_name : NULL;
+    }
+    size_t index = (size_t)(at - FIRST_NAME);
+    if (!d->names) {
+        return control_file_name(d->dir, index);
+    }
+    return index < d->names->count ? d->names->names[index] : NULL;
+}
+
+/* The inode of an entry; NULL if nothing is known of it. */
+static struct inode *entry_inode(struct core *core, const struct dir_handle *d, const char *name)
+{
+    if (!d->names) {
+        return control_get_file(core, d->dir, name);
+    }
+    if (control_is_name(core, d->dir, name)) {
+        return control_get_dir(core, d->dir);
+    }
+    struct inode *inode = inode_find_child(&core->cache.table, d->dir, name);
+    return inode && inode->stat_known && inode->kind != INODE_UNKNOWN ? inode : NULL;
+}
+
+/* What a walk is told of a name that has no inode. */
+static void fill_seen(const struct core *core, const struct dir_handle *d, const char *name,
+                      struct stat *out)
+{
+    const struct glance_entry *seen = glance_find(d->glance, name);
+    if (seen && seen->kind != INODE_UNKNOWN) {
+        bool is_dir = seen->kind == INODE_DIR;
+        char *path = name_join(d->dir->path, name);
+        out->st_ino = times_find_number(&core->cache.table, path, seen->stat.czxid) | is_dir;
+        out->st_mode = is_dir ? S_IFDIR : S_IFREG;
+        free(path);
+    }
+}
+
+/* Adds one entry; the size that it needs. What the kernel is told of an inode, and counts a reference for,
+ * goes to told, whose ino is 0 otherwise. */
+static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, const char *name,
+                        struct fuse_entry_param *told)
+{
+    struct core *core = rd->r.core;
+    struct inode *inode = at >= 2 ? entry_inode(core, rd->d, name) : NULL;
+    memset(told, 0, sizeof(*told));
+    told->attr.st_ino = (ino_t)-1; /* not known; 0 would hide the name */
+    if (at < 2) {
+        struct inode *parent = rd->d->dir->parent ? rd->d->dir->parent : rd->d->dir;
+        told->attr.st_ino = attr_number(at == 0 ? rd->d->dir : parent);
+        told->attr.st_mode = S_IFDIR;
+    } else if (inode && (!rd->plus || handle_find(inode, handle_is_behind))) {
+        attr_fill(core, inode, NULL, &told->attr);
+    } else if (inode) {
+        attr_fill_entry(core, inode, told);
+    } else {
+        fill_seen(core, rd->d, name, &told->attr);
+    }
+    if (!rd->plus) {
+        return fuse_add_direntry(rd->r.req, buf, room, name, &told->attr, at + 1);
+    }
+    size_t need = fuse_add_direntry_plus(rd->r.req, buf, room, name, told, at + 1);
+    if (inode && told->ino && need > room) {
+        inode->nlookup--; /* there was no room: the kernel does not get it */
+        told->ino = 0;
+    }
+    return need;
+}
+
+static void readdir_free(struct readdir *rd)
+{
+    dir_handle_unref(rd->r.core, rd->d);
+    free(rd);
+}
+
+/* more: the entries that the kernel was given a reference for, up to one whose ino is 0. */
+static void on_entries_sent(struct core *core, const struct move *m, int err)
+{
+    for (const struct fuse_entry_param *told = m->more; told->ino; told++) {
+        ops_entry_sent(core, told, err);
+    }
+}
+
+static void readdir_reply(struct readdir *rd)
+{
+    struct core *core = rd->r.core;
+    char *buf = try_malloc(rd->size);
+    struct fuse_entry_param *told = try_calloc(rd->size / ENTRY_BYTES_MIN + 2, sizeof(*told));
+    if (!buf || !told) {
+        reply_err(&rd->r, ENOMEM);
+        free(buf);
+        free(told);
+        return;
+    }
+    size_t told_count = 0;
+    size_t used = 0;
+    for (off_t at = rd->offset;; at++) {
+        const char *name = entry_name(core, rd->d, at);
+        if (!name && at == 2) {
+            continue;
+        }
+        if (!name) {
+            break;
+        }
+        if (at >= FIRST_NAME && control_is_name(core, rd->d->dir, name)) {
+            continue; /* a znode that the control directory hides */
+        }
+        size_t need = add_entry(rd, buf + used, rd->size - used, at, name, &told[told_count]);
+        if (need > rd->size - used) {
+            break;
+        }
+        used += need;
+        told_count += told[told_count].ino != 0;
+    }
+    reply_with(&rd->r, &(struct move){ .kind = MOVE_REPLY_BYTES,
+                                       .text = buf,
+                                       .number = used,
+                                       .more = told,
+                                       .report = REPORT_DOUBT,
+                                       .done = on_entries_sent });
+}
+
+static void on_entries_known(struct dir_waiter *w)
+{
+    struct readdir *rd = list_entry(w, struct readdir, waiter);
+    if (request_is_open(&rd->r)) {
+        readdir_reply(rd);
+    }
+    readdir_free(rd);
+}
+
+static void fill_buffer(struct readdir *rd)
+{
+    if (rd->plus) {
+        size_t index = rd->offset < FIRST_NAME ? 0 : (size_t)(rd->offset - FIRST_NAME);
+        dir_handle_want(rd->r.core, rd->d, index, rd->size / ENTRY_BYTES_MIN, &rd->waiter);
+    } else {
+        on_entries_known(&rd->waiter);
+    }
+}
+
+static void on_names_read(void *arg, int rc)
+{
+    struct readdir *rd = arg;
+    (void)rc; /* without an answer the names are those that we have */
+    if (dir_handle_renew(rd->r.core, rd->d)) {
+        fill_buffer(rd);
+    } else {
+        reply_err(&rd->r, ENOMEM);
+        readdir_free(rd);
+    }
+}
+
+/* rewinddir shows the directory as it is now, as opendir would. */
+static void rewind_names(struct readdir *rd)
+{
+    struct core *core = rd->r.core;
+    struct inode *dir = rd->d->dir;
+    if (has_current_names(core, dir)) {
+        on_names_read(rd, ZOK);
+    } else {
+        (dir->glance ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
+    }
+}
+
+void ops_readdir(struct request *r, const struct op *op)
+{
+    struct readdir *rd = request_keep(r, sizeof(*rd), REQUEST_READS);
+    if (!rd) {
+        return;
+    }
+    struct dir_handle *d = rd->d = dir_handle_ref(dir_from_fh(op->file.fh));
+    bool is_rewound = op->offset == 0 && d->was_read && !d->dir->dead;
+    rd->size = op->size;
+    rd->offset = op->offset;
+    rd->plus = op->kind == OP_READDIRPLUS;
+    rd->waiter.go_on = on_entries_known;
+    d->was_read = true;
+    if (d->glance) {
+        d->glance->is_used = true;
+    }
+    (is_rewound ? rewind_names : fill_buffer)(rd);
+}

@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Renaming a file is one multi: the target gets the source's bytes, the source is deleted if it is still at the version
+ * that was read. A target that exists is set, so that it keeps its znode, ACL and watchers elsewhere; one that
+ * does not gets the source's ACL. A directory is created again with all below it and deleted from below, in
+ * one multi too; an empty directory in the target's place is deleted first. What does not fit a request is
+ * EXDEV, and mv copies. Here the inode follows its name, as the kernel's does.
+ *
+ * A scratch file that is renamed to an ordinary name becomes a znode: the multi has no source to delete. A file
+ * that is renamed to a scratch file's name is put away, see away.h; and scratch files among themselves
+ * are renamed in memory.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/assert.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/ops/rename.h"
+#include "fusefs/core/ops/subtree.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+void rename_end(struct rename *n, int err)
+{
+    struct core *core = n->r.core;
+    reply_err(&n->r, err);
+    core_unref(core, n->from);
+    core_unref(core, n->to);
+    core_unref(core, n->from_dir);
+    core_unref(core, n->to_dir);
+    value_unref(n->from_value);
+    value_unref(n->to_value);
+    acl_free(&n->from_acl);
+    subtree_free(n->tree);
+    rename_free_queues(n);
+    free(n->to_name);
+    free(n);
+}
+
+/* Without ZooKeeper: from one scratch file's name to another, or from a file's. */
+static void rename_in_memory(struct rename *n)
+{
+    struct core *core = n->r.core;
+    struct inode *from = n->from;
+    int err = 0;
+    if (!n->from_scratch) {
+        struct Stat stat = from->stat;
+        zk_assert(n->from_value); /* check_files has seen it */
+        err = scratch_start(core, from, n->from_value->bytes, n->from_value->len, n->maker);
+        if (!err) {
+            away_add(core, from->path, &stat, from, n->r.thread);
+        }
+    }
+    if (!err) {
+        cache_moved(&core->cache, from, n->to_dir, n->to_name);
+    }
+    rename_end(n, err);
+}
+
+/* A directory that is renamed: 0 or an errno. */
+static int check_dirs(struct rename *n)
+{
+    if (n->flags & RENAME_EXCHANGE) {
+        return EINVAL;
+    }
+    if (n->to_exists && n->to->kind != INODE_DIR) {
+        return ENOTDIR;
+    }
+    if (!n->to_exists) {
+        return 0;
+    }
+    const struct listing *names = n->to->listing;
+    bool has_names = names && (names->count > 0 || names->lock_entries > 0);
+    n->to_has_queues = names && !has_names && n->to->stat.numChildren > 0;
+    bool is_full = has_names || n->to->scratches > 0 || (!names && n->to->stat.numChildren > 0);
+    return is_full ? ENOTEMPTY : 0;
+}
+
+/* Whether the bytes fit the multi; */
+static bool fits(const struct rename *n)
+{
+    size_t limit = core_value_limit(n->r.core, n->to->path);
+    size_t used = n->from_value ? n->from_value->len : 0;
+    used +=
+        MULTI_OVERHEAD_BYTES + (n->from_scratch ? 0 : core_path_bytes(n->r.core, n->from->path));
+    if (n->flags & RENAME_EXCHANGE) {
+        used += n->to_value ? n->to_value->len : 0;
+    } else if (n->from_acl.count > 0) {
+        used += birth_acl_bytes(&n->from_acl) + MULTI_OVERHEAD_BYTES +
+                core_path_bytes(n->r.core, n->to->path);
+    } else if (n->from_scratch && !n->to_exists) {
+        used += birth_acl_bytes(n->r.core->new_acl);
+    }
+    return n->is_dir || n->to_scratch || used <= limit;
+}
+
+static int check_files(const struct rename *n)
+{
+    bool any_scratch = n->from_scratch || scratch_is(n->to);
+    if (!n->from_scratch && n->from->stat.ephemeralOwner > 0) {
+        return EPERM; /* it belongs to the session that made it */
+    }
+    if ((n->flags & RENAME_EXCHANGE) && any_scratch) {
+        return EINVAL;
+    }
+    if (n->to_exists && n->to->kind == INODE_DIR) {
+        return EISDIR;
+    }
+    if (!n->to_exists && (n->flags & RENAME_EXCHANGE)) {
+        return ENOENT;
+    }
+    bool has_bytes = n->from_scratch || n->from->value;
+    return !has_bytes || ((n->flags & RENAME_EXCHANGE) && !n->to->value) ? EIO : 0;
+}
+
+/* What the reads say against it: 0 or an errno. */
+static int check_rename(struct rename *n)
+{
+    n->to_exists = !n->to->dead && n->to->stat_known;
+    n->is_dir = n->from->kind == INODE_DIR;
+    if (n->from->dead) {
+        return ENOENT;
+    }
+    if (n->to_exists && !n->to_was_away && (n->flags & RENAME_NOREPLACE)) {
+        return EEXIST;
+    }
+    return n->is_dir ? check_dirs(n) : check_files(n);
+}
+
+/* Whether the target will be a scratch file. One that others know is not: a znode of that name, a file that
+ * is being written, one too large for the memory. */
+static bool stays_in_memory(const struct rename *n)
+{
+    bool is_name = scratch_is(n->to) || (!n->to_exists && scratch_is_name(n->r.core, n->to_name));
+    if (!is_name || n->is_dir || (n->flags & RENAME_EXCHANGE) || n->to_was_away) {
+        return false;
+    }
+    if (n->from_scratch) {
+        return true;
+    }
+    const struct value *v = n->from->value;
+    bool may_delete = !n->from_dir->perms_known || (n->from_dir->perms & (unsigned)ZOO_PERM_DELETE);
+    return v && n->from->writers == 0 && may_delete && scratch_has_room(n->r.core, v->len);
+}
+
+/* A scratch file's ACL goes along with its bytes. False without memory; */
+static bool copy_acl(struct rename *n)
+{
+    const struct ACL_vector *acl = &n->from->scratch->acl;
+    acl_free(&n->from_acl);
+    return acl->count == 0 || acl_copy(acl, &n->from_acl) == 0;
+}
+
+/* Whether the source is not what the last multi was for any more. To give a scratch file's bytes to the target once more does
+ * no harm, unless they are in their own way there. */
+static bool has_source_changed(const struct rename *n)
+{
+    const struct inode *from = n->from;
+    if (n->from_scratch) {
+        return n->flags & RENAME_NOREPLACE;
+    }
+    if (n->flags & RENAME_EXCHANGE) {
+        return from->stat.mzxid != n->from_stat.mzxid;
+    }
+    return from->dead || from->stat.czxid != n->from_stat.czxid;
+}
+
+/* Whether a lost multi may have been carried out since both ends were read back as unchanged; */
+static bool may_be_done(const struct rename *n)
+{
+    int64_t to_mzxid = n->to->dead || !n->to->stat_known ? 0 : n->to->stat.mzxid;
+    return n->was_resent && to_mzxid != n->to_mzxid && has_source_changed(n);
+}
+
+/* Both have been read. */
+static void rename_decide(struct rename *n)
+{
+    n->from_scratch = scratch_is(n->from);
+    if (n->rc == ZOK && may_be_done(n)) {
+        rename_settle(n);
+        return;
+    }
+    int err = n->rc == ZOK ? check_rename(n) : errno_from_zk(n->rc);
+    if (!err) {
+        value_unref(n->from_value);
+        n->from_value = n->from_scratch  ? scratch_value(n->from)
+                        : n->from->value ? value_ref(n->from->value)
+                                         : NULL;
+        n->to_scratch = stays_in_memory(n);
+        bool has_no_memory = n->from_scratch && (!n->from_value || !copy_acl(n));
+        n->from_stat = n->from->stat;
+        value_unref(n->to_value);
+        n->to_value = n->to->value ? value_ref(n->to->value) : NULL;
+        n->to_mzxid = n->to_exists ? n->to->stat.mzxid : 0;
+        /* EXDEV: mv copies, which takes less of a request. */
+        err = has_no_memory ? ENOMEM : fits(n) ? 0 : n->from_scratch ? EFBIG : EXDEV;
+    }
+    if (err) {
+        rename_end(n, err);
+    } else if (n->to_scratch && n->r.is_withdrawn) {
+        rename_end(n, EINTR);
+    } else if (n->to_scratch) {
+        rename_in_memory(n);
+    } else {
+        rename_send(n);
+    }
+}
+
+static void on_rename_read(void *arg, int rc)
+{
+    struct rename *n = arg;
+    if (rc != ZOK && rc != ZNONODE) {
+        n->rc = rc;
+    }
+    if (--n->pending == 0) {
+        rename_decide(n);
+    }
+}
+
+/* The target's inode may have died between two tries; */
+static void renew_target(struct rename *n)
+{
+    struct core *core = n->r.core;
+    if (!n->to->dead) {
+        return;
+    }
+    struct inode *to = inode_find_child(&core->cache.table, n->to_dir, n->to_name);
+    if (!to) {
+        to = inode_add(&core->cache.table, n->to_dir, n->to->path, INODE_UNKNOWN);
+    }
+    inode_ref(to);
+    core_unref(core, n->to);
+    n->to = to;
+}
+
+/* Scratch files are known as they are. */
+void rename_read(struct rename *n)
+{
+    struct core *core = n->r.core;
+    renew_target(n);
+    n->rc = ZOK;
+    bool reads_from = inode_is_znode(n->from);
+    bool reads_to = inode_is_znode(n->to);
+    n->pending = reads_from + reads_to;
+    if (reads_from) {
+        fetch_node(core, n->from, on_rename_read, n);
+    }
+    if (reads_to) {
+        fetch_node(core, n->to, on_rename_read, n);
+    }
+    if (!reads_from && !reads_to) {
+        rename_decide(n);
+    }
+}
+
+/* Both names are allowed: 0 or an errno. */
+static int check_names(struct core *core, const struct inode *from_dir, const char *name,
+                       const struct inode *to_dir, const char *to_name, unsigned flags)
+{
+    if (flags & ~(unsigned)(RENAME_NOREPLACE | RENAME_EXCHANGE)) {
+        return EINVAL;
+    }
+    if (inode_is_control(from_dir) || inode_is_control(to_dir) ||
+        control_is_name(core, from_dir, name) || control_is_name(core, to_dir, to_name)) {
+        return EPERM;
+    }
+    return name_check(to_name);
+}
+
+/* Nothing is hidden any more in a directory that is to be renamed, or replaced. */
+static void on_target_settled(void *arg)
+{
+    rename_read(arg);
+}
+
+static void on_source_settled(void *arg)
+{
+    struct rename *n = arg;
+    away_settle(n->r.core, n->to->path, on_target_settled, n);
+}
+
+static void rename_start(struct request *r, const struct op *op, struct inode *from,
+                         struct inode *to_dir)
+{
+    struct core *core = r->core;
+    const struct inode *to = inode_find_child(&core->cache.table, to_dir, op->new_name);
+    bool may_be_put_away =
+        from->kind == INODE_FILE && ((to && scratch_is(to)) || scratch_is_name(core, op->new_name));
+    int64_t maker = 0;
+    if (may_be_put_away && !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
+        return;
+    }
+    struct rename *n = request_keep(r, sizeof(*n), REQUEST_CHANGES);
+    if (!n) {
+        return;
+    }
+    n->from = inode_ref(from);
+    n->from_dir = inode_ref(from->parent);
+    n->to = inode_ref(inode_get_child(&core->cache.table, to_dir, op->new_name, INODE_UNKNOWN));
+    n->to_dir = inode_ref(to_dir);
+    n->to_name = xstrdup(op->new_name);
+    n->flags = op->flags;
+    n->maker = (pid_t)maker;
+    /* A directory cannot take the place of its znode: that is settled first. */
+    n->to_was_away = from->kind != INODE_DIR && away_take(core, n->to->path);
+    away_settle(core, from->path, on_source_settled, n);
+}
+
+void ops_rename(struct request *r, const struct op *op)
+{
+    struct inode *from_dir = ops_find(r, op->ino, ops_write_gate(r->core));
+    struct inode *to_dir = from_dir ? ops_find(r, op->new_dir, 0) : NULL;
+    if (!to_dir) {
+        return;
+    }
+    int err = check_names(r->core, from_dir, op->name, to_dir, op->new_name, op->flags);
+    struct inode *from = err ? NULL : inode_find_child(&r->core->cache.table, from_dir, op->name);
+    if (from) {
+        rename_start(r, op, from, to_dir);
+    } else {
+        reply_err(r, err ? err : ESTALE);
+    }
+}

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/options/options.h"
+
+/* Whether the file is made as mkstemp(3) does. */
+static bool is_mkstemp(const struct op *op)
+{
+    return op->has_file && (op->file.flags & O_EXCL) && (op->flags & 0077) == 0;
+}
+
+/* Whether a znode of that name is known: then it is the one that is meant. */
+static bool is_znode(const struct inode *dir, const struct inode *child, const char *name)
+{
+    return child ? !scratch_is(child) && child->stat_known
+                 : dir->listing && listing_has(dir->listing, name);
+}
+
+/* Whether the name is a scratch file's. What is written synchronously is stored at once, but for an editor's session. */
+static bool is_scratch_name(const struct core *core, const struct op *op)
+{
+    return scratch_pattern_match(core->options->scratch, op->name, is_mkstemp(op)) &&
+           (!(op->file.flags & O_DSYNC) ||
+            scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
+}
+
+/* Whether a new file can be born a moment later: if nothing is known that stands against it, and if it does not matter should
+ * somebody else be faster, since the file is emptied or added to. */
+static bool may_wait(const struct core *core, const struct inode *dir, const struct op *op)
+{
+    int flags = op->file.flags;
+    bool is_absent = dir->listing && cover_has_kids(dir->cover) &&
+                     !listing_has(dir->listing, op->name) && !lock_name_is_hidden(op->name) &&
+                     !away_is(core, dir, op->name);
+    return op->has_file && !(flags & O_TRUNC) != !(flags & O_APPEND) && is_absent &&
+           birth_may_wait(core, dir, flags) && scratch_has_room(core, 0);
+}
+
+struct handle *scratch_open(struct request *r, struct inode *inode, struct fuse_file_info *fi)
+{
+    struct handle *h = handle_new(r->core, inode, inode, fi->flags, r->thread);
+    fi->fh = handle_to_fh(h);
+    fi->direct_io = 1;
+    fi->noflush = !h->is_writable; /* by its last close it may have become a znode */
+    return h;
+}
+
+static void reply_made(struct request *r, const struct op *op, struct inode *inode)
+{
+    struct fuse_file_info opened = op->file;
+    struct fuse_entry_param e;
+    attr_fill_entry(r->core, inode, &e);
+    if (op->has_file) {
+        struct handle *h = scratch_open(r, inode, &opened);
+        h->used_ms = r->core->now.ms;
+        h->made_ms = inode->scratch->is_new ? h->used_ms : 0;
+    }
+    ops_reply_made(r, &e, op->has_file ? &opened : NULL);
+}
+
+bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
+{
+    struct core *core = r->core;
+    struct inode_table *t = &core->cache.table;
+    struct inode *inode = inode_find_child(t, dir, op->name);
+    bool is_scratch = is_scratch_name(core, op);
+    int64_t maker = 0;
+    if (is_znode(dir, inode, op->name) || !(is_scratch || may_wait(core, dir, op))) {
+        return false;
+    }
+    if (is_scratch && !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
+        return true;
+    }
+
+    int err = 0;
+    if (inode && scratch_is(inode)) {
+        err = !op->has_file || (op->file.flags & O_EXCL) ? EEXIST : 0;
+    } else {
+        inode = inode ? inode : inode_get_child(t, dir, op->name, INODE_UNKNOWN);
+        err = scratch_start(core, inode, "", 0, (pid_t)maker);
+    }
+    if (err) {
+        inode_reap(t, inode);
+        reply_err(r, err);
+        return true;
+    }
+    if (!is_scratch) {
+        birth_expect(core, inode);
+    }
+    reply_made(r, op, inode);
+    return true;
+}

@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/xattr.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/buf.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/control/control_made.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/commit_acl.h"
+#include "fusefs/core/file/commit_kind.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/acl_first.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+static const char prefix[] = "user.zk.";
+
+/* What follows the prefix, in listing order. */
+static const char *const attributes[] = { "czxid",      "mzxid",       "pzxid",          "ctime",
+                                          "mtime",      "version",     "cversion",       "aversion",
+                                          "dataLength", "numChildren", "ephemeralOwner", "acl",
+                                          "kind",       "path" };
+enum { ATTRIBUTE_COUNT = sizeof(attributes) / sizeof(attributes[0]) };
+
+/* Not among the attributes of a znode: only who holds a lock through this mount has it. */
+static const char fence_attribute[] = "user.zk.fence";
+
+/* The part after user.zk., as the table has it, or NULL if it is none of ours. */
+static const char *attribute_of(const char *name)
+{
+    if (strncmp(name, prefix, sizeof(prefix) - 1) != 0) {
+        return NULL;
+    }
+    const char *attribute = name + sizeof(prefix) - 1;
+    for (int i = 0; i < ATTRIBUTE_COUNT; i++) {
+        if (strcmp(attributes[i], attribute) == 0) {
+            return attributes[i];
+        }
+    }
+    return NULL;
+}
+
+/* ZooKeeper's numbers: zxids and sessions in hex, as zkCli prints them, the rest in decimal. */
+static void print_attribute(const struct inode *inode, const char *attribute, struct buf *out)
+{
+    const struct Stat *s = &inode->stat;
+    const struct {
+        const char *name;
+        int64_t value;
+        bool hex;
+    } numbers[] = {
+        { "czxid", s->czxid, true },
+        { "mzxid", s->mzxid, true },
+        { "pzxid", s->pzxid, true },
+        { "ephemeralOwner", s->ephemeralOwner, true },
+        { "ctime", s->ctime, false },
+        { "mtime", s->mtime, false },
+        { "version", s->version, false },
+        { "cversion", s->cversion, false },
+        { "aversion", s->aversion, false },
+        { "dataLength", s->dataLength, false },
+        { "numChildren", s->numChildren, false },
+    };
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (strcmp(numbers[i].name, attribute) == 0) {
+            if (numbers[i].hex) {
+                buf_printf(out, "0x%" PRIx64, (uint64_t)numbers[i].value);
+            } else {
+                buf_printf(out, "%" PRId64, numbers[i].value);
+            }
+        }
+    }
+    if (strcmp(attribute, "kind") == 0) {
+        buf_append_str(out, inode->kind == INODE_DIR ? "directory" : "file");
+    } else if (strcmp(attribute, "path") == 0) {
+        buf_append_str(out, inode->path);
+    }
+}
+
+/* Answers getxattr or listxattr, which have room for so many bytes, or ask how many there are. Ends text. */
+static void reply_text(struct request *r, int err, struct buf *take_text, size_t size)
+{
+    size_t len = buf_readable(take_text);
+    if (err || (size > 0 && len > size)) {
+        reply_err(r, err ? err : ERANGE);
+    } else if (size > 0) {
+        reply_bytes(r, buf_head(take_text), len);
+    } else if (request_is_open(r)) {
+        reply_with(r, &(struct move){ .kind = MOVE_REPLY_SIZE, .number = len });
+    }
+    buf_fini(take_text);
+}
+
+static bool is_word(const char *value, size_t size, const char *word)
+{
+    return size == strlen(word) && memcmp(value, word, size) == 0;
+}
+
+static bool is_acl(const char *attribute)
+{
+    return strcmp(attribute, "acl") == 0;
+}
+
+/* There are no others. To say so, and not that this file has none, lets ls -l ask once and not for every file
+ * (security.selinux, system.posix_acl_access). */
+static int no_attribute_errno(const char *name)
+{
+    return strncmp(name, "user.", strlen("user.")) == 0 ? ENODATA : EOPNOTSUPP;
+}
+
+/* ---- reading them ------------------------------------------------------------------------------------------------------ */
+
+struct getxattr {
+    struct request r;
+    struct inode *inode;   /* referenced */
+    const char *attribute; /* in the table */
+    size_t size;
+};
+
+static void getxattr_end(struct getxattr *g, int err, struct buf *take_text)
+{
+    reply_text(&g->r, err, take_text, g->size);
+    core_unref(g->r.core, g->inode);
+    free(g);
+}
+
+static void on_acl(void *arg, const struct zkc_result *result)
+{
+    struct getxattr *g = arg;
+    struct buf text = BUF_EMPTY;
+    fetch_learn_acl(g->r.core, g->inode, result);
+    int err = errno_from_zk(result->rc);
+    getxattr_end(g, err ? err : -acl_print(result->acl, &text), &text);
+}
+
+static void on_stat_known(void *arg, int rc)
+{
+    struct getxattr *g = arg;
+    struct buf text = BUF_EMPTY;
+    print_attribute(g->inode, g->attribute, &text);
+    getxattr_end(g, errno_of_inode(rc), &text);
+}
+
+static void get_of_znode(struct request *r, struct inode *inode, const char *attribute, size_t size)
+{
+    if (!is_acl(attribute) && ops_is_current(r->core, inode) && cover_has_data(inode->cover)) {
+        struct buf text = BUF_EMPTY;
+        print_attribute(inode, attribute, &text);
+        reply_text(r, 0, &text, size);
+        return;
+    }
+    struct getxattr *g = request_keep(r, sizeof(*g), REQUEST_READS);
+    if (!g) {
+        return;
+    }
+    g->inode = inode_ref(inode);
+    g->size = size;
+    g->attribute = attribute;
+    if (is_acl(attribute)) {
+        ask_get_acl(r->core, inode->path, 0, on_acl, g);
+    } else {
+        fetch_value(r->core, inode, on_stat_known, g);
+    }
+}
+
+/* A scratch file has only the ACL that its znode is to get. */
+static void get_from_memory(struct request *r, const struct scratch *s, const char *attribute,
+                            size_t size)
+{
+    struct buf text = BUF_EMPTY;
+    const struct ACL_vector *acl = s->acl.count > 0 ? &s->acl : r->core->new_acl;
+    reply_text(r, is_acl(attribute) ? -acl_print(acl, &text) : ENODATA, &text, size);
+}
+
+static void get_fence(struct request *r, struct inode *inode, size_t size)
+{
+    bool stands_for_dir = inode->kind == INODE_CONTROL_LOCK || inode->kind == INODE_CONTROL_DATA;
+    int64_t fence = lock_fence(r->core, stands_for_dir ? inode_owner(inode) : inode, r->thread);
+    struct buf text = BUF_EMPTY;
+    buf_printf(&text, "0x%" PRIx64, (uint64_t)fence);
+    reply_text(r, fence == 0 ? ENODATA : 0, &text, size);
+}
+
+/* Returns the inode whose attributes this one shows, or NULL. A file of the control directory has those of the znode whose data
+ * it is. */
+static struct inode *bearer_of(struct inode *inode)
+{
+    if (inode->kind == INODE_CONTROL_MADE) {
+        return control_made_node(inode);
+    }
+    return inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA ? NULL : inode_owner(inode);
+}
+
+void ops_getxattr(struct request *r, const struct op *op)
+{
+    bool is_fence = strcmp(op->name, fence_attribute) == 0;
+    const char *attribute = attribute_of(op->name);
+    struct inode *inode = ops_find(r, op->ino,
+                                   is_fence    ? 0
+                                   : attribute ? ops_gate(r->core)
+                                               : no_attribute_errno(op->name));
+    if (!inode) {
+        return;
+    }
+    struct inode *bearer = bearer_of(inode);
+    if (!attribute) {
+        get_fence(r, inode, op->size);
+    } else if (!bearer) {
+        reply_err(r, ENODATA);
+    } else if (scratch_is(bearer) && !bearer->dead) {
+        get_from_memory(r, bearer->scratch, attribute, op->size);
+    } else {
+        get_of_znode(r, bearer, attribute, op->size);
+    }
+}
+
+void ops_listxattr(struct request *r, const struct op *op)
+{
+    struct inode *inode = ops_find(r, op->ino, 0);
+    if (!inode) {
+        return;
+    }
+    struct buf names = BUF_EMPTY;
+    for (int i = 0; bearer_of(inode) && !scratch_is(inode) && i < ATTRIBUTE_COUNT; i++) {
+        buf_append_str(&names, prefix);
+        buf_append(&names, attributes[i], strlen(attributes[i]) + 1);
+    }
+    reply_text(r, 0, &names, op->size);
+}
+
+/* ---- setting them ------------------------------------------------------------------------------------------------------ */
+
+struct setxattr {
+    struct request r;
+    struct inode *inode; /* referenced */
+};
+
+static void on_acl_set(void *arg, int err)
+{
+    struct setxattr *s = arg;
+    reply_err(&s->r, err);
+    core_unref(s->r.core, s->inode);
+    free(s);
+}
+
+/* A scratch file keeps it for its znode. */
+static void set_acl(struct request *r, const struct op *op, struct inode *inode)
+{
+    struct ACL_vector acl = { 0, NULL };
+    int err = -acl_parse(op->bytes, op->size, &acl);
+    if (err) {
+        reply_err(r, err);
+    } else if (scratch_is(inode)) {
+        scratch_set_acl(inode->scratch, &acl);
+        reply_err(r, 0);
+    } else if (!acl_first_set(r, op, inode, &acl)) {
+        struct setxattr *s = request_keep(r, sizeof(*s), REQUEST_CHANGES);
+        if (s) {
+            s->inode = inode_ref(inode);
+            commit_acl(&s->r, inode, &acl, false, on_acl_set, s);
+        }
+    }
+    acl_free(&acl);
+}
+
+static void set_kind(struct request *r, const struct op *op, struct inode *inode)
+{
+    bool is_file = is_word(op->bytes, op->size, "file");
+    if (scratch_is(inode)) {
+        reply_err(r, is_file ? 0 : EOPNOTSUPP);
+    } else if (is_file || is_word(op->bytes, op->size, "directory")) {
+        commit_kind(r, inode, is_file ? INODE_FILE : INODE_DIR);
+    } else {
+        reply_err(r, EINVAL);
+    }
+}
+
+/* rsync -X, tar and cp -a set what they have once found listed, and remove what the source does not have. Of an
+ * attribute that cannot be changed that is accepted and does nothing, as of the times of a file, so that one real
+ * failure does not drown in their complaints. 0 or an errno. */
+static int pretend_to_change(const struct core *core)
+{
+    return core->options->strict ? EOPNOTSUPP : ops_write_gate(core);
+}
+
+void ops_setxattr(struct request *r, const struct op *op)
+{
+    const char *attribute = attribute_of(op->name);
+    if (op->ino == FUSE_ROOT_ID && strcmp(op->name, FUSEFS_WRITABLE_ATTRIBUTE) == 0) {
+        r->core->is_read_only = false;
+        reply_err(r, 0);
+        return;
+    }
+    /* Not EPERM: cp -a and mv pass over what is not supported. */
+    int err = !attribute ? EOPNOTSUPP : op->flags & XATTR_CREATE ? EEXIST : ops_write_gate(r->core);
+    if (err || !(is_acl(attribute) || strcmp(attribute, "kind") == 0)) {
+        reply_err(r, err ? err : pretend_to_change(r->core));
+        return;
+    }
+    struct inode *inode = ops_find(r, op->ino, 0);
+    if (inode && (inode_is_control(inode) || inode->dead)) {
+        reply_err(r, EOPNOTSUPP);
+    } else if (inode) {
+        (is_acl(attribute) ? set_acl : set_kind)(r, op, inode);
+    }
+}
+
+/* A znode without an ACL does not exist, and to open it to everybody is not what a copy of a plain file means. */
+void ops_removexattr(struct request *r, const struct op *op)
+{
+    reply_err(r,
+              attribute_of(op->name) ? pretend_to_change(r->core) : no_attribute_errno(op->name));
+}

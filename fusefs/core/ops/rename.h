@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_OPS_RENAME_H
+#define FUSEFS_CORE_OPS_RENAME_H
+
+/*
+ * A rename from request to answer; private to ops_rename.c, which checks it and does what needs no ensemble,
+ * and rename_send.c, which does the rest.
+ *
+ *      read both ends -> check -> [read all of the source] -> multi -> read again what is here now -> answer
+ *            ^                                                  |
+ *            +------- something has changed: again -------------+--> lost: read back what has become of it
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <sys/types.h>
+
+#include <zookeeper/zookeeper.h>
+
+#include "fusefs/core/request.h"
+
+struct inode;
+struct subtree;
+struct value;
+
+enum { RENAME_TRIES_MAX = 20 };
+
+struct rename {
+    struct request r;
+    struct inode *from_dir; /* referenced */
+    struct inode *to_dir;   /* referenced */
+    struct inode *from;     /* referenced */
+    struct inode *to;       /* referenced; may stand for nothing */
+    char *to_name;          /* owned */
+    unsigned flags;
+    pid_t maker; /* process of the scratch file that it may come to; 0: none to be seen */
+    struct value *from_value;   /* counted; what the multi is made from; NULL: null data */
+    struct ACL_vector from_acl; /* owned; that a scratch file was given; empty: none */
+    struct value *to_value;     /* counted; RENAME_EXCHANGE */
+    char **queues;              /* owned, each too; to be deleted before the target */
+    size_t queue_count;
+    struct subtree *tree;  /* owned; the whole source, if it gets a new znode; or NULL */
+    struct Stat from_stat; /* as the multi is for */
+    int64_t to_mzxid;      /* 0: there was none */
+    bool to_exists;
+    bool to_has_queues; /* an empty directory, but for queues of locks, which go first */
+    bool to_was_away;   /* exists, but nobody here has seen it */
+    bool is_dir;
+    bool from_scratch; /* there is no znode yet */
+    bool to_scratch;   /* there will be none */
+    bool is_made_anew; /* the target gets another znode, for the sake of from_acl */
+    bool was_resent;   /* an earlier multi may still come to pass */
+    int tries;
+    int pending; /* reads still open */
+    int rc;      /* the worse of them; of what is read back, what both ends say */
+};
+
+/* rename_send.c: sends the multi of a rename that has been checked. */
+void rename_send(struct rename *n);
+/* Reads both ends back, since an earlier multi may have come to pass, and goes on from there. */
+void rename_settle(struct rename *n);
+void rename_free_queues(struct rename *n);
+/* ops_rename.c: reads both ends, and begins with the check. */
+void rename_read(struct rename *n);
+/* Answers with err, and frees the rename. */
+void rename_end(struct rename *n, int err);
+
+#endif

@@ -1,0 +1,407 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/assert.h"
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/orphan.h"
+#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/ops/rename.h"
+#include "fusefs/core/ops/subtree.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+/* ---- what is here now --------------------------------------------------------------------------------------- */
+
+/* Open handles go on from the version that the same bytes have under the new name; */
+static void rebase_handles(struct inode *inode)
+{
+    struct value *now = inode->value;
+    list_for_each (l, &inode->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        bool is_same =
+            now && h->value && h->value->len == now->len && value_is_prefix(h->value, now);
+        if (is_same) {
+            value_unref(h->value);
+            h->value = value_ref(now);
+        }
+    }
+}
+
+/* One inode that stands for another znode since the rename, and is read again. */
+struct moved {
+    struct renamed *renamed;
+    struct inode *inode; /* referenced */
+    bool was_armed;
+};
+
+struct renamed {
+    struct rename *rename;
+    struct moved *moved; /* owned */
+    size_t count;
+    size_t pending; /* one more while the reads are being sent */
+};
+
+static void renamed_leave(struct renamed *rn)
+{
+    struct rename *n = rn->rename;
+    struct core *core = n->r.core;
+    if (--rn->pending > 0) {
+        return;
+    }
+    for (size_t i = 0; i < rn->count; i++) {
+        rebase_handles(rn->moved[i].inode);
+        core_unref(core, rn->moved[i].inode);
+    }
+    free(rn->moved);
+    free(rn);
+    rename_end(n, 0);
+}
+
+static void on_moved_known(void *arg, int rc)
+{
+    struct moved *m = arg;
+    (void)rc; /* the rename has happened; otherwise what it shows now is learned at the next look */
+    renamed_leave(m->renamed);
+}
+
+static void add_moved(struct renamed *rn, struct inode *inode)
+{
+    rn->moved = xrealloc(rn->moved, (rn->count + 1) * sizeof(*rn->moved));
+    rn->moved[rn->count++] = (struct moved){ rn, inode_ref(inode), cover_is_armed(inode->cover) };
+    rn->pending++;
+}
+
+/* All that was below a directory has its new path already, but stands for new znodes; */
+static void forget_below(struct core *core, struct renamed *rn, struct inode *dir)
+{
+    list_for_each (l, &dir->kids) {
+        struct inode *kid = list_entry(l, struct inode, sibling);
+        if (inode_is_znode(kid) && !kid->dead) {
+            add_moved(rn, kid);
+            notify_on_change(core, CHANGE_ATTR, kid);
+            cache_forget(&core->cache, kid);
+        }
+    }
+}
+
+static void read_moved(struct core *core, struct renamed *rn)
+{
+    for (size_t i = 0; i < rn->count; i++) {
+        struct moved *m = &rn->moved[i];
+        if (m->inode->kind == INODE_DIR && (m->was_armed || i == 0)) {
+            fetch_arm(core, m->inode, on_moved_known, m);
+        } else {
+            fetch_node(core, m->inode, on_moved_known, m);
+        }
+    }
+    renamed_leave(rn);
+}
+
+/* The multi is through. */
+static void rename_apply(struct rename *n)
+{
+    struct core *core = n->r.core;
+    struct renamed *rn = xcalloc(1, sizeof(*rn));
+    rn->rename = n;
+    rn->pending = 1;
+    add_moved(rn, n->from);
+    if (n->flags & RENAME_EXCHANGE) {
+        cache_exchanged(&core->cache, n->from, n->to);
+        add_moved(rn, n->to);
+    } else {
+        if (n->from_scratch) {
+            scratch_end(&core->cache.table, n->from);
+        }
+        orphan_keep(core, n->to, n->to_value);
+        cache_renamed(&core->cache, n->from, n->to_dir, n->to_name);
+    }
+    for (size_t i = 0; n->is_dir && i < rn->count; i++) {
+        forget_below(core, rn, rn->moved[i].inode);
+    }
+    read_moved(core, rn);
+}
+
+/* ---- after a lost connection: has it happened? ---------------------------------------------------------------- */
+
+static struct lost_change lost_set(int64_t mzxid, const struct value *v)
+{
+    return (struct lost_change){ .kind = mzxid ? LOST_SET : LOST_CREATE,
+                                 .version = -1,
+                                 .mzxid = mzxid,
+                                 .bytes = v ? v->bytes : NULL,
+                                 .len = v ? (int)v->len : -1 };
+}
+
+/* One end has been read back, and says rc. Both have to say the same. */
+static void leave_settling(struct rename *n, int rc)
+{
+    n->rc = n->rc == LOST_LOOK || n->rc == rc ? rc : ZSYSTEMERROR;
+    bool is_heard_of = n->from->dead; /* both ends have been read anew since */
+    if (--n->pending > 0) {
+        return;
+    }
+    if (n->rc == ZOK && is_heard_of) {
+        rename_end(n, 0);
+    } else if (n->rc == ZOK) {
+        rename_apply(n);
+    } else if (n->rc == LOST_AGAIN && ++n->tries < RENAME_TRIES_MAX) {
+        n->was_resent = true;
+        rename_read(n);
+    } else {
+        rename_end(n, EIO);
+    }
+}
+
+static void on_source_read_back(void *arg, const struct zkc_result *now)
+{
+    struct rename *n = arg;
+    struct lost_change source = { .kind = LOST_DELETE, .version = -1, .czxid = n->from_stat.czxid };
+    if (n->flags & RENAME_EXCHANGE) {
+        source = lost_set(n->from_stat.mzxid, n->to_value);
+    }
+    leave_settling(n, lost_settle(&source, now->rc, now->stat, now->value, now->value_len));
+}
+
+static void on_target_read_back(void *arg, const struct zkc_result *now)
+{
+    struct rename *n = arg;
+    struct lost_change target = lost_set(n->to_mzxid, n->from_value);
+    leave_settling(n, lost_settle(&target, now->rc, now->stat, now->value, now->value_len));
+}
+
+/* Both at once: so they are answered before all that is read because a watch tells of the rename, which would take its
+ * inode for deleted. */
+void rename_settle(struct rename *n)
+{
+    n->pending = n->from_scratch ? 1 : 2;
+    n->rc = LOST_LOOK;
+    if (!n->from_scratch) {
+        ask_get(n->r.core, n->from->path, 0, on_source_read_back, n);
+    }
+    ask_get(n->r.core, n->to->path, 0, on_target_read_back, n);
+}
+
+/* ---- the multi -------------------------------------------------------------------------------------------------- */
+
+static int rename_errno(const struct rename *n, int rc)
+{
+    if (rc == ZNOTEMPTY) {
+        return n->is_dir ? ENOTEMPTY : EBUSY; /* got children meanwhile: no file any more */
+    }
+    if (rc == ZKC_TOO_LARGE) {
+        return n->from_scratch ? EFBIG : EXDEV;
+    }
+    return rc == ZNODEEXISTS && (n->flags & RENAME_NOREPLACE) ? EEXIST : errno_from_zk(rc);
+}
+
+static void on_refused(struct rename *n, int rc)
+{
+    bool is_race = rc == ZBADVERSION || rc == ZNONODE || (rc == ZNOTEMPTY && n->is_dir) ||
+                   (rc == ZNODEEXISTS && !(n->flags & RENAME_NOREPLACE));
+    if (is_race && n->was_resent) {
+        rename_settle(n); /* by ourselves, perhaps */
+    } else if (is_race && ++n->tries < RENAME_TRIES_MAX) {
+        rename_read(n);
+    } else {
+        rename_end(n, rename_errno(n, rc));
+    }
+}
+
+static void on_multi(void *arg, const struct zkc_result *result)
+{
+    struct rename *n = arg;
+    if (result->rc == ZOK) {
+        rename_apply(n);
+    } else if (result->rc == ZCONNECTIONLOSS) {
+        rename_settle(n);
+    } else {
+        on_refused(n, result->rc);
+    }
+}
+
+static struct zkc_step set_step(const char *path, const struct value *v, int32_t version)
+{
+    return (struct zkc_step){
+        .type = ZKC_STEP_SET, .path = path, .data = v->bytes, .len = (int)v->len, .version = version
+    };
+}
+
+static struct zkc_step delete_step(const char *path, int32_t version)
+{
+    return (
+        struct zkc_step){ .type = ZKC_STEP_DELETE, .path = path, .len = -1, .version = version };
+}
+
+static void send_exchange(struct rename *n)
+{
+    zk_assert(n->to_value && n->from_value); /* ops_rename.c has seen them */
+    struct zkc_step steps[] = {
+        set_step(n->to->path, n->from_value, n->to_value->version),
+        set_step(n->from->path, n->to_value, n->from_stat.version),
+    };
+    ask_multi(n->r.core, steps, 2, &n->r, on_multi, n);
+}
+
+/* The target keeps its znode, or what was in memory gets one. */
+static void send_value(struct rename *n)
+{
+    struct zkc_step steps[3];
+    int count = 0;
+    if (n->is_made_anew) {
+        steps[count++] = delete_step(n->to->path, -1);
+    }
+    steps[count] = set_step(n->to->path, n->from_value, -1);
+    if (!n->to_exists || n->is_made_anew) {
+        steps[count].type = ZKC_STEP_CREATE;
+        steps[count].acl = n->from_acl.count > 0 ? &n->from_acl : NULL;
+    }
+    count++;
+    if (!n->from_scratch) {
+        steps[count++] = delete_step(n->from->path, n->from_stat.version);
+    }
+    ask_multi(n->r.core, steps, count, &n->r, on_multi, n);
+}
+
+/* Whoever gave the copy an ACL means it for the file. An ACL cannot be set in a multi, and set before or after it the
+ * new bytes, or the old ones, would be open to others for a moment. So another ACL takes another znode, and so does one
+ * by which the bytes could not be set. */
+static void on_target_acl(void *arg, const struct zkc_result *result)
+{
+    struct rename *n = arg;
+    if (result->rc == ZOK || result->rc == ZNOAUTH) {
+        unsigned perms = perms_of_mount(n->r.core, &n->from_acl);
+        bool is_kept = result->rc == ZOK && acl_is_equal(result->acl, &n->from_acl);
+        n->is_made_anew = !is_kept || !(perms & (unsigned)ZOO_PERM_WRITE);
+        send_value(n);
+    } else {
+        on_refused(n, result->rc);
+    }
+}
+
+static void send_tree(struct rename *n)
+{
+    size_t moves = 0;
+    struct zkc_step *tree_steps = subtree_move_steps(n->tree, n->to->path, &moves);
+    struct zkc_step *steps = try_calloc(moves + n->queue_count + 1, sizeof(*steps));
+    if (tree_steps && steps) {
+        size_t count = 0;
+        for (; count < n->queue_count; count++) {
+            steps[count] = delete_step(n->queues[count], -1);
+        }
+        if (n->to_exists) {
+            steps[count++] = delete_step(n->to->path, -1);
+        }
+        memcpy(steps + count, tree_steps, moves * sizeof(*steps));
+        ask_multi(n->r.core, steps, (int)(count + moves), &n->r, on_multi, n);
+    } else {
+        rename_end(n, ENOMEM);
+    }
+    free(steps);
+    subtree_free_steps(tree_steps, moves);
+}
+
+static bool fits_with_queues(const struct rename *n)
+{
+    size_t bytes = n->tree->bytes;
+    for (size_t i = 0; i < n->queue_count; i++) {
+        bytes += MULTI_OVERHEAD_BYTES + core_path_bytes(n->r.core, n->queues[i]);
+    }
+    return bytes <= core_value_limit(n->r.core, n->to->path);
+}
+
+static void on_tree(void *arg, int rc, struct subtree *take_tree)
+{
+    struct rename *n = arg;
+    subtree_free(n->tree);
+    n->tree = take_tree;
+    if (rc == ZOK && take_tree->nodes[0]->stat.mzxid != n->from_stat.mzxid) {
+        rc = ZBADVERSION;
+    } else if (rc == ZOK && !fits_with_queues(n)) {
+        rc = ZKC_TOO_LARGE;
+    }
+    if (rc == ZOK) {
+        send_tree(n);
+    } else {
+        on_refused(n, rc);
+    }
+}
+
+/* Everything below the source is read, and created again below the target. */
+static void move_tree(struct rename *n)
+{
+    size_t from_len = strlen(n->from->path);
+    size_t to_len = strlen(n->to->path);
+    size_t longer = to_len > from_len ? to_len - from_len : 0;
+    subtree_read(n->r.core, n->from->path, longer, on_tree, n);
+}
+
+void rename_free_queues(struct rename *n)
+{
+    for (size_t i = 0; n->queues && i < n->queue_count; i++) {
+        free(n->queues[i]);
+    }
+    free(n->queues);
+    n->queues = NULL;
+    n->queue_count = 0;
+}
+
+/* The target's children: queues of locks, which are deleted with it if nobody is in them. */
+static void on_queues(void *arg, const struct zkc_result *result)
+{
+    struct rename *n = arg;
+    if (result->rc != ZOK) {
+        on_refused(n, result->rc);
+        return;
+    }
+    size_t count = (size_t)result->names->count;
+    rename_free_queues(n);
+    n->queues = try_calloc(count, sizeof(*n->queues));
+    bool is_empty = true;
+    while (n->queues && is_empty && n->queue_count < count) {
+        const char *name = result->names->data[n->queue_count];
+        is_empty = lock_name_is_queue(name);
+        n->queues[n->queue_count++] = name_join(n->to->path, name);
+    }
+    if (n->queues && is_empty) {
+        move_tree(n);
+    } else {
+        rename_end(n, n->queues ? ENOTEMPTY : ENOMEM);
+    }
+}
+
+void rename_send(struct rename *n)
+{
+    n->is_made_anew = false;
+    if (n->flags & RENAME_EXCHANGE) {
+        send_exchange(n);
+    } else if (n->from_acl.count > 0 && n->to_exists) {
+        ask_get_acl(n->r.core, n->to->path, 0, on_target_acl, n);
+    } else if (n->from_scratch || (n->to_exists && !n->is_dir)) {
+        send_value(n);
+    } else if (n->to_has_queues) {
+        ask_children(n->r.core, n->to->path, 0, on_queues, n);
+    } else {
+        rename_free_queues(n); /* of an earlier try */
+        move_tree(n);
+    }
+}

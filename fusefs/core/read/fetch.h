@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_READ_FETCH_H
+#define FUSEFS_CORE_READ_FETCH_H
+
+/*
+ * Reads with a watch, for an operation that waits for them. All requests of one call leave in one burst, and their answers
+ * bring the cache up to date (fetch_read.h). What is read because a watch fired is in refetch.h.
+ *
+ * done gets ZOK or the rc of what failed, and is called before the function returns if nothing has to be read. It may be NULL.
+ * The caller holds the inode until then. An answer may replace the inode, so the live one has to be looked up by its path
+ * afterwards.
+ */
+#include <stddef.h>
+
+#include "fusefs/core/read/awaited.h"
+
+struct core;
+struct inode;
+struct zkc_result;
+
+/* Reads the data and the Stat of the inode's znode; the names of its children, unless it is known to have none; and its ACL,
+ * unless that is known. */
+void fetch_node(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Reads the data and the Stat only. */
+void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Reads the ACL only, for the mode bits. All who want it at a time share one request. */
+void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Takes in an answer of ask_get_acl about the inode's znode. */
+void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_result *result);
+
+/* Arms a directory: reads its children, each with a watch, up to the option child_watches. From then on nothing that happens in
+ * it is missed. */
+void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
+
+/* Reads enough of a directory for a program that only walks through it (glance.h). Arms it for one that comes back. done must be
+ * given, here and for fetch_dir. */
+void fetch_glance(struct core *core, struct inode *dir, done_fn done, void *arg);
+
+/* Prepares a directory that has been looked up and is used now: glances again if a walk's glance has grown old, else arms it. */
+void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg);
+
+/* Gives a new inode what a glance has seen of its znode, for a time without a server. */
+void fetch_recall(struct core *core, struct inode *inode);
+
+/* Reads what is not known yet of each inode: Stat, kind and ACL. */
+void fetch_inodes(struct core *core, struct inode *const *inodes, size_t count, done_fn done,
+                  void *arg);
+
+#endif

@@ -1,0 +1,398 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/fetch_read.h"
+
+#include <stdlib.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/read/tree_watch.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/due.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+/* Until what there was no memory for is tried again. */
+enum { NO_MEMORY_PAUSE_MS = 200 };
+
+static void on_value(void *arg, const struct zkc_result *result);
+static void on_stat(void *arg, const struct zkc_result *result);
+static void on_kids(void *arg, const struct zkc_result *result);
+static void on_perms(void *arg, const struct zkc_result *result);
+static void on_look(void *arg, const struct zkc_result *result);
+static void on_news(void *arg, const struct zkc_result *result);
+
+struct fetch_batch *fetch_batch_new(done_fn done, void *arg)
+{
+    struct fetch_batch *b = xmalloc(sizeof(*b));
+    *b = (struct fetch_batch){ .pending = 1, .done = done, .arg = arg };
+    return b;
+}
+
+void fetch_batch_join(struct fetch_batch *b)
+{
+    b->pending++;
+}
+
+void fetch_batch_leave(struct fetch_batch *b)
+{
+    if (!b || --b->pending > 0) {
+        return;
+    }
+    if (b->done) {
+        b->done(b->arg, b->rc);
+    }
+    free(b);
+}
+
+struct fetch_read *fetch_read_new(struct core *core, struct inode *inode, struct fetch_batch *batch)
+{
+    struct fetch_read *r = xmalloc(sizeof(*r));
+    *r = (struct fetch_read){
+        .core = core, .inode = inode_ref(inode), .path = xstrdup(inode->path), .batch = batch
+    };
+    if (batch) {
+        fetch_batch_join(batch);
+    }
+    return r;
+}
+
+static void end_read(struct fetch_read *r)
+{
+    struct fetch_batch *batch = r->batch;
+    r->core->renames.reads -= r->is_of_names;
+    core_unref(r->core, r->inode);
+    free(r->path);
+    free(r);
+    fetch_batch_leave(batch);
+}
+
+/* ---- asking ------------------------------------------------------------------------------------------------------------ */
+
+static unsigned read_flags(const struct fetch_read *r)
+{
+    if (!r->batch) {
+        return ZKC_WATCH | ZKC_PATIENT | ZKC_MANY;
+    }
+    return ZKC_WATCH | (r->is_one_of_many ? ZKC_MANY : 0);
+}
+
+void fetch_ask_value(struct fetch_read *r)
+{
+    ask_get(r->core, r->path, read_flags(r), on_value, r);
+}
+
+void fetch_ask_stat(struct fetch_read *r)
+{
+    ask_exists(r->core, r->path, read_flags(r), on_stat, r);
+}
+
+void fetch_ask_kids(struct fetch_read *r)
+{
+    if (r->is_by_news) {
+        ask_exists(r->core, r->path, read_flags(r) & ~(unsigned)ZKC_WATCH, on_news, r);
+    } else {
+        ask_children(r->core, r->path, read_flags(r), on_kids, r);
+    }
+}
+
+void fetch_ask_perms(struct fetch_read *r)
+{
+    ask_get_acl(r->core, r->path, r->is_one_of_many ? ZKC_MANY : 0, on_perms, r);
+}
+
+static void on_kids_due(void *arg, bool is_due)
+{
+    if (is_due) {
+        fetch_ask_kids(arg);
+    } else {
+        end_read(arg);
+    }
+}
+
+static struct fetch_read *due_read_new(struct core *core, struct inode *inode,
+                                       const struct due *due, struct fetch_batch *batch)
+{
+    struct fetch_read *r = fetch_read_new(core, inode, batch);
+    r->is_alone = !due->leads_on;
+    r->is_of_names = due->is_of_names;
+    r->is_by_news = due->kids_by_news;
+    core->renames.reads += r->is_of_names;
+    return r;
+}
+
+/* The names come first, so that the value is covered as soon as it is there; the ACL last, since it is of no use before the
+ * Stat. */
+struct fetch_read *fetch_due(struct core *core, struct inode *inode, const struct due *due,
+                             struct fetch_batch *batch)
+{
+    struct fetch_read *value = NULL;
+    if (due->kids && due->kids_delay_ms > 0) {
+        ask_wake(core, due->kids_delay_ms, on_kids_due, due_read_new(core, inode, due, batch));
+    } else if (due->kids) {
+        fetch_ask_kids(due_read_new(core, inode, due, batch));
+    }
+    if (due->value) {
+        value = due_read_new(core, inode, due, batch);
+        fetch_ask_value(value);
+    }
+    if (due->stat) {
+        fetch_ask_stat(due_read_new(core, inode, due, batch));
+    }
+    if (due->perms) {
+        fetch_ask_perms(due_read_new(core, inode, due, batch));
+    }
+    return value;
+}
+
+static struct fetch_read *look_new(struct core *core, struct inode *inode,
+                                   struct fetch_batch *batch)
+{
+    struct fetch_read *r = fetch_read_new(core, inode, batch);
+    r->is_one_of_many = true;
+    return r;
+}
+
+void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch)
+{
+    const struct glance_entry *seen = glance_find_inode(inode);
+    bool wants_perms = !inode->perms_known && !(seen && seen->perms_known);
+    if (wants_stat && wants_perms && inode->parent && inode->parent->has_tree_watch) {
+        /* An ACL comes with the Stat, and the directory's watch covers it. */
+        struct fetch_read *r = look_new(core, inode, batch);
+        ask_get_acl(core, r->path, read_flags(r), on_look, r);
+        return;
+    }
+    if (wants_stat) {
+        fetch_ask_stat(look_new(core, inode, batch));
+    }
+    if (wants_perms) {
+        fetch_ask_perms(look_new(core, inode, batch));
+    }
+}
+
+/* ---- answers ----------------------------------------------------------------------------------------------------------- */
+
+/* Takes an answer's outcome into the batch. Returns the inode that the answer is about, if it says that there is a znode. A local
+ * rename may have moved r->inode away from the path. */
+static struct inode *note_rc(struct fetch_read *r, int rc)
+{
+    bool is_missed = r->batch && !fetch_is_answer(rc);
+    if ((r->batch && r->decides && rc != ZOK) || (is_missed && r->batch->is_arming)) {
+        r->batch->rc = rc;
+    }
+    if (is_missed && !r->batch->is_arming) {
+        refetch_note_unread(r->core, r->inode);
+    }
+    struct inode *inode = core_find_path(r->core, r->path);
+    if (inode && !inode_is_znode(inode)) {
+        return NULL; /* a scratch file has taken the name */
+    }
+    if (inode && rc == ZNONODE) {
+        cache_learn_gone(&r->core->cache, inode);
+    } else if (inode && rc == ZNOAUTH) {
+        cache_learn_unreadable(&r->core->cache, inode);
+    }
+    return rc == ZOK ? inode : NULL;
+}
+
+/* Asks for what is still missing of a znode whose Stat has come. */
+static void follow_up(struct fetch_read *r, struct inode *live)
+{
+    if (!r->is_alone) {
+        struct due due = due_after_answer(live);
+        due.is_of_names = r->is_of_names;
+        fetch_due(r->core, live, &due, r->batch);
+    }
+}
+
+/* Tells whoever waits for the read that there was no memory for its answer. */
+static void note_no_memory(struct fetch_read *r)
+{
+    if (r->batch) {
+        r->batch->rc = ZKC_NO_MEMORY;
+    }
+}
+
+/* Whether the znode was known as one that may not be read, before this answer, which has its Stat. What it grants is to be
+ * read again then. */
+static bool end_refusal(struct inode *inode)
+{
+    bool was_refused = inode->perms_known && !inode->stat_known;
+    inode->perms_known = inode->perms_known && !was_refused;
+    return was_refused;
+}
+
+/* Tells whoever has seen an empty file without permissions that there is more to see. */
+static void tell_of_grant(struct cache *c, struct inode *inode, bool was_refused)
+{
+    if (was_refused) {
+        c->on_change(c->owner, CHANGE_ACL, inode);
+        c->on_change(c->owner, CHANGE_DATA, inode);
+    }
+}
+
+/* Notes that the names are known, as of that Stat. */
+static void note_listed(const struct core *core, struct inode *inode, const struct Stat *stat,
+                        bool is_kept)
+{
+    inode->listed_ms = core->now.ms;
+    inode->listed_pzxid = stat->pzxid;
+    cover_step(&inode->cover, is_kept ? COVER_KIDS_KNOWN : COVER_KIDS_DROPPED);
+}
+
+/* Notes that the data are known, as of that answer, and that there may be no names to be read. Returns the live inode. */
+static struct inode *note_read(struct core *core, struct inode *inode,
+                               const struct zkc_result *result)
+{
+    bool is_kept;
+    cover_step(&inode->cover, COVER_DATA_KNOWN);
+    if (result->has_no_children && !cover_has_kids(inode->cover)) {
+        inode =
+            cache_learn_kids(&core->cache, inode, result->stat, NULL, 0, core->now.ms, &is_kept);
+        note_listed(core, inode, result->stat, is_kept);
+    }
+    fetch_use_glance(core, inode);
+    return inode;
+}
+
+static void on_value(void *arg, const struct zkc_result *result)
+{
+    struct fetch_read *r = arg;
+    struct core *core = r->core;
+    struct inode *inode = note_rc(r, result->rc);
+    bool is_unreadable = result->rc == ZNOAUTH && !r->inode->dead;
+    /* If the mount's root has been deleted, a read of its Stat leaves a watch for its return. */
+    bool is_root_gone = result->rc == ZNONODE && !r->inode->parent;
+    if (inode) {
+        int len = result->value ? result->value_len : -1;
+        bool was_refused = end_refusal(inode);
+        inode =
+            cache_learn_value(&core->cache, inode, result->stat, result->value, len, core->now.ms);
+        tell_of_grant(&core->cache, inode, was_refused);
+        inode = note_read(core, inode, result);
+        if (len >= 0 && !inode->value && inode->stat.mzxid == result->stat->mzxid) {
+            note_no_memory(r);
+        }
+        follow_up(r, inode);
+    } else if (is_unreadable || is_root_gone) {
+        struct fetch_read *stat = fetch_read_new(core, r->inode, is_unreadable ? r->batch : NULL);
+        stat->is_alone = true;
+        stat->is_unreadable = is_unreadable;
+        fetch_ask_stat(stat);
+    }
+    end_read(r);
+}
+
+static void on_stat(void *arg, const struct zkc_result *result)
+{
+    struct fetch_read *r = arg;
+    struct core *core = r->core;
+    struct inode *inode = note_rc(r, result->rc);
+    if (inode) {
+        bool was_refused = end_refusal(inode);
+        inode = cache_learn_stat(&core->cache, inode, result->stat, core->now.ms);
+        tell_of_grant(&core->cache, inode, was_refused);
+        if (r->is_unreadable) {
+            inode = cache_learn_unreadable(&core->cache, inode);
+        }
+        inode = note_read(core, inode, result);
+        fetch_learn_acl(core, inode, result);
+        follow_up(r, inode);
+    } else if (result->rc == ZNONODE && r->inode->parent) {
+        /* exists has left a watch for the name's return, which would stay for ever. */
+        inode_drop_watches(&core->cache.table, r->path, true, false);
+        r->path = NULL;
+    } else if (result->rc == ZNOAUTH && (inode = core_find_path(core, r->path)) != NULL) {
+        cache_learn_refused(&core->cache, inode);
+    }
+    end_read(r);
+}
+
+static void learn_kids(struct fetch_read *r, struct inode *inode, const struct zkc_result *result)
+{
+    struct core *core = r->core;
+    bool is_kept = true;
+    inode = cache_learn_kids(&core->cache, inode, result->stat,
+                             (const char *const *)result->names->data, (size_t)result->names->count,
+                             core->now.ms, &is_kept);
+    note_listed(core, inode, result->stat, is_kept);
+    if (!is_kept) {
+        /* The names that were known before are to be compared with these, a little later. */
+        const struct due again = { .kids = inode->listing, .kids_delay_ms = NO_MEMORY_PAUSE_MS };
+        note_no_memory(r);
+        fetch_due(core, inode, &again, NULL);
+    } else if (r->arms && inode == r->inode && inode->listing) {
+        fetch_below(core, inode, r->batch);
+    } else if (cover_is_armed(inode->cover) && inode->listing) {
+        fetch_is_partial(core, inode);
+        tree_watch_later(core, inode);
+    }
+}
+
+static void on_kids(void *arg, const struct zkc_result *result)
+{
+    struct fetch_read *r = arg;
+    struct inode *inode = note_rc(r, result->rc);
+    if (inode) {
+        learn_kids(r, inode, result);
+    }
+    end_read(r);
+}
+
+/* The directory's Stat has come, and its names are known by it or have to be read after all. */
+static void on_news(void *arg, const struct zkc_result *result)
+{
+    struct fetch_read *r = arg;
+    struct inode *inode = note_rc(r, result->rc);
+    if (inode && !cache_learn_news(&r->core->cache, inode, result->stat, r->core->now.ms)) {
+        r->is_by_news = false;
+        fetch_ask_kids(r);
+        return;
+    }
+    if (inode) {
+        note_listed(r->core, inode, result->stat, true);
+    }
+    end_read(r);
+}
+
+void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_result *result)
+{
+    if (result->rc == ZOK && result->acl && result->stat && !inode->dead) {
+        cache_learn_acl(&core->cache, inode, result->stat, perms_of_mount(core, result->acl));
+    }
+}
+
+static void on_perms(void *arg, const struct zkc_result *result)
+{
+    struct fetch_read *r = arg;
+    struct inode *inode = note_rc(r, result->rc);
+    if (inode) {
+        fetch_learn_acl(r->core, inode, result);
+    } else if (result->rc == ZNOAUTH && !r->inode->dead && inode_is_znode(r->inode)) {
+        /* Who may not read may not see the ACL either; what else is granted cannot be told. */
+        cache_learn_perms(&r->core->cache, r->inode, PERMS_ALL & ~(unsigned)ZOO_PERM_READ,
+                          r->inode->stat.aversion);
+    }
+    end_read(r);
+}
+
+static void on_look(void *arg, const struct zkc_result *result)
+{
+    struct fetch_read *r = arg;
+    if (result->rc == ZBADARGUMENTS || result->rc == ZNOAUTH) {
+        /* The directory's watch is gone, or the ACL may not be read. */
+        fetch_ask_stat(r);
+        fetch_ask_perms(look_new(r->core, r->inode, r->batch));
+    } else {
+        on_stat(r, result);
+    }
+}

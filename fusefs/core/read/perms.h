@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_READ_PERMS_H
+#define FUSEFS_CORE_READ_PERMS_H
+
+/*
+ * What an ACL lets this session do, for the mode bits that stat(2) shows. A hint: the server decides. Where
+ * it cannot be told here (an address, another scheme of auth_file=, a digest that would have to be computed) the
+ * answer is yes.
+ */
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include <zookeeper/zookeeper.h>
+
+struct auth_list;
+struct core;
+struct identity;
+
+/* Returns the ZOO_PERM_ bits that the ACL grants to a session with these identities, whom the servers take for login. */
+unsigned perms_granted(const struct ACL_vector *acl, const struct auth_list *auths,
+                       const struct identity *login);
+/* Returns those that it grants to the session of this mount. */
+unsigned perms_of_mount(const struct core *core, const struct ACL_vector *acl);
+
+/* Returns the mode less what perms do not include. */
+mode_t perms_mask_mode(mode_t mode, unsigned perms);
+
+/* Whether the ACL was shown without its hashes, as it is to those who may not change it. With a copy of that nobody could be let
+ * in. */
+bool perms_are_masked(const struct ACL_vector *acl);
+
+/* Copies the ACL that was shown of a file, for a copy of the file. ZOK, and the caller calls acl_free; ZNOAUTH if it is masked;
+ * ZKC_NO_MEMORY. */
+int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out);
+
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/readahead.h"
+
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+/* Names read in one burst, and how near its end the next one starts. */
+enum { BURST_NAMES = 256, MARGIN_NAMES = 128 };
+
+_Static_assert(READAHEAD_HELD >= 2 * BURST_NAMES + MARGIN_NAMES, "what is ahead must stay held");
+
+/* Holds what is read ahead, in place of the oldest; */
+static void hold(struct core *core, struct inode *inode)
+{
+    struct readahead *r = &core->readahead;
+    struct inode *oldest = r->held[r->next];
+    r->held[r->next] = inode_ref(inode);
+    r->next = (r->next + 1) % READAHEAD_HELD;
+    core_unref(core, oldest);
+}
+
+/* Where the next burst starts and ends; false: none is due. */
+static bool plan_burst(struct inode *dir, const char *name, size_t *start, size_t *end)
+{
+    if (!cover_has_too_many(dir->cover) || !dir->listing) {
+        return false;
+    }
+    size_t at = listing_index(dir->listing, name);
+    bool is_sequential = at == dir->last_looked_up + 1;
+    dir->last_looked_up = at;
+    if (!is_sequential) {
+        dir->read_ahead = 0;
+        return false;
+    }
+    if (dir->read_ahead > at + MARGIN_NAMES) {
+        return false;
+    }
+    *start = dir->read_ahead > at ? dir->read_ahead : at + 1;
+    *end = *start + BURST_NAMES;
+    if (*end > dir->listing->count) {
+        *end = dir->listing->count;
+    }
+    dir->read_ahead = *start + BURST_NAMES;
+    return *start < *end;
+}
+
+void readahead_note_lookup(struct core *core, struct inode *dir, const char *name)
+{
+    struct inode *wanted[BURST_NAMES];
+    size_t count = 0;
+    size_t start = 0;
+    size_t end = 0;
+    if (!dir->dead && plan_burst(dir, name, &start, &end)) {
+        for (size_t i = start; i < end; i++) {
+            struct inode *child =
+                inode_get_child(&core->cache.table, dir, dir->listing->names[i], INODE_UNKNOWN);
+            if (!child->stat_known) {
+                hold(core, child);
+                wanted[count++] = child;
+            }
+        }
+    }
+    if (count > 0) {
+        fetch_inodes(core, wanted, count, NULL, NULL); /* what fails is read when it is looked up */
+    }
+}

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/recheck.h"
+
+#include "common/list.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/look.h"
+#include "fusefs/core/tree/due.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+/* Inodes that are passed in one step. */
+enum { PASSED_MOST = 10 * RECHECK_MOST };
+
+static void on_look(struct core *core, struct inode *inode, const struct zkc_result *result)
+{
+    if (fetch_is_answer(result->rc)) {
+        const struct due due =
+            due_after_look(inode, result->rc == ZOK ? result->stat : NULL, core->now.ms);
+        fetch_due(core, inode, &due, NULL);
+    }
+}
+
+/* Goes on behind the last one, and begins again at the end. */
+static void look_at_next(struct core *core)
+{
+    struct recheck *r = &core->recheck;
+    struct list *all = &core->cache.table.all;
+    struct list *l = r->last ? &r->last->all : all;
+    int looks = 0;
+    for (size_t n = 0; n < core->cache.table.count && n < PASSED_MOST && looks < RECHECK_MOST;
+         n++) {
+        l = l->next == all ? all->next : l->next;
+        const struct inode *inode = list_entry(l, struct inode, all);
+        if (inode_is_znode(inode) && inode_is_needed(inode)) {
+            look_at(core, inode->path, on_look);
+            looks++;
+        }
+    }
+    struct inode *last = l == all ? NULL : inode_ref(list_entry(l, struct inode, all));
+    core_unref(core, r->last);
+    r->last = last;
+}
+
+static void on_round(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    if (!is_due) {
+        return;
+    }
+    if (core->session.is_connected) {
+        look_at_next(core);
+    }
+    recheck_start(core);
+}
+
+void recheck_start(struct core *core)
+{
+    if (core->options->recheck_time_ms > 0) {
+        ask_wake(core, core->options->recheck_time_ms, on_round, core);
+    }
+}

@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/tree_watch.h"
+
+#include <stdlib.h>
+
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/missed.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/options/options.h"
+
+/* Files in one request. Where the line has no room for that, it is tried again a few times: their names may be too long. */
+enum { AT_ONCE = 64, PAUSE_MS = 100, TRIES = 20 };
+/* Between two requests after a lost connection. */
+enum { PAUSE_AGAIN_MS = 5000 };
+/* Children that are asked about where each is not known: among so many, directories are not alone. */
+enum { ASKED_MAX = 20 };
+
+/* A directory that gets one watch, and whose files' own watches are removed then. */
+struct thinning {
+    struct list link;
+    struct core *core;
+    struct inode *dir;          /* referenced */
+    struct listing *names;      /* counted; of the files; NULL: not known yet */
+    size_t done, sent;          /* of these */
+    int tries;                  /* in vain */
+    unsigned round;             /* core->tree_watch_round: the connection that this is about */
+    bool is_watched;            /* the server has said that it watches the tree */
+    bool is_again;              /* it had such a watch on an earlier connection */
+    struct fetch_batch *arming; /* waits for the watch; NULL: does not */
+    int asked;                  /* about children, and not answered */
+    bool has_directories;
+};
+
+static void go_on(struct thinning *t);
+
+/* There is the watch, or can be none. */
+static void go_on_arming(struct thinning *t)
+{
+    struct fetch_batch *arming = t->arming;
+    t->arming = NULL;
+    if (arming) {
+        fetch_children(t->core, t->dir, arming);
+        fetch_batch_leave(arming);
+    }
+}
+
+static void end_thinning(struct thinning *t)
+{
+    go_on_arming(t);
+    listing_unref(t->names);
+    core_unref(t->core, t->dir);
+    free(t);
+}
+
+static void on_pause(void *arg, bool is_due)
+{
+    (is_due ? go_on : end_thinning)(arg);
+}
+
+static void on_thinned(void *arg, const struct zkc_result *result)
+{
+    struct thinning *t = arg;
+    bool is_full = result->rc == ZBADARGUMENTS;
+    t->tries = is_full ? t->tries + 1 : 0;
+    if (result->rc == ZOK || (t->tries == TRIES && t->sent > t->done)) {
+        t->done = t->sent;
+        if (t->is_again) {
+            ask_wake(t->core, PAUSE_AGAIN_MS, on_pause, t);
+        } else {
+            go_on(t);
+        }
+    } else if (is_full && t->tries < TRIES) {
+        ask_wake(t->core, PAUSE_MS, on_pause, t);
+    } else {
+        end_thinning(t);
+    }
+}
+
+/* Returns the names of the children that the mount knows; NULL without memory. */
+static struct listing *list_known(const struct inode *dir)
+{
+    size_t count = 0;
+    list_for_each (l, &dir->kids) {
+        count++;
+    }
+    const char **names = try_calloc(count + 1, sizeof(*names));
+    count = 0;
+    list_for_each (l, &dir->kids) {
+        const struct inode *child = list_entry(l, struct inode, sibling);
+        if (names && inode_is_znode(child) && !child->dead) {
+            names[count++] = inode_name(child);
+        }
+    }
+    struct listing *known = names ? listing_new(names, count) : NULL;
+    free(names);
+    return known;
+}
+
+static void on_watched(void *arg, const struct zkc_result *result)
+{
+    struct thinning *t = arg;
+    if (result->rc == ZOK) {
+        t->is_watched = t->dir->has_tree_watch = true;
+        t->names = t->arming ? list_known(t->dir) : NULL;
+        missed_search(t->core, t->dir);
+    }
+    go_on_arming(t);
+    on_thinned(t, result);
+}
+
+/* Finds the files that may have a watch of their own: those that were known before the tree's was there. False: none is left,
+ * or there is no memory. */
+static bool find_names(struct thinning *t)
+{
+    struct inode *dir = t->dir;
+    if (!t->names && cover_has_too_many(dir->cover)) {
+        t->names = list_known(dir);
+    } else if (!t->names && dir->listing) {
+        t->names = listing_ref(dir->listing);
+    }
+    return t->names && t->done < t->names->count;
+}
+
+static void go_on(struct thinning *t)
+{
+    struct core *core = t->core;
+    struct inode *dir = t->dir;
+    bool was_ended = t->is_watched && !dir->has_tree_watch;
+    bool is_over = dir->dead || t->round != core->tree_watch_round || was_ended;
+    if (!is_over && !t->is_watched && !PLANTED(TREE)) {
+        ask_watch_tree(core, dir->path, on_watched, t);
+    } else if (!is_over && find_names(t)) {
+        size_t left = t->names->count - t->done;
+        size_t count = left < AT_ONCE ? left : AT_ONCE;
+        t->sent = t->done + count;
+        ask_thin_watches(core, dir->path, (const char *const *)t->names->names + t->done, count,
+                         on_thinned, t);
+    } else {
+        end_thinning(t);
+    }
+}
+
+/* ---- directories of too many to know each ------------------------------------------------------------------------------ */
+
+static void on_child(void *arg, const struct zkc_result *result)
+{
+    struct thinning *t = arg;
+    t->has_directories = t->has_directories || (result->rc == ZOK && result->stat->numChildren > 0);
+    if (--t->asked == 0) {
+        (t->has_directories ? end_thinning : go_on)(t);
+    }
+}
+
+/* Goes on if there seem to be no directories in it. It has at least one name. */
+static void ask_children_first(struct thinning *t)
+{
+    const struct listing *names = t->dir->listing;
+    for (; t->asked < ASKED_MAX && (size_t)t->asked < names->count; t->asked++) {
+        char *path =
+            name_join(t->dir->path, names->names[names->count / ASKED_MAX * (size_t)t->asked]);
+        ask_exists(t->core, path, ZKC_PATIENT | ZKC_MANY, on_child, t);
+        free(path);
+    }
+}
+
+/* ---- all that are large ------------------------------------------------------------------------------------------------ */
+
+/* NULL: the directory wants no such watch, or that has been seen to on this connection. */
+static struct thinning *thinning_new(struct core *core, struct inode *dir)
+{
+    int least = core->options->tree_watch;
+    bool wants = least > 0 && !dir->dead && inode_is_znode(dir) && dir->subdirs == 0 &&
+                 dir->listing && dir->listing->count >= (size_t)least &&
+                 dir->tree_watch_round != core->tree_watch_round;
+    if (!wants) {
+        return NULL;
+    }
+    struct thinning *t = xcalloc(1, sizeof(*t));
+    t->core = core;
+    t->dir = inode_ref(dir);
+    t->round = dir->tree_watch_round = core->tree_watch_round;
+    return t;
+}
+
+/* Only asks: nothing is freed before an answer has come. */
+static void start(struct thinning *t, bool has_too_many)
+{
+    (has_too_many ? ask_children_first : go_on)(t);
+}
+
+bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *arming)
+{
+    struct thinning *t = thinning_new(core, dir);
+    if (!t) {
+        return false;
+    }
+    fetch_batch_join(arming);
+    t->arming = arming;
+    start(t, fetch_is_partial(core, dir));
+    return true;
+}
+
+void tree_watch_later(struct core *core, struct inode *dir)
+{
+    struct thinning *t = thinning_new(core, dir);
+    if (t) {
+        start(t, cover_has_too_many(dir->cover));
+    }
+}
+
+void tree_watch_check(struct core *core, struct inode *dir)
+{
+    if (!dir->has_tree_watch || dir->subdirs == 0 || cover_has_too_many(dir->cover)) {
+        return;
+    }
+    ask_unwatch_tree(core, dir->path, NULL,
+                     NULL); /* a watch that is left goes with the connection */
+    dir->has_tree_watch = false;
+    cover_step(&dir->cover, COVER_FORGOTTEN);
+    list_for_each (l, &dir->kids) {
+        cover_step(&list_entry(l, struct inode, sibling)->cover, COVER_ALL_FIRED);
+    }
+}
+
+void tree_watch_on_connected(struct core *core)
+{
+    core->tree_watch_round++;
+    list_for_each (l, &core->cache.table.all) {
+        struct inode *dir = list_entry(l, struct inode, all);
+        struct thinning *t = cover_is_armed(dir->cover) ? thinning_new(core, dir) : NULL;
+        if (!t) {
+            continue;
+        }
+        t->is_again = true;
+        if (cover_has_too_many(dir->cover) && dir->has_tree_watch) {
+            missed_note(core, dir);
+        }
+        start(t, cover_has_too_many(dir->cover));
+    }
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/unwatch.h"
+
+#include <stdlib.h>
+
+#include "common/list.h"
+#include "common/xalloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/inode.h"
+
+enum { REST_MS = 1000, PAUSE_MS = 20, AT_ONCE = 256 };
+
+static void free_all(struct list *dropped)
+{
+    for (struct list *l = list_pop_front(dropped); l; l = list_pop_front(dropped)) {
+        dropped_watch_free(list_entry(l, struct dropped_watch, link));
+    }
+}
+
+void unwatch_init(struct unwatch *u)
+{
+    list_init(&u->rested);
+}
+
+void unwatch_fini(struct unwatch *u)
+{
+    free_all(&u->rested);
+}
+
+void unwatch_new_session(struct core *core)
+{
+    free_all(&core->cache.table.dropped);
+    free_all(&core->unwatch.rested);
+    core->unwatch.is_unsupported = core->unwatch.is_supported =
+        false; /* it may be another server */
+}
+
+struct removal {
+    struct core *core;
+    struct dropped_watch *dropped; /* owned */
+};
+
+static void on_removed(void *arg, const struct zkc_result *result)
+{
+    struct removal *r = arg;
+    struct core *core = r->core;
+    struct unwatch *u = &core->unwatch;
+    struct dropped_watch *d = r->dropped;
+    free(r);
+    u->in_flight--;
+    u->is_unsupported = u->is_unsupported || result->rc == ZUNIMPLEMENTED;
+    u->is_supported = u->is_supported || result->rc == ZOK || result->rc == ZNOWATCHER;
+    if (lost_is_unknown(result->rc)) {
+        list_push_back(&u->rested, &d->link);
+        return;
+    }
+    const struct inode *inode = core_find_path(core, d->path);
+    if (inode && d->data && cover_has_data(inode->cover)) {
+        refetch_on_watch(core, ZOO_CHANGED_EVENT, d->path);
+    }
+    if (inode && d->kids && cover_has_kids(inode->cover)) {
+        refetch_on_watch(core, ZOO_CHILD_EVENT, d->path);
+    }
+    dropped_watch_free(d);
+}
+
+/* Removes the watches, unless the path has an inode again, or is a place in a lock's queue, which the lock watches. */
+static void remove_unneeded(struct core *core, struct dropped_watch *take)
+{
+    struct inode *inode = core_find_path(core, take->path);
+    struct lock_entry entry;
+    if (inode || lock_name_parse(name_base(take->path), &entry)) {
+        if (inode && take->tree) {
+            inode->has_tree_watch = true; /* it has come back, and so the watch is its */
+        }
+        dropped_watch_free(take);
+        return;
+    }
+    struct removal *r = xmalloc(sizeof(*r));
+    *r = (struct removal){ core, take };
+    bool has_own = take->data || take->kids;
+    core->unwatch.in_flight++;
+    if (take->tree) {
+        ask_unwatch_tree(core, take->path, has_own ? NULL : on_removed, r);
+    }
+    if (has_own) {
+        ask_unwatch(core, take->path, take->data, take->kids, on_removed, r);
+    }
+}
+
+static void on_tick(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct unwatch *u = &core->unwatch;
+    if (!is_due) {
+        return;
+    }
+    if (u->is_unsupported) {
+        free_all(&u->rested);
+    } else if (u->in_flight == 0 && core->session.is_connected) {
+        unsigned most = u->is_supported ? AT_ONCE : 1;
+        while (u->in_flight < most && !list_is_empty(&u->rested)) {
+            remove_unneeded(core,
+                            list_entry(list_take_front(&u->rested), struct dropped_watch, link));
+        }
+    }
+    bool is_done = list_is_empty(&u->rested);
+    if (is_done) {
+        list_move_all(&core->cache.table.dropped, &u->rested);
+    }
+    ask_wake(core, is_done ? REST_MS : PAUSE_MS, on_tick, core);
+}
+
+void unwatch_start(struct core *core)
+{
+    ask_wake(core, REST_MS, on_tick, core);
+}

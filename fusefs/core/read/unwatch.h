@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_READ_UNWATCH_H
+#define FUSEFS_CORE_READ_UNWATCH_H
+
+/*
+ * Removes watches that nobody needs any more at the server, where each takes memory until it fires:
+ * those of inodes that the kernel has forgotten, and whose directory is not armed. Not at once,
+ * since what was looked at is often looked at again, and not all together:
+ *
+ *      inode freed --> table.dropped --> rested, a second or two --> removeWatches, some at a time
+ *                                          |
+ *                                          +--> the path has an inode again: kept
+ *
+ * The end of a removal counts as if the watch had fired: what lives at the path by then, and thinks that it is watched, is read
+ * again. A session's answers arrive in order, so nothing else can have lost a watch.
+ *
+ * Servers before 3.5 cannot remove watches, and close the connection of who asks: so the first removal goes alone.
+ * There watches stay until they fire, and are not set again.
+ */
+#include <stdbool.h>
+
+#include "common/list.h"
+
+struct core;
+
+struct unwatch {
+    struct list rested;  /* struct dropped_watch */
+    unsigned in_flight;  /* removals without an answer yet */
+    bool is_supported;   /* the server has removed one; until then one at a time */
+    bool is_unsupported; /* it knows no such request */
+};
+
+void unwatch_init(struct unwatch *u);
+void unwatch_fini(struct unwatch *u);
+
+/* Begins to remove watches, and goes on until the session is closed. */
+void unwatch_start(struct core *core);
+
+/* Forgets all that were to be removed, since a new session has none. */
+void unwatch_new_session(struct core *core);
+
+#endif

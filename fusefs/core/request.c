@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/request.h"
+
+#include <errno.h>
+
+#include "common/assert.h"
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "fusefs/core/ask.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
+
+/* Nobody is kept from a signal for longer, if it can be helped. */
+enum { MOMENT_MS = 1000 };
+/* Most calls end before the first look. However many wait, the looks take a few per cent of a core. */
+enum { LOOK_EVERY_MS = 20, LOOKS_MAX = 32 };
+
+void requests_init(struct requests *all)
+{
+    list_init(&all->waiting);
+    list_init(&all->signalled);
+}
+
+/* ---- keeping one ------------------------------------------------------------------------------------------------------- */
+
+void request_begin(struct request *r, struct core *core, const struct op *op)
+{
+    *r = (struct request){ .core = core,
+                           .req = op->req,
+                           .id = ++core->requests.last_id,
+                           .thread = op->thread,
+                           .began_ms = core->now.ms };
+    list_init(&r->link);
+    list_init(&r->signalled);
+}
+
+static void close_request(struct request *r)
+{
+    r->req = NULL;
+    list_remove(&r->link);
+    list_remove(&r->signalled);
+}
+
+void request_keep_at(struct request *r, struct request *to, enum request_kind kind)
+{
+    zk_assert(request_is_open(r));
+    zk_assert(r->open_change == 0);
+    *to = *r;
+    to->kind = kind;
+    to->facts = NULL;
+    to->on_given_up = NULL;
+    /* One that was kept before keeps its places. */
+    list_push_back(list_is_empty(&r->link) ? &r->core->requests.waiting : &r->link, &to->link);
+    list_init(&to->signalled);
+    if (!list_is_empty(&r->signalled)) {
+        list_push_back(&r->signalled, &to->signalled);
+    }
+    close_request(r);
+}
+
+void *request_keep(struct request *r, size_t size, enum request_kind kind)
+{
+    struct request *kept = try_calloc(1, size);
+    if (kept) {
+        request_keep_at(r, kept, kind);
+    } else {
+        reply_err(r, ENOMEM);
+    }
+    return kept;
+}
+
+bool request_is_waiting(const struct core *core, uint64_t id)
+{
+    const struct list *waiting = &core->requests.waiting;
+    return !list_is_empty(waiting) && list_entry(waiting->prev, struct request, link)->id == id;
+}
+
+/* ---- answering --------------------------------------------------------------------------------------------------------- */
+
+void reply_with(struct request *r, struct move *take)
+{
+    zk_assert(request_is_open(r));
+    take->req = r->req;
+    move_add(r->core, take);
+    close_request(r);
+}
+
+void reply_err(struct request *r, int err)
+{
+    zk_assert(err >= 0);
+    if (request_is_open(r)) {
+        reply_with(r, &(struct move){ .kind = MOVE_REPLY_ERR, .number = err });
+    }
+}
+
+void reply_write(struct request *r, int err, size_t len)
+{
+    if (err) {
+        reply_err(r, err);
+    } else if (request_is_open(r)) {
+        reply_with(r, &(struct move){ .kind = MOVE_REPLY_WRITE, .number = len });
+    }
+}
+
+void reply_bytes(struct request *r, const void *bytes, size_t len)
+{
+    if (!request_is_open(r)) {
+        return;
+    }
+    char *copy = len > 0 ? try_memdup(bytes, len) : NULL;
+    if (len > 0 && !copy) {
+        reply_err(r, ENOMEM);
+    } else {
+        reply_with(r, &(struct move){ .kind = MOVE_REPLY_BYTES, .text = copy, .number = len });
+    }
+}
+
+/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+
+static struct request *find(const struct core *core, uint64_t id)
+{
+    list_for_each (l, &core->requests.waiting) {
+        struct request *r = list_entry(l, struct request, link);
+        if (r->id == id) {
+            return r;
+        }
+    }
+    return NULL;
+}
+
+static void give_up(struct request *r)
+{
+    reply_err(r, EINTR);
+    if (r->on_given_up) {
+        r->on_given_up(r);
+    }
+}
+
+uint64_t request_begin_change(struct request *r)
+{
+    r->changes++;
+    r->open_change = ++r->core->requests.last_id;
+    return r->open_change;
+}
+
+void request_end_change(struct request *r, int rc)
+{
+    r->open_change = 0;
+    r->changes -= rc != ZOK && !lost_is_unknown(rc);
+    if (rc == ZKC_WITHDRAWN) {
+        r->is_withdrawn = true;
+        give_up(r);
+    }
+}
+
+bool request_may_end(enum request_kind kind, enum caller caller, int64_t waited_ms,
+                     bool *must_withdraw)
+{
+    bool is_long = waited_ms >= MOMENT_MS;
+    bool is_wanted = caller == CALLER_DIES || (caller == CALLER_ASKS && is_long);
+    *must_withdraw = kind == REQUEST_CHANGES && is_wanted;
+    switch (kind) {
+    case REQUEST_QUEUES:
+        return caller != CALLER_WAITS;
+    case REQUEST_READS:
+        return is_wanted;
+    default:
+        return caller == CALLER_DIES && is_long;
+    }
+}
+
+static void on_wish(void *arg, const struct peek *p)
+{
+    struct core *core = arg;
+    struct request *r = find(core, p->id);
+    if (!r) {
+        return;
+    }
+    /* Who comes during an outage has as long to wait as those before him. */
+    bool is_outage = !core->session.is_connected && core->session.lost_ms < r->began_ms;
+    int64_t waited_ms = core->now.ms - (is_outage ? core->session.lost_ms : r->began_ms);
+    bool must_withdraw = false;
+    bool may_end = request_may_end(r->kind, (enum caller)p->found, waited_ms, &must_withdraw);
+
+    if (must_withdraw && r->changes == 1 && r->open_change) {
+        ask_withdraw(core, r->open_change); /* its answer tells whether that was in time */
+    }
+    r->is_withdrawn = must_withdraw && r->changes == 0;
+    if (may_end || r->is_withdrawn || (PLANTED(SIGNAL) && r->kind == REQUEST_CHANGES)) {
+        give_up(r);
+    }
+}
+
+static void look_at_callers(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct requests *all = &core->requests;
+    struct list looked_at;
+    list_init(&looked_at);
+    for (int i = 0; is_due && i < LOOKS_MAX && !list_is_empty(&all->signalled); i++) {
+        struct request *r = list_entry(list_take_front(&all->signalled), struct request, signalled);
+        list_push_back(&looked_at, &r->signalled);
+        move_peek(core, (struct peek){ .kind = PEEK_WISH, .thread = r->thread, .id = r->id }, NULL,
+                  on_wish, core);
+    }
+    all->is_timed = !list_is_empty(&looked_at);
+    while (!list_is_empty(&looked_at)) {
+        list_push_back(&all->signalled, list_take_front(&looked_at));
+    }
+    if (all->is_timed) {
+        ask_wake(core, LOOK_EVERY_MS, look_at_callers, core);
+    }
+}
+
+void request_on_signal(struct core *core, uint64_t id)
+{
+    struct requests *all = &core->requests;
+    struct request *r = find(core, id);
+    if (!r || !list_is_empty(&r->signalled)) {
+        return;
+    }
+    list_push_back(&all->signalled, &r->signalled);
+    if (!all->is_timed) {
+        all->is_timed = true;
+        ask_wake(core, LOOK_EVERY_MS, look_at_callers, core);
+    }
+}

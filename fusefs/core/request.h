@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_REQUEST_H
+#define FUSEFS_CORE_REQUEST_H
+
+/*
+ * A request of the kernel, from its arrival to its one answer. An operation answers it in the step in which it comes, or keeps
+ * it, as the first member of whatever it goes on with.
+ *
+ * A request that is kept may be given up, with EINTR, because its caller has had a signal. The operation goes on to its end all
+ * the same, and its answer is dropped. A signal alone ends nothing: for as long as there are such requests, their callers are
+ * looked at (enum caller).
+ *
+ *                       the caller dies      a handler of the caller's is to run
+ *      REQUEST_STANDS   after a moment       never
+ *      REQUEST_CHANGES  as REQUEST_READS for as long as nothing has been sent, which is called back then; after that as
+ *                       REQUEST_STANDS, since it may have been carried out
+ *      REQUEST_READS    at once              after a moment
+ *      REQUEST_QUEUES   at once              at once
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "fusefs/core/mount.h"
+
+struct core;
+struct facts;
+
+enum request_kind {
+    REQUEST_CHANGES, /* by asks that name it as their asker */
+    REQUEST_READS,   /* changes nothing, or nothing that would stay */
+    REQUEST_QUEUES,  /* ... and waits for another process, which may take for ever */
+    REQUEST_STANDS,  /* is carried out whatever becomes of its caller */
+};
+
+struct request {
+    struct list link; /* in requests.waiting, while it is kept and open */
+    struct core *core;
+    fuse_req_t req; /* NULL: answered, given up, or kept elsewhere */
+    uint64_t id;
+    pid_t thread;           /* that waits */
+    enum request_kind kind; /* its keeper may change it */
+    int64_t began_ms;       /* monotonic */
+    struct list signalled;  /* in requests.signalled, once its caller has had a signal */
+    unsigned changes;       /* that were asked for, less those that have been refused */
+    uint64_t open_change;   /* id of the ask of one that has no answer yet; 0: none */
+    bool is_withdrawn;      /* the caller has been told that nothing is changed */
+    const struct facts
+        *facts; /* of its caller, while its operation is run again (held.h); else NULL */
+    void (*on_given_up)(struct request *r); /* may be NULL */
+};
+
+struct requests {
+    struct list waiting; /* struct request, the oldest first */
+    struct list
+        signalled; /* those of them whose callers have had a signal, longest not looked at first */
+    uint64_t last_id; /* of requests and of their changes */
+    bool is_timed;    /* a timer runs for the next look */
+};
+
+void requests_init(struct requests *all);
+
+/* ---- keeping one ------------------------------------------------------------------------------------------------------- */
+
+/* Makes r the request of an operation that has just come. For mount_step. */
+void request_begin(struct request *r, struct core *core, const struct op *op);
+
+/* Returns zeroed memory of that size, which the caller frees, and whose first member is the request from now on. Without memory
+ * it answers ENOMEM and returns NULL. */
+void *request_keep(struct request *r, size_t size, enum request_kind kind);
+
+/* Keeps the request in memory that the caller has already. */
+void request_keep_at(struct request *r, struct request *to, enum request_kind kind);
+
+/* Whether the request is still to be answered. Who makes something for the answer, such as an open file, asks this first. */
+static inline bool request_is_open(const struct request *r)
+{
+    return r->req != NULL;
+}
+
+/* Whether the request with this id, the last one that has come, is kept. For mount_step. */
+bool request_is_waiting(const struct core *core, uint64_t id);
+
+/* ---- answering --------------------------------------------------------------------------------------------------------- */
+
+/* Answers a request that is open with this move, whose text and more it takes over. */
+void reply_with(struct request *r, struct move *take);
+
+/* These three do nothing if the request has been given up. reply_err answers with a positive errno, or 0 for success. */
+void reply_err(struct request *r, int err);
+/* Answers a write that has taken so many bytes, or has failed with err. */
+void reply_write(struct request *r, int err, size_t len);
+/* Answers with a copy of the bytes, or with ENOMEM. */
+void reply_bytes(struct request *r, const void *bytes, size_t len);
+
+/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+
+/* Takes in that the caller of the request with this id has had a signal, if it still waits. For mount_step. */
+void request_on_signal(struct core *core, uint64_t id);
+
+/* Counts a change that is asked for on behalf of the request, and returns the id of its ask. For ask.c, as the next one. */
+uint64_t request_begin_change(struct request *r);
+/* Takes in the answer to that change. */
+void request_end_change(struct request *r, int rc);
+
+/* Whether the table above gives the request up, whatever it has sent. *must_withdraw: it is to be called back if it can be. */
+bool request_may_end(enum request_kind kind, enum caller caller, int64_t waited_ms,
+                     bool *must_withdraw);
+
+#endif

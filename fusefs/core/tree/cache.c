@@ -1,0 +1,628 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/tree/cache.h"
+
+#include <stdlib.h>
+
+#include "common/assert.h"
+#include "fusefs/core/tree/departure.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/tree/news.h"
+#include "fusefs/core/base/planted.h"
+#include "fusefs/core/tree/times.h"
+
+void cache_init(struct cache *c, uint64_t seed, size_t value_bytes_max,
+                void (*on_change)(void *owner, enum change change, struct inode *inode),
+                void *owner)
+{
+    inode_table_init(&c->table, seed);
+    c->value_bytes_max = value_bytes_max;
+    c->new_perms = PERMS_ALL;
+    c->on_change = on_change;
+    c->owner = owner;
+}
+
+void cache_fini(struct cache *c)
+{
+    inode_table_fini(&c->table);
+}
+
+static void report(struct cache *c, enum change change, struct inode *inode)
+{
+    c->on_change(c->owner, change, inode);
+}
+
+/* ---- values ------------------------------------------------------------------------------------------ */
+
+static void drop_value(struct cache *c, struct inode *inode)
+{
+    if (inode->value) {
+        c->table.value_bytes -= inode->value->len;
+        value_unref(inode->value);
+        inode->value = NULL;
+        list_remove(&inode->lru);
+    }
+}
+
+void cache_touch_value(struct cache *c, struct inode *inode)
+{
+    zk_assert(inode->value);
+    list_remove(&inode->lru);
+    list_push_back(&c->table.lru, &inode->lru);
+}
+
+/* Takes the reference; NULL: nothing is to be kept, or can be. */
+static void keep_value(struct cache *c, struct inode *inode, struct value *take_value)
+{
+    drop_value(c, inode);
+    if (!take_value) {
+        return;
+    }
+    inode->value = take_value;
+    c->table.value_bytes += inode->value->len;
+    list_push_back(&c->table.lru, &inode->lru);
+    while (c->table.value_bytes > c->value_bytes_max && c->table.lru.next != &inode->lru) {
+        drop_value(c, list_entry(c->table.lru.next, struct inode, lru));
+    }
+}
+
+/* ---- comparing --------------------------------------------------------------------------------------- */
+
+enum inode_kind cache_kind_of(const struct Stat *stat)
+{
+    if (stat->numChildren > 0) {
+        return INODE_DIR;
+    }
+    return stat->dataLength > 0 ? INODE_FILE : INODE_UNKNOWN;
+}
+
+/* Within one life of a znode its numbers only grow. */
+static bool is_older(const struct Stat *stat, const struct Stat *known)
+{
+    return stat->czxid < known->czxid ||
+           (stat->czxid == known->czxid &&
+            (stat->mzxid < known->mzxid || stat->pzxid < known->pzxid ||
+             stat->aversion < known->aversion));
+}
+
+static struct inode *first_below(struct inode *at)
+{
+    while (!list_is_empty(&at->kids)) {
+        at = list_entry(at->kids.next, struct inode, sibling);
+    }
+    return at;
+}
+
+/* What is below comes first: each has watchers of its own, who hear nothing of a directory's end, and which end the
+ * ensemble tells of first is chance after a lost connection. */
+static void kill_and_report(struct cache *c, struct inode *top)
+{
+    for (struct inode *i = first_below(top); i != top;) {
+        bool is_last = i->sibling.next == &i->parent->kids;
+        if (!i->dead && !i->announce && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
+            report(c, CHANGE_DELETED, i);
+        }
+        i = is_last ? i->parent : first_below(list_entry(i->sibling.next, struct inode, sibling));
+    }
+    inode_kill(&c->table, top);
+    if (!top->announce) {
+        report(c, CHANGE_DELETED, top);
+    }
+}
+
+/* The znode at the path is not the one that the inode stood for: end its life, start another. */
+static struct inode *replace(struct cache *c, struct inode *inode)
+{
+    struct inode *dir = inode->parent;
+    zk_assert(dir);
+    kill_and_report(c, inode);
+    struct inode *next = inode_add(&c->table, dir, inode->path, INODE_UNKNOWN);
+    next->announce = true;
+    return next;
+}
+
+static void note_change(struct inode *inode, int64_t now_ms)
+{
+    inode->changed_before_ms = inode->changed_ms;
+    inode->changed_ms = now_ms;
+}
+
+static void report_acl(struct cache *c, struct inode *inode, const struct Stat *old)
+{
+    if (inode->stat.aversion != old->aversion && !PLANTED(GRANTED)) {
+        times_attr_changed(inode, c->wall_ms);
+        inode->perms_known = false;
+        report(c, CHANGE_ACL, inode);
+    }
+}
+
+static void report_differences(struct cache *c, struct inode *inode, const struct Stat *old,
+                               int64_t now_ms)
+{
+    const struct Stat *now = &inode->stat;
+    if (now->mzxid != old->mzxid) {
+        note_change(inode, now_ms);
+        inode->own_ms = 0;
+        if (inode->value && inode->value->mzxid != now->mzxid) {
+            drop_value(c, inode);
+        }
+        report(c, CHANGE_DATA, inode);
+    }
+    report_acl(c, inode, old);
+    if (now->pzxid != old->pzxid) {
+        report(c, CHANGE_ATTR, inode);
+    }
+}
+
+static struct inode *apply_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                int64_t now_ms)
+{
+    zk_assert(!inode->dead);
+    if (!inode->stat_known) {
+        inode_set_stat(&c->table, inode, stat);
+        inode->stat_known = true;
+        if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
+            times_entry_read(inode->parent, stat->ctime);
+        }
+        return inode;
+    }
+    if (is_older(stat, &inode->stat)) {
+        return inode;
+    }
+    if (stat->czxid != inode->stat.czxid && inode->parent) {
+        inode = replace(c, inode);
+        inode_set_stat(&c->table, inode, stat);
+        inode->stat_known = true;
+        return inode;
+    }
+    struct Stat old = inode->stat;
+    inode_set_stat(&c->table, inode, stat);
+    if (!inode->announce) {
+        report_differences(c, inode, &old, now_ms);
+    } else if (inode->value && inode->value->mzxid != stat->mzxid) {
+        drop_value(c, inode);
+    }
+    return inode;
+}
+
+static void announce(struct cache *c, struct inode *inode)
+{
+    inode->announce = false;
+    report(c, CHANGE_CREATED, inode);
+}
+
+static void note_name_come(struct cache *c, struct inode *dir)
+{
+    dir->departures.come++;
+    dir->own_ms = 0;
+    times_entries_changed(dir, c->wall_ms);
+}
+
+/* Gives a znode its first kind, and lists it if it has been seen before its directory's names were read again: those are all
+ * that is known of it without a server, once the kernel has forgotten it. */
+static void set_first_kind(struct cache *c, struct inode *inode, enum inode_kind kind)
+{
+    struct inode *dir = inode->parent;
+    const char *name = inode_name(inode);
+    inode_set_kind(inode, kind);
+    if (dir && dir->listing && !lock_name_is_hidden(name) && !listing_has(dir->listing, name) &&
+        listing_add(&dir->listing, name)) {
+        note_name_come(c, dir);
+        inode->announce = true;
+    }
+}
+
+/* A directory stays one for as long as the inode lives, even when its last child goes: an ls or an inotify
+ * watch on a service directory must survive the moment when no instance is left. */
+static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode_kind kind)
+{
+    if (kind == INODE_UNKNOWN || inode->kind == INODE_DIR || kind == inode->kind) {
+        return inode;
+    }
+    if (inode->kind == INODE_FILE) {
+        struct inode *next = replace(c, inode);
+        inode_set_stat(&c->table, next, &inode->stat);
+        next->stat_known = true;
+        inode = next;
+    }
+    set_first_kind(c, inode, kind);
+    if (kind == INODE_FILE) {
+        listing_unref(inode->listing);
+        inode->listing = NULL;
+    } else if (inode->parent && inode->parent->stat_known) {
+        report(c, CHANGE_ATTR, inode->parent); /* one more link */
+    }
+    if (inode->announce) {
+        announce(c, inode);
+    } else if (inode->has_changed) {
+        report(c, CHANGE_DATA, inode);
+    }
+    inode->has_changed = false;
+    return inode;
+}
+
+struct inode *cache_learn_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
+                               int64_t now_ms)
+{
+    inode = apply_stat(c, inode, stat, now_ms);
+    return apply_kind(c, inode, cache_kind_of(stat));
+}
+
+static enum inode_kind kind_of_value(const struct Stat *stat, int len)
+{
+    enum inode_kind kind = cache_kind_of(stat);
+    if (kind == INODE_UNKNOWN) {
+        kind = len < 0 ? INODE_DIR : INODE_FILE;
+    }
+    return kind;
+}
+
+struct inode *cache_learn_value(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                const void *data, int len, int64_t now_ms)
+{
+    struct inode *live = apply_stat(c, inode, stat, now_ms);
+    if (live->stat.mzxid != stat->mzxid) {
+        return live;
+    }
+    live = apply_kind(c, live, kind_of_value(stat, len));
+    if (!live->value || live->value->mzxid != stat->mzxid) {
+        keep_value(c, live,
+                   len < 0 ? NULL : value_new(data, (size_t)len, stat->mzxid, stat->version));
+    }
+    return live;
+}
+
+void cache_learn_perms(struct cache *c, struct inode *inode, unsigned perms, int32_t aversion)
+{
+    if (!inode->stat_known || inode->dead || inode->stat.aversion != aversion) {
+        return;
+    }
+    bool differs = inode->perms_known && inode->perms != perms;
+    inode->perms_known = true;
+    inode->perms = perms;
+    if (differs) {
+        report(c, CHANGE_ATTR, inode);
+    }
+}
+
+void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *stat, unsigned perms)
+{
+    bool is_news = inode->stat_known && stat->czxid == inode->stat.czxid &&
+                   stat->aversion > inode->stat.aversion;
+    if (is_news) {
+        struct Stat newer = inode->stat;
+        newer.aversion = stat->aversion;
+        apply_stat(c, inode, &newer, inode->changed_ms);
+    }
+    cache_learn_perms(c, inode, perms, stat->aversion);
+}
+
+struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode)
+{
+    if (inode->stat_known && inode->kind == INODE_UNKNOWN) {
+        return apply_kind(c, inode, INODE_FILE);
+    }
+    return inode;
+}
+
+void cache_learn_refused(struct cache *c, struct inode *inode)
+{
+    if (inode->kind != INODE_UNKNOWN) {
+        return;
+    }
+    set_first_kind(c, inode, INODE_FILE);
+    inode->perms = 0;
+    inode->perms_known = true;
+    if (inode->announce) {
+        announce(c, inode);
+    }
+}
+
+/* ---- names ------------------------------------------------------------------------------------------- */
+
+struct name_diff {
+    struct cache *c;
+    struct inode *dir;
+};
+
+static void on_name_removed(void *arg, const char *name)
+{
+    struct name_diff *diff = arg;
+    times_entries_changed(diff->dir, diff->c->wall_ms);
+    diff->dir->own_ms = 0;
+    /* There is none if it was one of too many to have been watched: then nobody knows any more what it was. */
+    struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_FILE);
+    if (!inode_is_znode(child)) {
+        return; /* hides it */
+    }
+    inode_ref(child);
+    departure_note(child);
+    kill_and_report(diff->c, child);
+    inode_unref(&diff->c->table, child);
+}
+
+static void on_name_added(void *arg, const char *name)
+{
+    struct name_diff *diff = arg;
+    note_name_come(diff->c, diff->dir);
+    struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_UNKNOWN);
+    if (!inode_is_znode(child)) {
+        return; /* hides it */
+    }
+    child->announce = true;
+    if (child->kind != INODE_UNKNOWN) {
+        announce(diff->c, child);
+    } else {
+        report(diff->c, CHANGE_LISTED, child);
+    }
+}
+
+struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struct Stat *stat,
+                               const char *const *names, size_t count, int64_t now_ms,
+                               bool *is_kept)
+{
+    *is_kept = true;
+    struct inode *live = apply_stat(c, inode, stat, now_ms);
+    if (live->stat.pzxid != stat->pzxid) {
+        return live;
+    }
+    live = apply_kind(c, live, count > 0 ? INODE_DIR : cache_kind_of(stat));
+    if (live->kind == INODE_FILE) {
+        return live;
+    }
+    struct listing *old = live->listing;
+    struct listing *now = listing_new(names, count);
+    *is_kept = now != NULL;
+    if (!now) {
+        return live;
+    }
+    live->listing = now;
+    if (old) {
+        bool has_locks = old->lock_entries + live->listing->lock_entries > 0;
+        live->listing->is_lock_traffic = has_locks && listing_is_equal(old, live->listing);
+        struct name_diff diff = { c, live };
+        inode_ref(live);
+        listing_diff(old, live->listing, on_name_removed, on_name_added, &diff);
+        listing_unref(old);
+        live->refs--;
+    }
+    news_clear(&live->news);
+    departure_date(&c->table, live, stat);
+    times_names_read(live, stat->pzxid, old != NULL, c->wall_ms);
+    return live;
+}
+
+/* Brings the listing up to date with one name. False without memory. */
+static bool learn_name(struct name_diff *diff, const struct news_item *now)
+{
+    struct listing **names = &diff->dir->listing;
+    if (listing_has(*names, now->name) == now->has_come) {
+        return true;
+    }
+    bool is_kept = (now->has_come ? listing_add : listing_remove)(names, now->name);
+    if (is_kept) {
+        (now->has_come ? on_name_added : on_name_removed)(diff, now->name);
+    }
+    return is_kept;
+}
+
+/* Whether no change of the names that the Stat counts is missing in the news. */
+static bool are_all_told(const struct inode *dir, const struct Stat *stat)
+{
+    int64_t changes = (int64_t)stat->cversion - dir->departures.cversion;
+    return PLANTED(NEWS) || changes == (int64_t)dir->news->changes;
+}
+
+bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms)
+{
+    bool is_same = dir->stat_known && dir->stat.czxid == stat->czxid;
+    if (!is_same || !dir->listing || !news_are_kept(dir->news) || !are_all_told(dir, stat)) {
+        return false;
+    }
+    apply_stat(c, dir, stat, now_ms);
+    struct news *news = dir->news;
+    dir->news = NULL;
+    struct name_diff diff = { c, dir };
+    bool is_kept = true;
+    inode_ref(dir);
+    for (size_t i = 0; i < news->count && is_kept; i++) {
+        is_kept = news_is_outdated(news, i) || learn_name(&diff, &news->kept[i]);
+    }
+    dir->refs--;
+    news_clear(&news);
+    if (is_kept) {
+        departure_date(&c->table, dir, stat);
+        times_names_read(dir, stat->pzxid, true, c->wall_ms);
+    }
+    return is_kept;
+}
+
+void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
+{
+    bool is_partial = cover_is_armed(dir->cover) && cover_has_too_many(dir->cover);
+    if (is_partial && dir->listing && listing_has(dir->listing, name) &&
+        !inode_find_child(&c->table, dir, name)) {
+        struct inode *child = inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
+        child->has_changed = true;
+        report(c, CHANGE_LISTED, child);
+    }
+}
+
+void cache_learn_gone(struct cache *c, struct inode *inode)
+{
+    if (inode->dead || !inode->parent) {
+        return;
+    }
+    struct inode *dir = inode->parent;
+    const char *name = inode_name(inode);
+    departure_note(inode);
+    bool was_shown = inode->nlookup > 0 || (dir->listing && listing_has(dir->listing, name));
+    if (dir->listing) {
+        listing_remove(&dir->listing, name);
+    }
+    if (was_shown) {
+        times_entries_changed(dir, c->wall_ms);
+        kill_and_report(c, inode);
+    } else {
+        inode_kill(&c->table, inode);
+    }
+}
+
+/* ---- what this mount did ------------------------------------------------------------------------------ */
+
+void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, struct value *value,
+                 int64_t now_ms)
+{
+    if (inode->dead || (inode->stat_known && is_older(stat, &inode->stat))) {
+        return;
+    }
+    struct Stat old = inode->stat_known ? inode->stat : *stat;
+    inode_set_stat(&c->table, inode, stat);
+    inode->stat_known = true;
+    report_acl(c, inode, &old); /* somebody else's, that no watch has told of */
+    note_change(inode, now_ms);
+    keep_value(c, inode, value ? value_ref(value) : NULL);
+    /* The kernel raised MODIFY when it was written: who read at once, and got the old data, is called again. */
+    report(c, inode->read_early ? CHANGE_DATA : CHANGE_ATTR, inode);
+    inode->read_early = false;
+}
+
+struct inode *cache_created(struct cache *c, struct inode *dir, const char *name,
+                            const struct Stat *stat, enum inode_kind kind)
+{
+    struct inode *inode = inode_find_child(&c->table, dir, name);
+    if (inode && inode->stat_known && inode->stat.czxid != stat->czxid) {
+        inode_kill(&c->table, inode);
+        inode = NULL;
+    }
+    inode = inode ? inode : inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
+    inode->announce = false;
+    inode_set_stat(&c->table, inode, stat);
+    inode->stat_known = true;
+    inode->perms_known = true;
+    inode->perms = c->new_perms;
+    if (inode->kind == INODE_UNKNOWN) {
+        inode_set_kind(inode, kind);
+    }
+    if (inode->kind == INODE_FILE && stat->dataLength == 0 && !inode->value) {
+        keep_value(c, inode, value_new(NULL, 0, stat->mzxid, stat->version));
+    }
+    if (!dir->listing || !listing_has(dir->listing, name)) {
+        times_entries_changed(dir, stat->ctime);
+    }
+    if (dir->listing) {
+        listing_add(&dir->listing, name);
+    }
+    return inode;
+}
+
+struct inode *cache_made(struct cache *c, struct inode *dir, const char *name,
+                         const struct Stat *stat, enum inode_kind kind)
+{
+    const struct inode *known = inode_find_child(&c->table, dir, name);
+    bool was_announced = known && known->stat_known && !known->announce &&
+                         known->kind != INODE_UNKNOWN && known->stat.czxid == stat->czxid;
+    struct inode *inode = cache_created(c, dir, name, stat, kind);
+    if (!was_announced) {
+        report(c, CHANGE_CREATED, inode);
+    }
+    return inode;
+}
+
+void cache_acl_was_set(struct cache *c, struct inode *inode, int32_t aversion)
+{
+    if (inode->stat_known && !inode->dead && inode->stat.aversion == aversion) {
+        inode->stat.aversion = aversion + 1;
+        inode->perms_known = false;
+        times_attr_changed(inode, c->wall_ms);
+        report(c, CHANGE_ATTR, inode);
+    }
+}
+
+struct inode *cache_turn_into_file(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                   const void *data, int len, int64_t now_ms)
+{
+    return cache_learn_value(c, replace(c, inode), stat, data, len, now_ms);
+}
+
+void cache_removed(struct cache *c, struct inode *inode)
+{
+    if (inode->dead) {
+        return;
+    }
+    if (inode->parent->listing) {
+        listing_remove(&inode->parent->listing, inode_name(inode));
+    }
+    times_entries_changed(inode->parent, c->wall_ms);
+    inode_kill(&c->table, inode);
+}
+
+void cache_forget(struct cache *c, struct inode *inode)
+{
+    if (inode->stat_known) {
+        times_keep_shown(inode, c->wall_ms);
+    }
+    drop_value(c, inode);
+    inode->stat_known = false;
+    inode->announce = false;
+    inode->page_mzxid = 0;
+    inode->perms_known = false;
+    cover_step(&inode->cover, COVER_FORGOTTEN);
+    listing_unref(inode->listing);
+    inode->listing = NULL;
+    news_clear(&inode->news);
+    glance_unref(inode->glance);
+    inode->glance = NULL;
+}
+
+void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const char *name)
+{
+    struct inode *target = inode_find_child(&c->table, dir, name);
+    if (target && target != inode) {
+        inode_kill(&c->table, target);
+        inode_reap(&c->table, target);
+    }
+    char *path = name_join(dir->path, name);
+    inode_move(&c->table, inode, dir, path);
+    free(path);
+}
+
+void cache_renamed(struct cache *c, struct inode *inode, struct inode *dir, const char *name)
+{
+    if (inode->parent->listing) {
+        listing_remove(&inode->parent->listing, inode_name(inode));
+    }
+    if (dir->listing) {
+        listing_add(&dir->listing, name);
+    }
+    times_entries_changed(inode->parent, c->wall_ms);
+    times_entries_changed(dir, c->wall_ms);
+    cache_moved(c, inode, dir, name);
+    cache_forget(c, inode);
+}
+
+void cache_exchanged(struct cache *c, struct inode *a, struct inode *b)
+{
+    if (a->dead || b->dead) {
+        return;
+    }
+    inode_exchange(&c->table, a, b);
+    cache_forget(c, a);
+    cache_forget(c, b);
+}
+
+bool cache_covers_kids(const struct inode *inode)
+{
+    return cover_has_kids(inode->cover) || (inode->stat_known && inode->stat.ephemeralOwner > 0);
+}
+
+bool cache_is_covered(const struct inode *inode)
+{
+    if (inode_is_control(inode)) {
+        return false;
+    }
+    return inode->stat_known && !inode->dead && cover_has_data(inode->cover) &&
+           cache_covers_kids(inode);
+}

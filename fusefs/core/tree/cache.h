@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_TREE_CACHE_H
+#define FUSEFS_CORE_TREE_CACHE_H
+
+/*
+ * What this mount knows of the tree, and how it learns. Each answer of the ensemble goes through one of
+ * the cache_learn_ functions, which compares it with the copy, brings the copy up to date, and reports
+ * every difference that somebody else made. A change made through this mount comes in through
+ * cache_wrote, cache_created or cache_removed before any re-read that its watch causes, because a session's
+ * answers arrive in order; so the re-read finds no difference and nothing is announced twice.
+ *
+ * on_change is called in the middle of a comparison, and must not change the cache.
+ *
+ * Without memory a value is not kept, and has to be read when somebody wants it; names that cannot
+ * be kept are as if they had not been read (cache_learn_kids).
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/base/value.h"
+
+enum change {
+    CHANGE_CREATED, /* a znode of known kind has appeared in a directory whose names were known */
+    CHANGE_DELETED, /* the inode is dead */
+    CHANGE_DATA,    /* other data, or set again */
+    CHANGE_ACL,     /* another ACL */
+    CHANGE_ATTR,    /* attributes differ, nothing to announce */
+    CHANGE_LISTED,  /* a new name; its inode has to be read */
+};
+
+struct cache {
+    struct inode_table table;
+    size_t value_bytes_max; /* kept at most, one value apart */
+    unsigned new_perms;     /* that the ACL of new znodes grants to this session */
+    int64_t wall_ms;        /* now: the time of what the ensemble has none for */
+    void (*on_change)(void *owner, enum change change, struct inode *inode);
+    void *owner;
+};
+
+void cache_init(struct cache *c, uint64_t seed, size_t value_bytes_max,
+                void (*on_change)(void *owner, enum change change, struct inode *inode),
+                void *owner);
+void cache_fini(struct cache *c);
+
+/* Takes in a Stat of the znode at inode->path; the inode is alive. This and the next two return the live inode at that path,
+ * which is another one if the znode was replaced or has become a directory. An answer older than the copy changes nothing. */
+struct inode *cache_learn_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
+                               int64_t now_ms);
+/* Takes in the data with their Stat. len -1 is null data. */
+struct inode *cache_learn_value(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                const void *data, int len, int64_t now_ms);
+/* Takes in the names of the children with their Stat. *is_kept is false if there is no memory for them; the listing stays as
+ * it was then. */
+struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struct Stat *stat,
+                               const char *const *names, size_t count, int64_t now_ms,
+                               bool *is_kept);
+/* Brings the listing up to date from dir->news, without the names being read. False: the Stat counts changes that the news
+ * lack, or there is no memory, and the names have to be read. */
+bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms);
+/* Takes in that the data of a child have changed. If the directory has too many to know each, and this one is not known, it
+ * is read and the change reported; else its own watch tells. */
+void cache_note_changed(struct cache *c, struct inode *dir, const char *name);
+/* Takes in what an ACL grants that was read with this Stat, and reports it if it is a new one. No watch tells of that. */
+void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *stat, unsigned perms);
+/* Takes in what the ACL of this aversion grants, if that is the one of the copy. */
+void cache_learn_perms(struct cache *c, struct inode *inode, unsigned perms, int32_t aversion);
+/* Takes in that the data may not be read. Null and empty data cannot be told apart then, so a leaf is a file. Returns the
+ * live inode. */
+struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode);
+/* Takes in that not even the Stat may be read. The znode is shown as an empty file without any permission, since whoever may
+ * not look at it may still delete it. */
+void cache_learn_refused(struct cache *c, struct inode *inode);
+/* Takes in that the ensemble has no such znode. */
+void cache_learn_gone(struct cache *c, struct inode *inode);
+
+/* Takes in that this mount has set the data to those of value; NULL is null data. Nothing is announced. */
+void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, struct value *value,
+                 int64_t now_ms);
+/* Takes in that this mount has created the znode, and returns its inode. */
+struct inode *cache_created(struct cache *c, struct inode *dir, const char *name,
+                            const struct Stat *stat, enum inode_kind kind);
+/* The same for a znode that was made through the control directory. It is announced, since who watches dir in this kernel
+ * has not heard of it. */
+struct inode *cache_made(struct cache *c, struct inode *dir, const char *name,
+                         const struct Stat *stat, enum inode_kind kind);
+/* Takes in that this mount has replaced the ACL that had this aversion. */
+void cache_acl_was_set(struct cache *c, struct inode *inode, int32_t aversion);
+/* Replaces a directory that is a leaf with these data by a file, and returns that inode, which is announced. */
+struct inode *cache_turn_into_file(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                   const void *data, int len, int64_t now_ms);
+/* Takes in that this mount has deleted the znode. */
+void cache_removed(struct cache *c, struct inode *inode);
+/* Takes in that this mount has renamed a file or an empty directory. The inode now shows the znode at name in dir, and what
+ * stood there is dead. The copy has to be read again. */
+void cache_renamed(struct cache *c, struct inode *inode, struct inode *dir, const char *name);
+
+/* Drops the copy of an inode that stands for another znode now. */
+void cache_forget(struct cache *c, struct inode *inode);
+/* Moves a file that is in memory only (scratch.h) to name in dir. What stood there is dead. */
+void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const char *name);
+
+/* Takes in that this mount has exchanged the data of two znodes. Each inode goes with its data. */
+void cache_exchanged(struct cache *c, struct inode *a, struct inode *b);
+
+/* Marks a kept value as just used. */
+void cache_touch_value(struct cache *c, struct inode *inode);
+/* Whether a watch tells when the znode gets children, or it can get none, as an ephemeral. */
+bool cache_covers_kids(const struct inode *inode);
+/* Whether watches cover all of the copy. */
+bool cache_is_covered(const struct inode *inode);
+
+/* Returns what a znode with this Stat is, as far as the Stat tells; see docs/mount.md. */
+enum inode_kind cache_kind_of(const struct Stat *stat);
+
+#endif

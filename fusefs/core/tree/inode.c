@@ -1,0 +1,438 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/tree/inode.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/assert.h"
+#include "common/xalloc.h"
+#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/tree/news.h"
+#include "fusefs/core/base/number.h"
+#include "fusefs/core/tree/times.h"
+#include "fusefs/core/base/value.h"
+
+static struct inode *from_ino_link(struct hlink *l)
+{
+    return list_entry(l, struct inode, by_ino);
+}
+
+static struct inode *from_path_link(struct hlink *l)
+{
+    return list_entry(l, struct inode, by_path);
+}
+
+static uint64_t path_hash(const struct inode_table *t, const char *path)
+{
+    return hash_bytes(path, strlen(path), t->seed);
+}
+
+/* A znode may have the same path as a file of the control directory. */
+static bool is_found_by_path(const struct inode *inode)
+{
+    return !inode->dead && !inode_is_control(inode);
+}
+
+static void put_in_path_table(struct inode_table *t, struct inode *inode)
+{
+    if (is_found_by_path(inode)) {
+        htable_insert(&t->by_path, &inode->by_path, path_hash(t, inode->path));
+    }
+}
+
+static void take_from_path_table(struct inode_table *t, struct inode *inode)
+{
+    if (is_found_by_path(inode)) {
+        htable_remove(&t->by_path, &inode->by_path);
+    }
+}
+
+void inode_table_init(struct inode_table *t, uint64_t seed)
+{
+    memset(t, 0, sizeof(*t));
+    htable_init(&t->by_ino);
+    htable_init(&t->by_path);
+    htable_init(&t->times);
+    list_init(&t->all);
+    list_init(&t->lru);
+    list_init(&t->dropped);
+    t->seed = seed;
+    t->next_ino = INODE_ROOT;
+    t->root = inode_add(t, NULL, "/", INODE_DIR);
+    inode_ref(t->root);
+}
+
+static void drop_scratch(struct inode_table *t, struct inode *inode)
+{
+    if (inode->scratch) {
+        t->drop_scratch(t, inode);
+    }
+}
+
+static void destroy(struct inode_table *t, struct inode *inode)
+{
+    drop_scratch(t, inode);
+    value_unref(inode->value);
+    listing_unref(inode->listing);
+    news_clear(&inode->news);
+    glance_unref(inode->glance);
+    free(inode->times);
+    free(inode->path);
+    free(inode);
+}
+
+void dropped_watch_free(struct dropped_watch *d)
+{
+    free(d->path);
+    free(d);
+}
+
+void inode_table_fini(struct inode_table *t)
+{
+    for (struct list *l = list_pop_front(&t->all); l; l = list_pop_front(&t->all)) {
+        destroy(t, list_entry(l, struct inode, all));
+    }
+    for (struct list *l = list_pop_front(&t->dropped); l; l = list_pop_front(&t->dropped)) {
+        dropped_watch_free(list_entry(l, struct dropped_watch, link));
+    }
+    htable_fini(&t->by_ino);
+    htable_fini(&t->by_path);
+    times_fini(t);
+}
+
+struct inode *inode_add(struct inode_table *t, struct inode *parent, const char *path,
+                        enum inode_kind kind)
+{
+    struct inode *inode = xcalloc(1, sizeof(*inode));
+    inode->ino = t->next_ino++;
+    inode->path = xstrdup(path);
+    inode->parent = parent;
+    list_init(&inode->sibling);
+    list_init(&inode->kids);
+    list_init(&inode->lru);
+    list_init(&inode->unwatched);
+    list_init(&inode->to_arm);
+    list_init(&inode->arm_waiters);
+    list_init(&inode->perms_waiters);
+    list_init(&inode->handles);
+    list_init(&inode->appends);
+    if (parent) {
+        list_push_back(&parent->kids, &inode->sibling);
+    }
+    list_push_back(&t->all, &inode->all);
+    htable_insert(&t->by_ino, &inode->by_ino, hash_u64(inode->ino, t->seed));
+    t->count++;
+    inode_set_kind(inode, kind);
+    inode->number = inode_is_znode(inode) ? 0 : number_of_node(inode->ino, t->seed);
+    if (kind == INODE_CONTROL_DIR) {
+        parent->control = inode;
+    }
+    put_in_path_table(t, inode);
+    return inode;
+}
+
+struct inode *inode_find(const struct inode_table *t, uint64_t ino)
+{
+    uint64_t hash = hash_u64(ino, t->seed);
+    for (struct hlink *l = htable_first(&t->by_ino, hash); l; l = hlink_next(l, hash)) {
+        if (from_ino_link(l)->ino == ino) {
+            return from_ino_link(l);
+        }
+    }
+    return NULL;
+}
+
+struct inode *inode_find_path(const struct inode_table *t, const char *path)
+{
+    uint64_t hash = path_hash(t, path);
+    for (struct hlink *l = htable_first(&t->by_path, hash); l; l = hlink_next(l, hash)) {
+        if (strcmp(from_path_link(l)->path, path) == 0) {
+            return from_path_link(l);
+        }
+    }
+    return NULL;
+}
+
+struct inode *inode_find_child(const struct inode_table *t, const struct inode *dir,
+                               const char *name)
+{
+    char *path = name_join(dir->path, name);
+    struct inode *inode = inode_find_path(t, path);
+    free(path);
+    return inode;
+}
+
+struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const char *name,
+                              enum inode_kind kind)
+{
+    char *path = name_join(dir->path, name);
+    struct inode *inode = inode_find_path(t, path);
+    inode = inode ? inode : inode_add(t, dir, path, kind);
+    free(path);
+    return inode;
+}
+
+void inode_set_kind(struct inode *inode, enum inode_kind kind)
+{
+    if (inode->parent && !inode->dead) {
+        inode->parent->subdirs +=
+            (unsigned)(kind == INODE_DIR) - (unsigned)(inode->kind == INODE_DIR);
+        inode->parent->scratches +=
+            (unsigned)(kind == INODE_SCRATCH) - (unsigned)(inode->kind == INODE_SCRATCH);
+    }
+    inode->kind = kind;
+}
+
+void inode_set_stat(struct inode_table *t, struct inode *inode, const struct Stat *stat)
+{
+    if (!inode->dead) {
+        t->data_bytes += (uint64_t)stat->dataLength - (uint64_t)inode->stat.dataLength;
+    }
+    inode->stat = *stat;
+    times_attach(t, inode);
+}
+
+static void kill_one(struct inode_table *t, struct inode *inode)
+{
+    if (inode->dead) {
+        return;
+    }
+    if (inode->parent) {
+        inode->parent->subdirs -= inode->kind == INODE_DIR;
+        inode->parent->scratches -= inode->kind == INODE_SCRATCH;
+        if (inode->parent->control == inode) {
+            inode->parent->control = NULL;
+        }
+    }
+    t->data_bytes -= (uint64_t)inode->stat.dataLength;
+    take_from_path_table(t, inode);
+    inode->dead = true;
+    if (list_is_empty(&inode->handles)) {
+        drop_scratch(t, inode); /* the kernel may remember the inode for long */
+    }
+    cover_step(&inode->cover, COVER_DEAD);
+}
+
+/* The next inode of a walk that visits what is below a node after the node itself; NULL at its end. */
+static struct inode *next_below(struct inode *at, const struct inode *top)
+{
+    if (!list_is_empty(&at->kids)) {
+        return list_entry(at->kids.next, struct inode, sibling);
+    }
+    while (at != top) {
+        if (at->sibling.next != &at->parent->kids) {
+            return list_entry(at->sibling.next, struct inode, sibling);
+        }
+        at = at->parent;
+    }
+    return NULL;
+}
+
+void inode_kill(struct inode_table *t, struct inode *inode)
+{
+    zk_assert(inode);
+    struct list orphans; /* scratch files that nothing holds any more */
+    list_init(&orphans);
+    for (struct inode *i = inode; i; i = next_below(i, inode)) {
+        kill_one(t, i);
+        if (i != inode && i->kind == INODE_SCRATCH) {
+            list_push_back(&orphans, &i->lru);
+        }
+    }
+    inode->refs++;
+    for (struct list *l = list_pop_front(&orphans); l; l = list_pop_front(&orphans)) {
+        inode_reap(t, list_entry(l, struct inode, lru));
+    }
+    inode->refs--;
+}
+
+static void drop_watches(struct inode_table *t, char *take_path, bool data, bool kids, bool tree)
+{
+    struct dropped_watch *d = xcalloc(1, sizeof(*d));
+    d->path = take_path;
+    d->data = data;
+    d->kids = kids;
+    d->tree = tree;
+    list_push_back(&t->dropped, &d->link);
+}
+
+/* The paths below a moved directory follow it. */
+static void set_path(struct inode_table *t, struct inode *inode, const char *path)
+{
+    take_from_path_table(t, inode);
+    if (inode->has_tree_watch) {
+        drop_watches(t, xstrdup(inode->path), false, false, true);
+        inode->has_tree_watch = false;
+    }
+    inode->tree_watch_round = 0;
+    free(inode->path);
+    inode->path = xstrdup(path);
+    put_in_path_table(t, inode);
+}
+
+void inode_move(struct inode_table *t, struct inode *inode, struct inode *dir, const char *path)
+{
+    struct inode *old_parent = inode->parent;
+    enum inode_kind kind = inode->kind;
+    inode_set_kind(inode, INODE_UNKNOWN);
+    list_remove(&inode->sibling);
+    list_push_back(&dir->kids, &inode->sibling);
+    inode->parent = dir;
+    inode_set_kind(inode, kind);
+    set_path(t, inode, path);
+    for (struct inode *i = next_below(inode, inode); i; i = next_below(i, inode)) {
+        char *below = name_join(i->parent->path, name_base(i->path));
+        set_path(t, i, below);
+        free(below);
+    }
+    inode_reap(t, old_parent);
+}
+
+void inode_exchange(struct inode_table *t, struct inode *a, struct inode *b)
+{
+    struct inode *a_dir = a->parent;
+    struct inode *b_dir = b->parent;
+    char *a_path = xstrdup(a->path);
+    char *b_path = xstrdup(b->path);
+    a_dir->refs++;
+    b_dir->refs++;
+    inode_move(t, a, b_dir, b_path);
+    inode_move(t, b, a_dir, a_path);
+    inode_unref(t, a_dir);
+    inode_unref(t, b_dir);
+    free(a_path);
+    free(b_path);
+}
+
+struct inode *inode_ref(struct inode *inode)
+{
+    inode->refs++;
+    return inode;
+}
+
+void inode_unref(struct inode_table *t, struct inode *inode)
+{
+    if (inode) {
+        zk_assert(inode->refs > 0);
+        inode->refs--;
+        inode_reap(t, inode);
+    }
+}
+
+void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count)
+{
+    zk_assert(inode->nlookup >= count);
+    inode->nlookup -= count;
+    inode_reap(t, inode);
+}
+
+static bool is_held(const struct inode *inode)
+{
+    bool is_only_copy = inode->kind == INODE_SCRATCH && !inode->dead;
+    return inode->nlookup > 0 || inode->refs > 0 || is_only_copy;
+}
+
+bool inode_is_needed(const struct inode *inode)
+{
+    if (inode->dead) {
+        return false;
+    }
+    if (is_held(inode) || !inode->parent) {
+        return true;
+    }
+    const struct inode *dir = inode->parent;
+    return inode_is_znode(inode) && cover_keeps_children(dir->cover);
+}
+
+void inode_reap_kids(struct inode_table *t, struct inode *dir)
+{
+    dir->refs++; /* reaping the last child must not take the list's head away */
+    list_for_each_safe (l, next, &dir->kids) {
+        inode_reap(t, list_entry(l, struct inode, sibling));
+    }
+    dir->refs--;
+}
+
+/* Nobody looks at the directory any more: its children need not be watched for its sake. */
+static void disarm(struct inode_table *t, struct inode *dir)
+{
+    if (!cover_is_armed(dir->cover) && !dir->listing) {
+        return;
+    }
+    cover_step(&dir->cover, COVER_UNUSED);
+    listing_unref(dir->listing);
+    dir->listing = NULL;
+    news_clear(&dir->news);
+    glance_unref(dir->glance);
+    dir->glance = NULL;
+    inode_reap_kids(t, dir);
+}
+
+static bool is_free(const struct inode *inode)
+{
+    return !is_held(inode) && list_is_empty(&inode->kids) && inode->parent &&
+           !inode_is_needed(inode);
+}
+
+void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool kids)
+{
+    drop_watches(t, take_path, data, kids, false);
+}
+
+void inode_reap(struct inode_table *t, struct inode *inode)
+{
+    if (!is_held(inode) && inode_is_dir(inode)) {
+        disarm(t, inode);
+    }
+    while (inode && is_free(inode)) {
+        struct inode *parent = inode->parent;
+        times_detach(t, inode);
+        bool has_data = cover_has_data(inode->cover);
+        bool has_kids = cover_has_kids(inode->cover) || cover_has_stray(inode->cover);
+        kill_one(t, inode);
+        list_remove(&inode->sibling);
+        list_remove(&inode->all);
+        list_remove(&inode->lru);
+        list_remove(&inode->unwatched);
+        htable_remove(&t->by_ino, &inode->by_ino);
+        t->count--;
+        t->value_bytes -= inode->value ? inode->value->len : 0;
+        if (has_data || has_kids || inode->has_tree_watch) {
+            drop_watches(t, inode->path, has_data, has_kids, inode->has_tree_watch);
+            inode->path = NULL;
+        }
+        destroy(t, inode);
+        inode = parent;
+    }
+}
+
+bool inode_is_znode(const struct inode *inode)
+{
+    return inode->kind < INODE_SCRATCH;
+}
+
+bool inode_is_control(const struct inode *inode)
+{
+    return inode->kind >= INODE_CONTROL_DIR;
+}
+
+bool inode_is_maker(const struct inode *inode)
+{
+    return inode->kind >= INODE_CONTROL_EPHEMERAL && inode->kind <= INODE_CONTROL_TTL_SECONDS;
+}
+
+struct inode *inode_owner(struct inode *control)
+{
+    while (inode_is_control(control)) {
+        control = control->parent;
+    }
+    return control;
+}
+
+bool inode_is_dir(const struct inode *inode)
+{
+    return inode->kind == INODE_DIR || inode->kind == INODE_CONTROL_DIR || inode_is_maker(inode) ||
+           inode->kind == INODE_CONTROL_TTL;
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/tree/listing.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/try_alloc.h"
+#include "fusefs/core/base/lock_name.h"
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Puts a copy of the name behind the others; false without memory. */
+static bool append(struct listing *l, const char *name)
+{
+    char *copy = try_strndup(name, strlen(name));
+    if (copy) {
+        l->names[l->count++] = copy;
+    }
+    return copy != NULL;
+}
+
+struct listing *listing_new(const char *const *names, size_t count)
+{
+    struct listing *l = try_calloc(1, sizeof(*l));
+    if (!l) {
+        return NULL;
+    }
+    l->refs = 1;
+    l->cap = count;
+    l->names = try_calloc(count, sizeof(char *));
+    bool is_copied = l->names != NULL;
+    for (size_t i = 0; is_copied && i < count; i++) {
+        if (!lock_name_is_hidden(names[i])) {
+            is_copied = append(l, names[i]);
+        } else if (!lock_name_is_queue(names[i])) {
+            l->lock_entries++;
+        }
+    }
+    if (!is_copied) {
+        listing_unref(l);
+        return NULL;
+    }
+    qsort(l->names, l->count, sizeof(char *), compare_names);
+    return l;
+}
+
+struct listing *listing_ref(struct listing *l)
+{
+    l->refs++;
+    return l;
+}
+
+void listing_unref(struct listing *l)
+{
+    if (!l || --l->refs > 0) {
+        return;
+    }
+    for (size_t i = 0; l->names && i < l->count; i++) {
+        free(l->names[i]);
+    }
+    free(l->names);
+    free(l);
+}
+
+size_t listing_index(const struct listing *l, const char *name)
+{
+    size_t low = 0;
+    size_t high = l->count;
+    while (low < high) {
+        size_t mid = low + (high - low) / 2;
+        if (strcmp(l->names[mid], name) < 0) {
+            low = mid + 1;
+        } else {
+            high = mid;
+        }
+    }
+    return low;
+}
+
+bool listing_has(const struct listing *l, const char *name)
+{
+    size_t i = listing_index(l, name);
+    return i < l->count && strcmp(l->names[i], name) == 0;
+}
+
+bool listing_is_equal(const struct listing *a, const struct listing *b)
+{
+    bool is_equal = a->count == b->count;
+    for (size_t i = 0; is_equal && i < a->count; i++) {
+        is_equal = strcmp(a->names[i], b->names[i]) == 0;
+    }
+    return is_equal;
+}
+
+/* False without memory. */
+static bool make_private(struct listing **l)
+{
+    if ((*l)->refs == 1) {
+        return true;
+    }
+    struct listing *copy = listing_new((const char *const *)(*l)->names, (*l)->count);
+    if (copy) {
+        listing_unref(*l);
+        *l = copy;
+    }
+    return copy != NULL;
+}
+
+/* Room for one more; false without memory. */
+static bool grow(struct listing *l)
+{
+    if (l->count < l->cap) {
+        return true;
+    }
+    size_t cap = l->cap * 2 + 8;
+    char **names = try_realloc(l->names, cap * sizeof(char *));
+    if (names) {
+        l->names = names;
+        l->cap = cap;
+    }
+    return names != NULL;
+}
+
+bool listing_add(struct listing **l, const char *name)
+{
+    if (listing_has(*l, name) || lock_name_is_hidden(name)) {
+        return true;
+    }
+    char *copy = try_strndup(name, strlen(name));
+    if (!copy || !make_private(l) || !grow(*l)) {
+        free(copy);
+        return false;
+    }
+    struct listing *own = *l;
+    size_t i = listing_index(own, name);
+    memmove(own->names + i + 1, own->names + i, (own->count - i) * sizeof(char *));
+    own->names[i] = copy;
+    own->count++;
+    return true;
+}
+
+bool listing_remove(struct listing **l, const char *name)
+{
+    if (!listing_has(*l, name)) {
+        return true;
+    }
+    if (!make_private(l)) {
+        return false;
+    }
+    struct listing *own = *l;
+    size_t i = listing_index(own, name);
+    free(own->names[i]);
+    own->count--;
+    memmove(own->names + i, own->names + i + 1, (own->count - i) * sizeof(char *));
+    return true;
+}
+
+void listing_diff(const struct listing *old, const struct listing *now,
+                  void (*on_removed)(void *arg, const char *name),
+                  void (*on_added)(void *arg, const char *name), void *arg)
+{
+    size_t i = 0;
+    size_t j = 0;
+    while (i < old->count || j < now->count) {
+        int order = i == old->count   ? 1
+                    : j == now->count ? -1
+                                      : strcmp(old->names[i], now->names[j]);
+        if (order < 0) {
+            on_removed(arg, old->names[i++]);
+        } else if (order > 0) {
+            on_added(arg, now->names[j++]);
+        } else {
+            i++;
+            j++;
+        }
+    }
+}

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/tree/times.h"
+
+#include <stdlib.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/base/number.h"
+
+#define SET_FOR_NEXT (-1)
+
+enum { JUST_MS = 2000 };
+
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+int64_t times_to_ms(const struct timespec *t)
+{
+    return (int64_t)t->tv_sec * 1000 + t->tv_nsec / 1000000;
+}
+
+struct timespec times_from_ms(int64_t ms)
+{
+    int64_t rest = (ms % 1000 + 1000) % 1000; /* before 1970, too */
+    struct timespec t = { .tv_sec = (ms - rest) / 1000, .tv_nsec = rest * 1000000 };
+    return t;
+}
+
+static struct times *need(struct inode *inode)
+{
+    if (!inode->times) {
+        inode->times = xcalloc(1, sizeof(*inode->times));
+    }
+    return inode->times;
+}
+
+bool times_is_set(const struct inode *inode)
+{
+    const struct times *own = inode->times;
+    return own && own->is_set &&
+           own->set_mzxid == (inode->stat_known ? inode->stat.mzxid : SET_FOR_NEXT);
+}
+
+/* Unless one was set. */
+static int64_t real_mtime(const struct inode *inode)
+{
+    return later(inode->stat.mtime, inode->times ? inode->times->entries_ms : 0);
+}
+
+static int64_t real_ctime(const struct inode *inode)
+{
+    int64_t attr_ms = inode->times ? inode->times->attr_ms : 0;
+    return later(later(real_mtime(inode), inode->stat.ctime), attr_ms);
+}
+
+/* ---- beyond the inode's life ------------------------------------------------------------------------------- */
+
+static struct times *from_link(struct hlink *l)
+{
+    return (struct times *)((char *)l - offsetof(struct times, by_znode));
+}
+
+static uint64_t znode_of(const struct inode_table *t, const struct inode *inode)
+{
+    return number_of_znode(number_walk(t->root_hash, inode->path), inode->stat.czxid);
+}
+
+void times_attach(struct inode_table *t, struct inode *inode)
+{
+    if (inode->times && inode->times->set_mzxid == SET_FOR_NEXT) {
+        inode->times->set_mzxid = inode->stat.mzxid;
+    }
+    if (inode->dead && inode->number) {
+        return; /* who has it open still knows it by that number */
+    }
+    if (!inode_is_znode(inode)) {
+        inode->number = number_of_node(inode->ino, t->seed); /* until it is stored */
+        return;
+    }
+    if (number_is_znode(inode->number)) {
+        return;
+    }
+    uint64_t znode = inode->number = znode_of(t, inode);
+    for (struct hlink *l = htable_first(&t->times, znode); l; l = hlink_next(l, znode)) {
+        if (!inode->times && from_link(l)->znode == znode) {
+            htable_remove(&t->times, l);
+            inode->times = from_link(l);
+            inode->number = inode->times->number;
+            return;
+        }
+    }
+}
+
+void times_detach(struct inode_table *t, struct inode *inode)
+{
+    struct times *own = inode->times;
+    if (!own) {
+        return;
+    }
+    inode->times = NULL;
+    uint64_t znode = znode_of(t, inode);
+    bool has_news = own->has_moved || own->attr_ms || inode->number != znode;
+    bool has_room = t->times.count < TIMES_KEPT_MAX;
+    if (inode->dead || !inode->stat_known || !has_news || !has_room) {
+        free(own);
+        return;
+    }
+    own->znode = znode;
+    own->number = inode->number;
+    htable_insert(&t->times, &own->by_znode, znode);
+}
+
+uint64_t times_find_number(const struct inode_table *t, const char *path, int64_t czxid)
+{
+    uint64_t znode = number_of_znode(number_walk(t->root_hash, path), czxid);
+    for (struct hlink *l = htable_first(&t->times, znode); l; l = hlink_next(l, znode)) {
+        if (from_link(l)->znode == znode) {
+            return from_link(l)->number;
+        }
+    }
+    return znode;
+}
+
+static void free_one(struct hlink *l, void *arg)
+{
+    (void)arg;
+    free(from_link(l));
+}
+
+void times_fini(struct inode_table *t)
+{
+    htable_drain(&t->times, free_one, NULL);
+    htable_fini(&t->times);
+}
+
+/* ---- what happens to them ----------------------------------------------------------------------------------- */
+
+void times_entries_changed(struct inode *dir, int64_t now_ms)
+{
+    struct times *own = need(dir);
+    own->entries_ms = later(now_ms, real_mtime(dir) + 1);
+    own->has_moved = true;
+    own->is_set = false;
+}
+
+void times_names_read(struct inode *dir, int64_t pzxid, bool are_compared, int64_t now_ms)
+{
+    struct times *own = dir->times;
+    if (own && own->entries_zxid && pzxid > own->entries_zxid && !are_compared) {
+        times_entries_changed(dir, now_ms);
+    }
+    if (own) {
+        own->entries_zxid = pzxid;
+    }
+}
+
+void times_entry_read(struct inode *dir, int64_t ctime_ms)
+{
+    bool is_shown = cover_is_armed(dir->cover) || (dir->times && dir->times->has_moved);
+    if (!is_shown && ctime_ms > real_mtime(dir)) {
+        need(dir)->entries_ms = ctime_ms;
+    }
+}
+
+void times_attr_changed(struct inode *inode, int64_t now_ms)
+{
+    need(inode)->attr_ms = later(now_ms, real_ctime(inode) + 1);
+}
+
+void times_data_changed(struct inode *inode)
+{
+    if (inode->times) {
+        inode->times->is_set = false;
+    }
+}
+
+/* A file that was in memory until now, and has no time but that of its writing, takes the znode's. */
+static bool is_just_stored(const struct inode *inode, int64_t now_ms)
+{
+    return !number_is_znode(inode->number) && !times_is_set(inode) &&
+           llabs(inode->stat.mtime - now_ms) < JUST_MS;
+}
+
+/* The times that are shown become those that were set. */
+static struct times *set_shown(struct inode *inode)
+{
+    struct times *own = need(inode);
+    if (!times_is_set(inode)) {
+        own->mtime = own->atime = times_from_ms(real_mtime(inode));
+    }
+    own->is_set = true;
+    return own;
+}
+
+void times_keep_shown(struct inode *inode, int64_t now_ms)
+{
+    if (is_just_stored(inode, now_ms)) {
+        return;
+    }
+    struct times *own = set_shown(inode);
+    own->set_mzxid = SET_FOR_NEXT;
+    times_attr_changed(inode, now_ms);
+    own->entries_ms = own->entries_zxid = 0;
+    own->has_moved = false;
+}
+
+bool times_set(const struct inode_table *t, struct inode *inode, const struct timespec *atime,
+               const struct timespec *mtime, int64_t now_ms)
+{
+    if (t->times.count >= TIMES_KEPT_MAX) {
+        return false;
+    }
+    struct times *own = set_shown(inode);
+    own->mtime = mtime ? *mtime : own->mtime;
+    own->atime = atime ? *atime : own->atime;
+    own->set_mzxid = inode->stat_known ? inode->stat.mzxid : SET_FOR_NEXT;
+    times_attr_changed(inode, now_ms);
+    return true;
+}
+
+void times_show(const struct inode *inode, struct stat *out)
+{
+    struct timespec real = times_from_ms(real_mtime(inode));
+    out->st_ctim = times_from_ms(real_ctime(inode));
+    out->st_mtim = times_is_set(inode) ? inode->times->mtime : real;
+    out->st_atim = times_is_set(inode) ? inode->times->atime : real;
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/shell/descriptor.h"
+
+#include <dirent.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+
+#include "common/process.h"
+
+/* A process with more descriptors is not searched to the end. */
+enum { SEARCHED_MAX = 4096 };
+
+enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
+
+/* The system calls whose first argument is the descriptor: which one is the offset, if any, and whether they read. */
+static const struct call {
+    long number;
+    int offset_arg;
+    bool is_asking;
+} calls[] = {
+    { SYS_read, NO_ARG, false },      { SYS_readv, NO_ARG, false }, { SYS_pread64, 3, false },
+    { SYS_preadv, 3, false },         { SYS_lseek, NO_ARG, true },  { SYS_fstat, NO_ARG, true },
+    { SYS_newfstatat, NO_ARG, true }, { SYS_statx, NO_ARG, true },
+};
+
+/* No file has this number. */
+enum { ANY_FILE = 0 };
+
+/* The offset of this descriptor, if it is one of the file. */
+static int64_t offset_of(pid_t thread, int fd, uint64_t st_ino)
+{
+    char file[32];
+    char text[512];
+    long long pos = 0;
+    unsigned long long ino = 0;
+    snprintf(file, sizeof(file), "fdinfo/%d", fd);
+    const char *ino_line =
+        process_read(thread, file, text, sizeof(text)) ? strstr(text, "\nino:") : NULL;
+    bool is_it = ino_line && sscanf(text, "pos: %lld", &pos) == 1 &&
+                 sscanf(ino_line, "\nino: %llu", &ino) == 1 &&
+                 (ino == st_ino || st_ino == ANY_FILE);
+    return is_it ? pos : NOT_OPEN;
+}
+
+/* By the system call that the thread is in. */
+static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
+{
+    struct descriptor d = { NOT_OPEN, false };
+    char text[256];
+    long number = 0;
+    unsigned long args[CALL_ARGS];
+    if (!process_read(thread, "syscall", text, sizeof(text)) ||
+        sscanf(text, "%ld %lx %lx %lx %lx %lx %lx", &number, &args[0], &args[1], &args[2], &args[3],
+               &args[4], &args[5]) != 1 + CALL_ARGS) {
+        return d;
+    }
+    for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
+        if (calls[i].number == number) {
+            int offset_arg = calls[i].offset_arg;
+            d.offset = offset_of(thread, (int)args[0], st_ino);
+            d.offset =
+                d.offset != NOT_OPEN && offset_arg != NO_ARG ? (int64_t)args[offset_arg] : d.offset;
+            d.is_asking = calls[i].is_asking;
+        }
+    }
+    return d;
+}
+
+static int64_t offset_of_last(pid_t thread, uint64_t st_ino)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/fdinfo", (int)thread);
+    DIR *dir = opendir(path);
+    int64_t found = NOT_OPEN;
+    const struct dirent *entry = NULL;
+    for (int i = 0; dir && i < SEARCHED_MAX && (entry = readdir(dir)) != NULL; i++) {
+        int64_t offset = entry->d_name[0] == '.'
+                             ? NOT_OPEN
+                             : offset_of(thread, (int)strtol(entry->d_name, NULL, 10), st_ino);
+        found = offset == NOT_OPEN ? found : offset; /* they come by number */
+    }
+    if (dir) {
+        closedir(dir);
+    }
+    return found;
+}
+
+struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it)
+{
+    struct descriptor d = { NOT_OPEN, false };
+    if (thread > 0) {
+        d = find_by_call(thread, is_asked_by_it ? ANY_FILE : st_ino);
+        d.offset = d.offset == NOT_OPEN ? offset_of_last(thread, st_ino) : d.offset;
+    }
+    return d;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_SHELL_DESCRIPTOR_H
+#define FUSEFS_SHELL_DESCRIPTOR_H
+
+/*
+ * Where a process stands in a file that it has open. Who reads through the kernel's page cache does not tell the file
+ * system, but proc(5) does, while he waits for an answer. Only asked for when the file has changed under a reader. Any
+ * thread, without a lock.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct descriptor {
+    int64_t offset; /* -1: the file is not open there, or that cannot be seen from here */
+    bool is_asking; /* only for the size, by fstat or lseek: nothing is read yet */
+};
+
+/* The descriptor of the file with this st_ino that the thread's system call is about, or else the one that its process has
+ * opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
+struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers the core's questions about processes, by proc(5). That may take a while, and wait for the process. */
+#include "common/process.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/shell/caller.h"
+#include "fusefs/shell/closes.h"
+#include "fusefs/shell/descriptor.h"
+#include "fusefs/shell/replacer.h"
+#include "fusefs/shell/shell.h"
+
+static int64_t find_offset(struct peek *p)
+{
+    struct descriptor d = descriptor_find(p->thread, p->st_ino, p->by_descriptor);
+    p->only_asks = d.is_asking;
+    return d.offset;
+}
+
+static bool is_of_opener(const struct peek *p)
+{
+    return process_of_thread(p->thread) == process_of_thread(p->opener);
+}
+
+static int64_t find(struct fusefs *fs, struct peek *p, const char *path)
+{
+    switch (p->kind) {
+    case PEEK_WISH:
+        return caller_look(p->thread);
+    case PEEK_PROCESS:
+        return process_of_thread(p->thread);
+    case PEEK_REPLACER:
+        return replacer_started_ms(fs->options.replacers, p->thread);
+    case PEEK_OFFSET:
+        return find_offset(p);
+    case PEEK_IS_ALIVE:
+        return process_is_alive(p->thread);
+    case PEEK_IS_BUSY:
+        return process_is_busy(p->thread);
+    case PEEK_IS_UMOUNT:
+        return process_is_named(p->thread, "umount");
+    case PEEK_ONLY_READS:
+        return caller_only_reads(p->thread);
+    case PEEK_CANNOT_WATCH:
+        return caller_only_reads(p->thread) && !process_has_open(p->thread, "inotify");
+    case PEEK_HAS_OPEN:
+        return process_has_open(p->thread, path);
+    case PEEK_SHARES_FILE:
+        return is_of_opener(p) || process_has_open(p->thread, path);
+    case PEEK_CLOSES_LAST:
+        /* Who has the file from a shell closes it, too, and the shell goes on with it. */
+        return is_of_opener(p) && process_has_closed(p->thread, path);
+    default:
+        closes_wait(&fs->closes);
+        return 0;
+    }
+}
+
+void peek_answer(struct fusefs *fs, struct peek *p, const char *path)
+{
+    p->found = find(fs, p, path);
+}

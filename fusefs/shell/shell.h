@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_SHELL_SHELL_H
+#define FUSEFS_SHELL_SHELL_H
+
+/*
+ * The shell around the core (fusefs/core/mount.h): it makes events of what happens, takes the core's step under the only lock,
+ * and carries the moves out without it. It decides nothing about files. Private to this folder and fusefs.c.
+ *
+ *      thread          its events                                            file
+ *      FUSE workers    operations of the kernel; they never wait             kernel.c
+ *      zkc I/O         answers, watches, the session's state                 ensemble.c
+ *      zkc keeper      times that have come, deadlines, signals              ensemble.c
+ *      teller          notices for the kernel, events through the helper     teller.c
+ */
+#include <limits.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/options/options.h"
+#include "fusefs/shell/closes.h"
+#include "fusefs/zkc/zkc.h"
+
+struct buf;
+struct core;
+struct event_helper;
+struct report;
+struct zkc;
+
+/* Of the event helper, which was started again: whatever ends it may end the next one, too. */
+struct revivals {
+    int64_t since_ms; /* monotonic */
+    int count;        /* since then */
+};
+
+struct fusefs {
+    struct fusefs_options options; /* owned copy */
+    char host[HOST_NAME_MAX + 1];
+
+    pthread_mutex_t lock;
+    struct core *core;          /* by lock */
+    atomic_uint_fast64_t steps; /* taken so far */
+    struct list asks;           /* by lock: struct ask, of all steps in their order, not sent yet */
+    bool is_sending;            /* by lock: a thread is sending them */
+    int64_t tell_ms;            /* by lock: mount_moves.tell_ms of the last step */
+    bool is_teller_done;        /* by lock: it is to end */
+    pthread_cond_t teller_wake; /* one of those two has changed */
+    bool is_settled;            /* by lock: MOVE_SETTLED has come */
+    pthread_cond_t settled_wake; /* ... just now */
+
+    struct zkc *zkc;
+    struct fuse_session *se; /* NULL until mounted */
+    char *mountpoint;        /* owned */
+    struct closes closes;
+    atomic_uint notices[MOUNT_NOTICE_COUNTS]; /* see mount_time */
+    atomic_bool init_answered;                /* see session_io.h */
+
+    pthread_t teller;
+    bool teller_runs;
+    struct event_helper *helper;
+    atomic_int helper_pid;    /* 0: none; its requests are told by it from everybody else's */
+    struct revivals revivals; /* the teller's */
+
+    int stop_fd; /* eventfd, readable when serving is to end */
+    atomic_bool stopping;
+};
+
+/* step.c: fills in the time and the session's state, takes the step, and carries out its moves. Any thread, without the lock. */
+void shell_step(struct fusefs *fs, struct mount_event *ev);
+
+/* kernel.c: fills in libfuse's operations, each of which is a step. The session's userdata has to be the struct fusefs. */
+void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
+/* kernel.c: has a signal to the caller of the request, which cannot be answered meanwhile, become MOUNT_ON_SIGNAL of this id. */
+void kernel_listen(fuse_req_t req, uint64_t id);
+/* kernel.c: carries out a move that answers the kernel or tells it something. 0 or -errno. */
+int kernel_carry_out(struct fusefs *fs, const struct move *m);
+
+/* ensemble.c: returns zkc's callbacks, each of which is a step. */
+struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
+/* ensemble.c: sends all asks that wait, unless another thread is doing that. */
+void ensemble_send(struct fusefs *fs);
+
+/* teller.c: starts the thread; 0 or -errno. */
+int teller_start(struct fusefs *fs);
+/* teller.c: ends it, behind the notice at hand. */
+void teller_stop(struct fusefs *fs);
+/* teller.c: carries out MOVE_RAISE. 0 or -errno, as event_helper_raise. */
+int teller_raise(struct fusefs *fs, const struct move *m);
+
+/* peek.c: fills in the answer of MOVE_PEEK, whose text is path. */
+void peek_answer(struct fusefs *fs, struct peek *p, const char *path);
+
+/* report.c: appends the text of a control file. */
+void report_print(struct zkc *zkc, const struct report *report, struct buf *out);
+
+#endif

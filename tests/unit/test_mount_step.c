@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/mount_world.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+/* The core by its events and moves alone. */
+
+static const struct Stat root_stat = { .czxid = 1, .mzxid = 1, .pzxid = 5, .numChildren = 1 };
+static const struct Stat old = { .czxid = 5,
+                                 .mzxid = 7,
+                                 .pzxid = 5,
+                                 .version = 2,
+                                 .dataLength = 8 };
+static const struct Stat made = { .czxid = 9,
+                                  .mzxid = 9,
+                                  .pzxid = 9,
+                                  .ephemeralOwner = 1,
+                                  .dataLength = 1 };
+static uint64_t file; /* node id of /f, which has "old text" */
+
+static uint64_t look_up(uint64_t dir, const char *name)
+{
+    call((struct op){ .kind = OP_LOOKUP, .ino = dir, .name = name });
+    assert_int_equal(reply, 0);
+    return replied.entry.ino;
+}
+
+/* The root is armed, and all is known of /f. */
+static int set_up(void **state)
+{
+    world_begin(state);
+    call((struct op){ .kind = OP_GETATTR, .ino = FUSE_ROOT_ID });
+    answer_acl("acl /", &root_stat);
+    answer_data("data /", &root_stat, NULL);
+    answer_names("names /", &root_stat, "f");
+    answer_stat("stat /f", &old);
+    answer_acl("acl /f", &old);
+    answer_names("names /f", &old, "");
+    call((struct op){ .kind = OP_GETATTR, .ino = FUSE_ROOT_ID });
+    answer_acl("acl /", &root_stat);
+    file = look_up(FUSE_ROOT_ID, "f");
+    return 0;
+}
+
+/* Returns what goes with operations on the open file. */
+static struct fuse_file_info open_file(int flags)
+{
+    call((struct op){ .kind = OP_OPEN, .ino = file, .has_file = true, .file.flags = flags });
+    if (reply == NO_REPLY) {
+        answer_data("data /f", &old, "old text");
+    }
+    assert_int_equal(reply, 0);
+    return replied.file;
+}
+
+static void call_on(enum op_kind kind, uint64_t ino, struct fuse_file_info fi, const char *bytes)
+{
+    call((struct op){ .kind = kind,
+                      .ino = ino,
+                      .has_file = true,
+                      .file = fi,
+                      .bytes = bytes,
+                      .size = bytes ? strlen(bytes) : 100 });
+}
+
+/* Returns the open file; *ino is its node id. */
+static struct fuse_file_info create(uint64_t dir, const char *name, uint64_t *ino)
+{
+    call((struct op){ .kind = OP_CREATE,
+                      .ino = dir,
+                      .name = name,
+                      .flags = 0644,
+                      .has_file = true,
+                      .file.flags = O_WRONLY | O_CREAT | O_TRUNC });
+    assert_int_equal(reply, 0);
+    *ino = replied.entry.ino;
+    return replied.file;
+}
+
+/* The caller of the one request that waits has had a signal, and is looked at. */
+static void signal_caller(enum caller wish)
+{
+    const struct request *r = list_entry(core->requests.waiting.next, struct request, link);
+    peeked[PEEK_WISH] = wish;
+    tell((struct mount_event){ .kind = MOUNT_ON_SIGNAL, .id = r->id });
+    pass_time();
+}
+
+static void test_what_is_cached_takes_one_step_and_one_move(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = open_file(O_RDONLY);
+    static const enum op_kind kinds[] = { OP_LOOKUP, OP_GETATTR, OP_OPEN, OP_READ, OP_RELEASE };
+    close_step();
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        const struct op op = { .kind = kinds[i],
+                               .req = replied.req,
+                               .ino = i == 0 ? FUSE_ROOT_ID : file,
+                               .name = "f",
+                               .has_file = true,
+                               .file = fi,
+                               .size = 100 };
+        struct mount_moves moves;
+        mount_step(core,
+                   &(struct mount_event){
+                       .kind = MOUNT_ON_OP, .now = core->now, .state = session, .op = &op },
+                   &moves);
+        assert_int_equal(moves.count, 1);
+        assert_ptr_equal(moves.all[0].req, op.req);
+        assert_int_not_equal(moves.all[0].report, REPORT_ALWAYS);
+        assert_int_equal(moves.waiting_id, 0);
+        mount_moves_fini(&moves);
+    }
+    reopen_step();
+}
+
+static void test_what_the_kernel_does_not_take_is_given_back(void **state)
+{
+    (void)state;
+    const struct inode *inode = core_find_path(core, "/f");
+    reply_failure = -ENOENT;
+    look_up(FUSE_ROOT_ID, "f");
+    open_file(O_WRONLY);
+    assert_int_equal(inode->nlookup, 1);
+    assert_true(list_is_empty(&inode->handles));
+}
+
+/* The kernel takes over the answer to the chmod by which the helper raises ATTRIB, whatever it has heard since. */
+static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
+{
+    (void)state;
+    const struct Stat longer = {
+        .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 13
+    };
+    const struct fuse_file_info fi = open_file(O_RDONLY);
+    assert_false(fi.direct_io);
+    call_on(OP_READ, file, fi, NULL);
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
+    answer_data("data /f", &longer, "a longer text");
+
+    call((struct op){
+        .kind = OP_SETATTR, .ino = file, .is_helper = true, .flags = FUSE_SET_ATTR_MODE });
+    assert_int_equal(replied.entry.attr.st_size, old.dataLength);
+    assert_true(replied.entry.attr_timeout == 0);
+}
+
+/* ---- signals ------------------------------------------------------------------------------------------------------- */
+
+static void test_a_signal_does_not_end_a_close(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = open_file(O_WRONLY | O_APPEND);
+    call_on(OP_WRITE, file, fi, "more");
+    call_on(OP_FLUSH, file, fi, NULL);
+    signal_caller(CALLER_WAITS);
+    now_ms += 60000;
+    pass_time();
+    assert_int_equal(reply, NO_REPLY);
+    answer_data("data /f", &old, "old text");
+    answer_rc("set /f", ZBADARGUMENTS);
+    assert_int_equal(reply, EINVAL);
+}
+
+static void test_a_change_that_waits_for_a_server_is_called_back(void **state)
+{
+    (void)state;
+    call((struct op){ .kind = OP_MKDIR, .ino = FUSE_ROOT_ID, .name = "d" });
+    struct ask *create = next_question();
+    signal_caller(CALLER_DIES);
+    struct ask *withdraw = list_entry(questions.prev, struct ask, link);
+    assert_int_equal(withdraw->kind, ASK_WITHDRAW);
+    assert_int_equal(withdraw->id, create->id);
+    answer_ask(withdraw, &(struct zkc_result){ .rc = ZOK });
+    assert_int_equal(reply, NO_REPLY); /* it may have been sent */
+    answer_rc("create /d", ZKC_WITHDRAWN);
+    assert_int_equal(reply, EINTR);
+}
+
+static void test_a_change_that_may_have_been_done_is_not_called_back(void **state)
+{
+    (void)state;
+    call((struct op){ .kind = OP_MKDIR, .ino = FUSE_ROOT_ID, .name = "d" });
+    answer_rc("create /d", ZCONNECTIONLOSS);
+    answer_rc("stat /d", ZNONODE);
+    now_ms += 60000;
+    signal_caller(CALLER_ASKS);
+    assert_int_equal(reply, NO_REPLY);
+    answer_rc("create /d", ZNOAUTH);
+    assert_int_equal(reply, EACCES);
+}
+
+static void test_who_is_told_that_nothing_is_changed_changes_nothing(void **state)
+{
+    (void)state;
+    call((struct op){
+        .kind = OP_SETATTR, .ino = file, .flags = FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_MTIME_NOW });
+    signal_caller(CALLER_DIES);
+    assert_int_equal(reply, EINTR);
+    answer_data("data /f", &old, "old text");
+    assert_int_equal(next_question()->refusal, ZKC_WITHDRAWN);
+    answer_ask(next_question(), &(struct zkc_result){ .rc = ZKC_WITHDRAWN });
+}
+
+/* ---- births -------------------------------------------------------------------------------------------------------- */
+
+/* The shell has closed a duplicate of the descriptor, and the command has written only a part so far. */
+static void test_a_part_of_a_new_file_is_not_its_first_value(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
+    peeked[PEEK_HAS_OPEN] = true;
+    call_on(OP_FLUSH, ino, fi, NULL);
+    assert_int_equal(reply, 0);
+    call_on(OP_WRITE, ino, fi, "the first half");
+    pass_time();
+    pass_time();
+    assert_int_equal(next_question()->len, 0);
+    answer_rc("create /n", ZNOAUTH);
+}
+
+/* Two threads write at once. Until there is a znode, the handle stands for the directory. */
+static void test_a_second_write_waits_for_the_znode_of_the_first(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct fuse_file_info fi =
+        create(look_up(look_up(FUSE_ROOT_ID, ".zk"), "service"), "s", &ino);
+    call_on(OP_WRITE, ino, fi, "1");
+    call_on(OP_WRITE, ino, fi, "2");
+    answer("create /s", &(struct zkc_result){ .rc = ZOK, .name = "/s", .stat = &made });
+    answer_data("data /s", &made, "1");
+    while (notify_due_ms(core) != INT64_MAX) {
+        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
+    }
+    assert_memory_equal(next_question()->data, "2", 1);
+    answer_rc("set /s", ZBADARGUMENTS);
+    assert_int_equal(reply, EINVAL);
+}
+
+/* ---- the end ------------------------------------------------------------------------------------------------------- */
+
+/* install has deleted /f, and is expected to make it again. */
+static void put_away(void)
+{
+    static const struct zoo_op_result would_do[] = { { .err = ZOK },
+                                                     { .err = ZOK },
+                                                     { .err = ZNONODE } };
+    peeked[PEEK_REPLACER] = now_ms;
+    peeked[PEEK_IS_ALIVE] = true;
+    call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    answer("multi /f", &(struct zkc_result){ .rc = ZNONODE, .results = would_do });
+    assert_int_equal(reply, 0);
+    pass_time();
+    expect_silence();
+}
+
+static void test_umount_waits_for_what_is_put_off(void **state)
+{
+    (void)state;
+    put_away();
+    call((struct op){ .kind = OP_STATFS, .ino = FUSE_ROOT_ID });
+    assert_int_equal(reply, 0); /* df does not */
+
+    peeked[PEEK_IS_UMOUNT] = true;
+    call((struct op){ .kind = OP_STATFS, .ino = FUSE_ROOT_ID });
+    answer_stat("stat /f", &old);
+    assert_int_equal(reply, NO_REPLY);
+    answer_rc("multi /f", ZOK);
+    assert_int_equal(reply, 0);
+}
+
+static void test_umount_does_not_wait_for_a_server(void **state)
+{
+    (void)state;
+    put_away();
+    set_connected(false);
+    peeked[PEEK_IS_UMOUNT] = true;
+    call((struct op){ .kind = OP_STATFS, .ino = FUSE_ROOT_ID });
+    assert_int_equal(reply, 0);
+}
+
+static void test_a_mount_that_stops_is_settled_when_all_is_stored(void **state)
+{
+    (void)state;
+    put_away();
+    tell((struct mount_event){ .kind = MOUNT_ON_STOP });
+    answer_stat("stat /f", &old);
+    assert_false(is_settled);
+    answer_rc("multi /f", ZOK);
+    assert_true(is_settled);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
+    const struct CMUnitTest tests[] = {
+        TEST(test_what_is_cached_takes_one_step_and_one_move),
+        TEST(test_what_the_kernel_does_not_take_is_given_back),
+        TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
+        TEST(test_a_signal_does_not_end_a_close),
+        TEST(test_a_change_that_waits_for_a_server_is_called_back),
+        TEST(test_a_change_that_may_have_been_done_is_not_called_back),
+        TEST(test_who_is_told_that_nothing_is_changed_changes_nothing),
+        TEST(test_a_part_of_a_new_file_is_not_its_first_value),
+        TEST(test_a_second_write_waits_for_the_znode_of_the_first),
+        TEST(test_umount_waits_for_what_is_put_off),
+        TEST(test_umount_does_not_wait_for_a_server),
+        TEST(test_a_mount_that_stops_is_settled_when_all_is_stored),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
