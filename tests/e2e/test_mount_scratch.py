@@ -8,6 +8,7 @@ import re
 import select
 import shutil
 import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -530,6 +531,28 @@ def test_copy_is_for_no_more_eyes_than_the_original(bench, mount, zk, tool):
     bench.sh(f"{tool} secret secret~", cwd=mount.path)
     wait_for("it is stored", lambda: zk.exists("/secret~"))
     assert zk.get_acls("/secret~")[0] == acl and mount.read("secret~") == b"1"
+
+
+@pytest.mark.parametrize("names", [("secret", "other.tmp"), ("secret", "secret~", "public"), ("secret", "a.tmp", "b.tmp")])
+def test_file_keeps_its_acl_on_its_way_through_scratch_names(mount, zk, names):
+    """Also when another file takes its place, as an editor's does."""
+    acl = [make_acl("ip", "127.0.0.1", all=True)]
+    zk.create("/secret", b"1", acl=acl)
+    mount.shows("secret")
+    for old, new in zip(names, names[1:]):
+        os.rename(mount / old, mount / new)
+    shown = os.getxattr(mount / names[-1], "user.zk.acl")
+    mount.write("secret", b"2")
+    wait_for("it is stored", lambda: zk.exists("/" + names[-1]))
+    assert zk.get_acls("/" + names[-1])[0] == acl and zk.get("/" + names[-1])[0] == b"1"
+    assert shown.split() == [b"ip:127.0.0.1:cdrwa"]
+
+
+def test_acl_that_is_set_on_a_file_renamed_away_counts(bench, config, zk):
+    script = "import os; os.rename('app.conf', 'app.conf~'); os.setxattr('app.conf~', 'user.zk.acl', b'ip:127.0.0.1:cdrwa')"
+    bench.run([sys.executable, "-c", script], cwd=config.folder)
+    wait_for("it is renamed", lambda: zk.get_children("/etc") == ["app.conf~"])
+    assert zk.get_acls("/etc/app.conf~")[0] == [make_acl("ip", "127.0.0.1", all=True)]
 
 
 def test_what_would_not_fit_a_request_is_refused_when_it_is_written(mount):

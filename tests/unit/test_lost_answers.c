@@ -419,13 +419,14 @@ static void test_rename_of_which_nobody_knows(void **state)
 static void start_away(void)
 {
     rename_f("f~", 0);
+    answer_acl("acl /f", &old);
     answer_data("data /f", &old, "old");
     answer_rc("names /f~", ZNONODE);
     answer_rc("data /f~", ZNONODE);
     answer_rc("acl /f~", ZNONODE);
     assert_int_equal(reply, 0);
     pass_time(); /* its process has ended */
-    answer_acl("acl /f", &old);
+    answer_stat("stat /f", &old);
     answer_rc("multi /f~", ZCONNECTIONLOSS);
 }
 

@@ -239,6 +239,59 @@ static void test_a_second_write_waits_for_the_znode_of_the_first(void **state)
     assert_int_equal(reply, EINVAL);
 }
 
+/* ---- put-off renames ----------------------------------------------------------------------------------------------- */
+
+/* mv has renamed /f to /f~, and ended. The mount looks at /f before it does the same. */
+static void rename_away(void)
+{
+    call((struct op){ .kind = OP_RENAME,
+                      .ino = FUSE_ROOT_ID,
+                      .name = "f",
+                      .new_dir = FUSE_ROOT_ID,
+                      .new_name = "f~" });
+    answer_acl("acl /f", &old);
+    answer_data("data /f", &old, "old text");
+    answer_rc("names /f~", ZNONODE);
+    answer_rc("data /f~", ZNONODE);
+    answer_rc("acl /f~", ZNONODE);
+    assert_int_equal(reply, 0);
+    now_ms += 5000;
+    pass_time();
+}
+
+static void test_an_acl_that_is_set_while_the_rename_is_sent_follows_it(void **state)
+{
+    (void)state;
+    static const char acl[] = "ip:127.0.0.1:r";
+    rename_away();
+    answer_stat("stat /f", &old);
+    call((struct op){ .kind = OP_SETXATTR,
+                      .ino = file,
+                      .name = "user.zk.acl",
+                      .bytes = acl,
+                      .size = strlen(acl) });
+    assert_int_equal(reply, 0);
+    answer_rc("multi /f~", ZOK);
+    answer_acl("acl /f~", &made);
+    assert_string_equal(text_of(next_question()), "set acl /f~");
+    assert_string_equal(next_question()->acl->data[0].id.id, "127.0.0.1");
+    close_session();
+}
+
+static void test_a_put_off_rename_spares_a_znode_that_was_made_anew(void **state)
+{
+    (void)state;
+    struct Stat other = old;
+    other.czxid = other.mzxid = 20;
+    rename_away();
+    answer_stat("stat /f", &other);
+    assert_true(list_is_empty(&core->aways.all));
+    list_for_each (l, &questions) {
+        assert_int_not_equal(list_entry(l, struct ask, link)->kind, ASK_MULTI);
+    }
+    close_session();
+}
+
 /* ---- the end ------------------------------------------------------------------------------------------------------- */
 
 /* install has deleted /f, and is expected to make it again. */
@@ -305,6 +358,8 @@ int main(void)
         TEST(test_who_is_told_that_nothing_is_changed_changes_nothing),
         TEST(test_a_part_of_a_new_file_is_not_its_first_value),
         TEST(test_a_second_write_waits_for_the_znode_of_the_first),
+        TEST(test_an_acl_that_is_set_while_the_rename_is_sent_follows_it),
+        TEST(test_a_put_off_rename_spares_a_znode_that_was_made_anew),
         TEST(test_umount_waits_for_what_is_put_off),
         TEST(test_umount_does_not_wait_for_a_server),
         TEST(test_a_mount_that_stops_is_settled_when_all_is_stored),

@@ -148,7 +148,7 @@ static void acl_flush(struct request *r, struct handle *h)
     if (f) {
         h->is_dirty = false;
         f->handle = handle_ref(h);
-        commit_acl(&f->r, inode_owner(h->inode), &acl, true, on_acl_committed, f);
+        commit_acl(f->r.core, inode_owner(h->inode), &acl, true, &f->r, on_acl_committed, f);
     }
     acl_free(&acl);
 }

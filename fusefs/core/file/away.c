@@ -17,14 +17,10 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/chores.h"
-#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
-#include "fusefs/core/read/fetch.h"
-#include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
-#include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
@@ -47,7 +43,7 @@ struct away {
     bool is_settling;          /* the multi is on its way */
     bool sets_copy;            /* somebody has made a znode of the copy's name */
     bool has_source;           /* the znode is still to be deleted */
-    struct ACL_vector acl;     /* owned; of the znode, for the copy; empty: that of new znodes */
+    struct ACL_vector acl;     /* owned; that the multi makes the copy with; empty: none */
 };
 
 struct away_waiter {
@@ -216,38 +212,6 @@ void away_stop(struct core *core)
 
 static void send_multi(struct away *a);
 
-/* The znode of the copy's name is there: the scratch file becomes it. What has been written to it since goes there too; it stays
- * what it is if there is no memory for that. Whatever fails, the next look asks again. */
-static void turn_into_znode(struct away *a)
-{
-    struct core *core = a->core;
-    struct inode *copy = a->copy;
-    bool has_newer = copy->scratch->changes != a->copied;
-    struct value *newer = has_newer ? scratch_value(copy) : NULL;
-    if (has_newer && !newer) {
-        return;
-    }
-    char *name = xstrdup(inode_name(copy));
-    scratch_end(&core->cache.table, copy); /* a->copy is NULL now */
-    cache_renamed(&core->cache, copy, copy->parent, name);
-    free(name);
-    if (newer) {
-        commit_value(core, copy, newer->bytes, (int)newer->len, -1, NULL, NULL, NULL);
-        value_unref(newer);
-    } else {
-        fetch_node(core, copy, NULL, NULL);
-    }
-}
-
-/* Leaves it to birth.c to find out whether the multi has made the copy, and else to make it. */
-static void leave_to_birth(struct away *a)
-{
-    if (a->copy->scratch->acl.count == 0) {
-        scratch_set_acl(a->copy->scratch, &a->acl);
-    }
-    birth_now(a->core, a->copy, NULL, NULL);
-}
-
 /* Returns the directory that it was in, if that is known. */
 static struct inode *find_dir(const struct away *a)
 {
@@ -273,7 +237,11 @@ static void on_done(struct away *a, bool is_certain)
         listing_remove(&dir->listing, name_base(a->path));
     }
     if (a->copy_path && a->copy && strcmp(a->copy->path, a->copy_path) == 0) {
-        (is_certain ? turn_into_znode : leave_to_birth)(a);
+        if (is_certain) {
+            birth_was_done(a->core, a->copy, a->copied, &a->acl);
+        } else {
+            birth_now(a->core, a->copy, NULL, NULL); /* which finds out whether it is there */
+        }
     } else if (a->copy_path) {
         /* The scratch file was deleted, or renamed, after the multi had been sent. Without an answer the bytes stay, which is
          * the lesser evil. */
@@ -353,8 +321,13 @@ static void send_multi(struct away *a)
     value_unref(a->bytes);
     a->copy_path = a->copy ? xstrdup(a->copy->path) : NULL;
     a->bytes = a->copy ? scratch_value(a->copy) : NULL;
-    if (a->copy && !a->bytes) {
-        put_off(a);
+    acl_free(&a->acl);
+    int rc = a->copy && !a->bytes ? ZKC_NO_MEMORY : ZOK;
+    if (rc == ZOK && a->copy && !a->sets_copy) {
+        rc = scratch_copy_acl(a->copy->scratch, &a->acl);
+    }
+    if (rc != ZOK) {
+        on_multi(a, &(struct zkc_result){ .rc = rc });
         return;
     }
     if (a->copy) {
@@ -378,29 +351,11 @@ static void send_multi(struct away *a)
     }
 }
 
-static void on_acl(void *arg, const struct zkc_result *result)
-{
-    struct away *a = arg;
-    int rc = result->rc == ZOK ? perms_copy_acl(result->acl, &a->acl) : result->rc;
-    if (rc == ZOK || rc == ZNONODE) {
-        send_multi(a);
-    } else if (rc == ZKC_NO_MEMORY) {
-        put_off(a);
-    } else {
-        on_refused(a, rc);
-    }
-}
-
-/* A version says little of a znode that was deleted and made again elsewhere: what is merely to go is looked at first. */
+/* Looks at the znode first: its version says little, should it have been deleted and made again elsewhere. */
 static void settle(struct away *a)
 {
     a->is_settling = true;
-    if (a->copy) {
-        acl_free(&a->acl);
-        ask_get_acl(a->core, a->path, 0, on_acl, a);
-    } else {
-        ask_exists(a->core, a->path, 0, on_source_read, a);
-    }
+    ask_exists(a->core, a->path, 0, on_source_read, a);
 }
 
 /* ---- when -------------------------------------------------------------------------------------------------------------- */

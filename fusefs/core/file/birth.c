@@ -20,6 +20,7 @@
 #include "fusefs/core/file/added.h"
 #include "fusefs/core/file/chores.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
@@ -50,6 +51,7 @@ struct birth {
     bool has_acl;          /* it is known what it gets */
     bool is_strange;       /* the znode's Stat or ACL is not known */
     bool sets;             /* somebody else has made a znode of the name */
+    bool owes_acl;         /* acl is yet to be set, since no create has had it */
     int tries;
     struct list waiters; /* see awaited.h */
 };
@@ -68,21 +70,38 @@ static bool is_writing(const struct handle *h)
     return h->is_writable && !h->is_flushed;
 }
 
-/* Returns what was written after the bytes of the create had been taken; NULL: nothing, or a writer has it now. */
-static struct value *take_newer(const struct birth *b)
+/* Gives what is in the file to its writer, to be stored with what he writes next. False: there is none, or no memory. */
+static bool hand_to_writer(struct inode *inode)
 {
-    struct inode *inode = b->inode;
     const struct scratch *s = inode->scratch;
-    if (s->changes == b->changes) {
-        return NULL;
-    }
     struct handle *h = handle_find(inode, is_writing);
     bool has_it = h && (h->is_append || handle_truncate(h, 0) == 0) &&
                   (s->len == 0 || handle_write(h, s->data, s->len, 0) == 0);
     if (has_it) {
         added_note(h);
     }
-    return has_it ? NULL : scratch_value(inode);
+    return has_it;
+}
+
+/* Takes out of the file what the znode has not got: bytes that were written since (*newer; else NULL), and an ACL. False without
+ * memory. */
+static bool take_rest(struct birth *b, struct value **newer)
+{
+    struct scratch *s = b->inode->scratch;
+    if (s->changes != b->changes && !hand_to_writer(b->inode)) {
+        *newer = scratch_value(b->inode);
+        if (!*newer) {
+            return false;
+        }
+    }
+    b->owes_acl = scratch_has_own_acl(s) && (b->sets || !acl_is_equal(&s->acl, &b->acl));
+    if (b->owes_acl) {
+        acl_free(&b->acl);
+        b->acl = s->acl;
+        s->acl = (struct ACL_vector){ 0, NULL };
+        b->is_strange = true;
+    }
+    return true;
 }
 
 /* Has the inode show the znode from now on. */
@@ -126,6 +145,17 @@ static void on_shown(void *arg, int rc)
     birth_free(arg, ZOK);
 }
 
+static void on_acl_stored(void *arg, int err)
+{
+    struct birth *b = arg;
+    if (err) {
+        move_log(b->core, LOG_ERROR, "scratch", "its ACL could not be set path=%s: %s", b->path,
+                 strerror(err));
+    }
+    fetch_node(b->core, b->inode, on_shown, b);
+}
+
+/* The ACL comes behind the bytes, which it may forbid to write. */
 static void on_newer_stored(void *arg, int rc)
 {
     struct birth *b = arg;
@@ -134,14 +164,22 @@ static void on_newer_stored(void *arg, int rc)
                  "what was written last could not be stored path=%s: %s", b->path,
                  strerror(errno_from_zk(rc)));
     }
-    fetch_node(b->core, b->inode, on_shown, b);
+    if (b->owes_acl) {
+        commit_acl(b->core, b->inode, &b->acl, false, NULL, on_acl_stored, b);
+    } else {
+        fetch_node(b->core, b->inode, on_shown, b);
+    }
 }
 
 static void end_born(struct birth *b, const struct Stat *stat)
 {
     struct value *newer = NULL;
+    if (b->inode->scratch && !take_rest(b, &newer)) {
+        chores_wake(b->core, LOOK_MS); /* it stays in memory, and finds its znode at the next try */
+        birth_free(b, ZKC_NO_MEMORY);
+        return;
+    }
     if (b->inode->scratch) {
-        newer = take_newer(b);
         become_znode(b, stat);
     }
     if (newer) {
@@ -149,7 +187,7 @@ static void end_born(struct birth *b, const struct Stat *stat)
                      b);
         value_unref(newer);
     } else if (b->is_strange) {
-        fetch_node(b->core, b->inode, on_shown, b);
+        on_newer_stored(b, ZOK);
     } else {
         birth_free(b, ZOK);
     }
@@ -301,10 +339,10 @@ static int take_bytes(struct birth *b)
         return ZNONODE;
     }
     if (s->acl.count > 0) {
-        acl_free(&b->acl);
-        b->has_acl = acl_copy(&s->acl, &b->acl) == 0;
-        if (!b->has_acl) {
-            return ZKC_NO_MEMORY;
+        int rc = scratch_copy_acl(s, &b->acl);
+        b->has_acl = rc == ZOK;
+        if (rc != ZOK) {
+            return rc;
         }
     }
     size_t limit = core_value_limit(b->core, b->path);
@@ -390,6 +428,21 @@ void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg)
     }
 }
 
+void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
+                    struct ACL_vector *take_acl)
+{
+    if (inode->scratch->birth) {
+        return; /* which finds the znode */
+    }
+    struct birth *b = birth_new(core, inode_ref(inode));
+    b->is_sent = b->is_strange = true;
+    b->path = xstrdup(inode->path);
+    b->changes = changes;
+    b->acl = *take_acl;
+    *take_acl = (struct ACL_vector){ 0, NULL };
+    birth_end(b, ZOK, NULL);
+}
+
 /* ---- when -------------------------------------------------------------------------------------------------------------- */
 
 /* Whether there is something to be done for the file here. away.c looks after the copies of what is away. */
@@ -428,7 +481,7 @@ static bool is_makers_own(const struct scratch *s)
 /* Whether the file stays in memory for as long as its maker runs. For the empty ones see acl_first.h. */
 static bool waits_for_maker(const struct scratch *s)
 {
-    return scratch_is_session(s->inode) || (s->acl.count > 0 && s->len == 0);
+    return scratch_is_session(s->inode) || (scratch_has_own_acl(s) && s->len == 0);
 }
 
 /* Returns the milliseconds until the file is to be stored, or looked at again. */

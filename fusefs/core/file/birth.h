@@ -19,14 +19,15 @@
  *      of an editor's session                 when the editor has ended (scratch_is_session)
  *      fsync, or the mount is about to end    at once (birth_gate.h), and whoever asks waits for it
  *
- * It gets the ACL of the file that it is a copy of, as far as its name says (f~), so that nobody can read the copy who
- * cannot read the original; else that of new znodes.
+ * It gets the ACL that it was given, or has had before a rename (scratch.h). Else it gets that of the file that it is a copy of,
+ * as far as its name says (f~), so that nobody can read the copy who cannot read the original; else that of new znodes.
  *
  * What the ensemble refuses stays in memory, is named in the log and tried again. What is still there when the mount
  * ends goes to a local folder (mount_each_unstored).
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "common/list.h"
@@ -51,6 +52,11 @@ void births_init(struct births *all);
 /* Creates the file's znode, or waits for the one who does. done gets ZOK, also if there is a znode already, or why there is none.
  * It may be NULL. */
 void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Takes in that somebody else's request has stored the file as it was at scratch.changes. take_acl is what that has created the
+ * znode with; empty: the ACL of new znodes, or the znode was there. */
+void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
+                    struct ACL_vector *take_acl);
 
 /* Marks the scratch file as a new file, which will be born in a moment. */
 void birth_expect(struct core *core, struct inode *inode);

@@ -77,11 +77,11 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     }
 }
 
-void commit_acl(struct request *asker, struct inode *inode, struct ACL_vector *take_acl,
-                bool announces, void (*done)(void *arg, int err), void *arg)
+void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_acl, bool announces,
+                struct request *asker, void (*done)(void *arg, int err), void *arg)
 {
     struct acl_write *w = xmalloc(sizeof(*w));
-    *w = (struct acl_write){ .core = asker->core,
+    *w = (struct acl_write){ .core = core,
                              .inode = inode,
                              .path = xstrdup(inode->path),
                              .acl = *take_acl,

@@ -11,12 +11,14 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/scratch_pattern.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/chores.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
@@ -200,7 +202,23 @@ void scratch_set_acl(struct scratch *s, struct ACL_vector *take_acl)
 {
     acl_free(&s->acl);
     s->acl = *take_acl;
+    s->is_acl_inherited = false;
     *take_acl = (struct ACL_vector){ 0, NULL };
+}
+
+void scratch_inherit_acl(struct scratch *s, struct ACL_vector *take_acl)
+{
+    scratch_set_acl(s, take_acl);
+    s->is_acl_inherited = true;
+}
+
+int scratch_copy_acl(const struct scratch *s, struct ACL_vector *out)
+{
+    acl_free(out);
+    if (s->is_acl_inherited) {
+        return perms_copy_acl(&s->acl, out);
+    }
+    return s->acl.count == 0 || acl_copy(&s->acl, out) == 0 ? ZOK : ZKC_NO_MEMORY;
 }
 
 struct value *scratch_value(const struct inode *inode)

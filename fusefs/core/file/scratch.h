@@ -35,7 +35,9 @@ struct scratch {
     size_t len;
     size_t cap;            /* counted in inode_table.scratch_bytes, with SCRATCH_FILE_BYTES */
     uint64_t changes;      /* how often the bytes were changed */
-    struct ACL_vector acl; /* owned; that its znode is to get; empty: nobody has set one */
+    struct ACL_vector acl; /* owned; that its znode is to get; empty: nothing is said */
+    bool
+        is_acl_inherited; /* that is the ACL of the znode which it was before a rename, and nobody has set one */
     struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
     struct list link;      /* in core->births.files */
     struct inode *inode;   /* whose this is */
@@ -78,6 +80,18 @@ int scratch_setattr(struct core *core, struct inode *inode, const struct stat *a
 
 /* Takes over the ACL that its znode is to get. */
 void scratch_set_acl(struct scratch *s, struct ACL_vector *take_acl);
+
+/* Takes over the ACL of the znode that the file was until now, as the ensemble has shown it. */
+void scratch_inherit_acl(struct scratch *s, struct ACL_vector *take_acl);
+
+/* Whether somebody has set an ACL. It holds also where the bytes go into a znode that is there already. */
+static inline bool scratch_has_own_acl(const struct scratch *s)
+{
+    return s->acl.count > 0 && !s->is_acl_inherited;
+}
+
+/* Replaces out by a copy of its ACL, which may be empty. Returns as perms_copy_acl. */
+int scratch_copy_acl(const struct scratch *s, struct ACL_vector *out);
 
 /* Returns a counted copy of its bytes, or NULL without memory. */
 struct value *scratch_value(const struct inode *inode);

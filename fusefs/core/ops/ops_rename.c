@@ -16,7 +16,9 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
+#include "fusefs/core/ask.h"
 #include "fusefs/core/base/acl_text.h"
+#include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
@@ -64,6 +66,7 @@ static void rename_in_memory(struct rename *n)
         zk_assert(n->from_value); /* check_files has seen it */
         err = scratch_start(core, from, n->from_value->bytes, n->from_value->len, n->maker);
         if (!err) {
+            scratch_inherit_acl(from->scratch, &n->from_acl);
             away_add(core, from->path, &stat, from, n->r.thread);
         }
     }
@@ -92,7 +95,7 @@ static int check_dirs(struct rename *n)
     return is_full ? ENOTEMPTY : 0;
 }
 
-/* Whether the bytes fit the multi; */
+/* Whether the bytes fit the multi. */
 static bool fits(const struct rename *n)
 {
     size_t limit = core_value_limit(n->r.core, n->to->path);
@@ -156,15 +159,18 @@ static bool stays_in_memory(const struct rename *n)
     }
     const struct value *v = n->from->value;
     bool may_delete = !n->from_dir->perms_known || (n->from_dir->perms & (unsigned)ZOO_PERM_DELETE);
-    return v && n->from->writers == 0 && may_delete && scratch_has_room(n->r.core, v->len);
+    return v && n->from_acl.count > 0 && n->from->writers == 0 && may_delete &&
+           scratch_has_room(n->r.core, v->len);
 }
 
-/* A scratch file's ACL goes along with its bytes. False without memory; */
-static bool copy_acl(struct rename *n)
+/* Takes the ACL that goes along with a scratch file's bytes into the ensemble: 0 or an errno. An inherited one is only for a new
+ * znode, as with any rename. */
+static int take_acl(struct rename *n)
 {
-    const struct ACL_vector *acl = &n->from->scratch->acl;
+    const struct scratch *s = n->from_scratch ? n->from->scratch : NULL;
     acl_free(&n->from_acl);
-    return acl->count == 0 || acl_copy(acl, &n->from_acl) == 0;
+    bool goes_along = s && (scratch_has_own_acl(s) || !n->to_exists);
+    return goes_along ? errno_from_zk(scratch_copy_acl(s, &n->from_acl)) : 0;
 }
 
 /* Whether the source is not what the last multi was for any more. To give a scratch file's bytes to the target once more does
@@ -181,7 +187,7 @@ static bool has_source_changed(const struct rename *n)
     return from->dead || from->stat.czxid != n->from_stat.czxid;
 }
 
-/* Whether a lost multi may have been carried out since both ends were read back as unchanged; */
+/* Whether a lost multi may have been carried out since both ends were read back as unchanged. */
 static bool may_be_done(const struct rename *n)
 {
     int64_t to_mzxid = n->to->dead || !n->to->stat_known ? 0 : n->to->stat.mzxid;
@@ -203,13 +209,13 @@ static void rename_decide(struct rename *n)
                         : n->from->value ? value_ref(n->from->value)
                                          : NULL;
         n->to_scratch = stays_in_memory(n);
-        bool has_no_memory = n->from_scratch && (!n->from_value || !copy_acl(n));
+        err = n->from_scratch && !n->from_value ? ENOMEM : n->to_scratch ? 0 : take_acl(n);
         n->from_stat = n->from->stat;
         value_unref(n->to_value);
         n->to_value = n->to->value ? value_ref(n->to->value) : NULL;
         n->to_mzxid = n->to_exists ? n->to->stat.mzxid : 0;
         /* EXDEV: mv copies, which takes less of a request. */
-        err = has_no_memory ? ENOMEM : fits(n) ? 0 : n->from_scratch ? EFBIG : EXDEV;
+        err = err ? err : fits(n) ? 0 : n->from_scratch ? EFBIG : EXDEV;
     }
     if (err) {
         rename_end(n, err);
@@ -233,7 +239,17 @@ static void on_rename_read(void *arg, int rc)
     }
 }
 
-/* The target's inode may have died between two tries; */
+/* Without its ACL a file is not put away. */
+static void on_source_acl(void *arg, const struct zkc_result *result)
+{
+    struct rename *n = arg;
+    if (result->rc == ZOK && acl_copy(result->acl, &n->from_acl) != 0) {
+        n->rc = ZKC_NO_MEMORY;
+    }
+    on_rename_read(n, ZOK);
+}
+
+/* Finds the target's inode again, if it has died between two tries. */
 static void renew_target(struct rename *n)
 {
     struct core *core = n->r.core;
@@ -257,7 +273,12 @@ void rename_read(struct rename *n)
     n->rc = ZOK;
     bool reads_from = inode_is_znode(n->from);
     bool reads_to = inode_is_znode(n->to);
-    n->pending = reads_from + reads_to;
+    bool reads_acl = reads_from && n->may_be_put_away;
+    n->pending = reads_from + reads_to + reads_acl;
+    acl_free(&n->from_acl);
+    if (reads_acl) {
+        ask_get_acl(core, n->from->path, 0, on_source_acl, n);
+    }
     if (reads_from) {
         fetch_node(core, n->from, on_rename_read, n);
     }
@@ -317,6 +338,7 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     n->to_name = xstrdup(op->new_name);
     n->flags = op->flags;
     n->maker = (pid_t)maker;
+    n->may_be_put_away = may_be_put_away;
     /* A directory cannot take the place of its znode: that is settled first. */
     n->to_was_away = from->kind != INODE_DIR && away_take(core, n->to->path);
     away_settle(core, from->path, on_source_settled, n);

@@ -271,7 +271,7 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
         struct setxattr *s = request_keep(r, sizeof(*s), REQUEST_CHANGES);
         if (s) {
             s->inode = inode_ref(inode);
-            commit_acl(&s->r, inode, &acl, false, on_acl_set, s);
+            commit_acl(s->r.core, inode, &acl, false, &s->r, on_acl_set, s);
         }
     }
     acl_free(&acl);

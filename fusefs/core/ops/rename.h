@@ -35,14 +35,16 @@ struct rename {
     char *to_name;          /* owned */
     unsigned flags;
     pid_t maker; /* process of the scratch file that it may come to; 0: none to be seen */
-    struct value *from_value;   /* counted; what the multi is made from; NULL: null data */
-    struct ACL_vector from_acl; /* owned; that a scratch file was given; empty: none */
-    struct value *to_value;     /* counted; RENAME_EXCHANGE */
-    char **queues;              /* owned, each too; to be deleted before the target */
+    struct value *from_value; /* counted; what the multi is made from; NULL: null data */
+    struct ACL_vector
+        from_acl; /* owned; of a scratch file, or of a znode that may become one; empty: none */
+    struct value *to_value; /* counted; RENAME_EXCHANGE */
+    char **queues;          /* owned, each too; to be deleted before the target */
     size_t queue_count;
     struct subtree *tree;  /* owned; the whole source, if it gets a new znode; or NULL */
     struct Stat from_stat; /* as the multi is for */
     int64_t to_mzxid;      /* 0: there was none */
+    bool may_be_put_away;  /* a file, and the target has a scratch file's name */
     bool to_exists;
     bool to_has_queues; /* an empty directory, but for queues of locks, which go first */
     bool to_was_away;   /* exists, but nobody here has seen it */
