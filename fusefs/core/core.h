@@ -74,8 +74,8 @@ struct core {
 
     int64_t session_changes;    /* of the session's state, so far */
     int64_t expired_session_id; /* the last session that is known to be lost; 0: none */
-    int64_t
-        told_zxid; /* the last change that the connection before this one has told of, see missed.h */
+    /* The last change that the connection before this one has told of, see missed.h. */
+    int64_t told_zxid;
     unsigned tree_watch_round; /* connections so far, see tree_watch.c */
 
     struct cache cache;

@@ -97,8 +97,8 @@ struct op {
     const void *bytes; /* what is written or set; OP_FORGET: an array of struct fuse_forget_data */
     size_t size;       /* of that, or of the room for the answer */
     off_t offset;
-    unsigned
-        flags; /* the mode of a new file; FUSE_SET_ATTR_, RENAME_, XATTR_ or LOCK_ bits; OP_SETLK: it may wait */
+    /* The mode of a new file; FUSE_SET_ATTR_, RENAME_, XATTR_ or LOCK_ bits; OP_SETLK: it may wait. */
+    unsigned flags;
     struct stat attr;             /* OP_SETATTR */
     struct flock range;           /* OP_GETLK, OP_SETLK */
     struct fuse_pollhandle *poll; /* OP_POLL: the core's from now on; NULL: nobody is to be woken */
@@ -185,8 +185,8 @@ struct peek {
     pid_t thread;
     pid_t opener;
     uint64_t st_ino;
-    bool
-        by_descriptor; /* PEEK_OFFSET: the kernel says that the thread's system call is about a descriptor of the file */
+    /* PEEK_OFFSET: the kernel says that the thread's system call is about a descriptor of the file. */
+    bool by_descriptor;
     /* The answer. */
     int64_t found;
     bool only_asks; /* PEEK_OFFSET: the call is fstat or lseek, and reads nothing */
@@ -270,10 +270,10 @@ struct mount_moves {
     size_t count;
     size_t cap;
     struct list asks; /* struct ask, the first first */
-    uint64_t
-        waiting_id; /* not 0: the step's operation waits, and a signal to its caller is MOUNT_ON_SIGNAL of this id */
-    int64_t
-        tell_ms; /* monotonic time from which on MOUNT_ON_TELL is due; INT64_MAX: not before another step says so */
+    /* Not 0: the step's operation waits, and a signal to its caller is MOUNT_ON_SIGNAL of this id. */
+    uint64_t waiting_id;
+    /* Monotonic time from which on MOUNT_ON_TELL is due; INT64_MAX: not before another step says so. */
+    int64_t tell_ms;
     struct move at_hand[MOVES_AT_HAND];
 };
 

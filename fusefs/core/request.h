@@ -49,15 +49,15 @@ struct request {
     unsigned changes;       /* that were asked for, less those that have been refused */
     uint64_t open_change;   /* id of the ask of one that has no answer yet; 0: none */
     bool is_withdrawn;      /* the caller has been told that nothing is changed */
-    const struct facts
-        *facts; /* of its caller, while its operation is run again (held.h); else NULL */
+    /* What is known of its caller, while its operation is run again (held.h); else NULL. */
+    const struct facts *facts;
     void (*on_given_up)(struct request *r); /* may be NULL */
 };
 
 struct requests {
     struct list waiting; /* struct request, the oldest first */
-    struct list
-        signalled; /* those of them whose callers have had a signal, longest not looked at first */
+    /* Those of them whose callers have had a signal, longest not looked at first. */
+    struct list signalled;
     uint64_t last_id; /* of requests and of their changes */
     bool is_timed;    /* a timer runs for the next look */
 };

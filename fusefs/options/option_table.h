@@ -32,8 +32,8 @@ enum option_type {
 };
 
 struct option_row {
-    const char
-        *templ; /* fuse_opt template: "ro", "timeout=", "-d", "--help"; NULL ends the table */
+    /* fuse_opt template: "ro", "timeout=", "-d", "--help"; NULL ends the table. */
+    const char *templ;
     enum option_type type;
     size_t offset; /* of the field */
     int64_t min;   /* FLAG: the value to set */

@@ -38,10 +38,10 @@ struct zkc_dial {
     bool is_trying;          /* an attempt is under way */
     bool is_listed_twice;    /* the address that the library has: see give_address */
     int64_t looked_up_ms;    /* when the names were last sent for; 0: never */
-    int64_t
-        troubled_ms; /* since when no server gives a connection; 0: one does, or none was tried */
-    int64_t told_ms; /* when the log was last told what is wrong; 0: not since a connection */
-    atomic_bool is_unfit;             /* any thread: another connection is needed */
+    /* Since when no server gives a connection; 0: one does, or none was tried. */
+    int64_t troubled_ms;
+    int64_t told_ms;      /* when the log was last told what is wrong; 0: not since a connection */
+    atomic_bool is_unfit; /* any thread: another connection is needed */
     _Atomic int64_t certain_until_ms; /* any thread: see zkc_state.is_uncertain; since boot */
 };
 

@@ -236,8 +236,8 @@ static void note_event(struct zkc *z, const struct answer_head *head)
 void zkc_trees_note_answer(struct zkc *z, const struct answer_head *head)
 {
     if (head->xid == 0) {
-        atomic_store(&z->trees.heard_zxid,
-                     0); /* the first one, in which something else stands there */
+        /* The first one, in which something else stands there. */
+        atomic_store(&z->trees.heard_zxid, 0);
     } else if (head->zxid > atomic_load(&z->trees.heard_zxid)) {
         atomic_store(&z->trees.heard_zxid, head->zxid);
     }

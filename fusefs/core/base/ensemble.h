@@ -20,30 +20,30 @@ enum zkc_event {
 /* The session at one moment. */
 struct zkc_state {
     bool is_connected;
-    bool
-        is_read_only; /* connected to a server that is cut off from the quorum, which the ro_ok option allows */
+    /* Connected to a server that is cut off from the quorum, which the ro_ok option allows. */
+    bool is_read_only;
     bool is_offline; /* the session timeout has passed without a server */
     /* The daemon or its host stood still for so long that the session may have ended, and no server has said since whether it
      * has. What is asked of the ensemble now is answered after that. */
     bool is_uncertain;
     int64_t id;      /* of the session that is, or was last, connected */
     int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */
-    int64_t
-        heard_zxid; /* all changes up to this one have been told by the connection that there is, or was last */
+    /* All changes up to this one have been told by the connection that there is, or was last. */
+    int64_t heard_zxid;
 };
 
 struct zkc_result {
     int rc; /* ZOK or what failed; see ZKC_OFFLINE in errno_map.h */
-    bool
-        has_no_children; /* nor will it, before a watch has told of them as if zkc_children had left it */
+    /* The znode has no children, and a watch tells of the first one, as if zkc_children had left it. */
+    bool has_no_children;
     const struct Stat *stat;           /* NULL unless the answer has one */
     const char *value;                 /* zkc_get; NULL is null data */
     int value_len;                     /* -1 for null data */
     const struct String_vector *names; /* zkc_children */
     const struct ACL_vector *acl;      /* zkc_get_acl */
     const char *name;                  /* zkc_create: the path that was made */
-    const struct zoo_op_result
-        *results; /* zkc_multi: one for each step; a create's value is its path */
+    /* zkc_multi: one for each step; a create's value is its path. */
+    const struct zoo_op_result *results;
 };
 
 /* Takes an answer. Everything in result is valid during the call only. */

@@ -36,27 +36,27 @@ struct lock_entry {
     char guid[LOCK_GUID_SIZE]; /* a UUID without its dashes */
 };
 
-/* False: the name is no entry of a lock's queue. */
+/* Reads an entry's name. Returns false if it is no entry of a lock's queue. */
 bool lock_name_parse(const char *name, struct lock_entry *out);
 
-/* A GUID of 16 random bytes. */
+/* Makes a GUID of 16 random bytes. */
 void lock_name_guid(const uint8_t random[16], char out[LOCK_GUID_SIZE]);
-/* The next one, for a new entry of the same lock. */
+/* Changes the GUID to the next one, for a new entry of the same lock. */
 void lock_name_next_guid(char guid[LOCK_GUID_SIZE]);
 /* Whether a lock of this mode has an entry of this form: there is no shared mutex. */
 bool lock_name_has_form(enum lock_mode mode, enum lock_form form);
-/* An entry's name without its number, for a sequential create. */
+/* Prints an entry's name without its number, for a sequential create. */
 void lock_name_prefix(enum lock_form form, enum lock_mode mode, const char *guid,
                       char out[LOCK_NAME_SIZE]);
-/* The same with its number. */
+/* Prints an entry's whole name. */
 void lock_name_print(const struct lock_entry *entry, char out[LOCK_NAME_SIZE]);
 
-/* The znode whose children are the queue of a file's lock: ".zklock.NAME" beside it, since an ephemeral
+/* Returns the path of the znode whose children are the queue of a file's lock: ".zklock.NAME" beside it, since an ephemeral
  * znode has no children and a file that had some would be a directory. The caller frees. */
 char *lock_name_queue(const char *path);
-/* Not shown when a directory is listed: entries, and files' queues. */
+/* Whether the name is left out when a directory is listed: it is an entry, or a file's queue. */
 bool lock_name_is_hidden(const char *name);
-/* A file's queue. */
+/* Whether the name is that of a file's queue. */
 bool lock_name_is_queue(const char *name);
 
 #endif

@@ -8,15 +8,15 @@
  */
 #include <stddef.h>
 
-/* 0, or the positive errno that creating or looking up this name gives: ENAMETOOLONG over 255 bytes,
+/* Returns 0, or the positive errno that creating or looking up this name gives: ENAMETOOLONG over 255 bytes,
  * EILSEQ if not UTF-8, EINVAL for what ZooKeeper forbids (control characters, U+007F-U+009F, surrogates,
  * U+E000-U+F8FF, U+FFF0-U+FFFF, everything beyond the basic plane, "." and ".."). */
 int name_check(const char *name);
 
-/* dir + "/" + name; the caller frees. */
+/* Returns the path of the name in the directory; the caller frees it. */
 char *name_join(const char *dir, const char *name);
 
-/* The last component of an absolute path; "" for the root. Points into path. */
+/* Returns the last component of an absolute path, as a pointer into it; "" for the root. */
 const char *name_base(const char *path);
 
 #endif

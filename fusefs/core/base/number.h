@@ -10,12 +10,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Goes on from the hash of a path, 0 for the ensemble's root, to that of what is below it. */
+/* Returns the hash of a path below the one whose hash is from. That of the ensemble's root is 0. */
 uint64_t number_walk(uint64_t from, const char *path);
-/* All are even; a directory adds 1, since a file that becomes one is another thing for programs. */
+
+/* Returns the number of a znode, which is even. A directory adds 1, since a file that becomes one is another thing for programs. */
 uint64_t number_of_znode(uint64_t path_hash, int64_t czxid);
-/* Of what exists in this mount only, by its node id: like no other, and no znode's. */
+
+/* Returns the number of what exists in this mount only, by its node id. Nothing else has it. */
 uint64_t number_of_node(uint64_t node_id, uint64_t seed);
+
+/* Whether the number comes from number_of_znode. */
 bool number_is_znode(uint64_t number);
 
 #endif

@@ -18,8 +18,8 @@ struct core;
 struct chores {
     int64_t due_ms; /* monotonic; of the earliest timer; INT64_MAX: none runs */
     unsigned peeks; /* without an answer yet */
-    struct peek
-        last; /* that this round has asked for: files that follow each other mostly have one maker */
+    /* The last one that this round has asked for: files that follow each other mostly have one maker. */
+    struct peek last;
 };
 
 void chores_init(struct chores *c);

@@ -157,8 +157,8 @@ static void learn_settled(struct commit *c, const struct commit_event *ev, struc
         fetch_perms(c->core, node, NULL, NULL); /* no watch has told of this ACL */
     }
     if (!cover_has_data(node->cover)) {
-        node->own_ms =
-            out->rc == ZOK ? node->own_ms : 0; /* the watch told of somebody else's change */
+        /* The watch told of somebody else's change. */
+        node->own_ms = out->rc == ZOK ? node->own_ms : 0;
         refetch_note_own(c->core, node, node);
     }
     value_unref(c->value);
@@ -201,9 +201,8 @@ static void commit_end(struct commit *c, int rc)
 {
     struct handle *h = c->handle;
     if (h) {
-        rc = scratch_is(h->node)
-                 ? ZOK
-                 : rc; /* deleted here meanwhile, it lives on with what was written: orphan.h */
+        /* Deleted here meanwhile, it lives on with what was written: orphan.h. */
+        rc = scratch_is(h->node) ? ZOK : rc;
         h->is_dirty = h->is_dirty || rc != ZOK;
     }
     if (h && c->course.has_turn) {

@@ -63,8 +63,8 @@ struct handle {
     int64_t opened_us;   /* monotonic time of the open, */
     unsigned page_reads; /* inode->page_reads by then, */
     bool had_no_pages;   /* and whether the kernel had none of this version */
-    int64_t
-        paged_ms; /* monotonic time when he opened it, or the kernel read a page for him, last */
+    /* Monotonic time when he opened it, or the kernel read a page for him, last. */
+    int64_t paged_ms;
     struct value *left;  /* counted; the version before, see handle_recall; or NULL */
     unsigned left_reads; /* inode->page_reads when he left that */
 
@@ -75,8 +75,8 @@ struct handle {
     size_t cap;
     bool has_data;  /* data is the whole content to be (append: what is added) */
     bool is_append; /* data is what was added, wherever the end is by then */
-    bool
-        is_at_end; /* an append that was truncated: data is the whole content, writes go to its end */
+    /* An append that was truncated: data is the whole content, writes go to its end. */
+    bool is_at_end;
     bool any_version;    /* replaces the value whatever it is by now */
     bool was_read;       /* the writer has seen the old value */
     bool is_dirty;       /* data differs from what ZooKeeper was last told */

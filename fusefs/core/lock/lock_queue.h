@@ -24,8 +24,8 @@ struct lock_claim {
     enum lock_mode mode;
     const char *const *mine; /* GUIDs of the same owner: not in its way */
     size_t mine_count;
-    bool
-        holds_shared; /* it has a shared entry of the same GUID, to be replaced by this exclusive one */
+    /* It has a shared entry of the same GUID, to be replaced by this exclusive one. */
+    bool holds_shared;
 };
 
 enum { LOCK_EXTRA_MAX = 12 };
@@ -34,15 +34,16 @@ struct lock_judgement {
     enum lock_place place;
     const char *names[LOCK_FORM_COUNT]; /* its entries by form; NULL: none */
     const char *predecessor;            /* LOCK_BEHIND */
-    const char
-        *extra[LOCK_EXTRA_MAX]; /* its entries of a create that was sent twice, to be deleted */
+    /* Its entries of a create that was sent twice, to be deleted. */
+    const char *extra[LOCK_EXTRA_MAX];
     size_t extra_count;
 };
 
+/* Finds the claim's place among the names of a queue's children. */
 void lock_queue_judge(const char *const *names, size_t count, const struct lock_claim *claim,
                       struct lock_judgement *out);
 
-/* The first entry that a new one of that mode would have to wait for, or NULL. */
+/* Returns the first entry that a new one of that mode would have to wait for, or NULL. */
 const char *lock_queue_conflict(const char *const *names, size_t count, enum lock_mode mode,
                                 const char *const *mine, size_t mine_count);
 

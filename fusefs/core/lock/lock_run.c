@@ -65,8 +65,8 @@ void lock_unref(struct lock *l)
     }
     zk_assert(!request_is_open(&l->asker));
     if (!l->course.is_dir && core->locks.has_no_containers) {
-        ask_delete(core, l->queue, -1, NULL, NULL,
-                   NULL); /* most likely somebody else has entries in it */
+        /* Most likely somebody else has entries in it. */
+        ask_delete(core, l->queue, -1, NULL, NULL, NULL);
     }
     list_remove(&l->link);
     core_unref(core, l->inode);

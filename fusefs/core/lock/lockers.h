@@ -20,8 +20,10 @@ struct lockers {
     } last[LOCKERS_MAX]; /* by thread; one that takes another's place is forgotten */
 };
 
+/* Takes in that the thread has taken a lock. */
 void lockers_note(struct lockers *s, pid_t thread);
-/* The number of the thread's last lock, which grows with each; 0: it has taken none. */
+
+/* Returns the number of the thread's last lock, which grows with each; 0 if it has taken none. */
 uint64_t lockers_last(const struct lockers *s, pid_t thread);
 
 #endif

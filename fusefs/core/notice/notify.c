@@ -41,8 +41,9 @@ static void push_created(struct core *core, struct inode *inode)
 
 static void push_deleted(struct core *core, struct inode *inode)
 {
+    struct inode *dir = inode_ref(inode->parent);
     struct notice *n = push(core, NOTICE_DELETED, inode);
-    n->dir = inode_ref(inode->parent);
+    n->dir = dir;
     n->dir->leaving++;
     renames_add(core, &n->end, inode, CHANGE_DELETED);
 }
@@ -197,7 +198,7 @@ int64_t notify_due_ms(const struct core *core)
 void notify_tell_next(struct core *core)
 {
     struct notice *n = oldest(core);
-    if (core->now.ms < notify_due_ms(core)) {
+    if (!n || core->now.ms < notify_due_ms(core)) {
         return;
     }
     if (n->after || n->end.is_told || core->phase != CORE_SERVING) {

@@ -214,9 +214,8 @@ static void on_data_dropped(struct core *core, const struct move *m, int err)
     (void)err;
     n->inode->telling -= n->inode->telling > 0;
     if (n->task.is_move) {
-        drop_name(
-            core,
-            n); /* nothing is replaced for the kernel: it would end the watches of the file itself */
+        /* Nothing is replaced for the kernel: it would end the watches of the file itself. */
+        drop_name(core, n);
     }
     raise_event(core, n);
 }
@@ -250,9 +249,8 @@ static void tell_alone(struct core *core, struct notice *n)
         break;
     case NOTICE_DELETED:
         if (n->inode->dead && core_find_path(core, n->inode->path)) {
-            drop_name(
-                core,
-                n); /* a rename has taken it along, and the helper would delete what was renamed */
+            /* A rename has taken it along, and the helper would delete what was renamed. */
+            drop_name(core, n);
         }
         raise_event(core, n);
         break;

@@ -41,8 +41,8 @@ struct gone {
     char *path;          /* owned */
     struct lost_change change;
     int clearings; /* how often queues of locks in it were deleted */
-    int64_t
-        replacer_ms; /* monotonic time when the caller began, if he is one who replaces files; else -1 */
+    /* Monotonic time when the caller began, if he is one who replaces files; else -1. */
+    int64_t replacer_ms;
     struct Stat old;     /* put off: what the ensemble is asked about */
     struct value *value; /* counted; for who has it open, or NULL */
     int not_empty;

@@ -50,8 +50,8 @@ void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offse
         return;
     }
     if (h->is_cached && handle_recall(h, offset)) {
-        notify_on_change(r->core, CHANGE_ATTR,
-                         h->inode); /* the kernel is to ask for the size again */
+        /* The kernel is to ask for the size again. */
+        notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
     size_t have = 0;
     const char *bytes = handle_read(h, offset, r->core->now.ms, &have);

@@ -177,8 +177,8 @@ static void lookup_go_on(struct lookup *l)
     }
     if (is_connected && ends_walk(l)) {
         l->was_dir_armed = true;
-        core->users[(unsigned)l->r.thread % CORE_USERS_MAX] =
-            l->r.thread; /* its next directory is armed at once */
+        /* Its next directory is armed at once. */
+        core->users[(unsigned)l->r.thread % CORE_USERS_MAX] = l->r.thread;
         fetch_arm(core, dir, on_fetched, l);
         return;
     }

@@ -71,8 +71,8 @@ static struct handle *make_reader(struct request *r, struct inode *inode, struct
         fi->noflush = 1;
     }
     if (inode->telling > 0) {
-        move_drop_attr(
-            r->core, inode->ino); /* the kernel shows the size of an older version until it asks */
+        /* The kernel shows the size of an older version until it asks. */
+        move_drop_attr(r->core, inode->ino);
     }
     return h;
 }

@@ -196,8 +196,8 @@ static void change_znode(struct setattr *s)
     struct inode *node = inode_owner(s->inode);
     bool is_truncate = s->to_set & FUSE_SET_ATTR_SIZE;
     if (!is_truncate && handle_find(s->inode, is_uncommitted) && s->handle) {
-        commit_before(s->handle, &s->r, on_written_sent,
-                      s); /* that tells all of the present, too */
+        /* That tells all of the present, too. */
+        commit_before(s->handle, &s->r, on_written_sent, s);
     } else if (s->inode->kind == INODE_DIR) {
         fetch_value(core, node, on_dir_read, s);
     } else if (is_truncate && s->attr.st_size == 0) {
@@ -286,9 +286,8 @@ void ops_setattr(struct request *r, const struct op *op)
     bool must_ask = is_of_open && write_check_must_ask(core, h->node, true);
     int err = must_ask ? NEEDS_ENSEMBLE : setattr_at_once(core, inode, h, op);
     if (err >= 0) {
-        reply_set(
-            r, err, inode,
-            NULL); /* readers of the old value must not be cut short before the new one is there */
+        /* Readers of the old value must not be cut short before the new one is there. */
+        reply_set(r, err, inode, NULL);
         return;
     }
 

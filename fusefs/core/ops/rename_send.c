@@ -32,7 +32,7 @@
 
 /* ---- what is here now --------------------------------------------------------------------------------------- */
 
-/* Open handles go on from the version that the same bytes have under the new name; */
+/* Open handles go on from the version that the same bytes have under the new name. */
 static void rebase_handles(struct inode *inode)
 {
     struct value *now = inode->value;
@@ -91,7 +91,7 @@ static void add_moved(struct renamed *rn, struct inode *inode)
     rn->pending++;
 }
 
-/* All that was below a directory has its new path already, but stands for new znodes; */
+/* All that was below a directory has its new path already, but stands for new znodes. */
 static void forget_below(struct core *core, struct renamed *rn, struct inode *dir)
 {
     list_for_each (l, &dir->kids) {

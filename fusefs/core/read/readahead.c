@@ -12,7 +12,7 @@ enum { BURST_NAMES = 256, MARGIN_NAMES = 128 };
 
 _Static_assert(READAHEAD_HELD >= 2 * BURST_NAMES + MARGIN_NAMES, "what is ahead must stay held");
 
-/* Holds what is read ahead, in place of the oldest; */
+/* Holds what is read ahead, in place of the oldest. */
 static void hold(struct core *core, struct inode *inode)
 {
     struct readahead *r = &core->readahead;

@@ -17,8 +17,8 @@ struct inode;
 enum { RECHECK_MOST = 100 };
 
 struct recheck {
-    struct inode
-        *last; /* referenced; the one that was looked at last; NULL: begin with the first */
+    /* Referenced; the one that was looked at last; NULL: begin with the first. */
+    struct inode *last;
 };
 
 /* Begins the rounds, which go on until the session is closed. */

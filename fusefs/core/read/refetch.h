@@ -24,12 +24,12 @@ struct core;
 struct inode;
 
 struct refetch {
-    struct list
-        now; /* struct inode, to be watched again at the end of a step in which there is a server */
+    /* struct inode, to be watched again at the end of a step in which there is a server. */
+    struct list now;
     struct list later; /* struct inode, to be watched again after a pause */
     bool is_timed;     /* a timer runs for that pause */
-    struct list
-        to_arm; /* struct inode, referenced: directories to be armed at the next connection */
+    /* struct inode, referenced: directories to be armed at the next connection. */
+    struct list to_arm;
 };
 
 void refetch_init(struct refetch *r);

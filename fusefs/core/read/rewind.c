@@ -29,8 +29,8 @@ static void on_look(struct core *core, struct inode *inode, const struct zkc_res
     before.pzxid -= known.pzxid != now->pzxid;
     before.aversion -= known.aversion != now->aversion;
     if (inode->kind == INODE_FILE && !has_same_data) {
-        cache_forget(&core->cache,
-                     inode); /* the value too, whose number may be that of the new one */
+        /* The value too, whose number may be that of the new one. */
+        cache_forget(&core->cache, inode);
         inode->stat_known = true;
     }
     inode_set_stat(&core->cache.table, inode, &before);

@@ -223,8 +223,8 @@ void tree_watch_check(struct core *core, struct inode *dir)
     if (!dir->has_tree_watch || dir->subdirs == 0 || cover_has_too_many(dir->cover)) {
         return;
     }
-    ask_unwatch_tree(core, dir->path, NULL,
-                     NULL); /* a watch that is left goes with the connection */
+    /* A watch that is left goes with the connection. */
+    ask_unwatch_tree(core, dir->path, NULL, NULL);
     dir->has_tree_watch = false;
     cover_step(&dir->cover, COVER_FORGOTTEN);
     list_for_each (l, &dir->kids) {

@@ -6,7 +6,7 @@
  * Which reads of a znode are due: what has happened to it, and what is known of it, say what has to be read, again or for
  * the first time.
  *
- *      a watch, an answer, a session, a change of our own --> due_...(inode) --> struct due --> fetch_plan, fetch_send
+ *      a watch, an answer, a session, a change of our own --> due_...(inode) --> struct due --> fetch_due
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -100,8 +100,8 @@ struct inode {
     unsigned writing;  /* setData under way */
     unsigned closing;  /* ... for files that are closed already */
     unsigned deleting; /* deletes under way: their own watches need no answer */
-    int64_t
-        own_ms; /* monotonic time when its data were set here, or a file in it made or deleted; 0: others did since */
+    /* Monotonic time when its data were set here, or a file in it made or deleted; 0: others did since. */
+    int64_t own_ms;
     struct list unwatched; /* in a list of core->refetch until its watches are set again */
 
     /* A directory. */
