@@ -4,16 +4,21 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-/* /proc may be that of another PID namespace, where the number is somebody else's. */
+/* /proc may be that of another PID namespace, where the number is somebody else's. Once it is ours, it stays. */
 static bool is_proc_ours(void)
 {
+    static atomic_bool is_ours;
     char self[16] = "";
-    return readlink("/proc/self", self, sizeof(self) - 1) > 0 && atoi(self) == getpid();
+    if (!is_ours) {
+        is_ours = readlink("/proc/self", self, sizeof(self) - 1) > 0 && atoi(self) == getpid();
+    }
+    return is_ours;
 }
 
 /* A shell gives a file one of the first numbers. */
