@@ -181,7 +181,9 @@ static void take_event(struct core *core, const struct mount_event *ev)
 static void end_step(struct core *core)
 {
     refetch_own(core);
-    if (core->phase == CORE_STOPPING) {
+    if (core->phase == CORE_SERVING) {
+        notify_tell_quick(core);
+    } else if (core->phase == CORE_STOPPING) {
         chores_finish(core);
     } else if (core->phase == CORE_CLOSED) {
         notify_drop_all(core);

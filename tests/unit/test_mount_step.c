@@ -115,6 +115,25 @@ static void test_what_is_cached_takes_one_step_and_one_move(void **state)
     reopen_step();
 }
 
+static void test_a_save_does_not_wake_the_teller(void **state)
+{
+    (void)state;
+    const struct Stat saved = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
+    while (notify_due_ms(core) != INT64_MAX) {
+        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
+    }
+    const struct fuse_file_info fi = open_file(O_WRONLY);
+    call_on(OP_WRITE, file, fi, "new");
+    answer_data("data /f", &old, "old text");
+    call_on(OP_FLUSH, file, fi, NULL);
+    uint64_t drops = core->stats.invalidations;
+    answer_stat("set /f", &saved);
+    assert_int_equal(reply, 0);
+    assert_int_equal(core->stats.invalidations, drops + 1);
+    assert_int_equal(notify_due_ms(core), INT64_MAX);
+    close_session();
+}
+
 static void test_what_the_kernel_does_not_take_is_given_back(void **state)
 {
     (void)state;
@@ -350,6 +369,7 @@ int main(void)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
     const struct CMUnitTest tests[] = {
         TEST(test_what_is_cached_takes_one_step_and_one_move),
+        TEST(test_a_save_does_not_wake_the_teller),
         TEST(test_what_the_kernel_does_not_take_is_given_back),
         TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
         TEST(test_a_signal_does_not_end_a_close),

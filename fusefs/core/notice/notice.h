@@ -43,8 +43,8 @@ struct notice {
     struct inode *dir;     /* referenced; NOTICE_DELETED: that it was deleted from; else NULL */
     struct rename_end end; /* NOTICE_CREATED, NOTICE_DELETED and NOTICE_DATA */
     struct task task;
-    struct notice *
-        source; /* while it is told as the target of a rename: that of the name which has gone; else NULL */
+    /* While it is told as the target of a rename: that of the name which has gone; else NULL. */
+    struct notice *source;
     void (*after)(struct core *core, uint64_t id);
     uint64_t id;
 };
@@ -60,5 +60,8 @@ void notice_finish(struct core *core, struct notice *n);
 
 /* Tells the oldest notice, in this step and in those of its moves' reports, and finishes it. */
 void tell_notice(struct core *core, struct notice *n);
+
+/* Tells the oldest notice and finishes it, if that takes no move that waits for the kernel. False: it is left to the teller. */
+bool tell_at_once(struct core *core, struct notice *n);
 
 #endif

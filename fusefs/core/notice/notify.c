@@ -208,6 +208,14 @@ void notify_tell_next(struct core *core)
     }
 }
 
+void notify_tell_quick(struct core *core)
+{
+    struct notice *n = oldest(core);
+    while (n && tell_at_once(core, n)) {
+        n = oldest(core);
+    }
+}
+
 void notify_drop_all(struct core *core)
 {
     while (!list_is_empty(&core->notices.queue)) {

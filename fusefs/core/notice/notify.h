@@ -56,6 +56,10 @@ int64_t notify_due_ms(const struct core *core);
 /* Begins to tell that notice, if it is due. A mount that stops only drops it. */
 void notify_tell_next(struct core *core);
 
+/* Tells the oldest notices for as long as they only drop attributes, as those of our own writes do. Any step may do that, which
+ * spares the teller a wake-up. */
+void notify_tell_quick(struct core *core);
+
 /* Drops all notices, since there is no teller any more. */
 void notify_drop_all(struct core *core);
 

@@ -283,3 +283,18 @@ void tell_notice(struct core *core, struct notice *n)
     drop_name(core, gone); /* or the kernel would keep the old inode under the new name */
     tell_new(core, now);
 }
+
+bool tell_at_once(struct core *core, struct notice *n)
+{
+    bool is_begun = n->task.path != NULL;
+    if (n->type != NOTICE_ATTR || is_begun || handle_find(n->inode, handle_is_polled)) {
+        return false;
+    }
+    take_task(core, n);
+    if (!n->task.is_void) {
+        drop_inode(core, n);
+    }
+    poll_wake(core, n->inode);
+    notice_finish(core, n);
+    return true;
+}
