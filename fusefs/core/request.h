@@ -90,7 +90,8 @@ bool request_is_waiting(const struct core *core, uint64_t id);
 /* Answers a request that is open with this move, whose text and more it takes over. */
 void reply_with(struct request *r, struct move *take);
 
-/* These three do nothing if the request has been given up. reply_err answers with a positive errno, or 0 for success. */
+/* Answers with a positive errno, or with 0 for success. This and the next two do nothing if the request has been given
+ * up. */
 void reply_err(struct request *r, int err);
 /* Answers a write that has taken so many bytes, or has failed with err. */
 void reply_write(struct request *r, int err, size_t len);

@@ -21,7 +21,7 @@ void zkc_sleep_locked(struct zkc *z, int ms)
     pthread_cond_timedwait(&z->wake, &z->lock, &until);
 }
 
-/* Moves the parked calls whose time is up, or all with a deadline once offline, to out. */
+/* Moves the parked calls whose deadline has passed to out. */
 static void collect_late_locked(struct zkc *z, int64_t now_ms, struct list *out)
 {
     list_for_each_safe (l, next, &z->parked) {

@@ -17,7 +17,7 @@
 
 enum { SIDE_LOOK_MS = 2000, SIDE_RETRY_MS = 2000, DELAY_MS = 3000, NEXT_MS = 2000 };
 
-/* In arrivals beside the answers, and told apart from them by client. */
+/* A watch event, or a new state of the session. It waits in the same queue as the answers, which have a client. */
 struct arrived_event {
     struct queue_item item;
     struct client *client; /* NULL */

@@ -22,7 +22,7 @@ enum attendance {
 /* Appends what a leader's PING says: id, and whether it has the history, of each member that follows. A thousand observers that
  * are in no configuration do not count. */
 void attendance_encode(const struct zab *z, struct buf *out);
-/* Of another server than this one and its leader. */
+/* Returns how a server follows that is neither this one nor its leader. */
 enum attendance attendance_of(const struct zab *z, int64_t sid);
 
 #endif

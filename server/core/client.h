@@ -88,34 +88,43 @@ struct pending {
     uint8_t body[];     /* only of a held one */
 };
 
+/* Returns a client in state CLIENT_NEW. */
 struct client *client_new(uint64_t id, void *conn);
-/* The client must have no watches, no session and be on no list. */
+/* Frees a client that has no watches and no session, and is on no list. */
 void client_free(struct client *c);
 
+/* Returns who the client has proved to be. */
 static inline struct vec client_ids(const struct client *c)
 {
     return (struct vec){ c->id_count, { c->ids.data, (int32_t)c->ids.len } };
 }
+/* Adds an id to those, unless it is among them. */
 void client_add_id(struct client *c, struct slice scheme, struct slice id);
 
-/* A held one keeps a copy of the body. */
+/* Puts a request at the end of the client's line, and returns it. One that is not submitted keeps a copy of the
+ * body. */
 struct pending *client_push_pending(struct client *c, int32_t xid, int32_t type, struct slice body,
                                     bool submitted);
+/* Returns the oldest request that has no answer yet, or NULL. */
 static inline struct pending *client_first_pending(const struct client *c)
 {
     return list_is_empty(&c->pending) ? NULL : list_entry(c->pending.next, struct pending, line);
 }
+/* Takes the request out of the line, and frees it. */
 void client_drop_pending(struct client *c, struct pending *p);
-/* next_held goes its way: the next one is the one behind it. */
+/* Moves next_held on to the write or sync behind it, when that one is started. */
 void client_pass_held(struct client *c);
 
-/* Frames of replies. Between begin and end the record is appended to c->out. */
+/* Begins a reply in c->out, and returns the place that reply_end needs. The caller appends the record between the
+ * two. */
 size_t reply_begin(struct client *c, int32_t xid, int64_t zxid, int32_t err);
+/* Ends the reply that was begun at that place. */
 void reply_end(struct client *c, size_t at);
-/* A reply that is only a header: errors, ping, delete. */
+/* Appends a reply without a record: to a ping, a delete, or whatever has failed. */
 void reply_header_only(struct client *c, int32_t xid, int64_t zxid, int32_t err);
-/* A watch event; zxid is that of the change, or EVENT_ZXID_UNKNOWN. */
+/* Appends a watch event. zxid is that of the change, or EVENT_ZXID_UNKNOWN. */
 void reply_event(struct client *c, enum watch_event_type type, struct slice path, int64_t zxid);
+/* Appends the answer to the connect request. */
 void reply_connect(struct client *c, int32_t timeout_ms, int64_t session_id, bool is_read_only);
 
 #endif

@@ -78,41 +78,40 @@ struct election {
 void election_init(struct election *e, const struct ensemble *ensemble);
 void election_fini(struct election *e);
 
-/* A new round. zxid: last logged; peer_epoch: currentEpoch. A server that has no data votes with
+/* Begins a new round. zxid is the last one logged, peer_epoch our currentEpoch. A server that has no data votes with
  * zxid -1 and is never elected. */
 void election_start(struct election *e, int64_t zxid, int64_t peer_epoch, int64_t now_ms);
-/* Before election_start: this one led us, and is gone. When all others agree, nobody is left who
- * could bring a better vote, and the moment is not waited for. Its own vote counts again once it
- * hears us. */
+/* Takes in, before election_start, that our leader is gone. When all others agree, nobody is left who could bring a
+ * better vote, so the moment is not waited for. Its own vote counts again once it hears us. */
 void election_lose_leader(struct election *e, int64_t sid);
-/* A notification of any state, in any state of ours. One of an impossible round is not heard. */
+/* Takes in a notification of any state, in any state of ours. One of an impossible round is ignored. */
 void election_on_notification(struct election *e, int64_t from, const struct notification *n,
                               int64_t now_ms);
+/* Ends the election if its quiet moment is over, or sends our vote again if that is due. */
 void election_on_tick(struct election *e, int64_t now_ms);
-/* When election_on_tick has something to do. */
+/* Returns when election_on_tick has something to do; INT64_MAX: never. */
 int64_t election_deadline_ms(const struct election *e);
-/* Nobody could reach this server after it was elected: it may be deaf, and its votes, which are
- * heard, would have it elected for ever. It is not voted for until then; safety does not depend on
- * who is elected (E5). */
+/* Keeps our vote from this server until that time, since it could not be reached after it was elected. It may be deaf,
+ * and its votes, which are heard, would have it elected for ever. Safety does not depend on who is elected (E5). */
 void election_avoid(struct election *e, int64_t sid, int64_t until_ms);
-/* Its name cannot be resolved, or can be again. One that has found us may be heard before we could
- * follow it. It is not voted for while it is missing; its own votes count. */
+/* Takes in that the server's name cannot be resolved, or can be again. It may be heard, having found us, although we
+ * could not follow it: so it is not voted for while it is missing. Its own votes count. */
 void election_set_missing(struct election *e, int64_t sid, bool is_missing);
-/* Does this voter stand behind the settled vote, for all we have heard? */
+/* Whether this voter stands behind the settled vote, for all we have heard. */
 bool election_is_backer(const struct election *e, int64_t sid);
 /* Votes again, if what has been heard looks different by now. */
 void election_reconsider(struct election *e, int64_t now_ms);
-/* Before election_start: we could lead, but are not to. Our first vote is for sid, whose log is no
- * worse than ours. -1: nobody. */
+/* Gives our first vote of the next election to sid, whose log is no worse than ours, because we could lead but are not
+ * to. -1: to ourselves, as usual. */
 void election_steer(struct election *e, int64_t sid);
-/* A settled server votes for leader, as if it looked itself, with a history up to zxid of our epoch, in this round: to
- * one that looks, and by whose members the settled ones may be no quorum (ZAB-21). */
+/* Sends one server that is looking a vote for leader, as if we were looking too: in this round, with a history up to
+ * zxid of our epoch. By its members the settled servers may be no quorum (ZAB-21). */
 void election_canvass(struct election *e, int64_t to, int64_t leader, int64_t zxid, int64_t round);
-/* Without an election: leader, in this round, with a history up to zxid of our currentEpoch (ZAB-19). */
+/* Settles on leader without an election: in this round, with a history up to zxid of our currentEpoch (ZAB-19). */
 void election_settle(struct election *e, int64_t leader, int64_t zxid, int64_t round);
-/* No election: this one was designated. peer_epoch: our currentEpoch. */
+/* Settles on a leader that was designated. peer_epoch is our currentEpoch. */
 void election_appoint(struct election *e, int64_t leader, int64_t zxid, int64_t peer_epoch);
-/* In sync with a leader of this epoch: that is what we tell from now on. */
+/* Takes in that we are in sync with a leader of this epoch, which our notifications say from now on. */
 void election_set_epoch(struct election *e, int64_t peer_epoch);
 
 #endif

@@ -23,35 +23,39 @@ struct ensemble {
 /* Takes references. last_seen NULL: the same as active. wanted is active. */
 void ensemble_init(struct ensemble *e, int64_t self_sid, struct quorum_config *active,
                    struct quorum_config *last_seen);
+/* Makes it the ensemble of a server that has no others. */
 void ensemble_init_alone(struct ensemble *e, int64_t self_sid);
+/* Makes e a copy, with references of its own. */
 void ensemble_copy(struct ensemble *e, const struct ensemble *from);
 void ensemble_fini(struct ensemble *e);
-/* The own file names these; heeded: the votes in the last one that is no news. Takes a reference of its own. */
+/* Takes in that the own file names the members of c, on which it takes a reference. heeded is quorum_config_votes of
+ * the last file that is no news. */
 void ensemble_want(struct ensemble *e, struct quorum_config *c, uint64_t heeded);
-/* Has the file been changed since the active one came into force? */
+/* Whether the own file has been changed since the active configuration came into force. */
 bool ensemble_wants_news(const struct ensemble *e);
-/* c is the last one seen. Takes a reference of its own. */
+/* Makes c the last configuration seen, and takes a reference on it. */
 void ensemble_see(struct ensemble *e, struct quorum_config *c);
-/* The log ends at zxid: a change that was proposed behind it was never acked, and is forgotten. */
+/* Forgets a change that was proposed behind zxid, where the log ends: it was never acked. */
 void ensemble_forget_unlogged(struct ensemble *e, int64_t zxid);
-/* The last one seen is the active one from here on. */
+/* Makes the last configuration seen the active one. */
 void ensemble_activate(struct ensemble *e);
-/* Another one is; the last one seen stays. Takes a reference of its own. */
+/* Makes c the active configuration, and takes a reference on it. The last one seen stays. */
 void ensemble_replace_active(struct ensemble *e, struct quorum_config *c);
 
-/* Is a reconfiguration under way? */
+/* Whether a reconfiguration is under way. */
 bool ensemble_is_pending(const struct ensemble *e);
-/* Does sid vote in one of them? */
+/* Whether sid votes in the active configuration, or in the one that is pending. */
 bool ensemble_is_voter(const struct ensemble *e, int64_t sid);
-/* In the active one. */
+/* Whether this server votes in the active configuration. */
 static inline bool ensemble_is_self_voter(const struct ensemble *e)
 {
     return quorum_config_is_voter(e->active, e->self_sid);
 }
-/* Whoever votes in one of them, each once, ascending; returns how many. */
 enum { ENSEMBLE_VOTERS_MAX = 2 * QUORUM_SERVERS_MAX };
+/* Fills in who votes in either configuration, each once and ascending, and returns how many they are. */
 int32_t ensemble_voters(const struct ensemble *e, int64_t sids[ENSEMBLE_VOTERS_MAX]);
-/* Of the active one, and of the last seen one if that is another. */
+/* Whether those of whom has says yes are a quorum of the active configuration, and of the last one seen if that is
+ * another. */
 bool ensemble_has_quorum(const struct ensemble *e, quorum_has_fn *has, const void *arg);
 
 #endif

@@ -424,6 +424,7 @@ static bool has_settled(const struct zab *z)
 
 /* ---- the new role ---------------------------------------------------------------------------- */
 
+/* Ends the old role and takes the one under the successor, without an election. What our clients wait for is held. */
 static void move(struct zab *z)
 {
     struct handover *o = &z->handover;

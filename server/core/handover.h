@@ -60,41 +60,45 @@ struct handover {
 };
 
 void handover_init(struct zab *z);
-/* Nothing is under way any more; what was held is forgotten with its clients. */
+/* Ends a hand-over that is under way. The requests that were held are forgotten, with their clients. */
 void handover_cancel(struct zab *z);
-/* The same for a learner that cannot keep its clients: it needs another tree, nobody has led it for
- * syncLimit, or the next epoch is over already: what the leader of the one behind it brings may have been
- * proposed in that, and no quorum has it yet, so nobody may read it. */
+/* Does the same for a learner that cannot keep its clients: it needs another tree, nobody has led it for syncLimit, or
+ * the next epoch is over already. In the last case the new leader may bring what was proposed in that epoch and no
+ * quorum has yet, which nobody may read. */
 void handover_let_clients_go(struct zab *z);
 
-/* On the leader. */
+/* Remembers, on the leader, which server has the session's client now. */
 void handover_session_moved(struct zab *z, int64_t session_id, int64_t owner_sid);
-/* A new leader serves. */
+/* Gives the sessions the owners that were remembered, when a new leader begins to serve. */
 void handover_recall_owners(const struct zab *z, struct session_table *sessions);
 
-/* Requests of clients wait; nothing is proposed. */
+/* Whether the requests of clients have to wait, and nothing is proposed. */
 bool handover_is_holding(const struct zab *z);
-/* What a learner has sent on is dropped, as it sends it again, and so is what a leader itself asks for. */
+/* Keeps a write of a local client for the next leader. What a learner has sent on is dropped, since it sends that
+ * again, and so is what the leader itself asks for. */
 void handover_hold(struct zab *z, const struct request *req);
+/* Keeps a sync for the next leader. */
 void handover_hold_sync(struct zab *z, const struct request *req);
 
-/* ZAB_ON_YIELD: a leader that serves gives its role away. leaves: it is to end then, and is_leaving until the
- * next leader has a quorum without it; not if there has been none for syncLimit. */
+/* Has a leader that serves give its role away (ZAB_ON_YIELD). With leaves the server is to end: it is_leaving until the
+ * next leader has a quorum without it, or there has been none for syncLimit. */
 void handover_yield(struct zab *z, bool leaves);
-/* The old leader follows. */
+/* Asks the new leader whether this server may end, if it is to. For the old leader, once it follows. */
 void handover_ask_to_leave(struct zab *z);
-/* The new leader lets it go if it can; whenever another learner is there. */
+/* Lets a learner go that has asked to leave, if the others are a quorum. The new leader calls it whenever another
+ * learner has come. */
 void handover_release(struct zab *z);
-/* The leader cannot propose in this epoch any more (E8). */
+/* Has the leader begin a new epoch, because the zxids of this one are used up (E8). */
 void handover_roll(struct zab *z);
-/* Is there anybody to yield to? */
+/* Whether there is anybody to yield to. */
 bool handover_has_successor(const struct zab *z);
-/* Would that cost nobody its connection? */
+/* Whether a new epoch can begin without anybody losing his connection. */
 bool handover_can_roll(const struct zab *z);
-/* A learner is told. */
+/* Takes in HANDOVER on a learner: it leaves its leader, and holds its clients' requests. */
 void handover_on_packet(struct zab *z, const struct quorum_packet *packet);
-/* At the end of each step: the next phase, if it is time. */
+/* Goes on to the next phase if it is time. For the end of each step. */
 void handover_progress(struct zab *z);
+/* Returns when the present phase has waited long enough; INT64_MAX: never. */
 int64_t handover_deadline_ms(const struct zab *z);
 
 /* Who asked for it may be gone. */
@@ -102,7 +106,8 @@ struct handover_filter {
     bool (*is_wanted)(const void *arg, const struct request *req);
     const void *arg;
 };
-/* ZAB_ON_RESUME: the new role serves, and its tree has all: what was held goes its way. */
+/* Starts the requests that were held and are still wanted, once the new role serves and its tree has everything
+ * (ZAB_ON_RESUME). */
 void handover_resume(struct zab *z, const struct handover_filter *filter);
 
 #endif

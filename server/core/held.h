@@ -20,10 +20,11 @@ struct held_request {
     int64_t zxid;       /* then; what had been committed by that time, and must be delivered first */
 };
 
+/* Returns a copy of the request that stands in no line yet. */
 struct held_request *held_request_new(const struct request *req);
-/* Takes it out of its line. */
+/* Takes the request out of its line, and frees it. */
 void held_request_free(struct held_request *h);
-/* All that stand in the line. */
+/* Frees all requests in the line. */
 void held_line_clear(struct list *line);
 
 #endif

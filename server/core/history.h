@@ -62,33 +62,35 @@ struct history {
     int64_t delivered_zxid;
 };
 
-/* Everything up to zxid is durable and in the tree. */
+/* Begins a history of which everything up to zxid is durable and in the tree. */
 void history_init(struct history *h, int64_t zxid, int32_t recent_max);
 void history_fini(struct history *h);
-/* The server's data was replaced: everything is forgotten and begins anew at zxid. */
+/* Forgets everything and begins anew at zxid, because the server's data were replaced. */
 void history_reset(struct history *h, int64_t zxid);
 
-/* Right after init or reset: these were the last before the end. */
+/* Takes in the last txns of the log as recent ones. Only right after init or reset. */
 void history_recall(struct history *h, const struct history_tail *tail);
 
 /* Appends; the zxid must be above logged_zxid. The proposal stays the history's. */
 struct proposal *history_append(struct history *h, int64_t zxid, const void *entry, size_t len);
+/* Takes in that the log is durable up to zxid. */
 void history_synced(struct history *h, int64_t zxid);
+/* Takes in that everything up to zxid is committed. */
 void history_commit(struct history *h, int64_t zxid);
-/* The next proposal that is committed and durable, or NULL. It stays valid until history_settle. */
+/* Returns the next proposal that is committed and durable, or NULL. It stays valid until history_settle. */
 struct proposal *history_next(struct history *h);
-/* What was given out has been used: it moves to recent. */
+/* Moves what history_next has given out to the recent proposals, now that it has been used. */
 void history_settle(struct history *h);
 
 /* Forgets what was logged above zxid; the log has been cut there. What was delivered above it is
  * gone from the tree as well. */
 void history_truncate(struct history *h, int64_t zxid);
-/* Nobody waits for what is in flight any more. */
+/* Forgets which clients wait for the proposals in flight. */
 void history_forget_origins(struct history *h);
 
-/* The first proposal above zxid, recent or in flight; NULL if there is none. Then the one after p.
- */
+/* Returns the first proposal above zxid, recent or in flight; NULL if there is none. */
 struct proposal *history_after(const struct history *h, int64_t zxid);
+/* Returns the proposal behind p, or NULL. */
 struct proposal *history_following(const struct history *h, const struct proposal *p);
 
 #endif

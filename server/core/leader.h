@@ -104,30 +104,42 @@ struct leader {
     int64_t round;        /* pings sent to all */
 };
 
+/* Takes the leader's role: opens the quorum port and begins discovery. A server alone serves at once. */
 void leader_begin(struct zab *z);
-/* E8: the next epoch, with those who have connected again already; a hand-over to ourselves. */
+/* Begins the next epoch as its own successor, with the learners that have connected again already (E8). */
 void leader_begin_again(struct zab *z);
 /* Closes all links and forgets everything. */
 void leader_end(struct zab *z);
 
+/* Takes in a new connection, whose learner has initLimit to say who he is. */
 void leader_on_link_up(struct zab *z, int64_t link);
+/* Forgets the learner of the link, and gives way if no quorum can be had without him. */
 void leader_on_link_down(struct zab *z, int64_t link);
 /* Gives way if it has no quorum yet, and those who still follow or might come are none. */
 void leader_look_if_deserted(struct zab *z);
+/* Takes in that a tree or a log is getting on over the link, so that its learner does not count as silent. */
 void leader_on_progress(struct zab *z, int64_t link);
+/* Takes in that the link's snapshot is through, which makes way for the next one. */
 void leader_on_snap_sent(struct zab *z, int64_t link);
+/* Synchronises the learner of the link, now that the disk has said what its log has for him. */
 void leader_on_log_found(struct zab *z, int64_t link, const struct log_place *place);
+/* Drops the learner for whom the log could not be read, and offers that log to nobody else. */
 void leader_on_log_unreadable(struct zab *z, int64_t link);
+/* Takes in one packet of a learner, who is dropped if it is out of place. */
 void leader_on_packet(struct zab *z, int64_t link, const struct quorum_packet *packet);
+/* Counts the own log as an acknowledgement, and commits what that allows. */
 void leader_on_log_synced(struct zab *z);
+/* Drops silent learners, pings the others, and gives the role up if there is no quorum in time. */
 void leader_on_tick(struct zab *z);
+/* Returns when leader_on_tick has something to do. */
 int64_t leader_deadline_ms(const struct zab *z);
 
-/* A write; false while there is no quorum to propose to, or when it waits for the next epoch (E8). */
+/* Proposes a write. False while there is no quorum to propose to, or when it waits for the next epoch (E8). */
 bool leader_propose(struct zab *z, const struct request *req);
-/* link is the learner that asked, or 0. */
+/* Queues a sync, to be answered when a quorum has confirmed this leader. link is the learner that asked; 0: a client of
+ * ours. */
 void leader_sync(struct zab *z, int64_t link, uint64_t origin, int32_t cxid);
-/* A client of ours wants to go on with a session that we do not know. */
+/* Answers a client of ours that its session is unknown, and sees to it that it stays so (prep_deny_session). */
 void leader_deny_session(struct zab *z, int64_t session_id);
 /* Answers the syncs whose turn it is; after delivering, and after an answer to a ping. */
 void leader_answer_syncs(struct zab *z);

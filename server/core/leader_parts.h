@@ -15,70 +15,84 @@
 
 /* ---- leader.c ---- */
 
+/* Returns the learner of the link, or NULL. */
 struct handler *leader_find_handler(const struct leader *l, int64_t link);
-/* Closes its link and frees it. */
+/* Closes the learner's link, and frees its handler. */
 void leader_drop_handler(struct zab *z, struct handler *h);
-/* A packet is due from now on within silence_max_ms of the one before, or it is dropped. */
+/* Gives the learner silence_max_ms from one packet to the next, after which it is dropped. */
 void leader_expect_packet(struct zab *z, struct handler *h, int64_t silence_max_ms);
-/* A packet without ids. */
+/* Sends a packet that carries no ids. */
 void leader_send(struct zab *z, int64_t link, int32_t type, int64_t zxid, struct slice data);
-/* Do the learners of whom is_in says yes, and this server, make a quorum? */
+/* Says whether a learner is one of those that are counted. */
 typedef bool handler_fn(const struct handler *h, const void *arg);
+/* Whether this server and the learners of whom is_in says yes make a quorum, as ensemble_has_quorum counts. */
 bool leader_has_quorum(const struct zab *z, handler_fn *is_in, const void *arg);
+/* Whether they make one of c. */
 bool leader_has_quorum_of(const struct zab *z, const struct quorum_config *c, handler_fn *is_in,
                           const void *arg);
 
 /* ---- leader_join.c ---- */
 
+/* Takes in FOLLOWERINFO or OBSERVERINFO: who the learner is, and which epoch he has accepted. */
 void leader_on_info(struct zab *z, struct handler *h, const struct quorum_packet *packet);
+/* Takes in ACKEPOCH: the learner has accepted our epoch, and says how far his history goes. */
 void leader_on_ackepoch(struct zab *z, struct handler *h, const struct quorum_packet *packet);
+/* Takes in that the learner has our history. */
 void leader_on_newleader_ack(struct zab *z, struct handler *h);
-/* The learner, which votes, has logged everything up to zxid. */
+/* Counts that a learner with a vote has logged everything up to zxid. */
 void leader_count_ack(struct zab *z, const struct handler *h, int64_t zxid);
-/* A quorum has everything that this server has: it is committed, and broadcast begins (E6). */
+/* Commits all that this server has, which a quorum has too, and begins to broadcast (E6). */
 void leader_activate(struct zab *z);
+/* Does that if the own log is durable and a quorum has the history. */
 void leader_try_activate(struct zab *z);
-/* It has acked NEWLEADER. */
+/* Whether the learner has acked NEWLEADER. A handler_fn. */
 bool leader_has_history(const struct handler *h, const void *arg);
-/* The next learner may have its snapshot. */
+/* Lets the next learner have its snapshot, if this link had the turn. */
 void leader_free_snap_turn(struct zab *z, int64_t link);
 
-/* As soon as there are quorums for the next phases. */
+/* Goes on to the next phases, as far as there are quorums for them. */
 void leader_advance(struct zab *z);
-/* To those that had to wait until the configuration they were sent is in force. */
+/* Sends UPTODATE to those who had to wait until the configuration that they were sent is in force. */
 void leader_send_held_uptodate(struct zab *z);
 
 /* ---- leader_config.c ---- */
 
-/* prep_ensemble.is_synced; arg is the zab. */
+/* Whether the followers that are up to date make a quorum of c. For prep_ensemble.is_synced; arg is the zab. */
 bool leader_is_synced_quorum(const void *arg, const struct quorum_config *c);
-/* prep_ensemble.is_readable; the same arg. */
+/* Whether every learner can read the lines of c. For prep_ensemble.is_readable; arg is the zab. */
 bool leader_is_readable(const void *arg, const struct quorum_config *c);
-/* What is committed by the acks so far; not beyond a change of the configuration. */
+/* Returns the last zxid that the acks so far commit, but none behind a change of the configuration. */
 int64_t leader_committable(const struct zab *z);
-/* The change that p proposes has its quorums: it is in force, and everybody is told. */
+/* Puts the configuration that p proposes in force, now that it has its quorums, and tells everybody. */
 void leader_commit_config(struct zab *z, const struct proposal *p);
+/* Puts the pending configuration in force, if there is one. */
 void leader_activate_config(struct zab *z);
-/* Right after: gives way if it has no vote. */
+/* Gives way if this server has no vote in the configuration that has just come into force. */
 void leader_retire_unless_voter(struct zab *z);
-/* As the epoch begins: for whom, if not for the members of the last one. */
+/* Chooses for which members the new epoch begins, if not for those of the last one. */
 void leader_choose_members(struct zab *z);
-/* ZAB-21: begins a new epoch if a quorum of new members wants to be some, or lets one of them do so. */
+/* Begins a new epoch if a quorum of new members wants to be some, or lets one of them do so (ZAB-21). */
 void leader_heed_wishes(struct zab *z);
-/* The time of a leader that is retiring is over. */
+/* Ends the role of a leader that is retiring. */
 void leader_leave(struct zab *z);
 
 /* ---- leader_broadcast.c ---- */
 
+/* Sends the learner a PROPOSAL. */
 void leader_send_proposal(struct zab *z, const struct handler *h, const struct proposal *p);
-/* COMMIT, or to an observer INFORM. */
+/* Sends the learner a COMMIT; an observer gets INFORM. */
 void leader_send_commit(struct zab *z, const struct handler *h, const struct proposal *p);
-/* Those that had to wait for UPTODATE. */
+/* Sends the COMMITs that had to wait for the learner's UPTODATE. */
 void leader_send_held_commits(struct zab *z, struct handler *h);
+/* Begins a new round of pings to all learners that have been sent their history. */
 void leader_ping(struct zab *z);
+/* Takes in an ACK, of NEWLEADER or of proposals, and commits what that allows. */
 void leader_on_ack(struct zab *z, struct handler *h, int64_t zxid);
+/* Takes in the answer to a ping: it confirms this leader, and keeps the sessions alive that it names. */
 void leader_on_ping_reply(struct zab *z, struct handler *h, const struct quorum_packet *packet);
+/* Takes in a write or a sync that the learner has sent on. */
 void leader_on_request(struct zab *z, struct handler *h, const struct quorum_packet *packet);
+/* Tells the learner whether a session is alive, which is his from then on. */
 void leader_on_revalidate(struct zab *z, struct handler *h, const struct quorum_packet *packet);
 
 #endif

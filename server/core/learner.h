@@ -60,33 +60,47 @@ struct learner {
     struct buf attendance; /* as the leader's last PING had it; empty: it does not say (attendance.h) */
 };
 
+/* Takes the role of a follower or an observer, and dials the leader. */
 void learner_begin(struct zab *z, int64_t leader_sid);
+/* Closes the link, and forgets the requests that were sent on. */
 void learner_end(struct zab *z);
-/* Before learner_end, if the role was lost: was it good for anything? */
+/* Counts the roles in a row that were lost before they had served for syncLimit. To be called before learner_end. */
 void learner_count_loss(struct zab *z);
-/* A leader that looks for one itself is not waited for. */
+/* Whether the learner waits before it dials, because its last roles were short (ZAB-12). */
 bool learner_is_pausing(const struct zab *z);
 
+/* Tells the leader who this server is, now that the connection stands. */
 void learner_on_link_up(struct zab *z, int64_t link);
+/* Dials again a little later if the leader was not reached yet; else looks for a new one. */
 void learner_on_link_down(struct zab *z, int64_t link);
-/* The next packet must come within initLimit, or syncLimit from NEWLEADER on. */
+/* Gives the leader time for the next packet: initLimit, or syncLimit from NEWLEADER on. */
 void learner_expect_packet(struct zab *z);
+/* Takes in one packet of the leader. One that is out of place ends the role. */
 void learner_on_packet(struct zab *z, const struct quorum_packet *packet);
+/* Acks and delivers what has become durable. */
 void learner_on_log_synced(struct zab *z);
+/* Takes in that the leader's snapshot is the tree now, and has it saved. */
 void learner_on_snap_loaded(struct zab *z);
+/* Goes on with logging, now that this tree is durable. */
 void learner_on_snap_saved(struct zab *z);
+/* Goes on with logging, now that the log has been cut. */
 void learner_on_truncated(struct zab *z);
+/* Dials the leader again to ask for a snapshot, since the log cannot be cut. */
 void learner_on_not_truncated(struct zab *z);
+/* Dials again, or gives up a leader that cannot be reached or is silent. */
 void learner_on_tick(struct zab *z);
+/* Returns when learner_on_tick has something to do. */
 int64_t learner_deadline_ms(const struct zab *z);
 
-/* Sends it to the leader. */
+/* Sends a write on to the leader. */
 void learner_submit(struct zab *z, const struct request *req);
+/* Sends a sync on to the leader. */
 void learner_sync(struct zab *z, const struct request *req);
+/* Asks the leader whether the session is alive. */
 void learner_revalidate(struct zab *z, int64_t session_id, int32_t timeout_ms);
 /* Answers the syncs whose turn it is; after delivering. */
 void learner_answer_syncs(struct zab *z);
-/* The local client that waits for this txn, or 0. */
+/* Returns the local client that waits for this txn, or 0. */
 uint64_t learner_origin_of(struct zab *z, const struct txn_header *txn);
 
 #endif

@@ -53,7 +53,7 @@ struct change {
 void overlay_init(struct overlay *o, uint64_t hash_seed);
 void overlay_fini(struct overlay *o);
 
-/* The node as it will be; "" and "/" are the root. */
+/* Fills in the node as it will be. "" and "/" are the root. */
 void overlay_get(const struct overlay *o, const struct data_tree *t, struct slice path,
                  struct node_view *out);
 /* Copies the view. zxid must not be below that of the last put. */

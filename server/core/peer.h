@@ -205,38 +205,42 @@ struct peer {
     struct peer_actions actions;
 };
 
-/* The tree is recovered. Then peer_restore_session for each recovered session, then peer_start. */
+/* Returns a server for a tree that has been recovered. peer_restore_session for each recovered session comes next, then
+ * peer_start. */
 struct peer *peer_new(const struct peer_config *config, struct data_tree *tree, int64_t now_ms);
+/* Adds a session that recovery has found. */
 void peer_restore_session(struct peer *p, int64_t session_id, int32_t timeout_ms, int64_t now_ms);
-/* Every session has a full time-out from now. Standalone, ephemerals of unknown sessions are deleted first
- * and the server serves at once; otherwise it looks for a leader. Returns how many were deleted. */
+/* Starts the server, and gives every session a full time-out. Standalone, it deletes the ephemerals of unknown sessions
+ * and serves at once; otherwise it looks for a leader. Returns how many were deleted. */
 int64_t peer_start(struct peer *p, const struct zab_start *start);
-/* The tree was replaced (SNAP_LOADED, RELOADED, LOG_TRUNCATE): the sessions are to be restored anew. No client
- * may be served. */
+/* Takes another tree (SNAP_LOADED, RELOADED, LOG_TRUNCATE), whose sessions the caller restores anew. No client may be
+ * served meanwhile. */
 void peer_replace_tree(struct peer *p, struct data_tree *tree);
+/* Returns when the next PEER_TICK is wanted. */
 int64_t peer_deadline_ms(const struct peer *p);
-/* All clients must be gone. */
+/* Frees a server whose clients are all gone. */
 void peer_free(struct peer *p);
 
-/* A new connection. ip is the address text that the "ip" scheme compares. */
+/* Returns the client of a new connection. ip is the address that the scheme "ip" compares, as text. */
 struct client *peer_client_open(struct peer *p, void *conn, const char *ip);
-/* By struct client.id. NULL: it is gone. */
+/* Returns the client with this id, or NULL if it is gone. */
 struct client *peer_find_client(const struct peer *p, uint64_t id);
 
+/* Takes in one event. What is to be done about it gathers in p->actions. */
 void peer_step(struct peer *p, const struct peer_event *event);
 
-/* Requests in process: all that the leader has proposed, or, where they are more, what the own clients wait for. A
- * follower has sent that on, and knows nothing else of it. */
+/* Returns the number of requests in process: all that the leader has proposed, or, where they are more, what the own
+ * clients wait for. A follower has sent that on, and knows nothing else of it. */
 static inline int64_t peer_outstanding(const struct peer *p)
 {
     int64_t proposed = zab_outstanding(&p->zab);
     return p->in_process > proposed ? p->in_process : proposed;
 }
 
-/* No client waits for an answer, and none is on its way to one. */
+/* Whether no client waits for an answer, and no answer is on its way to one. */
 bool peer_is_quiet(const struct peer *p);
 
-/* The session part of a snapshot. */
+/* Appends the sessions as a snapshot has them. */
 void peer_encode_sessions(const struct peer *p, struct buf *out);
 
 #endif

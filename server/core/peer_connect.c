@@ -32,10 +32,9 @@ void peer_refuse_session(struct peer *p, struct client *c)
     peer_close_client(p, c);
 }
 
-/* W4. A leader that the others have left behind does not know of the sessions that they have begun
- * since, and neither do its followers. So nobody hears "expired" before a quorum has confirmed
- * that it still leads, as for a sync; a leader that is none any more closes the connection sooner
- * or later, and the client goes on. */
+/* Puts off telling the client that its session has expired, until a quorum has confirmed the leader, as for a sync (W4). A
+ * leader that the others have left behind does not know the sessions that they have begun since, and neither do its
+ * followers. It closes the connection sooner or later, and the client goes on elsewhere. */
 static void doubt_session(struct peer *p, struct client *c)
 {
     if (MUTANT(W4)) {

@@ -16,108 +16,117 @@
 
 /* ---- peer.c ---- */
 
-/* One event through replication, and its actions. */
+/* Takes one step of replication, and carries its actions out. */
 void peer_run_zab(struct peer *p, struct zab_event *ev);
 
+/* Closes every client, as peer_close_client does. */
 void peer_close_all_clients(struct peer *p);
 
 /* ---- peer_line.c ---- */
 
-/* The shell has something to do for it. */
+/* Tells the shell that it has something to do for the client. */
 void peer_mark_dirty(struct peer *p, struct client *c);
-/* Nothing more is read from it; what stands in out is still sent. */
+/* Closes the client: nothing more is read from it, and what stands in its out is still sent. */
 void peer_close_client(struct peer *p, struct client *c);
+/* Takes the request out of the client's line and of the server's counts, and frees it. */
 void peer_drop_pending(struct peer *p, struct client *c, struct pending *w);
+/* Frees a client whose connection is gone, and its requests. */
 void peer_on_client_closed(struct peer *p, struct client *c);
+/* Counts one message of that size. */
 void peer_count_size(struct message_sizes *s, int64_t bytes);
-/* Its answer stands in out. */
+/* Counts a request whose answer has just been appended. */
 void peer_count_answer(struct peer *p, struct client *c, const struct pending *done);
-/* What the server itself asks for. */
+/* Submits a write that the server itself asks for. */
 void peer_submit(struct peer *p, const struct request *req);
-/* A write or a sync of this client, which stands in its pending line. */
+/* Submits a write or a sync that stands in the client's line. */
 void peer_submit_pending(struct peer *p, struct client *c, const struct pending *w,
                          struct slice body);
 /* Answers the held reads that have nothing left to wait for. */
 void peer_drain_reads(struct peer *p, struct client *c);
-/* What was held for the clients in p->settled goes its way. */
+/* Starts what was held for the clients in p->settled. */
 void peer_start_settled(struct peer *p);
-/* So does what waits for others, one request of each client in turn, as long as there is room. */
+/* Starts what waits for the requests of others: one of each client in turn, for as long as there is room. */
 void peer_start_throttled(struct peer *p);
-/* One request of a settled or settling session. */
+/* Takes in one request of a client whose session is settled, or is settling. */
 void peer_on_request(struct peer *p, struct client *c, int32_t xid, int32_t type,
                      struct slice body);
-/* What comes of the client's ids, in its turn: Java's client with Netty, which it needs for TLS, sends them right
- * behind its connect request, and takes the first answer for that of the connect request. record: what stands behind the
- * reply's header. An error closes the connection. */
+/* Answers what a client has sent to prove who it is, in its turn: Java's client with Netty, which it needs for TLS,
+ * sends that right behind its connect request, and takes the first answer for that of the connect request. record
+ * stands behind the reply's header. An error closes the connection. */
 void peer_answer_identity(struct peer *p, struct client *c, int32_t xid, enum zk_err err,
                           struct slice record);
-/* One that is answered with this error, in its turn. */
+/* Answers a request with this error, in its turn. */
 void peer_refuse_request(struct peer *p, struct client *c, int32_t xid, enum zk_err err);
 
 /* ---- peer_connect.c ---- */
 
-/* The first frame of a connection. */
+/* Takes in the first frame of a connection, which asks for a new session or goes on with one. */
 void peer_on_connect(struct peer *p, struct client *c, struct slice bytes);
-/* The session goes on through this connection; any other one of it here is closed. */
+/* Has the session go on through this connection. Any other connection of it to this server is closed. */
 void peer_attach_session(struct peer *p, struct client *c, struct session *s);
-/* Its createSession is applied. */
+/* Answers the connect request, now that the client's createSession is applied. */
 void peer_settle(struct peer *p, struct client *c);
 /* Answers that there is no such session, and closes. */
 void peer_refuse_session(struct peer *p, struct client *c);
-/* Only the leader knows for sure whether a session is alive (W4). */
+/* Asks whether the client's session is alive, which only the leader knows for sure (W4). */
 void peer_ask_leader(struct peer *p, struct client *c);
-/* The leader has said whether the session is alive. */
+/* Takes in the leader's answer to that. */
 void peer_on_revalidated(struct peer *p, int64_t session_id, bool is_valid);
-/* Another server leads, or this one does: what the last leader was asked and has not said. */
+/* Asks a new leader, which may be this server, what the last one has left without an answer. */
 void peer_ask_again(struct peer *p);
-/* The sync behind a doubt (CLIENT_DOUBTED) is answered. */
+/* Goes on with a client in state CLIENT_DOUBTED, now that its sync is answered. */
 void peer_on_doubt_confirmed(struct peer *p, struct client *c);
-/* The session is over: who wanted to resume it is told now. */
+/* Tells those who wait to go on with the session that it is over. */
 void peer_refuse_waiting(struct peer *p, int64_t session_id);
 
 /* ---- peer_local.c: local sessions cost the ensemble nothing, and own nothing in it ---- */
 
+/* Returns the table that the session is in. */
 static inline struct session_table *peer_table_of(struct peer *p, const struct session *s)
 {
     return s->is_local ? &p->locals : &p->sessions;
 }
+/* Gives the client a new local session. */
 void peer_open_local_session(struct peer *p, struct client *c);
-/* A request of a local session is about to stand in its line: if it makes an ephemeral, the
- * session becomes one of the ensemble first, or it is refused; and the session's end is nobody
- * else's business. */
+/* Looks at a request of a local session before it stands in its line. If it makes an ephemeral, the session becomes one
+ * of the ensemble first, or the request is refused. The session's end is nobody else's business. */
 void peer_take_local_request(struct peer *p, struct session *s, struct pending *r,
                              struct slice body);
-/* A createSession is applied: of a new session, or of a local one. */
+/* Takes in a createSession that is applied: of a new session, or of one that was local. */
 void peer_on_session_created(struct peer *p, int64_t session_id, int32_t timeout_ms);
-/* Its client has tried to go on elsewhere, and the leader has called the session unknown: it is over. */
+/* Ends a local session that the leader has called unknown when its client tried to go on elsewhere. */
 void peer_on_upgrade_refused(struct peer *p, int64_t session_id);
-/* Closes its connection; frees it. */
+/* Closes the connection of a local session, and frees the session. */
 void peer_end_local_session(struct peer *p, struct session *s);
+/* Ends the local sessions whose time is over. */
 void peer_expire_local_sessions(struct peer *p);
 
 /* ---- peer_deliver.c ---- */
 
-/* The tree's observer; arg is the peer. */
+/* Fires the watches of a change. For tree_observer; arg is the peer. */
 void peer_on_tree_changed(void *arg, const struct tree_change *change);
+/* Leaves a note for the log that a soft limit is exceeded. For tree_observer, too. */
 void peer_on_over_quota(void *arg, const struct quota_excess *excess);
 /* Applies one committed txn. */
 void peer_deliver(struct peer *p, const struct proposal *prop);
+/* Answers a sync of the client with this id, now that everything before it is in the tree. */
 void peer_deliver_sync(struct peer *p, uint64_t origin, int32_t cxid);
-/* After how many txns the next snapshot is due. */
+/* Chooses after how many txns the next snapshot is due. */
 void peer_plan_snapshot(struct peer *p);
+/* Adds the proposal to the batch for the log. */
 void peer_append_to_log(struct peer *p, const struct proposal *prop);
 
 /* ---- peer_read_only.c: without a leader, clients that have asked for it may read ---- */
 
-/* At the end of each step: it begins after a while without a leader, and ends with the first sign
- * of one. */
+/* Begins read-only service after a while without a leader, and ends it with the first sign of one. For the end of each
+ * step. */
 void peer_settle_read_only(struct peer *p);
-/* When it wants a tick. */
+/* Returns when that service is to begin; INT64_MAX: never. */
 int64_t peer_read_only_deadline_ms(const struct peer *p);
-/* A session lives in its connection only: a new id is nobody else's, and one that exists goes on
- * with the password, whether it is still alive or not, which only a leader could say. */
+/* Gives the client a session that lives in its connection only. A new id is nobody else's. One that exists goes on with
+ * its password, whether it is still alive or not, which only a leader could say. */
 void peer_connect_read_only(struct peer *p, struct client *c, const struct connect_request *r);
-/* False: it is a read, which goes the usual way. */
+/* Answers a request that is no read. False: it is one, and goes the usual way. */
 bool peer_answer_read_only(struct peer *p, struct client *c, int32_t xid, int32_t type);
 
 #endif

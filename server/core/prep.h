@@ -72,7 +72,7 @@ struct prep_config {
     struct prep_sessions *denied; /* outlives the prep: the next leader has to know them, too */
 };
 
-/* The oldest one is forgotten. */
+/* Remembers the session in place of the oldest one. */
 void prep_sessions_add(struct prep_sessions *s, int64_t session_id);
 
 void prep_init(struct prep *p, const struct prep_config *config,
@@ -84,11 +84,11 @@ void prep_fini(struct prep *p);
 enum zk_err prep_request(struct prep *p, const struct request *req, int64_t zxid,
                          struct buf *entry);
 
-/* Somebody was told that there is no such session. It may be another server's local one, about to become
- * the ensemble's: it never will (W4). */
+/* Takes in that somebody was told that there is no such session. It may be another server's local one, about to become
+ * the ensemble's: now it never will (W4). */
 void prep_deny_session(struct prep *p, int64_t session_id);
 
-/* The txn with this zxid is in the tree. */
+/* Takes in that the txns up to zxid are in the tree. */
 void prep_applied(struct prep *p, int64_t zxid);
 
 #endif

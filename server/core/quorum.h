@@ -19,14 +19,15 @@ struct quorum {
     int32_t count;
 };
 
-/* Nobody has acked anything. */
+/* Begins with no acknowledgements. */
 void quorum_init(struct quorum *q);
+/* Takes in that the server has logged everything up to zxid. */
 void quorum_ack(struct quorum *q, int64_t sid, int64_t zxid);
-/* The last zxid that it has acked; 0: none. */
+/* Returns the last zxid that the server has acked; 0: none. */
 int64_t quorum_acked(const struct quorum *q, int64_t sid);
-/* The highest zxid that a quorum of the configuration has acked. */
+/* Returns the highest zxid that a quorum of the configuration has acked. */
 int64_t quorum_committed(const struct quorum *q, const struct quorum_config *c);
-/* Its log is being replaced: what it acked does not count any more. */
+/* Forgets what the server has acked, because its log is being replaced. */
 void quorum_forget(struct quorum *q, int64_t sid);
 
 #endif

@@ -74,18 +74,19 @@ struct quorum_config {
 
 /* ---- life ---- */
 
+/* Returns an empty configuration, with one reference. */
 struct quorum_config *quorum_config_new(void);
-/* The one server of no ensemble: no address, and an empty text. */
+/* Returns that of a server without an ensemble: no address, and an empty text. */
 struct quorum_config *quorum_config_new_alone(int64_t sid);
 struct quorum_config *quorum_config_ref(struct quorum_config *c);
-/* NULL is fine. */
+/* Gives a reference back. NULL is fine. */
 void quorum_config_unref(struct quorum_config *c);
-/* What it owns. */
+/* Frees what the server's entry owns. */
 void quorum_server_fini(struct quorum_server *server);
 
 /* ---- reading; where they fail, *error says in a constant string what was expected ---- */
 
-/* Is it `server.N`, `weight.N` or `group.G`? */
+/* Whether the key is `server.N`, `weight.N` or `group.G`. */
 bool quorum_config_is_key(const char *key);
 /* Takes a `server.N` entry; the last of several for one N counts. Ignores the other keys. */
 bool quorum_config_add(struct quorum_config *c, const char *key, const char *value,
@@ -93,46 +94,47 @@ bool quorum_config_add(struct quorum_config *c, const char *key, const char *val
 /* Takes a `weight.N` or `group.G` entry; all servers must be in c. Ignores `server.N`. */
 bool quorum_config_annotate(struct quorum_config *c, const char *key, const char *value,
                             const char **error);
-/* All is in c, which is immutable from here on. */
+/* Checks that the entries fit together, and makes the text. c is immutable from here on. */
 bool quorum_config_finish(struct quorum_config *c, int64_t version, const char **error);
-/* The text as a whole, finished. version: -1: as the text says. NULL: it is malformed. */
+/* Reads a whole text, and returns it finished; NULL if it is malformed. version -1: as the text says. */
 struct quorum_config *quorum_config_parse(const char *text, size_t len, int64_t version,
                                           const char **error);
 
-/* The members, roles and weights of c as a finished one of this version. Where they are found says the one in
- * places, if it knows them; NULL: c. */
+/* Returns a finished configuration of this version with the members, roles and weights of c. Their addresses are those
+ * in places, where that has them; places may be NULL. */
 struct quorum_config *quorum_config_derive(const struct quorum_config *c,
                                            const struct quorum_config *places, int64_t version,
                                            bool is_static);
 
-/* The text without the line of the version. */
+/* Appends the text without the line of the version. */
 void quorum_config_print(const struct quorum_config *c, struct buf *out);
-/* The ids of all members, each behind a space. */
+/* Appends the ids of all members, each behind a space. */
 void quorum_config_print_sids(const struct quorum_config *c, struct buf *out);
-/* One server's value, as in its line. */
+/* Appends one server's value, as its line has it. */
 void quorum_config_print_server(const struct quorum_server *server, struct buf *out);
 
 /* ---- asking ---- */
 
-/* NULL: not a member. */
+/* Returns the member with this id, or NULL. */
 const struct quorum_server *quorum_config_find(const struct quorum_config *c, int64_t sid);
+/* Whether sid is a member with a vote. */
 bool quorum_config_is_voter(const struct quorum_config *c, int64_t sid);
-/* Stands for the members, their roles, weights and groups, wherever they are. */
+/* Returns a hash of the members, their roles, weights and groups, but not of their addresses. */
 uint64_t quorum_config_votes(const struct quorum_config *c);
-/* The same members, addresses, roles, weights and groups, whatever the versions? */
+/* Whether both have the same members, addresses, roles, weights and groups, whatever their versions. */
 bool quorum_config_equal(const struct quorum_config *a, const struct quorum_config *b);
-/* Does the configuration say where clients find the server? */
+/* Whether the configuration says where clients find the server. */
 bool quorum_server_has_clients(const struct quorum_server *server);
-/* Is it to be found at the same addresses in both? */
+/* Whether the server is found at the same addresses by both entries. */
 bool quorum_config_same_address(const struct quorum_server *a, const struct quorum_server *b);
 
-/* Is sid one of those that are counted? */
+/* Says whether sid is one of those that are counted. */
 typedef bool quorum_has_fn(const void *arg, int64_t sid);
-/* Do the voters of whom has says yes make a quorum: more than half of them; or with groups more than
- * half of those groups that have votes, each with more than half of its votes? */
+/* Whether the voters of whom has says yes make a quorum: more than half of them; or, with groups, more than half of the
+ * groups that have votes, each with more than half of its votes. */
 bool quorum_config_has_quorum(const struct quorum_config *c, quorum_has_fn *has, const void *arg);
-/* Can a quorum of a and one of b have no server in common, so that each has a leader of its own? With groups: whenever they
- * differ. */
+/* Whether a quorum of a and one of b can have no server in common, so that each has a leader of its own. With groups
+ * that is so whenever they differ. */
 bool quorum_config_may_part(const struct quorum_config *a, const struct quorum_config *b);
 
 #endif

@@ -9,10 +9,10 @@
  */
 #include "server/core/peer.h"
 
-/* Does the opcode go through the log? */
+/* Whether requests of this opcode go through the log. */
 bool opcode_is_write(int32_t type);
 
-/* May a client send it, other than to prove who it is? */
+/* Whether a client may send this opcode, other than to prove who it is. */
 bool opcode_is_request(int32_t type);
 
 /* Answers a read, sync included once it is its turn; an opcode that is none gets Unimplemented. */
@@ -33,6 +33,7 @@ struct read {
     struct wire wire; /* of the record */
 };
 
+/* Begins the reply to a read that has succeeded, as reply_begin does. */
 static inline size_t read_reply_begin(const struct read *r)
 {
     return reply_begin(r->client, r->xid, r->peer->tree->last_zxid, ZK_OK);

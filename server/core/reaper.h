@@ -32,13 +32,14 @@ struct reaper {
 };
 
 void reaper_init(struct reaper *r, const struct reaper_config *config);
-/* This server leads and serves from now on. */
+/* Plans the first round, now that this server leads and serves. */
 void reaper_start(struct reaper *r, int64_t now_ms);
+/* Ends all rounds, since it does not any more. */
 void reaper_stop(struct reaper *r);
 
 /* Begins the slice that is due; false: none is. */
 bool reaper_begin_slice(struct reaper *r, const struct data_tree *t, int64_t now_ms);
-/* The next node of this slice whose time is over, to be deleted; NULL: the slice is done. */
+/* Returns the next node of this slice that is to be deleted; NULL when the slice is done. */
 const struct znode *reaper_next(struct reaper *r, struct data_tree *t, int64_t wall_ms);
 
 #endif

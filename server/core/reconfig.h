@@ -10,8 +10,8 @@
 #include "server/jute/records.h"
 #include "server/jute/zk_err.h"
 
-/* The configuration that r asks for, of this version; the caller's reference. ZK_BAD_ARGUMENTS,
- * ZK_MARSHALLING_ERROR where Apache says so. */
+/* Makes the configuration that r asks for, with this version; the caller gets the reference. Returns ZK_BAD_ARGUMENTS
+ * or ZK_MARSHALLING_ERROR where Apache does. */
 enum zk_err reconfig_make(const struct quorum_config *from, const struct reconfig_request *r,
                           int64_t version, struct quorum_config **out);
 

@@ -16,12 +16,13 @@ struct second_leader {
     bool is_seen; /* in an answer to the last one */
 };
 
+/* Takes in that the next question is being asked. */
 static inline void second_leader_ask(struct second_leader *l)
 {
     *l = (struct second_leader){ .seen = l->is_seen ? l->seen + 1 : 0 };
 }
 
-/* Somebody has answered that he follows another leader. True: it is certain now, which is news once for a question. */
+/* Takes in an answer that names another leader. True if that is certain now, which is said once for each question. */
 static inline bool second_leader_hear(struct second_leader *l)
 {
     bool is_news = l->seen + 1 >= SECOND_LEADER_CERTAIN && !l->is_seen;

@@ -49,8 +49,8 @@ struct session_table {
     uint64_t hash_seed;
 };
 
-/* start_ms: a clock in ms whose low 40 bits make the ids of this server's life unique; sid: the
- * server's id, 1 when standalone. now_ms is monotonic. */
+/* Makes an empty table. start_ms is a clock in ms whose low 40 bits make the ids of this server's life unique; sid is
+ * the server's id, 1 when standalone. now_ms is monotonic. */
 void session_table_init(struct session_table *t, int64_t sid, int64_t start_ms, int32_t tick_ms,
                         int64_t now_ms, uint64_t hash_seed);
 void session_table_fini(struct session_table *t);
@@ -60,42 +60,46 @@ static inline int64_t session_count(const struct session_table *t)
     return (int64_t)t->by_id.count;
 }
 
-/* An id that no session of this ensemble has had. */
+/* Returns an id that no session of this ensemble has had. */
 int64_t session_table_next_id(struct session_table *t);
+/* Returns the session with this id, or NULL. */
 struct session *session_find(const struct session_table *t, int64_t id);
-/* Starts tracking, or gives a known session this time-out; either way it has a full one from now.
- */
+/* Starts tracking, or gives a known session this time-out; either way it has a full one from now. */
 struct session *session_add(struct session_table *t, int64_t id, int32_t timeout_ms,
                             int64_t now_ms);
-/* On the leader: its createSession is proposed. Followers may know it, and its client write through
- * them, before the leader's own log is that far. The next session_add of it is the txn's. */
+/* Adds a session on the leader, whose createSession is only proposed so far. Followers may know it, and its client
+ * write through them, before the leader's own log is that far. The next session_add of it is the txn's. */
 void session_propose(struct session_table *t, int64_t id, int32_t timeout_ms, int64_t now_ms);
-/* The role is over: what was only proposed may never be. */
+/* Removes the sessions that were only proposed, when the leader's role is over: they may never be. */
 void session_table_drop_proposed(struct session_table *t);
-/* The same on the server of local sessions, of those without a client: what has become of them, and what
- * the client has been told elsewhere, only a leader can say. */
+/* Removes the local sessions that were about to become the ensemble's and have no client, when serving begins or ends. Only a
+ * leader can say what has become of them, and what their clients have been told elsewhere. */
 void session_table_drop_upgrading(struct session_table *t);
+/* Frees a session that has no client. */
 void session_remove(struct session_table *t, struct session *s);
+/* Gives the session a full time-out from now, unless it is being closed. */
 void session_touch(struct session_table *t, struct session *s, int64_t now_ms);
-/* One session whose time is over, taken out of the ring; NULL when there is none left. It stays in
- * the table until its closeSession is applied. */
+/* Returns a session whose time is over, and takes it out of the ring; NULL when there is none left. It stays in the
+ * table until its closeSession is applied. */
 struct session *session_next_expired(struct session_table *t, int64_t now_ms);
 
 /* Forgets all sessions; none may have a client. */
 void session_table_clear(struct session_table *t);
-/* A new leader grants everybody a full time-out (W3); a learner has no owners to know of. */
+/* Gives every session a full time-out, as a new leader does (W3), and forgets their owners. */
 void session_table_renew(struct session_table *t, int64_t now_ms);
-/* Everybody has a full time-out from now. */
+/* Gives every session a full time-out from now. */
 void session_table_touch_all(struct session_table *t, int64_t now_ms);
-/* Id and time-out of each session touched since the last call, as a PING reply carries them. */
+/* Appends the id and time-out of each session that was touched since the last call, as the reply to a PING has them. */
 void session_take_touched(struct session_table *t, struct buf *out);
 
-/* The snapshot's session part: count, then id and time-out each; not what is only proposed. */
+/* Appends the sessions as a snapshot has them: the count, then each id and time-out. Those that are only proposed are
+ * left out. */
 void session_table_encode(const struct session_table *t, struct buf *out);
 
-/* The password of a session id, the same on every server (W4): 16 bytes of java.util.Random seeded
+/* Fills in the password of a session id, which is the same on every server (W4): 16 bytes of java.util.Random, seeded
  * with the id XOR 0xB3415C00. */
 void session_password(int64_t id, uint8_t out[SESSION_PASSWD_BYTES]);
+/* Whether passwd is that password. */
 bool session_password_matches(int64_t id, struct slice passwd);
 
 #endif

@@ -54,6 +54,7 @@ struct sync_plan {
     struct proposal *first;       /* then these, to the end of the history; NULL: none */
 };
 
+/* Returns how the learner is to be synchronised, by the table above. */
 struct sync_plan sync_choose(const struct history *h, const struct sync_input *in);
 
 /* Appends what a learner gets of a txn from the log on disk: PROPOSAL and COMMIT, an observer

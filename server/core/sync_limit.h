@@ -15,9 +15,9 @@ struct sync_limit {
     int32_t ticks_left;
 };
 
-/* The log has something to sync: the first for a while, or more than what it has just synced. */
+/* Starts the count anew: the log has something to sync, the first for a while, or more than what it has just synced. */
 void sync_limit_begin(struct sync_limit *l);
-/* A tick has passed, and nothing was synced. True: the disk hangs. */
+/* Counts a tick in which nothing was synced. True: the disk hangs. */
 bool sync_limit_tick(struct sync_limit *l);
 
 #endif

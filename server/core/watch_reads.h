@@ -6,7 +6,7 @@
  * Pure. */
 #include "server/core/reads.h"
 
-/* ZK_UNIMPLEMENTED: it is none of them. */
+/* Answers one of these requests, as struct read says. Any other is ZK_UNIMPLEMENTED. */
 enum zk_err answer_watch_request(struct read *r);
 
 #endif

@@ -217,18 +217,19 @@ struct zab_start {
 void zab_init(struct zab *z, const struct zab_config *config, const struct zab_start *start,
               const struct data_tree *tree, struct session_table *sessions, int64_t now_ms);
 void zab_fini(struct zab *z);
-/* The first step: elects, or leads at once in an ensemble of one. */
+/* Takes the first step: elects, or leads at once in an ensemble of one. */
 void zab_begin(struct zab *z, int64_t now_ms);
-/* The actions are in z->actions. */
+/* Takes in one event. What is to be done about it is in z->actions. */
 void zab_step(struct zab *z, const struct zab_event *event);
-/* When the next ON_TICK is wanted. */
+/* Returns when the next ZAB_ON_TICK is wanted. */
 int64_t zab_deadline_ms(const struct zab *z);
 
+/* Returns what the action sends. */
 static inline struct slice zab_action_bytes(const struct zab *z, const struct zab_action *a)
 {
     return (struct slice){ z->bytes.data + a->at, (int32_t)a->len };
 }
-/* Proposals that are not delivered yet. */
+/* Returns the number of proposals that are not delivered yet. */
 static inline int64_t zab_outstanding(const struct zab *z)
 {
     return z->history.inflight_count;
@@ -241,11 +242,13 @@ static inline int64_t zab_ticks_ms(const struct zab *z, int32_t ticks)
     return (int64_t)ticks * z->config.tick_time_ms;
 }
 
-/* Of local clients: a write or a sync, to be proposed, sent on, or held. */
+/* Takes a write or a sync of a local client: it is proposed, sent on, or held. */
 void zab_take_request(struct zab *z, const struct request *req);
-/* What the election has settled. */
+/* Begins the role that the election has settled. */
 void zab_take_role(struct zab *z);
+/* Adds an action of this type to the step, and returns it to be filled in. */
 struct zab_action *zab_add(struct zab *z, enum zab_action_type type);
+/* Adds the action that sends the packet over the link. */
 void zab_send(struct zab *z, int64_t link, const struct quorum_packet *packet);
 /* Appends to the history and to the log. */
 struct proposal *zab_append(struct zab *z, int64_t zxid, struct slice entry);
@@ -255,7 +258,7 @@ void zab_deliver(struct zab *z);
 void zab_serve(struct zab *z, int64_t epoch);
 /* Gives the role up and looks for a leader again. */
 void zab_look(struct zab *z, const char *reason);
-/* The same, but everybody who is told so takes this one for the leader without an election. */
+/* Does the same, but everybody who is told so takes leader_sid for the leader without an election. */
 void zab_follow_designated(struct zab *z, int64_t leader_sid, const char *reason);
 
 #endif

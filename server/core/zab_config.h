@@ -10,31 +10,32 @@
  */
 #include "server/core/zab.h"
 
-/* c is the last one seen from here on; takes a reference of its own. */
+/* Makes c the last configuration seen, and takes a reference on it. */
 void zab_see_config(struct zab *z, struct quorum_config *c);
-/* A txn that is about to be logged: sees what it proposes. False: it cannot be read. */
+/* Sees the configuration that a txn proposes, if any, before the txn is logged. False if it cannot be read. */
 bool zab_see_txn(struct zab *z, struct slice entry);
-/* The leader's last one, as NEWLEADER names it; the caller's reference. NULL: it names none. One without a version
- * is in force as long as its leader leads, who counts by it: its version is the start of that epoch. */
+/* Returns the leader's last configuration, as NEWLEADER names it, or NULL if it names none; the caller gets the
+ * reference. One without a version is in force for as long as its leader leads, who counts by it: its version is the
+ * start of that epoch. */
 struct quorum_config *zab_read_config(const struct zab *z, struct slice text);
-/* What a learner's new file says; the caller's reference. NULL: it cannot be read. */
+/* Returns what a learner's new file says, or NULL if it cannot be read; the caller gets the reference. */
 struct quorum_config *zab_read_wish(struct slice text);
-/* c is the leader's last one: it is the last one seen, unless a later one is in force. */
+/* Makes the leader's last configuration the last one seen, unless a later one is in force. */
 void zab_see_leaders_config(struct zab *z, struct quorum_config *c);
-/* The last one seen is committed. */
+/* Puts the last configuration seen in force, now that it is committed. */
 void zab_activate_config(struct zab *z);
-/* c is in force, and later than the active one; one that is later still may have been seen. */
+/* Puts c in force, which is later than the active configuration. One that is later still may have been seen. */
 void zab_enforce_config(struct zab *z, struct quorum_config *c);
-/* Is the last one seen known to be committed, by what the history says? */
+/* Whether the history says that the last configuration seen is committed. */
 bool zab_config_is_committed(const struct zab *z);
-/* A LOOKING server hears of a later configuration that is in force elsewhere: it adopts it. True: its
- * members are not those that the election went on among. */
+/* Adopts a later configuration of which a LOOKING server hears that it is in force elsewhere. True if its members are
+ * not those among whom the election went on. */
 bool zab_adopt_config(struct zab *z, const struct notification *n);
-/* A LOOKING server hears from a voter that follows one of Apache's, which is no member here, but leads by a file of its
- * own (F7): the members in that file are the last ones seen. True: they were not before. */
+/* Takes in, on a LOOKING server, that a voter follows one of Apache's, which is no member here but leads by a file of
+ * its own (F7). The members in that file become the last ones seen. True if they were not before. */
 bool zab_see_other_leader(struct zab *z, int64_t from, const struct notification *n);
-/* By whom the sender of n counts if it is one of Apache's, which take their own file for the truth, and that says
- * something else than what is in force; the caller's reference. NULL: it counts as we do. */
+/* Returns the configuration by which the sender of n counts, if it is one of Apache's, which take their own file for
+ * the truth, and that is not the one in force; the caller gets the reference. NULL: it counts as we do. */
 struct quorum_config *zab_read_other_file(const struct zab *z, const struct notification *n);
 
 #endif

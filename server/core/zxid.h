@@ -8,16 +8,19 @@
 /* Never given to a txn: behind it a zxid would be one of the next epoch (E8). */
 #define ZXID_COUNTER_MAX ((int64_t)0xffffffff)
 
+/* Returns the epoch of the zxid. */
 static inline int64_t zxid_epoch(int64_t zxid)
 {
     return (int64_t)((uint64_t)zxid >> 32);
 }
 
+/* Returns its counter. */
 static inline int64_t zxid_counter(int64_t zxid)
 {
     return zxid & 0xffffffff;
 }
 
+/* Returns the zxid of this epoch and counter. */
 static inline int64_t zxid_make(int64_t epoch, int64_t counter)
 {
     return (int64_t)((uint64_t)epoch << 32) | counter;

@@ -28,23 +28,23 @@ struct acl_rules {
     const char *any_sasl_user; /* borrowed; letAnySaslUserDoX: who stands for all with an id of the scheme sasl; NULL: nobody */
 };
 
-/* Does the list give any of perms to a caller with these ids? */
+/* Whether the list gives any of perms to a caller with these ids. */
 bool acl_permits(struct acl_rules rules, struct vec acl, int32_t perms, struct vec ids);
 
-/* (super, "") among the ids passes every check. */
+/* Whether (super, "") is among the ids, which passes every check. */
 bool acl_is_super(struct vec ids);
 
-/* The list as it is stored: each entry once, every one checked, and then scheme "auth" replaced by the caller's
- * authenticated ids. Appends count and entries to out, at most about bytes_max. ZK_INVALID_ACL, or
- * ZK_MARSHALLING_ERROR if an id is null or it would be longer: out is unchanged. */
+/* Appends the list as it is stored to out, count first, and at most about bytes_max: each entry once, every one
+ * checked, and then scheme "auth" replaced by the caller's authenticated ids. Returns ZK_INVALID_ACL, or
+ * ZK_MARSHALLING_ERROR if an id is null or the list would be longer; out is unchanged then. */
 enum zk_err acl_fix_up(struct vec acl, struct vec ids, struct acl_schemes schemes, size_t bytes_max,
                        struct buf *out);
 
-/* (world, anyone, all permissions), encoded. */
+/* Returns the encoded list that gives everybody all permissions. */
 struct vec acl_open(void);
-/* (world, anyone, READ), encoded. */
+/* Returns the encoded list that lets everybody read. */
 struct vec acl_read_only(void);
-/* (world, anyone, nothing), encoded: only super passes. */
+/* Returns the encoded list that only super passes. */
 struct vec acl_none(void);
 
 /* Id -1 is the open list of the built-in nodes, which no map holds. */
@@ -56,7 +56,7 @@ struct acl_list {
     struct vec acl; /* raw points behind this struct */
 };
 
-/* Copies it; one reference is taken. */
+/* Returns a copy of the list, with one reference. */
 struct acl_list *acl_list_new(struct vec acl);
 void acl_list_unref(struct acl_list *l);
 
@@ -79,19 +79,20 @@ struct acl_table {
 
 void acl_table_init(struct acl_table *t, uint64_t hash_seed);
 void acl_table_fini(struct acl_table *t);
-/* Id of the list, made if new; one reference is taken. */
+/* Takes a reference on the list, which is added if it is new, and returns its id. */
 int64_t acl_table_ref(struct acl_table *t, struct vec acl);
-/* One more reference to a known id; false if the id is unknown. */
+/* Takes one more reference on the list with this id. False if there is none. */
 bool acl_table_ref_id(struct acl_table *t, int64_t id);
 void acl_table_unref(struct acl_table *t, int64_t id);
+/* Returns the list with this id. */
 struct vec acl_table_get(const struct acl_table *t, int64_t id);
-/* The same; NULL: acl_open(). */
+/* Returns the same as one that can be shared; NULL stands for acl_open(). */
 struct acl_list *acl_table_get_list(const struct acl_table *t, int64_t id);
 /* Puts a list of a snapshot under its id, without a reference. False if the id is absurd or taken. */
 bool acl_table_load(struct acl_table *t, int64_t id, struct vec acl);
 /* Drops the lists that nothing refers to. */
 void acl_table_sweep(struct acl_table *t);
-/* The snapshot's ACL map: count, then id and list each. */
+/* Appends the ACL map of a snapshot: the count, then each id and its list. */
 void acl_table_encode(const struct acl_table *t, struct buf *out);
 
 #endif

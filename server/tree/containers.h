@@ -8,11 +8,12 @@
  */
 #include "server/tree/data_tree.h"
 
+/* Puts a new container or TTL node into the line. */
 void containers_add(struct data_tree *t, struct znode *n);
+/* Takes it out of the line. */
 void containers_remove(struct data_tree *t, struct znode *n);
 
-/* The one that nobody has looked at for longest, which then goes to the end of the line. NULL: there is
- * none. */
+/* Returns the node that nobody has looked at for longest, and puts it at the end of the line. NULL if there is none. */
 struct znode *containers_next(struct data_tree *t);
 
 /* When a container that never had a child is over; 0: never. */
@@ -21,8 +22,8 @@ struct container_rule {
     bool extended_types;
 };
 
-/* Is the time of this node over at wall_ms? Without children: a container that had some, or a TTL node that
- * was not written for its TTL. */
+/* Whether the node is to be deleted at wall_ms. It has no children then, and is a container that had some, or a TTL
+ * node that was not written for its TTL. */
 bool container_is_over(const struct persisted_stat *stat, int32_t num_children, int64_t wall_ms,
                        const struct container_rule *rule);
 

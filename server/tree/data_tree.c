@@ -704,8 +704,8 @@ bool data_tree_load_acl(struct data_tree *t, int64_t acl_id, struct vec acl)
     return acl_table_load(&t->acls, acl_id, acl);
 }
 
-/* A snapshot is in pre-order, so that this is the last node or above it, but for what changed while it was
- * written. */
+/* Returns the node at the path in a tree that is being loaded, or NULL. A snapshot is in pre-order, so that is mostly the
+ * last node or one above it. Only for what changed while it was written do the loaded nodes have to be filed by path. */
 static struct znode *find_loaded(struct data_tree *t, struct slice path)
 {
     struct znode *n = t->unfiled ? list_entry(t->unfiled, struct znode, by_path) : NULL;

@@ -80,27 +80,31 @@ struct data_tree_config {
     bool extended_types;
 };
 
-/* An empty tree: "/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config". */
+/* Returns a tree that has only "/", "/zookeeper", "/zookeeper/quota" and "/zookeeper/config". */
 struct data_tree *data_tree_new(const struct data_tree_config *config);
 void data_tree_free(struct data_tree *t);
 
-/* "" and "/" are the root. NULL if there is no such node. */
+/* Returns the node at the path, or NULL. "" and "/" are the root. */
 struct znode *data_tree_find(const struct data_tree *t, struct slice path);
+/* Returns the number of nodes. */
 static inline int64_t data_tree_count(const struct data_tree *t)
 {
     return (int64_t)t->by_path.count;
 }
+/* Returns the node's Stat as clients see it. */
 struct znode_stat data_tree_stat(const struct data_tree *t, const struct znode *n);
+/* Returns the node's ACL. */
 static inline struct vec data_tree_acl(const struct data_tree *t, const struct znode *n)
 {
     return acl_table_get(&t->acls, n->acl_id);
 }
 
-/* New data without a version, a zxid or a watch: only for the quota statistics (client-protocol 13). */
+/* Gives the node new data without a version, a zxid or a watch event. Only for the statistics of quotas
+ * (client-protocol 13). */
 void data_tree_replace_data(struct data_tree *t, struct znode *n, struct slice data);
 
-/* The text of the ensemble's configuration, which each server stores in /zookeeper/config at its start
- * without a txn (client-protocol 13). zxid: of the configuration. */
+/* Stores the text of the ensemble's configuration in /zookeeper/config, as each server does at its start without a txn
+ * (client-protocol 13). zxid is that of the configuration. */
 void data_tree_set_config(struct data_tree *t, struct slice text, int64_t zxid, int64_t wall_ms);
 
 /* What one txn, or one op of a multi, did. */
@@ -127,15 +131,15 @@ void data_tree_apply(struct data_tree *t, const struct txn *txn, struct apply_re
 
 /* Forgets everything, the built-in nodes too: a snapshot brings its own. */
 void data_tree_clear(struct data_tree *t);
-/* The snapshot's ACL map comes first. False: the id is absurd or taken. */
+/* Adds one list of the snapshot's ACL map, which comes before the nodes. False if the id is absurd or taken. */
 bool data_tree_load_acl(struct data_tree *t, int64_t acl_id, struct vec acl);
-/* The root ("") first, every parent before its children. False: no parent. */
+/* Adds one node. The root ("") comes first, and every parent before its children. False if it has no parent. */
 bool data_tree_load_node(struct data_tree *t, struct slice path, struct slice data, int64_t acl_id,
                          const struct persisted_stat *stat);
-/* After the last node: built-in nodes that are missing, unused ACLs, last_zxid. False: no root, or two nodes
- * of one path. */
+/* Ends the loading: adds the built-in nodes that are missing, drops unused ACLs and sets last_zxid. False if there is
+ * no root, or two nodes have one path. */
 bool data_tree_load_done(struct data_tree *t, int64_t last_zxid);
-/* After the snapshot and the replay of the log: recounts the quota statistics. */
+/* Recounts the statistics of quotas, once the snapshot is loaded and the log replayed. */
 void data_tree_recovered(struct data_tree *t);
 
 /* Deletes, without a txn, the ephemerals whose session is_alive denies. Only a leader or a server alone may do so.

@@ -19,7 +19,7 @@ struct digest_log {
     uint64_t count;                             /* ever; the next one's place follows from it */
 };
 
-/* After the txn of this zxid was applied. */
+/* Takes in the tree's digest after the txn of this zxid. */
 static inline void digest_log_note(struct digest_log *log, int64_t zxid, uint64_t digest)
 {
     if (zxid % DIGEST_LOG_INTERVAL == 0) {

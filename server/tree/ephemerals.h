@@ -12,12 +12,15 @@ struct ephemeral_owner {
     struct list nodes; /* struct owned_znode.by_owner, in order of creation */
 };
 
+/* Adds a new ephemeral to those of its session. */
 void ephemerals_add(struct data_tree *t, struct znode *n);
+/* Takes it out of them. */
 void ephemerals_remove(struct data_tree *t, struct znode *n);
-/* NULL if the session owns nothing. */
+/* Returns what the session owns, or NULL if that is nothing. */
 struct ephemeral_owner *ephemerals_find(const struct data_tree *t, int64_t session_id);
-/* The ids of all sessions that own one, an int64_t each, in no order. */
+/* Appends the id of each session that owns an ephemeral, as an int64_t, in no order. */
 void ephemerals_append_owners(const struct data_tree *t, struct buf *ids);
+/* Forgets all owners. */
 void ephemerals_clear(struct data_tree *t);
 
 #endif

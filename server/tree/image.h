@@ -31,18 +31,20 @@ struct tree_image {
     bool done;            /* the closing "/" is in out */
 };
 
-/* The tree has one image at a time. Writes the ACL map; the sessions come before it and are the caller's. */
+/* Begins an image, of which a tree has one at a time, and writes the ACL map. The sessions come before that and are the
+ * caller's. */
 void tree_image_begin(struct tree_image *im, struct data_tree *t);
 /* Writes nodes until out has grown by about max_bytes or all is written. True when done. */
 bool tree_image_step(struct tree_image *im, size_t max_bytes);
 /* Detaches from the tree, at any time, and frees out. */
 void tree_image_end(struct tree_image *im);
 
-/* Called by the tree before n changes or goes. */
+/* Writes the node if the image lacks it. The tree calls this before it changes the node. */
 void tree_image_before_change(struct tree_image *im, struct znode *n);
+/* Does the same before the tree deletes the node. */
 void tree_image_before_delete(struct tree_image *im, struct znode *n);
 
-/* Next node in pre-order, or NULL. */
+/* Returns the node behind n in pre-order, or NULL. */
 struct znode *znode_next_preorder(struct znode *n);
 
 #endif

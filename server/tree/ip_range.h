@@ -15,9 +15,9 @@ struct ip_range {
     int bits;            /* that count, from the first on */
 };
 
-/* "a.b.c.d" or IPv6 text, each with or without "/bits". */
+/* Reads "a.b.c.d" or an IPv6 address, each with or without "/bits". False if the text is neither. */
 bool ip_range_parse(struct slice text, struct ip_range *out);
-/* Is the caller's address in the range? Different families never match. */
+/* Whether the caller's address is in the range. Different families never match. */
 bool ip_range_contains(struct slice range, struct slice caller);
 
 #endif

@@ -7,21 +7,22 @@
 
 #include "server/jute/wire.h"
 
-/* Client-protocol 9: absolute, no empty, "." or ".." component, no trailing slash, no character that
- * ZooKeeper refuses (controls, surrogates, U+E000-U+F8FF, U+FFF0-U+FFFF, all beyond the BMP), valid UTF-8. */
+/* Whether the path is one that ZooKeeper takes (client-protocol 9): absolute, valid UTF-8, no empty, "." or ".."
+ * component, no trailing slash, and no control character, surrogate, U+E000-U+F8FF, U+FFF0-U+FFFF or anything beyond
+ * the BMP. */
 bool path_is_valid(struct slice path);
 
-/* Everything before the last slash; "" for a top-level node. False if there is no slash at all. The
- * literal parent string is not validated: a missing parent is NO_NODE, whatever it looks like. */
+/* Splits the path at its last slash; the parent of a top-level node is "". False if there is no slash. The parent is
+ * not validated: one that is missing is NO_NODE, whatever it looks like. */
 bool path_split(struct slice path, struct slice *parent, struct slice *name);
 
-/* "" and "/" both name the root: the first form is what path_split and the snapshot use. */
+/* Returns the path with the root as "", which is how path_split and snapshots spell it. */
 struct slice path_normal(struct slice path);
 
-/* Parent as a client sees it: "/" instead of "". */
+/* Returns the path with the root as "/", which is how clients spell it. */
 struct slice path_for_client(struct slice path);
 
-/* Is path below dir ("/a/b" below "/a")? dir has no trailing slash. */
+/* Whether path is below dir, as "/a/b" is below "/a". dir has no trailing slash. */
 bool path_is_below(struct slice path, const char *dir);
 
 #endif

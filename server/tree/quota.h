@@ -15,14 +15,15 @@ struct quota_usage {
     int64_t bytes; /* of data */
 };
 
-/* Would that much more below path still be within the hard limits of its deepest quota? Counts what is in the
- * tree. Soft limits refuse nothing. */
+/* Whether that much more below path is within the hard limits of its deepest quota, by what is in the tree. Soft limits
+ * refuse nothing. */
 bool quota_allows(const struct data_tree *t, struct slice path, struct quota_usage more);
 
-/* After a node was made: counts it, or notices that it is itself a limits or a stats node. */
+/* Counts a node that has been made, or takes in that it is itself a limits or a stats node. */
 void quota_node_created(struct data_tree *t, struct slice path, const struct znode *n);
-/* After a node went; data_len is what it had. */
+/* Counts a node that has been deleted, and had data_len bytes. */
 void quota_node_deleted(struct data_tree *t, struct slice path, int32_t data_len);
+/* Counts a change of a node's length. */
 void quota_data_changed(struct data_tree *t, struct slice path, int64_t byte_diff);
 /* Recounts every quota from the tree, after recovery. */
 void quota_recount_all(struct data_tree *t);

@@ -63,14 +63,14 @@ void watcher_init(struct watcher *w);
 /* Drops all of its watches. */
 void watcher_fini(struct watch_table *t, struct watcher *w);
 
-/* A second registration of the same kind on the same path changes nothing. */
+/* Leaves a watch. A second one of the same kind on the same path changes nothing. */
 void watch_add(struct watch_table *t, struct watcher *w, enum watch_kind kind, struct slice path);
-/* How many of (watcher, path) there are. */
+/* Returns the number of pairs of a watcher and a path. */
 static inline int64_t watch_count(const struct watch_table *t)
 {
     return (int64_t)t->by_key.count;
 }
-/* The kinds that it has on the path, as bits. */
+/* Returns the kinds of watches that the watcher has on the path, as bits. */
 unsigned watch_find(const struct watch_table *t, const struct watcher *w, struct slice path);
 /* Takes these kinds away; false: it had none of them. */
 bool watch_remove(struct watch_table *t, struct watcher *w, unsigned kinds, struct slice path);
@@ -81,9 +81,10 @@ bool watch_remove(struct watch_table *t, struct watcher *w, unsigned kinds, stru
 void watch_trigger_path(struct watch_table *t, enum watch_event_type type, struct slice path,
                         watch_deliver_fn *deliver, void *arg);
 
-/* All watches in slices, as htable_walk_step has them; kinds: bits. Begins with a zeroed walk. */
 typedef void watch_visit_fn(void *arg, const struct watcher *watcher, unsigned kinds,
                             struct slice path);
+/* Visits a slice of all watches, as htable_walk_step does, and returns what that returns. The first call gets a zeroed
+ * walk. visit gets the kinds as bits. */
 bool watch_table_walk(const struct watch_table *t, struct htable_walk *walk, watch_visit_fn *visit,
                       void *arg);
 

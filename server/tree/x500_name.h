@@ -7,8 +7,9 @@
 
 #include "server/jute/wire.h"
 
-/* Is it a name that Java's X500Principal takes: TYPE=value with ',' or ';' between parts and '+' within one; TYPE a
- * keyword of Java's or a number with dots; a value plain with backslashes, in quotes, or '#' and hex? "" is one. */
+/* Whether Java's X500Principal takes the text as a name: TYPE=value with ',' or ';' between parts and '+' within one;
+ * TYPE a keyword of Java's or a number with dots; a value plain with backslashes, in quotes, or '#' and hex. "" is a
+ * name. */
 bool x500_name_is_valid(struct slice text);
 
 #endif

@@ -46,6 +46,7 @@ struct owned_znode {
     struct znode node;
 };
 
+/* Returns what stands around an ephemeral, a container or a TTL node. */
 static inline struct owned_znode *owned_znode_of(struct znode *n)
 {
     return list_entry(n, struct owned_znode, node);
@@ -54,31 +55,34 @@ static inline struct owned_znode *owned_znode_of(struct znode *n)
 /* Who a stored ephemeralOwner belongs to. */
 enum znode_kind { ZNODE_PERSISTENT, ZNODE_EPHEMERAL, ZNODE_CONTAINER, ZNODE_TTL };
 
-/* extended_types: extendedTypesEnabled; without it a TTL mark reads as a session id. */
+/* Returns the kind that a stored ephemeralOwner stands for. Without extended_types (extendedTypesEnabled) the mark of a
+ * TTL reads as a session id. */
 enum znode_kind znode_kind(int64_t ephemeral_owner, bool extended_types);
 
 #define EPHEMERAL_OWNER_CONTAINER INT64_MIN
 #define TTL_MS_MAX 0xffffffffff
-/* TTL in ms, 1 to TTL_MS_MAX, as a stored ephemeralOwner, and back. */
+/* Returns the stored ephemeralOwner of a TTL node. ttl_ms is 1 to TTL_MS_MAX. */
 int64_t ephemeral_owner_of_ttl(int64_t ttl_ms);
+/* Returns the TTL in ms that such an owner stands for. */
 int64_t ephemeral_owner_ttl(int64_t ephemeral_owner);
 
-/* What a client is shown: cversion is 2 * stored - children, marks of containers and TTLs are hidden. */
+/* Returns the Stat that a client is shown: cversion is 2 * stored - children, and the marks of containers and TTLs are
+ * hidden. */
 struct znode_stat znode_stat_derive(const struct persisted_stat *p, int32_t data_len,
                                     int32_t num_children, bool extended_types);
 
-/* A node that is linked nowhere yet. */
+/* Returns a node that is linked nowhere yet. */
 struct znode *znode_new(struct slice name, struct slice data, const struct persisted_stat *stat);
 void znode_free(struct znode *n);
 
-/* Until it is set again. */
+/* Returns the node's data, which are valid until they are set again. */
 struct slice znode_data(const struct znode *n);
 /* Copies data, which must not be the node's own. */
 void znode_set_data(struct znode *n, struct slice data);
 
-/* CRC-32 over path and data; the digest of the node continues it over the stored stat. */
+/* Returns the CRC-32 of path and data. The node's digest continues it over the stored stat. */
 uint32_t znode_body_crc(struct slice path, struct slice data);
-/* A node's share of the tree digest (quorum-protocol 6). */
+/* Returns a node's share of the tree's digest (quorum-protocol 6). */
 uint64_t znode_digest(uint32_t body_crc, const struct persisted_stat *p);
 
 /* Appends the full path; the root's is "". */

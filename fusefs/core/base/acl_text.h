@@ -15,13 +15,13 @@ struct buf;
 
 /* Appends the lines; NULL is an empty ACL. 0 or -ENOMEM. */
 int acl_print(const struct ACL_vector *acl, struct buf *out);
-/* 0, -ENOMEM, or -EINVAL: no entry, a line that is none, an unknown letter, a null byte. Empty
- * lines are passed over. On success the caller owns *out: acl_free. */
+/* Reads an ACL from its text, passing empty lines over; the caller calls acl_free. Returns 0, -ENOMEM, or -EINVAL: no
+ * entry, a line that is none, an unknown letter, a null byte. */
 int acl_parse(const char *text, size_t len, struct ACL_vector *out);
 void acl_free(struct ACL_vector *acl);
-/* A deep copy; 0 or -ENOMEM. */
+/* Makes a deep copy; 0 or -ENOMEM. */
 int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out);
-/* The same entries in the same order. */
+/* Whether both have the same entries in the same order. */
 bool acl_is_equal(const struct ACL_vector *a, const struct ACL_vector *b);
 
 #endif

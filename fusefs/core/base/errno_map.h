@@ -16,11 +16,11 @@ enum {
     ZKC_WITHDRAWN = -1005, /* whoever wanted it has called it back: zkc_withdraw */
 };
 
-/* The positive errno for a libzookeeper result; 0 for ZOK. What is not in the table is EIO. */
+/* Returns the positive errno for a result of libzookeeper; 0 for ZOK. What is not in the table is EIO. */
 int errno_from_zk(int rc);
 
-/* The same for a request about an inode that the kernel has. If its znode is gone that is ESTALE, for which the kernel looks the
- * name up again. */
+/* Returns the same for a request about an inode that the kernel has. If its znode is gone that is ESTALE, for which the
+ * kernel looks the name up again. */
 int errno_of_inode(int rc);
 
 #endif

@@ -62,8 +62,8 @@ bool lost_is_open(const struct lost_change *c, int rc);
 /* Whether there was no answer, so that it is open if anything was done. */
 bool lost_is_unknown(int rc);
 
-/* For a change that is made by looking first, and then only to the version that was seen: whether this answer leads back
- * to the look, which shows what is still to be done. */
+/* Whether this answer leads back to the look, for a change that looks first and is then made only to the version that
+ * was seen. The look shows what is still to be done. */
 bool lost_looks_again(int rc);
 
 #endif

@@ -23,7 +23,7 @@ struct value *value_new(const void *data, size_t len, int64_t mzxid, int32_t ver
 /* Returns a value of no version yet, whose bytes the caller fills in before anybody else has it; NULL without memory. */
 struct value *value_alloc(size_t len);
 struct value *value_ref(struct value *v);
-/* NULL is fine. */
+/* Gives a reference back. NULL is fine. */
 void value_unref(struct value *v);
 /* Whether longer starts with all of v: who has read v to its end may go on in longer. */
 bool value_is_prefix(const struct value *v, const struct value *longer);

@@ -50,8 +50,8 @@ void unborn_cancel(const struct handle *h);
 /* Makes the znode, or waits for whoever does. done gets ZOK or why there is none, once the kernel has been told; it may be NULL. */
 void unborn_make(struct unborn *u, done_fn done, void *arg);
 
-/* The same for who looks for the znode in its directory, and has not been shown it yet. He keeps the kernel from being told of it,
- * so he does not wait for that. */
+/* Does the same for who looks for the znode in its directory, and has not been shown it yet. He keeps the kernel from
+ * being told of it, so he does not wait for that. */
 void unborn_show(struct unborn *u, done_fn done, void *arg);
 
 #endif

@@ -58,6 +58,7 @@ struct commit_moves {
     bool is_settled; /* it is certain what has become of the setData */
 };
 
+/* Takes in the event, and fills in what is to be done next. */
 void commit_step(struct commit_course *c, const struct commit_event *ev, struct commit_moves *out);
 
 #endif

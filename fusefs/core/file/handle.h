@@ -108,12 +108,13 @@ struct handle {
     size_t cursor;      /* how much of the name has been read */
 };
 
-/* The number by which the kernel knows a handle, and back. */
+/* Returns the number by which the kernel knows the handle. */
 static inline uint64_t handle_to_fh(struct handle *h)
 {
     return (uint64_t)(uintptr_t)h;
 }
 
+/* Returns the handle of such a number. */
 static inline struct handle *handle_from_fh(uint64_t fh)
 {
     return (struct handle *)(uintptr_t)fh;
@@ -135,13 +136,13 @@ void handle_start_new(struct handle *h, struct value *made);
 
 /* Takes in the kernel's last close, and gives its reference back. */
 void handle_release(struct handle *h);
-/* The same for a handle that the kernel has never had, because its open was not answered. */
+/* Does the same for a handle that the kernel has never had, because its open was not answered. */
 void handle_abandon(struct handle *h);
 /* Releases what is still open when the mount has ended, of which the kernel does not tell. */
 void handle_release_all(struct core *core);
 
 struct handle *handle_ref(struct handle *h);
-/* NULL is fine. */
+/* Gives a reference back. NULL is fine. */
 void handle_unref(struct handle *h);
 
 /* ---- finding one ------------------------------------------------------------------------------------------------------- */
@@ -151,14 +152,15 @@ struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct
 
 /* The next four find a handle that the kernel does not name in its request, or return NULL. */
 
-/* The one that open(O_TRUNC) by this thread is truncating: the kernel sends OPEN without the flag, then a SETATTR. */
+/* Finds the one that open(O_TRUNC) by this thread is truncating: the kernel sends OPEN without the flag, then a
+ * SETATTR. */
 struct handle *handle_find_opened(const struct inode *inode, pid_t opener);
-/* The one with which this thread has made the znode. */
+/* Finds the one with which this thread has made the znode. */
 struct handle *handle_find_made(const struct inode *inode, pid_t opener);
-/* The one with which this thread has changed the file last, for its fstat(2). */
+/* Finds the one with which this thread has changed the file last, for its fstat(2). */
 struct handle *handle_find_changed(const struct inode *inode, pid_t changer);
-/* The one by which this thread may be asking for the size: its own last one, or else an old one, which it may have from another
- * thread. */
+/* Finds the one by which this thread may be asking for the size: its own last one, or else an old one, which it may
+ * have from another thread. */
 struct handle *handle_find_asker(const struct inode *inode, pid_t thread);
 
 /* ---- what it is like --------------------------------------------------------------------------------------------------- */
@@ -225,7 +227,7 @@ bool handle_keeps_version(const struct handle *h, off_t offset, int64_t now_ms);
 /* Takes in that an old cached reader is about to read at this offset. True: he goes on in his version. False: he starts over, and
  * is at the present version now, for which the kernel's pages have to go. */
 bool handle_look(struct handle *h, off_t offset);
-/* The same if the kernel will not take the answer over: he goes on by the size and the pages of his version. */
+/* Does the same if the kernel will not take the answer over: he goes on by the size and the pages of his version. */
 void handle_look_in_vain(struct handle *h);
 /* Puts a cached reader back at the version that he was told to leave, and returns true, if the kernel has not heard that: it has
  * read no page since, and he reads on at this offset. What the kernel was told of the size since does not hold then. */
@@ -247,8 +249,9 @@ enum { HANDLE_NOT_LOADED = -1 };
 int handle_make_private(struct handle *h);
 /* Makes data the whole content, of an append too, so that it can be truncated to any length. Errors as above. */
 int handle_make_whole(struct handle *h);
-/* These two change data: 0, or ENOMEM and nothing has changed. A truncation to length 0 always succeeds. */
+/* Writes into data: 0, or ENOMEM and nothing has changed. */
 int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset);
+/* Sets the length of data, with the same errors. Length 0 always succeeds. */
 int handle_truncate(struct handle *h, size_t len);
 
 /* Returns the bytes of the whole lines that were appended through it and are not in the znode yet. */

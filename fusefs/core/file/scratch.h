@@ -51,6 +51,7 @@ struct scratch {
     int64_t retry_ms;      /* monotonic; of the next try, after it has been refused; else 0 */
 };
 
+/* Whether the inode's bytes are in memory only. */
 static inline bool scratch_is(const struct inode *inode)
 {
     return inode->kind == INODE_SCRATCH;

@@ -115,12 +115,13 @@ struct lock_moves {
     size_t extra_count;
 };
 
+/* Takes in the event, and fills in what the lock does next. */
 void lock_step(struct lock_course *l, const struct lock_event *ev, struct lock_moves *out);
 
-/* It is held and its owner has been told so. */
+/* Whether the lock is held, and its owner has been told so. */
 bool lock_course_is_granted(const struct lock_course *l);
-/* What is written through its descriptor is only to be stored while its entries are there. That is so until an unlock has
- * stored the last of it. */
+/* Whether what is written through the lock's descriptor is only to be stored while its entries are there. That is so
+ * until an unlock has stored the last of it. */
 bool lock_course_binds(const struct lock_course *l);
 /* Whether it has an entry of this form when its mode is that. A file's queue is ours alone: there one form will do. */
 bool lock_course_uses(const struct lock_course *l, enum lock_mode mode, enum lock_form form);

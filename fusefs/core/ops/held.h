@@ -37,7 +37,7 @@ void held_resume(struct held *take);
 bool held_knows(struct request *r, const struct op *op, struct peek question, const char *path,
                 int64_t *found);
 
-/* The same for a question that has nothing but its kind. */
+/* Does the same for a question that has nothing but its kind. */
 bool held_knows_plain(struct request *r, const struct op *op, enum peek_kind kind, int64_t *found);
 
 #endif

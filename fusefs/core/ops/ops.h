@@ -78,10 +78,10 @@ void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offse
 
 /* Returns why nothing can be done now: EHOSTDOWN with offline=error and no server; else 0. */
 int ops_gate(const struct core *core);
-/* The same for a change, which is EROFS on a read-only mount. */
+/* Returns the same for a change, which is EROFS on a read-only mount. */
 int ops_write_gate(const struct core *core);
-/* The same for an open for write, which is EHOSTDOWN without a server, since the write could only fail at a close that shells
- * do not look at. */
+/* Returns the same for an open for write, which is EHOSTDOWN without a server, since the write could only fail at a
+ * close that shells do not look at. */
 int ops_open_write_gate(const struct core *core);
 
 /* Whether there is a znode, or who has the file open keeps its bytes. */

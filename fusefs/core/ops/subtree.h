@@ -36,7 +36,7 @@ typedef void (*subtree_done_fn)(void *arg, int rc, struct subtree *take_tree);
 /* Reads what is at path and below, if it can go to a path that is longer by so many bytes, in one request. */
 void subtree_read(struct core *core, const char *path, size_t longer, subtree_done_fn done,
                   void *arg);
-/* NULL is fine. */
+/* Frees the tree. NULL is fine. */
 void subtree_free(struct subtree *t);
 
 /* Returns the steps that move the tree to another path: created from the top, deleted from the bottom, unchanged since.

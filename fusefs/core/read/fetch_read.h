@@ -61,7 +61,8 @@ void fetch_batch_leave(struct fetch_batch *b);
 struct fetch_read *fetch_read_new(struct core *core, struct inode *inode,
                                   struct fetch_batch *batch);
 
-/* Ask for the read, with a watch unless it is of the ACL. The answer frees it. */
+/* Asks for the data. This and the next three leave a watch, unless the read is of the ACL, and the answer frees the
+ * read. */
 void fetch_ask_value(struct fetch_read *r);
 void fetch_ask_stat(struct fetch_read *r);
 void fetch_ask_kids(struct fetch_read *r);

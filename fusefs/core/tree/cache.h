@@ -80,8 +80,8 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
 /* Takes in that this mount has created the znode, and returns its inode. */
 struct inode *cache_created(struct cache *c, struct inode *dir, const char *name,
                             const struct Stat *stat, enum inode_kind kind);
-/* The same for a znode that was made through the control directory. It is announced, since who watches dir in this kernel
- * has not heard of it. */
+/* Does the same for a znode that was made through the control directory. It is announced, since who watches dir in this
+ * kernel has not heard of it. */
 struct inode *cache_made(struct cache *c, struct inode *dir, const char *name,
                          const struct Stat *stat, enum inode_kind kind);
 /* Takes in that this mount has replaced the ACL that had this aversion. */

@@ -38,7 +38,7 @@ struct glance {
 /* Returns a glance at these names that has seen nothing yet, with one reference; NULL without memory. */
 struct glance *glance_new(struct listing *names);
 struct glance *glance_ref(struct glance *g);
-/* NULL is fine. */
+/* Gives a reference back. NULL is fine. */
 void glance_unref(struct glance *g);
 
 /* Returns what the glance has seen of that name; NULL if nothing, or if g is NULL. */

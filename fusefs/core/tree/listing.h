@@ -22,7 +22,7 @@ struct listing {
  * queues are left out. */
 struct listing *listing_new(const char *const *names, size_t count);
 struct listing *listing_ref(struct listing *l);
-/* NULL is fine. */
+/* Gives a reference back. NULL is fine. */
 void listing_unref(struct listing *l);
 /* Returns the index of the name, or of the first one after it. */
 size_t listing_index(const struct listing *l, const char *name);

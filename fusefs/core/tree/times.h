@@ -25,8 +25,9 @@ struct inode_table;
 /* Of so many files and directories that the kernel does not remember; some 100 bytes each. */
 enum { TIMES_KEPT_MAX = 500000 };
 
-/* Between a znode's times and those of stat(2). */
+/* Returns a znode's time as stat(2) has it. */
 struct timespec times_from_ms(int64_t ms);
+/* Returns a time of stat(2) as a znode has it. */
 int64_t times_to_ms(const struct timespec *t);
 
 struct times {
