@@ -191,11 +191,32 @@ static void on_store_queue(void *arg, uint32_t events)
 
 /* ---- actions: what the core wants done ------------------------------------------------------------------- */
 
+/* Carries out what cannot wait. The rest is done at the end of the turn. */
+static void on_action(void *arg, const struct peer_action *a)
+{
+    struct server *s = arg;
+    switch (a->type) {
+    case PEER_DO_ZAB:
+        if (!server_is_alone(s)) {
+            server_zab_on_action(s, a->zab.from, a->zab.action);
+        }
+        break;
+    case PEER_DO_AUDIT_WRITE:
+        server_audit_write(s, a->write.client, a->write.request, a->write.result);
+        break;
+    case PEER_DO_AUDIT_SESSION_END:
+        server_audit_session_end(s, a->session_id);
+        break;
+    default:
+        outbox_take(&s->outbox, a);
+    }
+}
+
 /* One send per connection, however many replies and events it got. */
 static void carry_out_clients(struct server *s)
 {
     struct list *it;
-    while ((it = list_pop_front(&s->peer->actions.dirty)) != NULL) {
+    while ((it = list_pop_front(&s->outbox.dirty)) != NULL) {
         struct client *c = list_entry(it, struct client, dirty);
         if (c->state == CLIENT_CLOSING) {
             client_conn_finish(c->conn);
@@ -278,9 +299,9 @@ static void make_peer(struct server *s)
         .reconfig_voters_min = cfg->standalone_enabled ? 2 : 1,
         .force_snap = cfg->force_snapshot_sync,
         .snap_size_percent = cfg->snapshot_size_percent,
-        .on_zab_action = server_is_alone(s) ? NULL : server_zab_on_action,
-        .on_zab_action_arg = s,
-        .auditor = server_auditor(s),
+        .act = on_action,
+        .act_arg = s,
+        .is_audited = cfg->audit_enabled,
         .sid = s->membership.ensemble.self_sid,
         .start_ms = clock_wall_ms(),
         .seed = s->seed,
@@ -313,6 +334,7 @@ static void make_peer(struct server *s)
                               { s->enforced_schemes.data, (int32_t)s->enforced_schemes.len } },
     };
     int64_t now_ms = clock_now_ms();
+    outbox_init(&s->outbox);
     s->peer = peer_new(&config, s->recovered.tree, now_ms);
     for (size_t i = 0; i < s->recovered.session_count; i++) {
         const struct saved_session *saved = &s->recovered.sessions[i];
@@ -471,7 +493,7 @@ int server_new(const struct config *cfg, struct server **out)
         goto err_peer;
     }
     /* So that the next start has little to replay. */
-    s->peer->actions.snapshot_due = s->recovered.txn_count > 0;
+    s->outbox.snapshot_due = s->recovered.txn_count > 0;
     err = start_loop(s);
     if (err < 0) {
         goto err_store;
@@ -518,6 +540,7 @@ err_store:
     thread_queue_fini(&s->store_events);
 err_peer:
     peer_free(s->peer);
+    outbox_fini(&s->outbox);
     loop_fini(&s->loop);
 err_recovered:
     recovery_fini(&s->recovered);
@@ -555,6 +578,7 @@ void server_free(struct server *s)
     end_loop(s);
     thread_queue_fini(&s->store_events);
     peer_free(s->peer);
+    outbox_fini(&s->outbox);
     loop_fini(&s->loop);
     recovery_fini(&s->recovered);
     membership_fini(&s->membership);

@@ -16,19 +16,17 @@
 /* No client is read from while so much waits for a log that is not written. */
 enum { AUDIT_BYTES_MAX = 16 * 1024 * 1024 };
 
-static void on_written(void *arg, const struct client *c, const struct pending *request,
-                       const struct apply_result *result)
+void server_audit_write(struct server *s, const struct client *c, const struct pending *request,
+                        const struct apply_result *result)
 {
-    struct server *s = arg;
     const struct client_conn *conn = c->conn;
     audit_print_request(c, conn->peer.host, request->type,
                         (struct slice){ request->body, request->body_len }, result,
                         &s->audit.lines);
 }
 
-static void on_session_ends(void *arg, int64_t session_id)
+void server_audit_session_end(struct server *s, int64_t session_id)
 {
-    struct server *s = arg;
     const struct ephemeral_owner *owner = ephemerals_find(s->peer->tree, session_id);
     if (!owner) {
         return;
@@ -41,14 +39,6 @@ static void on_session_ends(void *arg, int64_t session_id)
                               (struct slice){ path.data, (int32_t)path.len }, &s->audit.lines);
     }
     buf_fini(&path);
-}
-
-struct peer_auditor server_auditor(struct server *s)
-{
-    if (!s->cfg->audit_enabled) {
-        return (struct peer_auditor){ NULL, NULL, NULL };
-    }
-    return (struct peer_auditor){ on_written, on_session_ends, s };
 }
 
 /* ---- on their way to the log ----------------------------------------------------------------- */

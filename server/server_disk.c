@@ -469,7 +469,7 @@ void server_disk_begin_anew(struct server *s, int64_t zxid)
 
 void server_disk_suspend(struct server *s)
 {
-    buf_reset(&s->peer->actions.log_batch);
+    buf_reset(&s->outbox.log_batch);
     push(s, DISK_STOP, 0, NULL);
     retry_in(s, s->replication.disk_pause_ms);
 }

@@ -108,7 +108,7 @@ void server_limits_taken(struct server *s, struct client_conn *conn)
 
 void server_limits_tell_quota(struct server *s)
 {
-    struct buf *note = &s->peer->actions.quota_note;
+    struct buf *note = &s->outbox.quota_note;
     if (buf_readable(note) > 0 && quiet_may_tell(&s->limit_reports.quota, s->loop.now_ms)) {
         log_warn(module, "quota exceeded: %.*s", (int)buf_readable(note),
                  (const char *)buf_head(note));

@@ -34,6 +34,7 @@
 #include "server/config/config_dynamic.h"
 #include "server/config/login_sections.h"
 #include "server/config/membership.h"
+#include "server/core/outbox.h"
 #include "server/core/peer.h"
 #include "server/core/second_leader.h"
 #include "server/core/sync_limit.h"
@@ -176,6 +177,7 @@ struct server {
     uint64_t seed;
     struct recovery recovered;       /* owns the tree and the names of the directories */
     struct peer *peer;
+    struct outbox outbox;
     struct log_thread *log;   /* NULL: with a job, or the disk fails */
     struct snap_thread *snap; /* likewise */
     struct snapshotter snapshotter;
@@ -344,8 +346,8 @@ void server_zab_stop(struct server *s);
 bool server_zab_turn(struct server *s);
 /* Once a turn, last: everything leaves. */
 void server_zab_flush(struct server *s);
-/* peer_config.on_zab_action; arg is the server. */
-void server_zab_on_action(void *arg, const struct zab *z, const struct zab_action *a);
+/* Carries out PEER_DO_ZAB. */
+void server_zab_on_action(struct server *s, const struct zab *z, const struct zab_action *a);
 /* What an action of the last step has led to. */
 void server_zab_after_step(struct server *s);
 void server_zab_snap_saved(struct server *s);
@@ -381,8 +383,11 @@ void server_http_stop(struct server *s);
 
 /* ---- server_audit.c ---- */
 
-/* What the core tells of, if audit.enable says so. */
-struct peer_auditor server_auditor(struct server *s);
+/* Carries out PEER_DO_AUDIT_WRITE. */
+void server_audit_write(struct server *s, const struct client *c, const struct pending *request,
+                        const struct apply_result *result);
+/* Carries out PEER_DO_AUDIT_SESSION_END. */
+void server_audit_session_end(struct server *s, int64_t session_id);
 /* With the admin thread there. */
 void server_audit_start(struct server *s);
 void server_audit_stop(struct server *s);

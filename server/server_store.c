@@ -343,7 +343,7 @@ void server_store_stop(struct server *s)
 
 void server_store_carry_out_log(struct server *s)
 {
-    struct buf *batch = &s->peer->actions.log_batch;
+    struct buf *batch = &s->outbox.log_batch;
     size_t len = buf_readable(batch);
     if (len > 0 && s->log) {
         s->log_bytes += (int64_t)len;
@@ -365,13 +365,13 @@ void server_snapshot(struct server *s)
 static void begin_snapshot(struct server *s)
 {
     if (atomic_exchange(&s->snapshot_wanted, false)) {
-        s->peer->actions.snapshot_due = true; /* until one has begun */
+        s->outbox.snapshot_due = true; /* until one has begun */
     }
     int64_t limit = s->cfg->snap_size_limit_kb * 1024;
-    bool is_due = (s->peer->actions.snapshot_due || (limit > 0 && s->log_bytes > limit)) &&
+    bool is_due = (s->outbox.snapshot_due || (limit > 0 && s->log_bytes > limit)) &&
                   s->peer->tree->last_zxid >= 0; /* else it has none of its own (recovery.h) */
     if (is_due && s->log && !s->snapshotter.is_writing && !s->replication.sender.is_walking) {
-        s->peer->actions.snapshot_due = false;
+        s->outbox.snapshot_due = false;
         s->log_bytes = 0;
         log_thread_roll(s->log);
         snapshotter_begin(&s->snapshotter, false);

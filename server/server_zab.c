@@ -178,7 +178,7 @@ static void send_snapshot(struct server *s, int64_t link)
     image_sender_abandon(sender);
     if (s->snapshotter.is_walking) {
         server_disk_abandon_snapshot(s);
-        s->peer->actions.snapshot_due = true;
+        s->outbox.snapshot_due = true;
     }
     image_sender_begin(sender, s->peer, link);
 }
@@ -404,9 +404,8 @@ static void take_config(struct server *s, const struct ensemble *e)
     ensemble_fini(&old);
 }
 
-void server_zab_on_action(void *arg, const struct zab *z, const struct zab_action *a)
+void server_zab_on_action(struct server *s, const struct zab *z, const struct zab_action *a)
 {
-    struct server *s = arg;
     struct replication *r = &s->replication;
     if (s->failure || s->is_stopping || r->is_failure_untold) {
         return; /* the disk has not done what this action takes for done */

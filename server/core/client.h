@@ -47,7 +47,7 @@ struct client {
     struct buf ids;          /* struct id each */
     int32_t id_count;
     struct buf out;          /* replies and events; the shell sends and consumes */
-    struct list dirty;       /* in peer.dirty while the shell has something to do for it */
+    struct list dirty;       /* in outbox.dirty while the shell has something to do for it */
     struct list revalidating; /* in peer.revalidating while the leader is asked */
     struct list settled;     /* in peer.settled while its held requests may start */
     struct list throttled;   /* in peer.throttled while they wait for those of others */

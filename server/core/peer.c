@@ -81,9 +81,7 @@ static void on_hold(struct peer *p)
 
 static void tell_shell(struct peer *p, const struct zab_action *a)
 {
-    if (p->config.on_zab_action) {
-        p->config.on_zab_action(p->config.on_zab_action_arg, &p->zab, a);
-    }
+    peer_act(p, (struct peer_action){ PEER_DO_ZAB, .zab = { &p->zab, a } });
 }
 
 static void run_action(struct peer *p, const struct zab_action *a)
@@ -417,7 +415,6 @@ struct peer *peer_new(const struct peer_config *config, struct data_tree *tree, 
     list_init(&p->settled);
     list_init(&p->throttled);
     list_init(&p->revalidating);
-    list_init(&p->actions.dirty);
     reaper_init(&p->reaper, &config->reaper);
     watch_table_init(&p->watches, config->seed);
     session_table_init(&p->sessions, config->sid, config->start_ms, config->tick_time_ms, now_ms,
@@ -510,8 +507,6 @@ void peer_free(struct peer *p)
     watch_table_fini(&p->watches);
     htable_fini(&p->clients);
     apply_result_fini(&p->result);
-    buf_fini(&p->actions.log_batch);
-    buf_fini(&p->actions.quota_note);
     free(p);
 }
 

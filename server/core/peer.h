@@ -5,20 +5,14 @@
 /*
  * START HERE for the core: one server of the ensemble (ZooKeeper's QuorumPeer) as a pure function,
  * peer_step(event). It owns the sessions, the watches, the clients and the replication, and changes the
- * tree. What the outside has to do gathers in peer.actions until the shell has done it:
+ * tree. What the outside has to do about an event leaves as actions, in order (peer_action.h).
  *
- *      log_batch   append to the log and report PEER_LOG_SYNCED; the answers wait for that (L1)
- *      dirty       clients with bytes in out, and clients in state CLIENT_CLOSING, which the shell
- *                  flushes, closes and then reports with PEER_CLIENT_CLOSED
- *      quota_note  to be logged, now and then
- *      snapshot_due  begin a snapshot: tree_image_begin on the tree, sessions by peer_encode_sessions
- *
- * The shell may let several steps pass before it looks, so that one write per connection and one fsync
- * per turn are enough. It never has to reorder. Thread: the core's. No clock, no socket, no file.
+ * Thread: the core's. No clock, no socket, no file.
  */
 #include "common/prng.h"
 #include "common/summary.h"
 #include "server/core/client.h"
+#include "server/core/peer_action.h"
 #include "server/core/reaper.h"
 #include "server/core/session.h"
 #include "server/core/zab.h"
@@ -68,27 +62,6 @@ struct peer_event {
     };
 };
 
-struct peer_actions {
-    struct buf log_batch; /* struct log_entry_head and its bytes each */
-    struct list dirty; /* struct client.dirty */
-    bool snapshot_due;
-    struct buf quota_note; /* a soft limit was exceeded: text for the log */
-};
-
-/* What the core asks of the shell in the middle of a step, in order (zab.h). Never called for the log,
- * deliveries and syncs, which the core sees to itself. It must not step the core. */
-typedef void peer_zab_action_fn(void *arg, const struct zab *z, const struct zab_action *a);
-
-/* Whoever keeps account of what clients change. Must not step the core. */
-struct peer_auditor {
-    /* A write of this client is over, and will be answered; request->body is there. NULL: nobody does. */
-    void (*written)(void *arg, const struct client *c, const struct pending *request,
-                    const struct apply_result *result);
-    /* A session ends here and now, and takes its ephemerals, which are still there, with it. */
-    void (*session_ends)(void *arg, int64_t session_id);
-    void *arg;
-};
-
 /* Writes and syncs that wait in front of the others; Apache's keys are in zoo.cfg(5). */
 struct throttle_config {
     int64_t requests_max; /* in process; more wait. 0: none does */
@@ -106,9 +79,9 @@ struct peer_config {
     int32_t reconfig_voters_min; /* 2, or 1 with standaloneEnabled=false */
     bool force_snap;           /* forceSnapshotSync */
     int32_t snap_size_percent; /* snapshotSizeFactor (sync.h) */
-    peer_zab_action_fn *on_zab_action; /* NULL when standalone */
-    void *on_zab_action_arg;
-    struct peer_auditor auditor;
+    peer_action_fn *act; /* gets every action */
+    void *act_arg;
+    bool is_audited;
     int64_t sid;       /* in session ids; 1 when standalone */
     int64_t start_ms;  /* a clock in ms, for session ids */
     uint64_t seed;     /* hash tables and the snapshot interval */
@@ -202,7 +175,6 @@ struct peer {
     bool has_diverged;  /* in this step: the tree is not the leader's */
     struct apply_result result; /* scratch */
     struct peer_stats stats;
-    struct peer_actions actions;
 };
 
 /* Returns a server for a tree that has been recovered. peer_restore_session for each recovered session comes next, then
@@ -226,7 +198,7 @@ struct client *peer_client_open(struct peer *p, void *conn, const char *ip);
 /* Returns the client with this id, or NULL if it is gone. */
 struct client *peer_find_client(const struct peer *p, uint64_t id);
 
-/* Takes in one event. What is to be done about it gathers in p->actions. */
+/* Takes in one event. What is to be done about it goes to config.act. */
 void peer_step(struct peer *p, const struct peer_event *event);
 
 /* Returns the number of requests in process: all that the leader has proposed, or, where they are more, what the own

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/core/peer_parts.h"
 
-#include <inttypes.h>
-
 #include "common/assert.h"
 #include "server/core/reads.h"
 #include "server/jute/txn.h"
@@ -41,13 +39,12 @@ void peer_on_tree_changed(void *arg, const struct tree_change *change)
     }
 }
 
-/* The leader's log is enough, and the first of a turn. */
+/* The leader's log is enough. */
 void peer_on_over_quota(void *arg, const struct quota_excess *e)
 {
     struct peer *p = arg;
-    if (p->is_leader && buf_readable(&p->actions.quota_note) == 0) {
-        buf_printf(&p->actions.quota_note, "%.*s has %s=%" PRId64 ", its soft limit is %" PRId64,
-                   (int)e->path.len, (const char *)e->path.data, e->what, e->used, e->limit);
+    if (p->is_leader) {
+        peer_act(p, (struct peer_action){ PEER_DO_TELL_QUOTA, .excess = e });
     }
 }
 
@@ -83,12 +80,12 @@ static void answer_origin(struct peer *p, const struct proposal *prop)
     if (!done) {
         return;
     }
-    const struct peer_auditor *auditor = &p->config.auditor;
     if (done->type == OP_CREATE_SESSION) {
         peer_settle(p, c);
     } else {
-        if (auditor->written) {
-            auditor->written(auditor->arg, c, done, &p->result);
+        if (p->config.is_audited) {
+            peer_act(p,
+                     (struct peer_action){ PEER_DO_AUDIT_WRITE, .write = { c, done, &p->result } });
         }
         write_reply(p, c, done->xid, &p->result);
     }
@@ -127,7 +124,7 @@ static void count_for_snapshot(struct peer *p)
 {
     if (--p->txns_until_snapshot <= 0) {
         peer_plan_snapshot(p);
-        p->actions.snapshot_due = true;
+        peer_act(p, (struct peer_action){ .type = PEER_DO_SNAPSHOT });
     }
 }
 
@@ -179,8 +176,9 @@ void peer_deliver(struct peer *p, const struct proposal *prop)
     if (txn.hdr.type == OP_CREATE_SESSION) {
         peer_on_session_created(p, txn.hdr.session_id, txn.body.create_session.timeout_ms);
     }
-    if (txn.hdr.type == OP_CLOSE_SESSION && p->config.auditor.session_ends) {
-        p->config.auditor.session_ends(p->config.auditor.arg, txn.hdr.session_id);
+    if (txn.hdr.type == OP_CLOSE_SESSION && p->config.is_audited) {
+        peer_act(p, (struct peer_action){ PEER_DO_AUDIT_SESSION_END,
+                                          .session_id = txn.hdr.session_id });
     }
     data_tree_apply(p->tree, &txn, &p->result);
     if (txn.hdr.type == OP_CLOSE_SESSION) {
@@ -232,8 +230,6 @@ static void count_proposal(struct peer *p, const struct buf *entry)
 
 void peer_append_to_log(struct peer *p, const struct proposal *prop)
 {
-    struct log_entry_head head = { prop->zxid, (int64_t)prop->entry.len };
-    buf_append(&p->actions.log_batch, &head, sizeof(head));
-    buf_append(&p->actions.log_batch, prop->entry.data, prop->entry.len);
+    peer_act(p, (struct peer_action){ PEER_DO_LOG, .proposal = prop });
     count_proposal(p, &prop->entry);
 }

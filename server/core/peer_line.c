@@ -8,9 +8,7 @@
 
 void peer_mark_dirty(struct peer *p, struct client *c)
 {
-    if (list_is_empty(&c->dirty)) {
-        list_push_back(&p->actions.dirty, &c->dirty);
-    }
+    peer_act(p, (struct peer_action){ PEER_DO_FLUSH, .client = c });
 }
 
 /* Nothing more is read from it; what stands in out is still sent. */
@@ -327,7 +325,7 @@ static void take_request(struct peer *p, struct client *c, const struct pending 
         return;
     }
     /* A sync's path is needed for its answer, and an account tells what was asked: they keep the body. */
-    bool has_no_body = submitted && r->type != OP_SYNC && !p->config.auditor.written;
+    bool has_no_body = submitted && r->type != OP_SYNC && !p->config.is_audited;
     struct pending *w = client_push_pending(c, r->xid, r->type, body, has_no_body);
     w->for_leader = r->for_leader;
     w->submitted = submitted;

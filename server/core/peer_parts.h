@@ -14,6 +14,12 @@
  */
 #include "server/core/peer.h"
 
+/* Gives the action to the shell. */
+static inline void peer_act(struct peer *p, struct peer_action a)
+{
+    p->config.act(p->config.act_arg, &a);
+}
+
 /* ---- peer.c ---- */
 
 /* Takes one step of replication, and carries its actions out. */
@@ -105,7 +111,7 @@ void peer_expire_local_sessions(struct peer *p);
 
 /* Fires the watches of a change. For tree_observer; arg is the peer. */
 void peer_on_tree_changed(void *arg, const struct tree_change *change);
-/* Leaves a note for the log that a soft limit is exceeded. For tree_observer, too. */
+/* Has the log say that a soft limit is exceeded. For tree_observer, too. */
 void peer_on_over_quota(void *arg, const struct quota_excess *excess);
 /* Applies one committed txn. */
 void peer_deliver(struct peer *p, const struct proposal *prop);
@@ -113,7 +119,7 @@ void peer_deliver(struct peer *p, const struct proposal *prop);
 void peer_deliver_sync(struct peer *p, uint64_t origin, int32_t cxid);
 /* Chooses after how many txns the next snapshot is due. */
 void peer_plan_snapshot(struct peer *p);
-/* Adds the proposal to the batch for the log. */
+/* Has the proposal logged. */
 void peer_append_to_log(struct peer *p, const struct proposal *prop);
 
 /* ---- peer_read_only.c: without a leader, clients that have asked for it may read ---- */

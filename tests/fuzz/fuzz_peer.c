@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/outbox.h"
 #include "server/core/peer.h"
 #include "server/tree/image.h"
 #include "tests/lib/ensembles.h"
@@ -19,6 +20,7 @@ enum { CLIENTS = 2 };
 struct world {
     struct data_tree *tree;
     struct peer *peer;
+    struct outbox outbox;
     struct client *clients[CLIENTS];
     int64_t now_ms;
     struct tree_image image; /* while image_nodes is not 0 */
@@ -44,7 +46,7 @@ static void sync_log(struct world *w)
 {
     struct peer_event ev = { .type = PEER_LOG_SYNCED };
     ev.zxid = w->peer->zab.history.logged_zxid;
-    buf_reset(&w->peer->actions.log_batch);
+    buf_reset(&w->outbox.log_batch);
     step(w, ev);
 }
 
@@ -112,6 +114,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct zab_start start = { .last_zxid = 0 };
     struct world w = { .now_ms = 1000 };
     w.tree = data_tree_new(&tree_config);
+    outbox_init(&w.outbox);
+    config.act = outbox_take;
+    config.act_arg = &w.outbox;
     w.peer = peer_new(&config, w.tree, w.now_ms);
     peer_start(w.peer, &start);
     for (int i = 0; i < CLIENTS; i++) {
@@ -167,6 +172,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         step(&w, (struct peer_event){ .type = PEER_CLIENT_CLOSED, .client = w.clients[i] });
     }
     peer_free(w.peer);
+    outbox_fini(&w.outbox);
     data_tree_free(w.tree);
     return 0;
 }

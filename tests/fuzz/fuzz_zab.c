@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/assert.h"
+#include "server/core/outbox.h"
 #include "server/core/peer.h"
 #include "server/core/zxid.h"
 #include "server/jute/notification.h"
@@ -30,6 +31,7 @@ struct world {
     struct ensemble ensemble;
     struct data_tree *tree;
     struct peer *peer;
+    struct outbox outbox;
     struct client *client;
     int64_t now_ms;
     int64_t last_accepted;
@@ -45,8 +47,8 @@ static void step(struct world *w, struct peer_event ev)
     ev.now_ms = w->now_ms;
     ev.wall_ms = w->now_ms;
     peer_step(w->peer, &ev);
-    buf_reset(&w->peer->actions.log_batch);
-    w->peer->actions.snapshot_due = false;
+    buf_reset(&w->outbox.log_batch);
+    w->outbox.snapshot_due = false;
 }
 
 static void step_zab(struct world *w, struct zab_event ev)
@@ -71,9 +73,8 @@ static void check_packet(struct slice bytes)
     zk_assert(len == slice_size(bytes));
 }
 
-static void on_action(void *arg, const struct zab *z, const struct zab_action *a)
+static void on_zab_action(struct world *w, const struct zab *z, const struct zab_action *a)
 {
-    struct world *w = arg;
     switch (a->type) {
     case ZAB_DO_SEND:
         check_packet(zab_action_bytes(z, a));
@@ -104,6 +105,16 @@ static void on_action(void *arg, const struct zab *z, const struct zab_action *a
         break;
     default:
         break;
+    }
+}
+
+static void on_action(void *arg, const struct peer_action *a)
+{
+    struct world *w = arg;
+    if (a->type == PEER_DO_ZAB) {
+        on_zab_action(w, a->zab.from, a->zab.action);
+    } else {
+        outbox_take(&w->outbox, a);
     }
 }
 
@@ -328,8 +339,8 @@ static void begin(struct world *w, uint8_t letter)
         .commit_log_count = 20,
         .is_reconfig_enabled = true,
         .reconfig_voters_min = 2,
-        .on_zab_action = on_action,
-        .on_zab_action_arg = w,
+        .act = on_action,
+        .act_arg = w,
         .sid = SELF,
         .start_ms = 1,
         .seed = 1,
@@ -347,6 +358,7 @@ static void begin(struct world *w, uint8_t letter)
         .acl_rules = { .skip = is_capital },
         .zxid_counter_max = is_capital ? 8 : 0,
     };
+    outbox_init(&w->outbox);
     w->peer = peer_new(&config, w->tree, w->now_ms);
     peer_start(w->peer, &start);
     if (where == 'l') {
@@ -361,6 +373,7 @@ static void end(struct world *w)
 {
     step(w, (struct peer_event){ .type = PEER_CLIENT_CLOSED, .client = w->client });
     peer_free(w->peer);
+    outbox_fini(&w->outbox);
     data_tree_free(w->tree);
     ensemble_fini(&w->ensemble);
 }

@@ -74,7 +74,7 @@ static void plan_tick(struct world *w, struct node *n)
 
 static void take_log_batch(struct world *w, struct node *n)
 {
-    struct buf *batch = &n->peer->actions.log_batch;
+    struct buf *batch = &n->outbox.log_batch;
     const uint8_t *at = buf_head(batch);
     const uint8_t *end = at + buf_readable(batch);
     while (at < end) {
@@ -119,7 +119,7 @@ void node_finish_turn(struct world *w, struct node *n)
     node_flush_clients(w, n);
     take_log_batch(w, n);
     truth_check_node(w, n);
-    if (n->peer->actions.snapshot_due && n->peer->is_serving && !n->is_imaging) {
+    if (n->outbox.snapshot_due && n->peer->is_serving && !n->is_imaging) {
         node_begin_snapshot(w, n);
     }
     node_kick_log(w, n);
@@ -174,6 +174,16 @@ void node_init(struct world *w, struct node *n, int32_t index)
     list_init(&n->held);
 }
 
+static void on_action(void *arg, const struct peer_action *a)
+{
+    struct node *n = arg;
+    if (a->type == PEER_DO_ZAB) {
+        node_on_action(n, a->zab.from, a->zab.action);
+    } else {
+        outbox_take(&n->outbox, a);
+    }
+}
+
 static void start_peer(struct world *w, struct node *n, const struct recovery *state,
                        const struct epochs *epochs)
 {
@@ -186,8 +196,8 @@ static void start_peer(struct world *w, struct node *n, const struct recovery *s
         .reconfig_voters_min = 2,
         .zxid_counter_max = w->plan.zxid_counter_max,
         .snap_size_percent = w->plan.snap_size_percent,
-        .on_zab_action = node_on_action,
-        .on_zab_action_arg = n,
+        .act = on_action,
+        .act_arg = n,
         .sid = n->sid,
         .start_ms = WALL_MS + node_now_ms(w, n),
         .seed = w->seed + n->life,
@@ -206,6 +216,7 @@ static void start_peer(struct world *w, struct node *n, const struct recovery *s
     node_read_tail(w, n, state->last_zxid, &tail);
     const struct zab_start start = { state->last_zxid, epochs->accepted, epochs->current, &tail,
                                      state->snapshot_zxid };
+    outbox_init(&n->outbox);
     n->peer = peer_new(&config, n->tree, node_now_ms(w, n));
     node_restore_sessions(w, n, state);
     peer_start(n->peer, &start);
@@ -276,6 +287,7 @@ static void end_life(struct world *w, struct node *n, bool is_power_loss)
     net_server_down(w, n->index, is_power_loss);
     node_give_up_snapshot(n);
     peer_free(n->peer);
+    outbox_fini(&n->outbox);
     data_tree_free(n->tree);
     txnlog_free(n->log);
     free(n->snapshot_dir);

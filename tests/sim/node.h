@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/core/outbox.h"
 #include "server/core/peer.h"
 #include "server/core/sync_limit.h"
 #include "server/store/recovery.h"
@@ -39,6 +40,7 @@ struct node {
     uint64_t life;
     struct list held; /* struct event.held: they wait while it is paused */
     struct peer *peer;
+    struct outbox outbox;
     struct data_tree *tree;
     char *snapshot_dir;
     char *log_dir;
@@ -47,7 +49,7 @@ struct node {
     int64_t restarts;
     /* disk */
     struct txnlog *log;
-    struct buf log_queue; /* struct log_entry_head and bytes, as in peer.actions.log_batch */
+    struct buf log_queue; /* struct log_entry_head and bytes, as in outbox.log_batch */
     struct buf log_busy;  /* the part being written */
     bool is_log_busy;
     uint64_t log_serial;   /* of the log thread */

@@ -16,7 +16,7 @@ void node_forget_client(struct world *w, struct node *n, struct client *c)
 void node_flush_clients(struct world *w, struct node *n)
 {
     struct list *it;
-    while ((it = list_pop_front(&n->peer->actions.dirty)) != NULL) {
+    while ((it = list_pop_front(&n->outbox.dirty)) != NULL) {
         struct client *c = list_entry(it, struct client, dirty);
         struct link *l = c->conn;
         if (buf_readable(&c->out) > 0) {

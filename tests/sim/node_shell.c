@@ -56,9 +56,8 @@ static void see_handover(struct world *w, const struct zab *z)
     }
 }
 
-void node_on_action(void *arg, const struct zab *z, const struct zab_action *a)
+void node_on_action(struct node *n, const struct zab *z, const struct zab_action *a)
 {
-    struct node *n = arg;
     struct world *w = (struct world *)((char *)(n - n->index) - offsetof(struct world, nodes));
     if (n->is_failure_untold || !n->is_up) {
         return; /* the disk has not done what this action takes for done */

@@ -83,7 +83,7 @@ static void slice_event(struct world *w, const struct event *ev)
 void node_begin_snapshot(struct world *w, struct node *n)
 {
     struct buf sessions = BUF_EMPTY;
-    n->peer->actions.snapshot_due = false;
+    n->outbox.snapshot_due = false;
     n->wants_roll = true;
     int rc =
         snapshot_writer_open(fake_fs_ops(n->fs), n->snapshot_dir, n->tree->last_zxid, &n->writer);

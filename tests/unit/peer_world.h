@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/outbox.h"
 #include "server/core/peer.h"
 #include "server/jute/txn.h"
 #include "tests/lib/ensembles.h"
@@ -23,6 +24,7 @@
 struct world {
     struct data_tree *tree;
     struct peer *peer;
+    struct outbox outbox;
     int64_t now_ms;
     struct buf frame; /* the request being built */
 };
@@ -43,7 +45,13 @@ static inline void world_init_with(struct world *w, const struct peer_config *co
     memset(w, 0, sizeof(*w));
     w->now_ms = 10000;
     w->tree = data_tree_new(&tree_config);
-    w->peer = peer_new(config, w->tree, w->now_ms);
+    struct peer_config own = *config;
+    if (!own.act) {
+        own.act = outbox_take;
+        own.act_arg = &w->outbox;
+    }
+    outbox_init(&w->outbox);
+    w->peer = peer_new(&own, w->tree, w->now_ms);
     assert_int_equal(peer_start(w->peer, &start), 0);
 }
 
@@ -65,7 +73,7 @@ static inline void sync_log(struct world *w)
 {
     struct peer_event ev = { .type = PEER_LOG_SYNCED };
     ev.zxid = w->peer->zab.history.logged_zxid;
-    buf_reset(&w->peer->actions.log_batch);
+    buf_reset(&w->outbox.log_batch);
     step(w, ev);
 }
 
@@ -83,6 +91,7 @@ static inline void close_conn(struct world *w, struct client *c)
 static inline void world_fini(struct world *w)
 {
     peer_free(w->peer);
+    outbox_fini(&w->outbox);
     data_tree_free(w->tree);
     buf_fini(&w->frame);
 }

@@ -251,7 +251,7 @@ static void send_node(struct fixture *f, const char *path, const char *data)
 
 static void expect_note(struct fixture *f, const char *text)
 {
-    struct buf *note = &f->w.peer->actions.quota_note;
+    struct buf *note = &f->w.outbox.quota_note;
     struct slice said = { buf_head(note), (int32_t)buf_readable(note) };
     assert_true(slice_eq_str(said, text));
     buf_reset(note);

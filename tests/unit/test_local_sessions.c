@@ -17,7 +17,7 @@ static struct client *local(struct world *w)
     send_connect(w, c, 0, SLICE_NULL, 0);
     assert_int_equal(c->state, CLIENT_READY);
     assert_true(c->session->is_local);
-    assert_int_equal(w->peer->actions.log_batch.len, 0);
+    assert_int_equal(w->outbox.log_batch.len, 0);
     buf_reset(&c->out);
     return c;
 }

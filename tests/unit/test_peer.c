@@ -2,6 +2,7 @@
 /* The core through its one door: events in, bytes and log entries out. */
 #include "tests/unit/peer_world.h"
 
+#include <ctype.h>
 #include <malloc.h>
 #include <time.h>
 
@@ -18,12 +19,57 @@ static void test_L1_no_answer_before_the_log_is_durable(void **state)
     struct client *c = connected(&w);
     send_create(&w, c, 1, "/a", 0);
     expect_silence(c);
-    assert_true(w.peer->actions.log_batch.len > 0);
+    assert_true(w.outbox.log_batch.len > 0);
     assert_null(data_tree_find(w.tree, slice_of_str("/a")));
     sync_log(&w);
     expect_reply(c, 1, 0);
     assert_non_null(data_tree_find(w.tree, slice_of_str("/a")));
     assert_int_equal(w.peer->stats.digest_mismatches, 0);
+    close_conn(&w, c);
+    world_fini(&w);
+}
+
+/* A letter for each action so far; capital if /e was in the tree at that moment. */
+static char acted[32];
+
+static void note_action(void *arg, const struct peer_action *a)
+{
+    static const char letters[] = {
+        [PEER_DO_LOG] = 'l',         [PEER_DO_FLUSH] = 'f', [PEER_DO_SNAPSHOT] = 's',
+        [PEER_DO_TELL_QUOTA] = 'q',  [PEER_DO_ZAB] = 'z',   [PEER_DO_AUDIT_WRITE] = 'w',
+        [PEER_DO_AUDIT_SESSION_END] = 'e',
+    };
+    struct world *w = arg;
+    size_t len = strlen(acted);
+    char letter = data_tree_find(w->tree, slice_of_str("/e")) ? (char)toupper(letters[a->type])
+                                                              : letters[a->type];
+    if (len == 0 || acted[len - 1] != letter) {
+        snprintf(acted + len, sizeof(acted) - len, "%c", letter);
+    }
+    outbox_take(&w->outbox, a);
+}
+
+static void test_actions_leave_in_order_and_see_the_tree_of_their_moment(void **state)
+{
+    (void)state;
+    struct world w;
+    struct peer_config config = world_config();
+    config.act = note_action;
+    config.act_arg = &w;
+    config.is_audited = true;
+    world_init_with(&w, &config);
+    struct client *c = connected(&w);
+
+    acted[0] = '\0';
+    send_create(&w, c, 1, "/e", CREATE_EPHEMERAL);
+    sync_log(&w);
+    assert_string_equal(acted, "lWF");
+
+    acted[0] = '\0';
+    begin(&w, 2, OP_CLOSE_SESSION);
+    send_frame(&w, c);
+    sync_log(&w);
+    assert_string_equal(acted, "LEwf");
     close_conn(&w, c);
     world_fini(&w);
 }
@@ -305,8 +351,8 @@ static void test_L11_close_session_with_too_many_ephemerals_to_list(void **state
     begin(&w, COUNT, OP_CLOSE_SESSION);
     send_frame(&w, c);
     struct log_entry_head head;
-    assert_true(w.peer->actions.log_batch.len > sizeof(head));
-    memcpy(&head, buf_head(&w.peer->actions.log_batch), sizeof(head));
+    assert_true(w.outbox.log_batch.len > sizeof(head));
+    memcpy(&head, buf_head(&w.outbox.log_batch), sizeof(head));
     assert_in_range(head.len, 2 * 0xfffff - 300, 2 * 0xfffff);
     sync_log(&w);
     expect_reply(c, COUNT, 0);
@@ -853,6 +899,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_L1_no_answer_before_the_log_is_durable),
+        cmocka_unit_test(test_actions_leave_in_order_and_see_the_tree_of_their_moment),
         cmocka_unit_test(test_W11_read_waits_for_own_writes_only),
         cmocka_unit_test(test_requests_before_the_session_is_settled_are_held),
         cmocka_unit_test(test_the_connect_request_is_answered_before_the_ids_behind_it),
