@@ -41,8 +41,8 @@ static void note_action(void *arg, const struct peer_action *a)
     };
     struct world *w = arg;
     size_t len = strlen(acted);
-    char letter = data_tree_find(w->tree, slice_of_str("/e")) ? (char)toupper(letters[a->type])
-                                                              : letters[a->type];
+    bool has_node = data_tree_find(w->tree, slice_of_str("/e")) != NULL;
+    char letter = (char)(has_node ? toupper(letters[a->type]) : letters[a->type]);
     if (len == 0 || acted[len - 1] != letter) {
         snprintf(acted + len, sizeof(acted) - len, "%c", letter);
     }
