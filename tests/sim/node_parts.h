@@ -36,7 +36,7 @@ void node_forget_client(struct world *w, struct node *n, struct client *c);
 
 /* ---- node_shell.c ---- */
 
-/* A peer_zab_action_fn; arg is the node. */
+/* Carries out PEER_DO_ZAB. */
 void node_on_action(struct node *n, const struct zab *z, const struct zab_action *a);
 
 /* ---- node_disk.c ---- */

@@ -127,6 +127,13 @@ void acl_free(struct ACL_vector *acl)
     *acl = (struct ACL_vector){ 0, NULL };
 }
 
+struct ACL_vector acl_take(struct ACL_vector *acl)
+{
+    struct ACL_vector taken = *acl;
+    *acl = (struct ACL_vector){ 0, NULL };
+    return taken;
+}
+
 int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out)
 {
     struct ACL_vector copy = { 0, try_calloc((size_t)acl->count, sizeof(struct ACL)) };

@@ -19,6 +19,8 @@ int acl_print(const struct ACL_vector *acl, struct buf *out);
  * entry, a line that is none, an unknown letter, a null byte. */
 int acl_parse(const char *text, size_t len, struct ACL_vector *out);
 void acl_free(struct ACL_vector *acl);
+/* Returns the ACL for a new owner, and leaves an empty one in its place. */
+struct ACL_vector acl_take(struct ACL_vector *acl);
 /* Makes a deep copy; 0 or -ENOMEM. */
 int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out);
 /* Whether both have the same entries in the same order. */

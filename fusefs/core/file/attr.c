@@ -18,9 +18,6 @@
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
 
-/* Seconds; the kernel's way to say "until told otherwise". */
-#define FOREVER 1e9
-
 enum { BLOCK_BYTES = 4096, STAT_BLOCK_BYTES = 512, NS_PER_MS = 1000000 };
 
 static mode_t control_mode(const struct core *core, enum inode_kind kind)
@@ -133,7 +130,7 @@ double attr_timeout(const struct inode *inode)
                       !handle_find(inode, handle_is_locked);
     bool is_complete =
         inode->perms_known && (inode->kind != INODE_DIR || cover_is_armed(inode->cover));
-    return (is_settled && is_complete) || PLANTED(ATTR) ? FOREVER : 0;
+    return (is_settled && is_complete) || PLANTED(ATTR) ? ATTR_FOREVER : 0;
 }
 
 bool attr_keeps_names(const struct inode *dir)
@@ -147,7 +144,7 @@ static double entry_timeout(const struct inode *inode)
 {
     bool is_told = cover_has_data(inode->cover) && !inode->dead && !inode_is_control(inode) &&
                    (!inode->parent || attr_keeps_names(inode->parent));
-    return is_told && (inode->kind != INODE_DIR || cover_is_armed(inode->cover)) ? FOREVER : 0;
+    return is_told && (inode->kind != INODE_DIR || cover_is_armed(inode->cover)) ? ATTR_FOREVER : 0;
 }
 
 void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *out)

@@ -9,6 +9,9 @@
 
 #include <fuse_lowlevel.h>
 
+/* Seconds; the kernel's way to say "until told otherwise". */
+#define ATTR_FOREVER 1e9
+
 struct core;
 struct handle;
 struct inode;

@@ -97,8 +97,7 @@ static bool take_rest(struct birth *b, struct value **newer)
     b->owes_acl = scratch_has_own_acl(s) && (b->sets || !acl_is_equal(&s->acl, &b->acl));
     if (b->owes_acl) {
         acl_free(&b->acl);
-        b->acl = s->acl;
-        s->acl = (struct ACL_vector){ 0, NULL };
+        b->acl = acl_take(&s->acl);
         b->is_strange = true;
     }
     return true;
@@ -438,8 +437,7 @@ void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
     b->is_sent = b->is_strange = true;
     b->path = xstrdup(inode->path);
     b->changes = changes;
-    b->acl = *take_acl;
-    *take_acl = (struct ACL_vector){ 0, NULL };
+    b->acl = acl_take(take_acl);
     birth_end(b, ZOK, NULL);
 }
 

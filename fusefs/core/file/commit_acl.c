@@ -84,11 +84,10 @@ void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_
     *w = (struct acl_write){ .core = core,
                              .inode = inode,
                              .path = xstrdup(inode->path),
-                             .acl = *take_acl,
+                             .acl = acl_take(take_acl),
                              .announces = announces,
                              .asker = asker,
                              .done = done,
                              .arg = arg };
-    *take_acl = (struct ACL_vector){ 0, NULL };
     ask_get_acl(w->core, w->path, 0, on_acl_read, w);
 }

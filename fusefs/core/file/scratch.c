@@ -201,9 +201,8 @@ void scratch_end(struct inode_table *t, struct inode *inode)
 void scratch_set_acl(struct scratch *s, struct ACL_vector *take_acl)
 {
     acl_free(&s->acl);
-    s->acl = *take_acl;
+    s->acl = acl_take(take_acl);
     s->is_acl_inherited = false;
-    *take_acl = (struct ACL_vector){ 0, NULL };
 }
 
 void scratch_inherit_acl(struct scratch *s, struct ACL_vector *take_acl)

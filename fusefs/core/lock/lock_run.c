@@ -170,9 +170,8 @@ static void on_granted(struct core *core, uint64_t id)
             lock_take_plain(old, LOCK_ON_LEAVE);
         }
         if (l->handle && l->handle->is_cached) {
-            move_drop_attr(
-                core, l->handle->inode
-                          ->ino); /* each read under the lock is to ask: see handle_is_locked */
+            /* Each read under the lock is to ask: see handle_is_locked. */
+            move_drop_attr(core, l->handle->inode->ino);
         }
         reply_with(&l->asker, &(struct move){ .kind = MOVE_REPLY_ERR,
                                               .ino = id,

@@ -290,9 +290,9 @@ bool tell_at_once(struct core *core, struct notice *n)
     if (n->type != NOTICE_ATTR || is_begun || handle_find(n->inode, handle_is_polled)) {
         return false;
     }
-    take_task(core, n);
-    if (!n->task.is_void) {
-        drop_inode(core, n);
+    n->inode->attr_queued = false;
+    if (!n->inode->dead && notice_is_known(n->inode)) {
+        move_drop_attr(core, n->inode->ino);
     }
     poll_wake(core, n->inode);
     notice_finish(core, n);

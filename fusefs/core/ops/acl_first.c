@@ -73,9 +73,8 @@ bool acl_first_set(struct request *r, const struct op *op, struct inode *inode,
     struct taking_back *t = request_keep(r, sizeof(*t), REQUEST_CHANGES);
     if (t) {
         t->inode = inode_ref(inode);
-        t->acl = *acl;
+        t->acl = acl_take(acl);
         t->maker = (pid_t)maker;
-        *acl = (struct ACL_vector){ 0, NULL };
         inode->deleting++;
         ask_delete(core, inode->path, 0, &t->r, on_deleted, t);
     }

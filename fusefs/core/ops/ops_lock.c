@@ -90,9 +90,8 @@ void ops_setlk(struct request *r, const struct op *op)
     if (op->range.l_type == F_UNLCK && is_whole) {
         lock_release(r, &wish);
     } else if (op->range.l_type == F_UNLCK) {
-        reply_err(r, lock_find_held(&wish)
-                         ? ENOLCK
-                         : 0); /* part of a lock cannot be given back; of none, everything can */
+        /* Part of a lock cannot be given back; of none, everything can. */
+        reply_err(r, lock_find_held(&wish) ? ENOLCK : 0);
     } else if (is_whole) {
         acquire(r, op, &wish);
     } else {

@@ -25,9 +25,6 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/options/options.h"
 
-/* How long a negative entry holds that a directory's watch covers; seconds. */
-#define FOREVER 1e9
-
 struct lookup {
     struct request r;
     struct inode *dir;   /* referenced */
@@ -124,7 +121,7 @@ static bool ends_walk(const struct lookup *l)
 static void end_absent(struct lookup *l, bool is_told)
 {
     if (is_told) {
-        ops_reply_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = FOREVER });
+        ops_reply_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = ATTR_FOREVER });
     } else {
         reply_err(&l->r, l->was_refused ? EACCES : ENOENT);
     }

@@ -27,7 +27,6 @@ enum { ASKED_MAX = 20 };
 
 /* A directory that gets one watch, and whose files' own watches are removed then. */
 struct thinning {
-    struct list link;
     struct core *core;
     struct inode *dir;          /* referenced */
     struct listing *names;      /* counted; of the files; NULL: not known yet */
