@@ -99,7 +99,9 @@ void server_leave_turn(struct server *s)
     if (s->leave.phase == LEAVE_NOT && atomic_load(&s->leave.stop_wanted)) {
         begin(s);
     }
-    if (s->leave.phase == LEAVE_YIELDING && (has_yielded(s) || is_late(s))) {
+    if (s->leave.phase == LEAVE_YIELDING && handover_waits_for_learners(&s->peer->zab)) {
+        enter(s, LEAVE_YIELDING, YIELD_MS_MAX); /* the time counts from the end of that */
+    } else if (s->leave.phase == LEAVE_YIELDING && (has_yielded(s) || is_late(s))) {
         stop_reading(s);
     }
     if (s->leave.phase == LEAVE_ANSWERING && (peer_is_quiet(s->peer) || is_late(s))) {

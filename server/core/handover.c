@@ -12,9 +12,11 @@
  * unless they are stopped; one whose link is closed on it may not have read why. */
 enum { CLOSE_WAIT_MS = 80 };
 
-/* And how long, before it tells them, for those that are on their way in, as after the last hand-over, and for
- * the disks of Apache's servers. */
+/* And how long, before it tells them, for those that are on their way in, as after the last hand-over. */
 enum { STRAGGLERS_WAIT_MS = 500 };
+
+/* And for the disks of Apache's servers (H4). Writes stand still meanwhile, which is the lesser harm. */
+enum { LOGS_WAIT_MS = 5000 };
 
 void handover_init(struct zab *z)
 {
@@ -124,7 +126,7 @@ static void begin_holding(struct zab *z, enum handover_phase phase)
 static void begin_draining(struct zab *z, bool is_roll)
 {
     z->handover.is_roll = is_roll;
-    z->handover.wait_until_ms = z->now_ms + STRAGGLERS_WAIT_MS;
+    z->handover.begun_ms = z->now_ms;
     begin_holding(z, HANDOVER_DRAINING);
 }
 
@@ -316,31 +318,39 @@ static void tell(struct zab *z, int64_t successor)
     buf_fini(&data);
 }
 
-/* Ours, or not known yet, and it could not be told. */
-static bool has_joiners(const struct zab *z)
+/* Returns how long the leader waits for this learner before it tells anybody; 0: it need not.
+ *
+ * H4: Apache's server stops logging when its leader closes the connection before the last ack, but has delivered what
+ * is committed. Then it asks the next leader for what follows that, and its log has a gap: the next start is without
+ * those txns. Its ack of NEWLEADER says nothing of its log, and not each version acks the txns in front of that. */
+static int64_t patience_ms(const struct zab *z, const struct handler *h)
 {
-    list_for_each (it, &z->leader.handlers) {
-        const struct handler *h = list_entry(it, struct handler, all);
-        if (h->state == HANDLER_NEW || (h->understands_handover && h->state < HANDLER_ACTIVE)) {
-            return true;
-        }
+    if (h->state == HANDLER_NEW || h->understands_handover) {
+        return h->state < HANDLER_ACTIVE ? STRAGGLERS_WAIT_MS : 0;
     }
-    return false;
+    int64_t last = z->history.logged_zxid;
+    if (h->state < HANDLER_ACTIVE || !ensemble_is_voter(&z->ensemble, h->sid) ||
+        quorum_acked(&z->leader.quorum, h->sid) >= last) {
+        return 0;
+    }
+    return h->sent_zxid < last ? LOGS_WAIT_MS : STRAGGLERS_WAIT_MS;
 }
 
-/* H4: Apache's server stops logging when its leader closes the connection before the last ack, but has
- * delivered what is committed. Then it asks the next leader for what follows that, and its log has a gap: the
- * next start is without those txns. */
-static bool would_leave_gaps(const struct zab *z)
+/* Returns when the leader waits for none of its learners any more. */
+static int64_t end_of_patience_ms(const struct zab *z)
 {
+    int64_t longest_ms = 0;
     list_for_each (it, &z->leader.handlers) {
-        const struct handler *h = list_entry(it, struct handler, all);
-        if (h->state == HANDLER_ACTIVE && !h->understands_handover &&
-            ensemble_is_voter(&z->ensemble, h->sid) && !has_logged_all(z, h)) {
-            return true;
-        }
+        int64_t ms = patience_ms(z, list_entry(it, struct handler, all));
+        longest_ms = ms > longest_ms ? ms : longest_ms;
     }
-    return false;
+    return z->handover.begun_ms + longest_ms;
+}
+
+bool handover_waits_for_learners(const struct zab *z)
+{
+    return z->handover.phase == HANDOVER_DRAINING &&
+           z->history.delivered_zxid == z->history.logged_zxid && z->now_ms < end_of_patience_ms(z);
 }
 
 /* H1: HANDOVER stands behind the COMMIT of all that was proposed. */
@@ -353,7 +363,7 @@ static void drain(struct zab *z)
         }
         return;
     }
-    if ((has_joiners(z) || would_leave_gaps(z)) && z->now_ms < z->handover.wait_until_ms) {
+    if (handover_waits_for_learners(z)) {
         return;
     }
     int64_t successor = z->handover.is_roll ? z->ensemble.self_sid : choose_successor(z, true);
@@ -502,7 +512,7 @@ int64_t handover_deadline_ms(const struct zab *z)
     case HANDOVER_NONE:
         return INT64_MAX;
     case HANDOVER_DRAINING:
-        return z->now_ms < o->wait_until_ms ? o->wait_until_ms : o->deadline_ms;
+        return handover_waits_for_learners(z) ? end_of_patience_ms(z) : o->deadline_ms;
     case HANDOVER_TOLD:
     case HANDOVER_LEAVING:
         return o->deadline_ms;

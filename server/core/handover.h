@@ -50,7 +50,7 @@ struct handover {
     int64_t successor;   /* from TOLD and LEAVING on */
     int64_t round;       /* of the election that this takes the place of */
     int64_t deadline_ms; /* of the phase; LEAVING and a learner's MOVING have one together */
-    int64_t wait_until_ms; /* DRAINING: for learners on their way in, and the logs of Apache's */
+    int64_t begun_ms;    /* when DRAINING began */
     struct list held;    /* struct held_request.line: what local clients want meanwhile */
     struct moved_sessions moved; /* since the last election, after which all clients come anew */
     bool is_leaving;     /* this server is to end, and the next leader may need it still */
@@ -90,6 +90,9 @@ void handover_ask_to_leave(struct zab *z);
 void handover_release(struct zab *z);
 /* Has the leader begin a new epoch, because the zxids of this one are used up (E8). */
 void handover_roll(struct zab *z);
+/* Whether all is committed, and the leader still waits for learners on their way in, or for the logs of Apache's. That
+ * ends by itself within some seconds. */
+bool handover_waits_for_learners(const struct zab *z);
 /* Whether there is anybody to yield to. */
 bool handover_has_successor(const struct zab *z);
 /* Whether a new epoch can begin without anybody losing his connection. */

@@ -8,7 +8,8 @@ import time
 import pytest
 
 from harness import history as h
-from harness.ensemble import Writer
+from harness.disks import give_orders
+from harness.ensemble import Writer, log_bytes
 from harness.servers import ZKSERVER
 from harness.waiting import allowed, wait_for
 
@@ -193,6 +194,28 @@ def test_with_one_of_apaches_ours_are_enough(bench, new_scene, measure, nothing_
     leader.start()
     scene.finish()
     nothing_new(scene.ensemble)
+
+
+@pytest.mark.timeout(120)
+def test_a_leader_that_ends_waits_for_the_slow_disk_of_apaches(bench, new_ensemble):
+    """Apache's 3.8.0 drops what is not in its log when its leader goes, and lacks it after its next start."""
+    ensemble = new_ensemble(("zkserver", "apache", "zkserver"))
+    _, apaches, leader = ensemble.servers
+    give_orders(bench, apaches)
+    ensemble.start_led_by_the_last()
+    ensemble.client().create("/w")
+    apaches.order.write_text("1500")
+    writer = Writer(ensemble, "/w").start()
+    wait_for("writes wait behind a sync", lambda: len(writer.acknowledged) > 20)
+    assert leader.stop() == 0
+    apaches.order.unlink()
+    leader.start()
+    ensemble.wait_until_serving()
+    writer.stop()
+    ensemble.client([apaches]).create("/behind-them")
+    wait_for("it has logged that", lambda: b"/behind-them" in log_bytes(apaches))
+    apaches.restart()
+    assert set(writer.acknowledged) <= set(ensemble.assert_equal_trees())
 
 
 @pytest.mark.timeout(90)

@@ -7,11 +7,11 @@ ERROR may be of a kind that they do not print among themselves."""
 import re
 import signal
 import time
-from pathlib import Path
 
 import pytest
 
 from harness import rawzk as z
+from harness.disks import give_orders
 from harness.ensemble import log_bytes
 from harness.load import Writer
 from harness.operations import a_session_moves, digests_agree, everything, wipe, write
@@ -28,22 +28,6 @@ MIXES = {
 
 def name_of(kinds):
     return "-".join(kinds)
-
-
-@pytest.fixture
-def slow_disk(bench):
-    """slow_disk(servers): a file; while it is there, their syncs take so many ms."""
-
-    def make(servers):
-        library, order = bench.path("slow_sync.so"), bench.path("sync-order")
-        source = Path(__file__).parent / "faults" / "slow_sync.c"
-        flags = ["-D_GNU_SOURCE", "-O1", "-shared", "-fPIC"]
-        bench.run(["gcc", *flags, "-o", library, source, "-ldl"])
-        for server in servers:
-            server.environment = {"LD_PRELOAD": str(library), "ZKFS_SYNC_FILE": str(order)}
-        return order
-
-    return make
 
 
 # ---- stories -------------------------------------------------------------------------------------
@@ -227,20 +211,19 @@ def the_old_leader_comes_back(ensemble, path, way, writes=0):
 
 
 @pytest.mark.timeout(90)
-def test_an_apache_follower_that_has_what_is_outstanding(
-    new_ensemble, bench, slow_disk, nothing_new
-):
+def test_an_apache_follower_that_has_what_is_outstanding(new_ensemble, bench, nothing_new):
     """It has logged a write that no quorum has, and comes back in the middle of that: our leader has
     it cut off and proposes it again. Kept, it would be committed without having been proposed to
     that follower, for which Apache's ends its process."""
     bench.expect_log(r" WARN +log a sync of the transaction log took")
     ensemble = new_ensemble(("apache", "zkserver", "zkserver"), tickTime=1000)
     follower, other, leader = ensemble.servers
-    disk = slow_disk([other, leader])
+    disks = [give_orders(bench, server).order for server in (other, leader)]
     ensemble.start_led_by_the_last()
     client = leader.client()
     client.create("/a")
-    disk.write_text("4000")
+    for disk in disks:
+        disk.write_text("4000")
     outstanding = client.create_async("/outstanding", b"")
     wait_for("the follower logs it", lambda: b"/outstanding" in log_bytes(follower))
     follower.kill9()
@@ -248,7 +231,8 @@ def test_an_apache_follower_that_has_what_is_outstanding(
     follower.start(wait=False)
     wait_for("it is cut", lambda: "Truncating log to get in sync" in follower.process.log())
     assert not outstanding.ready(), f"it took {time.monotonic() - begun:.1f} s: too slow a machine"
-    disk.unlink()
+    for disk in disks:
+        disk.unlink()
     outstanding.get(timeout=20)
     wait_for("it serves", follower.is_serving)
     write(follower, "/more", 10)

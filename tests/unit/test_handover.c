@@ -59,9 +59,9 @@ static void test_ZAB_19_H1_nobody_is_told_before_all_is_committed(void **state)
 }
 
 /* 1 answers, and 2 does if it is in; not all is as it should be. */
-static void tell_after_half_a_second(struct fixture *f, bool is_2_in)
+static void tell_after(struct fixture *f, int wait_ms, bool is_2_in)
 {
-    for (int ms = 0; ms < 500; ms += TICK_MS) {
+    for (int ms = 0; ms < wait_ms; ms += TICK_MS) {
         assert_false(sends(f, ZAB_HANDOVER));
         receive_from(f, -1, ZAB_PING, 0, SLICE_EMPTY);
         if (is_2_in) {
@@ -86,9 +86,30 @@ static void test_ZAB_19_H4_the_log_of_apaches_server_is_waited_for(void **state)
         assert_false(sends(&f, ZAB_HANDOVER));
         if (is_acked) {
             receive_from(&f, -2, ZAB_ACK, f.z.history.logged_zxid, SLICE_NULL);
+        } else {
+            tell_after(&f, 5000, true);
         }
-        if (!is_acked) {
-            tell_after_half_a_second(&f, true);
+        assert_true(sends(&f, ZAB_HANDOVER));
+        fini(&f);
+    }
+}
+
+/* 2 was behind, and has acked NEWLEADER. That says nothing of its log, and it may never say more. */
+static void test_ZAB_19_H4_so_is_what_it_has_got_when_it_came(void **state)
+{
+    (void)state;
+    for (int is_acked = 0; is_acked <= 1; is_acked++) {
+        struct fixture f;
+        lead_ours(&f);
+        propose(&f, 1);
+        commit_all(&f);
+        join_apaches(&f);
+        ask_to_yield(&f);
+        assert_false(sends(&f, ZAB_HANDOVER));
+        if (is_acked) {
+            receive_from(&f, -2, ZAB_ACK, f.z.history.logged_zxid, SLICE_NULL);
+        } else {
+            tell_after(&f, 500, true);
         }
         assert_true(sends(&f, ZAB_HANDOVER));
         fini(&f);
@@ -109,7 +130,7 @@ static void test_ZAB_19_a_learner_on_its_way_in_is_waited_for(void **state)
         if (is_in) {
             receive_from(&f, -2, ZAB_ACK, zxid_make(5, 0), SLICE_NULL);
         } else {
-            tell_after_half_a_second(&f, false);
+            tell_after(&f, 500, false);
         }
         assert_true(sends(&f, ZAB_HANDOVER));
         fini(&f);
@@ -495,6 +516,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ZAB_19_H1_nobody_is_told_before_all_is_committed),
         cmocka_unit_test(test_ZAB_19_H4_the_log_of_apaches_server_is_waited_for),
+        cmocka_unit_test(test_ZAB_19_H4_so_is_what_it_has_got_when_it_came),
         cmocka_unit_test(test_ZAB_19_a_learner_on_its_way_in_is_waited_for),
         cmocka_unit_test(test_ZAB_19_a_follower_that_was_sent_the_tree_may_lead),
         cmocka_unit_test(test_ZAB_19_a_leader_that_ends_is_let_go_when_it_is_not_needed),
