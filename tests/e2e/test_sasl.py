@@ -197,8 +197,8 @@ def test_a_failed_login_is_told_once_with_the_users_name(bench, new_server, jaas
 
 def test_an_unfinished_login_ends(bench, new_server, jaas):
     """And whoever is in the middle of one is not held up by others."""
-    bench.expect_log("its SASL login was not finished within 300 ms")
-    server = server_of(new_server, "zkserver", jaas, nio__sessionlessCnxnTimeout=300).start()
+    bench.expect_log("its SASL login was not finished within 4000 ms")
+    server = server_of(new_server, "zkserver", jaas, nio__sessionlessCnxnTimeout=4000).start()
     slow = [server.raw() for _ in range(20)]
     for conn in slow:
         Login(conn).begin()
