@@ -17,9 +17,10 @@ struct watch {
 
 static struct {
     struct list entries;
+    struct htable by_path;
     struct list watchers;
     int64_t zxid;
-    struct list before; /* while steps are tried: copies of the entries as they were */
+    struct list before; /* while steps are tried: copies of the entries that they touch, as they were */
     int64_t zxid_before;
     bool is_trying;
     bool is_discreet;
@@ -29,11 +30,7 @@ static const int64_t first_zxid = 0x100000000;
 
 uint64_t ensemble_hash(const void *data, int len)
 {
-    uint64_t hash = 0xcbf29ce484222325u;
-    for (int i = 0; i < len; i++) {
-        hash = (hash ^ ((const uint8_t *)data)[i]) * 0x100000001b3u;
-    }
-    return hash;
+    return hash_bytes(len > 0 ? data : "", len > 0 ? (size_t)len : 0, 0);
 }
 
 int64_t ensemble_zxid(void)
@@ -55,24 +52,48 @@ static void note_moment(struct entry *e)
         (struct moment){ tree.zxid, e->is_there, ensemble_hash(e->data, len), len };
 }
 
-struct entry *ensemble_entry(const char *path)
+static struct entry *find_entry(const char *path, uint64_t hash)
 {
-    list_for_each (l, &tree.entries) {
-        struct entry *e = list_entry(l, struct entry, link);
+    for (struct hlink *l = htable_first(&tree.by_path, hash); l; l = hlink_next(l, hash)) {
+        struct entry *e = list_entry(l, struct entry, by_path);
         if (strcmp(e->path, path) == 0) {
             return e;
         }
     }
-    struct entry *e = xcalloc(1, sizeof(*e));
-    snprintf(e->path, sizeof(e->path), "%s", path);
-    e->is_of_try = tree.is_trying;
-    list_push_back(&tree.entries, &e->link);
-    note_moment(e);
+    return NULL;
+}
+
+/* Keeps what the entry is now, for the end of the try. */
+static void save(struct entry *e)
+{
+    struct entry *copy = xmemdup(e, sizeof(*e));
+    copy->data = e->data ? xmemdup(e->data, (size_t)e->stat.dataLength + 1) : NULL;
+    list_push_back(&tree.before, &copy->link);
+    e->is_saved = true;
+}
+
+struct entry *ensemble_entry(const char *path)
+{
+    uint64_t hash = hash_bytes(path, strlen(path), 0);
+    struct entry *e = find_entry(path, hash);
+    if (!e) {
+        e = xcalloc(1, sizeof(*e));
+        snprintf(e->path, sizeof(e->path), "%s", path);
+        e->is_of_try = tree.is_trying;
+        list_push_back(&tree.entries, &e->link);
+        htable_insert(&tree.by_path, &e->by_path, hash);
+        note_moment(e);
+    }
+    if (tree.is_trying && !e->is_saved) {
+        save(e);
+    }
     return e;
 }
 
 static void free_entry(struct entry *e)
 {
+    list_remove(&e->link);
+    htable_remove(&tree.by_path, &e->by_path);
     free(e->data);
     free(e->moments);
     free(e);
@@ -84,7 +105,6 @@ static void forget_ephemerals(void)
     list_for_each_safe (l, next, &tree.entries) {
         struct entry *e = list_entry(l, struct entry, link);
         if (!e->is_there && e->stat.ephemeralOwner > 0) {
-            list_remove(l);
             free_entry(e);
         }
     }
@@ -111,16 +131,10 @@ void ensemble_each_child(const char *path, void (*fn)(void *arg, const char *nam
     }
 }
 
-static void free_entries(struct list *entries)
-{
-    for (struct list *l = list_pop_front(entries); l; l = list_pop_front(entries)) {
-        free_entry(list_entry(l, struct entry, link));
-    }
-}
-
 void ensemble_begin(void)
 {
     list_init(&tree.entries);
+    htable_init(&tree.by_path);
     list_init(&tree.watchers);
     list_init(&tree.before);
     tree.zxid = first_zxid;
@@ -134,7 +148,10 @@ void ensemble_begin(void)
 
 void ensemble_end(void)
 {
-    free_entries(&tree.entries);
+    list_for_each_safe (l, next, &tree.entries) {
+        free_entry(list_entry(l, struct entry, link));
+    }
+    htable_fini(&tree.by_path);
 }
 
 /* ---- watches ----------------------------------------------------------------------------------------------------------- */
@@ -383,35 +400,25 @@ void ensemble_delete_containers(void)
 void ensemble_try_begin(void)
 {
     forget_ephemerals();
-    list_for_each (l, &tree.entries) {
-        const struct entry *e = list_entry(l, struct entry, link);
-        struct entry *copy = xmemdup(e, sizeof(*e));
-        copy->data = e->data ? xmemdup(e->data, (size_t)e->stat.dataLength + 1) : NULL;
-        copy->moments = NULL;
-        list_push_back(&tree.before, &copy->link);
-    }
     tree.zxid_before = tree.zxid;
     tree.is_trying = true;
 }
 
 void ensemble_try_end(void)
 {
-    list_for_each_safe (l, next, &tree.entries) {
-        struct entry *e = list_entry(l, struct entry, link);
-        if (e->is_of_try) {
-            list_remove(l);
-            free_entry(e);
-        }
-    }
     for (struct list *l = list_pop_front(&tree.before); l; l = list_pop_front(&tree.before)) {
         struct entry *copy = list_entry(l, struct entry, link);
-        struct entry *e = ensemble_entry(copy->path);
+        struct entry *e = find_entry(copy->path, copy->by_path.hash);
         free(e->data);
         e->data = copy->data;
         e->is_there = copy->is_there;
         e->stat = copy->stat;
         e->perms = copy->perms;
+        e->is_saved = false;
         free(copy);
+        if (e->is_of_try) {
+            free_entry(e);
+        }
     }
     tree.zxid = tree.zxid_before;
     tree.is_trying = false;

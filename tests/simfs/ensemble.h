@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <zookeeper/zookeeper.h>
 
+#include "common/htable.h"
 #include "common/list.h"
 
 enum { ENSEMBLE_PATH_BYTES = 112, CHILDREN_MAX = 64 };
@@ -26,9 +27,11 @@ struct moment {
 
 struct entry {
     struct list link;
+    struct hlink by_path;
     char path[ENSEMBLE_PATH_BYTES];
     bool is_there;
     bool is_of_try; /* came up between ensemble_try_begin and ensemble_try_end */
+    bool is_saved;  /* was touched in that time */
     struct Stat stat;
     int perms;              /* ZOO_PERM_ bits that everybody has */
     char *data;             /* owned; NULL: null data */

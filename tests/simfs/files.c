@@ -56,11 +56,17 @@ static int machine_index(void)
 
 /* ---- values ------------------------------------------------------------------------------------------------------------- */
 
-static void put_record(char *out, int serial, int i)
+/* Writes lines that name the value and count: "000000007 00000\n" and so on. */
+static void put_records(char *out, int serial, int count)
 {
     char record[2 * RECORD_BYTES];
-    snprintf(record, sizeof(record), "%09d %05d\n", serial, i);
-    memcpy(out + (size_t)i * RECORD_BYTES, record, RECORD_BYTES);
+    snprintf(record, sizeof(record), "%09d 00000\n", serial);
+    for (int i = 0; i < count; i++) {
+        memcpy(out + (size_t)i * RECORD_BYTES, record, RECORD_BYTES);
+        for (char *digit = record + RECORD_BYTES - 2; ++*digit > '9'; digit--) {
+            *digit = '0';
+        }
+    }
 }
 
 /* A new one each time, of which every part tells whose it is. A few have more than one page. */
@@ -69,10 +75,7 @@ static int make_value(char *out)
     static int serial;
     int max = chance_one_in(8) ? VALUE_BYTES_MAX : MOST_BYTES_MAX;
     int records = 1 + (int)chance_below(max / RECORD_BYTES);
-    serial++;
-    for (int i = 0; i < records; i++) {
-        put_record(out, serial, i);
-    }
+    put_records(out, ++serial, records);
     return records * RECORD_BYTES;
 }
 
@@ -87,9 +90,7 @@ static bool is_of_one(const char *bytes, int len)
     if (len < RECORD_BYTES || sscanf(bytes, "%9d", &serial) != 1) {
         return len == 0;
     }
-    for (int i = 0; i * RECORD_BYTES < len; i++) {
-        put_record(whole, serial, i);
-    }
+    put_records(whole, serial, (len + RECORD_BYTES - 1) / RECORD_BYTES);
     return memcmp(whole, bytes, (size_t)len) == 0;
 }
 

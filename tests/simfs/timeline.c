@@ -65,42 +65,35 @@ static bool is_before(const struct event *a, const struct event *b)
     return a->at_us < b->at_us || (a->at_us == b->at_us && a->serial < b->serial);
 }
 
-static void swap(size_t a, size_t b)
-{
-    struct event was = line.heap[a];
-    line.heap[a] = line.heap[b];
-    line.heap[b] = was;
-}
-
 void timeline_after(int64_t delay_us, timeline_fn fn, void *arg)
 {
     if (line.count == line.cap) {
         line.cap = line.cap ? 2 * line.cap : 256;
         line.heap = xrealloc(line.heap, line.cap * sizeof(*line.heap));
     }
+    const struct event new = { line.now_us + delay_us, line.serial++, fn, arg };
     size_t at = line.count++;
-    line.heap[at] = (struct event){ line.now_us + delay_us, line.serial++, fn, arg };
-    while (at > 0 && is_before(&line.heap[at], &line.heap[(at - 1) / 2])) {
-        swap(at, (at - 1) / 2);
-        at = (at - 1) / 2;
+    for (; at > 0 && is_before(&new, &line.heap[(at - 1) / 2]); at = (at - 1) / 2) {
+        line.heap[at] = line.heap[(at - 1) / 2];
     }
+    line.heap[at] = new;
 }
 
 static struct event take_first(void)
 {
-    struct event first = line.heap[0];
-    line.heap[0] = line.heap[--line.count];
-    for (size_t at = 0;;) {
-        size_t least = at;
-        for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < line.count; child++) {
-            least = is_before(&line.heap[child], &line.heap[least]) ? child : least;
+    const struct event first = line.heap[0];
+    const struct event last = line.heap[--line.count];
+    size_t at = 0;
+    for (size_t child = 1; child < line.count; child = 2 * at + 1) {
+        child += child + 1 < line.count && is_before(&line.heap[child + 1], &line.heap[child]);
+        if (!is_before(&line.heap[child], &last)) {
+            break;
         }
-        if (least == at) {
-            return first;
-        }
-        swap(at, least);
-        at = least;
+        line.heap[at] = line.heap[child];
+        at = child;
     }
+    line.heap[at] = last;
+    return first;
 }
 
 void timeline_run(const bool *is_over, int64_t us_max)
