@@ -5,6 +5,9 @@
 #include <setjmp.h>
 #include <stdlib.h>
 #include <ucontext.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/common_interface_defs.h>
+#endif
 
 #include "common/xalloc.h"
 #include "tests/simfs/timeline.h"
@@ -69,30 +72,55 @@ int fiber_locks(void)
     return running ? running->locks : 0;
 }
 
+/* ---- from one stack to another -------------------------------------------------------------------------------------------- */
+
+#ifdef __SANITIZE_ADDRESS__
+static const void *outside_stack;
+static size_t outside_bytes;
+
+/* Tells the address sanitizer which stack comes next: that of the fiber, or with NULL the one outside of all. */
+static void leave_for(const struct fiber *f)
+{
+    __sanitizer_start_switch_fiber(NULL, f ? f->stack : outside_stack,
+                                   f ? STACK_BYTES : outside_bytes);
+}
+
+/* Tells it that the jump is done. A fiber is always entered from the outside. */
+static void arrive(bool is_in_fiber)
+{
+    __sanitizer_finish_switch_fiber(NULL, is_in_fiber ? &outside_stack : NULL,
+                                    is_in_fiber ? &outside_bytes : NULL);
+}
+#else
+#define leave_for(f)        ((void)0)
+#define arrive(is_in_fiber) ((void)0)
+#endif
+
 static void begin(void);
 
-/* On a stack of its own. swapcontext(3) would make a system call each time, so it only begins a fiber. */
+/* Begins the fiber, on a stack of its own. Later it is jumped to, since setcontext(3) makes a system call each time. */
 static void enter(struct fiber *f)
 {
-    ucontext_t here;
-    ucontext_t there;
+    static ucontext_t there; /* not on this stack, which is left without a return */
     f->has_begun = true;
     getcontext(&there);
     there.uc_stack.ss_sp = f->stack;
     there.uc_stack.ss_size = STACK_BYTES;
     makecontext(&there, begin, 0);
-    swapcontext(&here, &there);
+    setcontext(&there);
 }
 
 static void go_on(void *arg)
 {
     running = arg;
     if (_setjmp(outside) == 0) {
+        leave_for(running);
         if (running->has_begun) {
             _longjmp(running->at, 1);
         }
         enter(running);
     }
+    arrive(false);
     struct fiber *f = running;
     running = NULL;
     if (f->is_over) {
@@ -110,16 +138,20 @@ static void yield(void)
         timeline_fail("%s waits while it holds a lock", running->name);
     }
     if (_setjmp(running->at) == 0) {
+        leave_for(NULL);
         _longjmp(outside, 1);
     }
+    arrive(true);
 }
 
 static void begin(void)
 {
     struct fiber *f = running;
+    arrive(true);
     f->fn(f->arg);
     f->is_over = true;
     fiber_wake_all(&f->joiners);
+    leave_for(NULL);
     _longjmp(outside, 1);
 }
 

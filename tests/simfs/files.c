@@ -25,6 +25,7 @@ enum {
     VALUE_BYTES_MAX = 9600,
     MOST_BYTES_MAX = 1600,
     RECORD_BYTES = 16,
+    REFUSED_MAX = 10000,
     LINES_MAX = 1000,
     LINE_BYTES = 16
 };
@@ -348,6 +349,42 @@ static void note_closed(int file, const char *bytes, int len)
     }
 }
 
+/* Values whose writers were told that they are not stored. */
+static struct refused {
+    const struct entry *entry;
+    uint64_t hash;
+    size_t first; /* of the moments that must not have it */
+    int err;
+} refused[REFUSED_MAX];
+static int refused_count;
+
+/* Whether the error of a write says that it may have been carried out (docs/mount.md). Who is killed hears of none. */
+static bool leaves_it_open(int rc)
+{
+    return rc == -EIO || rc == -ETIMEDOUT || process_current()->is_killed;
+}
+
+/* ESTALE says that the file has gone. If the write's answer was lost, it may have had the value before. */
+static void note_refused(const char *path, const char *bytes, int len, int rc)
+{
+    const struct entry *e = ensemble_entry(path);
+    size_t first = rc == -ESTALE ? e->count - 1 : 0;
+    if (refused_count < REFUSED_MAX) {
+        refused[refused_count++] = (struct refused){ e, ensemble_hash(bytes, len), first, -rc };
+    }
+}
+
+void files_check_refused(void)
+{
+    for (const struct refused *r = refused; r < refused + refused_count; r++) {
+        ssize_t at = find_moment(r->entry, true, r->hash);
+        if (at >= (ssize_t)r->first) {
+            timeline_fail("a write of %s has failed (%s), and was stored at %" PRIx64,
+                          r->entry->path, strerror(r->err), r->entry->moments[at].zxid);
+        }
+    }
+}
+
 /* 0 or -errno. */
 static int write_new(const char *path, char *bytes, int *len)
 {
@@ -359,6 +396,9 @@ static int write_new(const char *path, char *bytes, int *len)
     ssize_t written = call_write(fd, bytes, (size_t)*len);
     int rc = call_close(fd);
     timeline_note("closed    %s on machine %d: %d", path, machine_index(), rc);
+    if (rc != 0 && !leaves_it_open(rc)) {
+        note_refused(path, bytes, *len, rc);
+    }
     return written == *len ? rc : -EIO;
 }
 
@@ -387,8 +427,12 @@ void file_replace(int file)
         return;
     }
     d->removals.begun++; /* of the old one */
-    if (call_rename(path, file_paths[file]) == 0) {
+    int rc = call_rename(path, file_paths[file]);
+    timeline_note("renamed   %s on machine %d: %d", path, machine_index(), rc);
+    if (rc == 0) {
         note_closed(file, bytes, len);
+    } else if (!leaves_it_open(rc)) {
+        note_refused(file_paths[file], bytes, len, rc);
     }
     d->removals.done++;
 }
@@ -410,15 +454,15 @@ void log_add_line(void)
 {
     static int serial;
     char line[LINE_BYTES];
-    int fd = call_open(log_path, O_WRONLY | O_CREAT | O_APPEND);
-    if (fd < 0 || line_count == LINES_MAX) {
+    int fd = line_count < LINES_MAX ? call_open(log_path, O_WRONLY | O_CREAT | O_APPEND) : -1;
+    if (fd < 0) {
         return;
     }
     int len = snprintf(line, sizeof(line), "%08d\n", ++serial);
     ssize_t written = call_write(fd, line, (size_t)len);
     int rc = call_close(fd);
     timeline_note("added     %.8s on machine %d: %zd, %d", line, machine_index(), written, rc);
-    if (written == len && rc == 0) {
+    if (written == len && rc == 0 && line_count < LINES_MAX) {
         memcpy(lines[line_count++], line, sizeof(line));
     }
 }

@@ -8,6 +8,7 @@
  *      who reads a file gets a value that it has had, whole, and none that is older than what he has seen, or than what was
  *      closed on his machine before he opened it
  *      what was closed, or renamed to its name, without an error has been in the ensemble
+ *      what could not be closed has never been there, unless the error says that nobody knows
  *      a line that was added is there once
  *
  * On a local disk, who reads a file while another program of the same machine writes it in place sees any part of that, and
@@ -52,6 +53,8 @@ void log_add_line(void);
 void files_check_calm(void);
 /* The process knows the last state of the file. */
 void files_check_known(const struct view *v, int file);
+/* Nothing has come into the ensemble of which its writer was told that it has failed. */
+void files_check_refused(void);
 void log_check(void);
 
 #endif

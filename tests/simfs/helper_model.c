@@ -26,6 +26,7 @@ int event_helper_start(struct event_helper **out)
 {
     struct event_helper *h = xcalloc(1, sizeof(*h));
     h->process = process_new(process_current()->machine);
+    h->process->is_helper = true;
     *out = h;
     return 0;
 }
@@ -107,7 +108,8 @@ static int raise_as_helper(struct event_helper *h, enum event_kind kind, const c
     fiber_set_context(h->process);
     int rc = raise_event(kind, whole, whole_from);
     fiber_set_context(caller);
-    timeline_note("event     kind %d of %s: %d", kind, whole, rc);
+    timeline_note("event     %s of %s on machine %d: %d", event_kind_name(kind), whole,
+                  caller->machine->index, rc);
     if (timeline_now_us() - begin_us > CALL_US_MAX) {
         timeline_fail("the event helper had to wait with %s", whole);
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
+#include "tests/simfs/process_model.h"
 
 struct watch {
     struct list link;     /* in vnode->watches */
@@ -68,6 +69,7 @@ void inotify_tell(struct vnode *v, uint32_t mask, const char *name)
         struct inotify *i = list_entry(l, struct watch, link)->inotify;
         struct event *e = xcalloc(1, sizeof(*e));
         e->news.mask = mask;
+        e->news.is_of_helper = process_current()->is_helper;
         snprintf(e->news.name, sizeof(e->news.name), "%s", name ? name : "");
         list_push_back(&i->events, &e->link);
         fiber_wake_all(&i->readers);

@@ -19,6 +19,7 @@ struct inotify {
 struct inotify_news {
     uint32_t mask;
     char name[NAME_BYTES]; /* "": the watched inode itself */
+    bool is_of_helper;     /* the event helper's call has raised it, which no real watcher is told */
 };
 
 void inotify_begin(struct inotify *i);

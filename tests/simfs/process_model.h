@@ -16,6 +16,7 @@ struct process {
     int fd;         /* the first argument of that, if it is a descriptor */
     bool has_inotify;
     bool has_ended;
+    bool is_helper;  /* of a daemon, for its events */
     bool is_program; /* of a user, who signals it */
     uint64_t signals; /* that have come during this call, by their bits */
     bool is_killed;   /* it only closes what it has open */

@@ -12,10 +12,12 @@
 #include "common/xalloc.h"
 #include "fusefs/shell/shell.h"
 #include "tests/simfs/calls.h"
+#include "tests/simfs/diaries.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/files.h"
 #include "tests/simfs/inotify_model.h"
+#include "tests/simfs/ledger.h"
 #include "tests/simfs/locks.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
@@ -27,6 +29,7 @@
 enum { LIFE_US = 3000000, OUTAGE_US_MAX = 3000000, CALM_US = 8000000 };
 
 static bool is_ending;
+static int64_t ending_us; /* since when */
 static int running;
 
 static int any_file(void)
@@ -90,6 +93,15 @@ static void producer(int arg)
     }
 }
 
+static void diarist(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        diary_change();
+        fiber_pause(chance_below(chance_one_in(3) ? 1000 : 100000));
+    }
+}
+
 static void ignore_name(void *arg, const char *name)
 {
     (void)arg;
@@ -132,32 +144,44 @@ static bool tells_of_all(const struct machine *m)
     return o->tree_watch > 0 || o->child_watches > DIR_FILES;
 }
 
+static void begin_watching(struct inotify *i, const char *path)
+{
+    process_current()->has_inotify = true;
+    inotify_begin(i);
+    int rc;
+    do {
+        rc = call_inotify_add_watch(i, path);
+    } while (rc == -ETIMEDOUT || rc == -EHOSTDOWN || rc == -EINTR); /* there is no server */
+    if (rc != 0) {
+        timeline_fail("cannot watch %s: %d", path, rc);
+    }
+}
+
+/* Waits for the next event. False: all has been calm for a while. */
+static bool await_event(struct inotify *i, struct inotify_news *news)
+{
+    while (!is_ending || timeline_now_us() < ending_us + CALM_US) {
+        if (inotify_read(i, 100000, news)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Reads each file once, and then again at each event that names it. */
 static void watcher(int dir)
 {
     struct view v;
     struct inotify i;
     struct inotify_news news;
-    process_current()->has_inotify = true;
     view_begin(&v, "a watcher");
-    inotify_begin(&i);
-    int rc;
-    do {
-        rc = call_inotify_add_watch(&i, dir_paths[dir]);
-    } while (rc == -ETIMEDOUT || rc == -EHOSTDOWN || rc == -EINTR); /* there is no server */
-    if (rc != 0) {
-        timeline_fail("cannot watch %s: %d", dir_paths[dir], rc);
-    }
+    begin_watching(&i, dir_paths[dir]);
     int first = dir * DIR_FILES;
     for (int f = first; f < first + DIR_FILES; f++) {
         file_read(&v, f);
     }
-    for (int64_t end_us = INT64_MAX; timeline_now_us() < end_us;) {
-        if (is_ending && end_us == INT64_MAX) {
-            end_us = timeline_now_us() + CALM_US;
-        }
-        bool has_news = inotify_read(&i, 100000, &news) && is_change(&news);
-        for (int f = first; f < first + DIR_FILES && has_news; f++) {
+    while (await_event(&i, &news)) {
+        for (int f = first; f < first + DIR_FILES && is_change(&news); f++) {
             if (strcmp(strrchr(file_paths[f], '/') + 1, news.name) == 0) {
                 file_read(&v, f);
             }
@@ -166,6 +190,19 @@ static void watcher(int dir)
     int checked = tells_of_all(process_current()->machine) ? DIR_FILES : 0;
     for (int f = first; f < first + checked; f++) {
         files_check_known(&v, f);
+    }
+    inotify_end(&i);
+}
+
+/* Counts events, and reads nothing. */
+static void counter(int arg)
+{
+    struct inotify i;
+    struct inotify_news news;
+    (void)arg;
+    begin_watching(&i, diaries_path);
+    while (await_event(&i, &news)) {
+        diaries_hear(&news);
     }
     inotify_end(&i);
 }
@@ -180,6 +217,9 @@ static void stranger(int arg)
     (void)arg;
     while (timeline_now_us() < end_us) {
         file_change_elsewhere(any_file());
+        if (chance_one_in(5)) {
+            diary_change_elsewhere();
+        }
         if (chance_one_in(20)) {
             ensemble_delete_containers();
         }
@@ -266,6 +306,10 @@ static void start_programs(struct machine *m)
     if (chance_one_in(2)) {
         start(m, "a producer", producer, 0);
     }
+    if (chance_one_in(2)) {
+        start(m, "a diarist", diarist, 0);
+        start(m, "who counts events", counter, 0);
+    }
     start(m, "ls", looker, 0);
     if (chance_one_in(2)) {
         start(m, "the kernel", pressure, 0);
@@ -277,6 +321,7 @@ void programs_run(void)
     files_begin();
     locks_begin();
     queue_begin();
+    diaries_begin();
     int count = 1 + (int)chance_below(MACHINES_MAX);
     for (int i = 0; i < count; i++) {
         start_programs(machine_begin());
@@ -290,16 +335,19 @@ void programs_run(void)
     }
     fiber_pause(LIFE_US);
     is_ending = true;
+    ending_us = timeline_now_us();
     timeline_note("everybody ends");
     while (running > 0) {
         fiber_pause(100000);
     }
     fiber_pause(CALM_US);
+    files_check_refused();
     log_check();
     queue_check();
     for (int i = 0; i < count; i++) {
         fiber_set_context(process_new(&machines[i]));
         files_check_calm();
+        ledger_check(&machines[i]);
         machine_end(&machines[i]);
     }
 }

@@ -32,14 +32,13 @@ void vnode_unref(struct vnode *v)
     if (--v->refs > 0) {
         return;
     }
-    while (!list_is_empty(&v->names)) {
-        name_drop(v, list_entry(v->names.next, struct name, link)->text);
-    }
+    vnode_drop_names(v);
     const struct fuse_forget_in in = { .nlookup = v->nlookup };
     if (v->nlookup > 0) {
         device_tell(v->machine, FUSE_FORGET, v->nodeid, &in, sizeof(in));
     }
     list_remove(&v->link);
+    free(v->pages);
     free(v);
 }
 
@@ -60,6 +59,7 @@ struct vnode *vnode_take(struct machine *m, const struct fuse_entry_out *entry,
     struct vnode *v = vnode_find(m, entry->nodeid);
     if (!v) {
         v = xcalloc(1, sizeof(*v));
+        v->pages = xmalloc(PAGES_MAX * sizeof(*v->pages));
         v->machine = m;
         v->nodeid = entry->nodeid;
         list_init(&v->names);
@@ -199,6 +199,13 @@ void name_drop(struct vnode *dir, const char *text)
         if (v) {
             vnode_unref(v);
         }
+    }
+}
+
+void vnode_drop_names(struct vnode *dir)
+{
+    while (!list_is_empty(&dir->names)) {
+        name_drop(dir, list_entry(dir->names.next, struct name, link)->text);
     }
 }
 

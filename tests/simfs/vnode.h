@@ -30,7 +30,7 @@ struct vnode {
     uint64_t attr_version;
     int64_t size; /* the kernel's own idea, which the last answer or write has formed */
     bool has_page[PAGES_MAX];
-    char pages[PAGES_MAX][PAGE_BYTES];
+    char (*pages)[PAGE_BYTES]; /* owned; PAGES_MAX of them */
     int reading; /* reads under way for its pages, which stay as long */
     struct waiters pages_read;
     struct list names; /* struct name, of a directory */
@@ -76,6 +76,8 @@ struct name *name_find(struct vnode *dir, const char *text);
 /* vnode NULL: it is absent. Replaces what was known. */
 void name_put(struct vnode *dir, const char *text, struct vnode *vnode, int64_t until_us);
 void name_drop(struct vnode *dir, const char *text);
+/* Drops all names in the directory. */
+void vnode_drop_names(struct vnode *dir);
 /* Drops names of files that nobody uses otherwise, some of them. */
 void vnode_shrink(struct machine *m);
 

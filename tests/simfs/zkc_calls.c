@@ -8,6 +8,8 @@
 #include "fusefs/core/base/planted.h"
 #include "fusefs/options/options.h"
 #include "fusefs/core/base/errno_map.h"
+#include "tests/simfs/machine.h"
+#include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
 
 /* ---- how they end ------------------------------------------------------------------------------ */
@@ -49,6 +51,26 @@ bool call_is_read(const struct call *c)
     return c->op <= GET_ACL || c->op == UNWATCH;
 }
 
+static void note_answer(const struct call *c, int rc)
+{
+    static const char *const names[] = { "get",
+                                         "exists",
+                                         "children",
+                                         "getACL",
+                                         "set",
+                                         "setACL",
+                                         "create",
+                                         "delete",
+                                         "multi",
+                                         "unwatch",
+                                         "watch the tree",
+                                         "unwatch the tree",
+                                         "remove watches in" };
+    timeline_note("told      machine %d: %s %s: %d, at %llx", process_current()->machine->index,
+                  names[c->op], c->count > 0 ? c->steps[0].path : "", rc,
+                  (unsigned long long)c->zxid);
+}
+
 void call_answer(struct call *c, int rc)
 {
     struct String_vector names = { c->name_count, c->names };
@@ -67,6 +89,7 @@ void call_answer(struct call *c, int rc)
         result.name = c->steps[0].path;
         result.results = c->results;
     }
+    note_answer(c, rc);
     list_remove(&c->link);
     c->is_answered = true;
     c->done(c->arg, &result);

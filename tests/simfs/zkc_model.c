@@ -6,6 +6,8 @@
 
 #include "common/xalloc.h"
 #include "fusefs/options/options.h"
+#include "tests/simfs/machine.h"
+#include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/zkc_parts.h"
 
@@ -20,7 +22,7 @@ static void tell_state(struct zkc *z, enum zkc_event event)
 {
     static const char *const names[] = { "connected", "new session", "disconnected",
                                          "doubtful",  "offline",     "expired" };
-    timeline_note("%s: %s", fiber_name(fiber_current()), names[event]);
+    timeline_note("session   of machine %d: %s", process_current()->machine->index, names[event]);
     z->callbacks.on_state(z->callbacks.owner, event);
 }
 
@@ -192,6 +194,12 @@ bool zkc_model_is_cut_off(const struct zkc *z)
 uint64_t zkc_model_connection(const struct zkc *z)
 {
     return z->is_connected ? z->line : 0;
+}
+
+void zkc_model_each_watch(struct zkc *z, void (*fn)(void *arg, const char *path, int kinds),
+                          void *arg)
+{
+    watcher_each(&z->server, fn, arg);
 }
 
 int64_t zkc_model_connected_us(const struct zkc *z)

@@ -20,5 +20,7 @@ bool zkc_model_is_cut_off(const struct zkc *z);
 uint64_t zkc_model_connection(const struct zkc *z);
 /* When the last one began. */
 int64_t zkc_model_connected_us(const struct zkc *z);
+/* Calls fn for each watch that the server has of the connection; kinds as in ensemble.h. */
+void zkc_model_each_watch(struct zkc *z, void (*fn)(void *arg, const char *path, int kinds), void *arg);
 
 #endif

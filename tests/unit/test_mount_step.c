@@ -87,6 +87,13 @@ static void signal_caller(enum caller wish)
     pass_time();
 }
 
+static void tell_all(void)
+{
+    while (notify_due_ms(core) != INT64_MAX) {
+        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
+    }
+}
+
 static void test_what_is_cached_takes_one_step_and_one_move(void **state)
 {
     (void)state;
@@ -119,9 +126,7 @@ static void test_a_save_does_not_wake_the_teller(void **state)
 {
     (void)state;
     const struct Stat saved = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
-    while (notify_due_ms(core) != INT64_MAX) {
-        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
-    }
+    tell_all();
     const struct fuse_file_info fi = open_file(O_WRONLY);
     call_on(OP_WRITE, file, fi, "new");
     answer_data("data /f", &old, "old text");
@@ -162,6 +167,53 @@ static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
         .kind = OP_SETATTR, .ino = file, .is_helper = true, .flags = FUSE_SET_ATTR_MODE });
     assert_int_equal(replied.entry.attr.st_size, old.dataLength);
     assert_true(replied.entry.attr_timeout == 0);
+}
+
+/* ---- an answer is lost, and a read comes before the look ----------------------------------------------------------- */
+
+/* Returns how many events a save of "new text" raises, if the znode has these bytes afterwards. */
+static uint64_t events_of_lost_save(const char *found)
+{
+    const struct Stat now = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
+    const struct fuse_file_info fi = open_file(O_WRONLY);
+    call_on(OP_WRITE, file, fi, "new");
+    answer_data("data /f", &old, "old text");
+    call_on(OP_FLUSH, file, fi, NULL);
+    fetch_value(core, core_find_path(core, "/f"), NULL, NULL);
+    answer_rc("set /f", ZCONNECTIONLOSS);
+    answer_data("data /f", &now, found);
+    tell_all();
+    answer_data("data /f", &now, found);
+    tell_all();
+    close_session();
+    return core->stats.events[EVENT_FILE_CHANGED];
+}
+
+static void test_a_save_that_is_found_again_raises_no_event(void **state)
+{
+    (void)state;
+    assert_int_equal(events_of_lost_save("new text"), 0);
+    assert_int_equal(reply, 0);
+}
+
+static void test_what_is_found_in_its_place_does(void **state)
+{
+    (void)state;
+    assert_int_equal(events_of_lost_save("not ours"), 1);
+    assert_int_not_equal(reply, 0);
+}
+
+static void test_a_deletion_that_is_found_again_raises_no_event(void **state)
+{
+    (void)state;
+    call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    fetch_value(core, core_find_path(core, "/f"), NULL, NULL);
+    answer_rc("delete /f", ZCONNECTIONLOSS);
+    answer_rc("data /f", ZNONODE);
+    answer_rc("stat /f", ZNONODE);
+    assert_int_equal(reply, 0);
+    tell_all();
+    assert_int_equal(core->stats.events[EVENT_FILE_DELETED], 0);
 }
 
 /* ---- signals ------------------------------------------------------------------------------------------------------- */
@@ -250,9 +302,7 @@ static void test_a_second_write_waits_for_the_znode_of_the_first(void **state)
     call_on(OP_WRITE, ino, fi, "2");
     answer("create /s", &(struct zkc_result){ .rc = ZOK, .name = "/s", .stat = &made });
     answer_data("data /s", &made, "1");
-    while (notify_due_ms(core) != INT64_MAX) {
-        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
-    }
+    tell_all();
     assert_memory_equal(next_question()->data, "2", 1);
     answer_rc("set /s", ZBADARGUMENTS);
     assert_int_equal(reply, EINVAL);
@@ -372,6 +422,9 @@ int main(void)
         TEST(test_a_save_does_not_wake_the_teller),
         TEST(test_what_the_kernel_does_not_take_is_given_back),
         TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
+        TEST(test_a_save_that_is_found_again_raises_no_event),
+        TEST(test_what_is_found_in_its_place_does),
+        TEST(test_a_deletion_that_is_found_again_raises_no_event),
         TEST(test_a_signal_does_not_end_a_close),
         TEST(test_a_change_that_waits_for_a_server_is_called_back),
         TEST(test_a_change_that_may_have_been_done_is_not_called_back),

@@ -12,9 +12,11 @@ enum planted_bug {
     PLANTED_NONE,
     PLANTED_ATTR,    /* attributes are the kernel's for ever, watched or not */
     PLANTED_BORN,    /* a new file is closed before its znode is there */
+    PLANTED_COUNTED, /* of several look-ups that the kernel forgets, one stays counted */
     PLANTED_CREATED, /* new files raise no event */
     PLANTED_DOUBT,   /* who holds a lock believes in it although the session may have ended */
     PLANTED_EVENT,   /* a file's second change raises no event */
+    PLANTED_FAILED,  /* a write whose answer was lost is taken for refused */
     PLANTED_GONE,    /* a deleted file is opened after its last user has closed it */
     PLANTED_GRANTED, /* what an ACL grants is read only once */
     PLANTED_LOCKED,  /* the kernel is told of a change with the lock held */
@@ -22,11 +24,14 @@ enum planted_bug {
     PLANTED_LOST,    /* a write whose answer was lost is taken for done */
     PLANTED_NAMES,   /* a directory's names are not read again */
     PLANTED_NEWS,    /* nobody looks whether all news of names have come */
+    PLANTED_OWN,     /* a write of this mount raises a second event */
     PLANTED_PASS,    /* a change reaches readers in the middle of a pass */
     PLANTED_SESSION, /* nothing is read again after a lost session */
     PLANTED_SIGNAL,  /* any signal ends a close, or another change that is under way */
     PLANTED_TREE,    /* files' watches are removed though none of the tree stands in for them */
     PLANTED_TURN,    /* who wants a lock does not wait for his turn */
+    PLANTED_TWICE,   /* a new file is told as changed, too */
+    PLANTED_UNWATCH, /* watches that nobody needs stay at the server */
     PLANTED_VERSION, /* a value is replaced whatever it is by now */
     PLANTED_WATCH,   /* a file is not read again when its watch has fired */
     PLANTED_COUNT,

@@ -156,6 +156,7 @@ static void learn_settled(struct commit *c, const struct commit_event *ev, struc
     } else if (out->rc == ZNOAUTH) {
         fetch_perms(c->core, node, NULL, NULL); /* no watch has told of this ACL */
     }
+    cache_write_settled(&c->core->cache, node);
     if (!cover_has_data(node->cover)) {
         /* The watch told of somebody else's change. */
         node->own_ms = out->rc == ZOK ? node->own_ms : 0;

@@ -3,6 +3,8 @@
 
 #include <zookeeper/zookeeper.h>
 
+#include "fusefs/core/base/planted.h"
+
 /* What has the name of a deleted file now is another's. Its versions begin anew, and may have come to the one meant here. */
 static void set(const struct commit_event *ev, struct commit_moves *out)
 {
@@ -66,7 +68,7 @@ static void on_answer(struct commit_course *c, const struct commit_event *ev,
     } else if (rc == LOST_AGAIN) {
         out->move = COMMIT_MOVE_SEND;
     } else {
-        settle(c, ev, rc, out);
+        settle(c, ev, PLANTED(FAILED) && ev->answered == COMMIT_MOVE_LOOK ? ZNOAUTH : rc, out);
     }
 }
 

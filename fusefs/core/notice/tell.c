@@ -59,7 +59,8 @@ static void take_task(struct core *core, struct notice *n)
     }
     t->is_known = notice_is_known(inode);
     /* Who has looked it up meanwhile has to hear of its end, and so does the kernel. */
-    t->is_void = n->type == NOTICE_DELETED ? inode->create_skipped && !t->is_known : inode->dead;
+    bool is_end_known = inode->deleted_here || (inode->create_skipped && !t->is_known);
+    t->is_void = n->type == NOTICE_DELETED ? is_end_known : inode->dead;
     t->parent_ino = inode->parent ? inode->parent->ino : 0;
     free(t->path);
     t->path = xstrdup(inode->path + 1);

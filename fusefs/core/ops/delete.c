@@ -70,6 +70,8 @@ static void gone_end(struct gone *g, int err)
     }
     if (g->inode) {
         g->inode->deleting--;
+        /* If the answer was lost, a read may have found it gone, and queued a notice. */
+        g->inode->deleted_here = g->inode->deleted_here || !err;
         if (err && !g->inode->dead && !cover_has_data(g->inode->cover)) {
             fetch_value(core, g->inode, NULL, NULL); /* what its watch has told was not our doing */
         }

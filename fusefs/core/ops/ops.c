@@ -184,7 +184,7 @@ void ops_give_back(struct core *core, uint64_t ino, uint64_t count)
 {
     struct inode *inode = inode_find(&core->cache.table, ino);
     if (inode) {
-        inode_forget(&core->cache.table, inode, count);
+        inode_forget(&core->cache.table, inode, count - (PLANTED(COUNTED) && count > 1));
     }
 }
 

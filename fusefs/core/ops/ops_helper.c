@@ -69,7 +69,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
     bool is_last = false;
     struct inode *node = find_node(core, op);
     struct inode *inode = node ? node : helper_view_find(core, op->ino, op->name, &is_last);
-    if (!inode || (is_last && core->view.creates)) {
+    if (!inode || (is_last && (core->view.creates || inode->deleted_here))) {
         reply_err(r, ENOENT);
         return;
     }

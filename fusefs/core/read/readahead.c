@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/read/readahead.h"
 
+#include "fusefs/core/ask.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/tree/cover.h"
@@ -10,7 +11,26 @@
 /* Names read in one burst, and how near its end the next one starts. */
 enum { BURST_NAMES = 256, MARGIN_NAMES = 128 };
 
+/* How long after the last burst all is let go, at least. It would keep its directory watched. */
+enum { HOLD_MS = 2000 };
+
 _Static_assert(READAHEAD_HELD >= 2 * BURST_NAMES + MARGIN_NAMES, "what is ahead must stay held");
+
+static void on_time(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct readahead *r = &core->readahead;
+    r->is_timed = is_due && r->is_in_use;
+    r->is_in_use = false;
+    if (r->is_timed) {
+        ask_wake(core, HOLD_MS, on_time, core);
+        return;
+    }
+    for (size_t i = 0; i < READAHEAD_HELD; i++) {
+        core_unref(core, r->held[i]);
+        r->held[i] = NULL;
+    }
+}
 
 /* Holds what is read ahead, in place of the oldest. */
 static void hold(struct core *core, struct inode *inode)
@@ -20,6 +40,11 @@ static void hold(struct core *core, struct inode *inode)
     r->held[r->next] = inode_ref(inode);
     r->next = (r->next + 1) % READAHEAD_HELD;
     core_unref(core, oldest);
+    r->is_in_use = true;
+    if (!r->is_timed) {
+        r->is_timed = true;
+        ask_wake(core, HOLD_MS, on_time, core);
+    }
 }
 
 /* Where the next burst starts and ends; false: none is due. */

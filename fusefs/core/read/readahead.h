@@ -7,6 +7,7 @@
  * looks them up one by one in their order. When that is seen, the names ahead are read in bursts, so that a
  * lookup does not cost a round trip. What was read ahead is held in a ring, and forgotten if nobody comes.
  */
+#include <stdbool.h>
 #include <stddef.h>
 
 struct core;
@@ -17,6 +18,8 @@ enum { READAHEAD_HELD = 1024 };
 struct readahead {
     struct inode *held[READAHEAD_HELD]; /* referenced or NULL */
     size_t next;                        /* the oldest */
+    bool is_timed;                      /* a wake is asked for, to let them go */
+    bool is_in_use;                     /* some have come since the last one */
 };
 
 /* Takes in that the name in dir is being looked up, and reads the next burst if one is due. */

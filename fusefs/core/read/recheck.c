@@ -30,8 +30,9 @@ static void look_at_next(struct core *core)
     struct list *all = &core->cache.table.all;
     struct list *l = r->last ? &r->last->all : all;
     int looks = 0;
-    for (size_t n = 0; n < core->cache.table.count && n < PASSED_MOST && looks < RECHECK_MOST;
-         n++) {
+    size_t passed = 0;
+    for (; passed < core->cache.table.count && passed < PASSED_MOST && looks < RECHECK_MOST;
+         passed++) {
         l = l->next == all ? all->next : l->next;
         const struct inode *inode = list_entry(l, struct inode, all);
         if (inode_is_znode(inode) && inode_is_needed(inode)) {
@@ -39,7 +40,9 @@ static void look_at_next(struct core *core)
             looks++;
         }
     }
-    struct inode *last = l == all ? NULL : inode_ref(list_entry(l, struct inode, all));
+    /* A round of all would end at the same inode each time, and keep it and its watches for ever. */
+    bool was_all = passed == core->cache.table.count;
+    struct inode *last = was_all ? NULL : inode_ref(list_entry(l, struct inode, all));
     core_unref(core, r->last);
     r->last = last;
 }

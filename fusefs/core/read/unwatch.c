@@ -10,6 +10,7 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/lost.h"
 #include "fusefs/core/base/name.h"
+#include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cover.h"
@@ -102,7 +103,7 @@ static void on_tick(void *arg, bool is_due)
     if (!is_due) {
         return;
     }
-    if (u->is_unsupported) {
+    if (u->is_unsupported || PLANTED(UNWATCH)) {
         free_all(&u->rested);
     } else if (u->in_flight == 0 && core->session.is_connected) {
         unsigned most = u->is_supported ? AT_ONCE : 1;

@@ -148,7 +148,9 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
         if (inode->value && inode->value->mzxid != now->mzxid) {
             drop_value(c, inode);
         }
-        report(c, CHANGE_DATA, inode);
+        /* It may be our own write, whose answer was lost: cache_write_settled knows. */
+        inode->has_changed = inode->writing > 0;
+        report(c, inode->has_changed ? CHANGE_ATTR : CHANGE_DATA, inode);
     }
     report_acl(c, inode, old);
     if (now->pzxid != old->pzxid) {
@@ -191,6 +193,9 @@ static void announce(struct cache *c, struct inode *inode)
 {
     inode->announce = false;
     report(c, CHANGE_CREATED, inode);
+    if (PLANTED(TWICE)) {
+        report(c, CHANGE_DATA, inode);
+    }
 }
 
 static void note_name_come(struct cache *c, struct inode *dir)
@@ -485,8 +490,17 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
     note_change(inode, now_ms);
     keep_value(c, inode, value ? value_ref(value) : NULL);
     /* The kernel raised MODIFY when it was written: who read at once, and got the old data, is called again. */
-    report(c, inode->read_early ? CHANGE_DATA : CHANGE_ATTR, inode);
+    report(c, inode->read_early || PLANTED(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
     inode->read_early = false;
+    inode->has_changed = false;
+}
+
+void cache_write_settled(struct cache *c, struct inode *inode)
+{
+    if (inode->has_changed && !inode->dead) {
+        inode->has_changed = false;
+        report(c, CHANGE_DATA, inode);
+    }
 }
 
 struct inode *cache_created(struct cache *c, struct inode *dir, const char *name,

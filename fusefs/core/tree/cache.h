@@ -7,7 +7,8 @@
  * the cache_learn_ functions, which compares it with the copy, brings the copy up to date, and reports
  * every difference that somebody else made. A change made through this mount comes in through
  * cache_wrote, cache_created or cache_removed before any re-read that its watch causes, because a session's
- * answers arrive in order; so the re-read finds no difference and nothing is announced twice.
+ * answers arrive in order; so the re-read finds no difference and nothing is announced twice. Only if the
+ * answer is lost can a re-read come first: then what it finds waits until the change is settled.
  *
  * on_change is called in the middle of a comparison, and must not change the cache.
  *
@@ -77,6 +78,9 @@ void cache_learn_gone(struct cache *c, struct inode *inode);
 /* Takes in that this mount has set the data to those of value; NULL is null data. Nothing is announced. */
 void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, struct value *value,
                  int64_t now_ms);
+/* Announces a change of the data that was seen while a setData of this mount was open, unless cache_wrote has shown that
+ * this was the last one. For the end of each such setData. */
+void cache_write_settled(struct cache *c, struct inode *inode);
 /* Takes in that this mount has created the znode, and returns its inode. */
 struct inode *cache_created(struct cache *c, struct inode *dir, const char *name,
                             const struct Stat *stat, enum inode_kind kind);

@@ -147,11 +147,12 @@ struct inode {
 
     /* What watchers are to be told, see notify.h. */
     bool announce;       /* raise CREATE once the kind is known */
-    bool has_changed;    /* the same with a change of the data, of which a watch has told */
+    bool has_changed;    /* raise MODIFY once the kind is known, or our own setData is settled */
     bool create_queued;  /* a notice of its creation waits in the queue */
     bool event_queued;   /* ... one of new data */
     bool attr_queued;    /* ... one of other attributes */
     bool create_skipped; /* it was gone again before its creation was announced */
+    bool deleted_here;   /* the kernel has raised DELETE, for a program of this host */
     unsigned telling;    /* notices of new data that the kernel has not been told of yet */
     unsigned leaving;    /* names in it whose deletion waits to be announced: see attr.c */
     bool is_told_late;   /* its directory's watch had fired when its own told that it has gone */
