@@ -28,6 +28,10 @@ bool learner_take_proposal(struct zab *z, const struct quorum_packet *packet)
     if (packet->zxid <= z->history.logged_zxid) {
         return true; /* S7: a duplicate */
     }
+    if (zxid_epoch(packet->zxid) > z->learner.epoch) {
+        zab_look(z, "the leader proposes in a later epoch than its own");
+        return false;
+    }
     if (!continues_history(z, packet->zxid)) {
         zab_look(z, "a gap in the leader's proposals");
         return false;

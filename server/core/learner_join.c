@@ -91,6 +91,10 @@ void learner_on_sync_packet(struct zab *z, const struct quorum_packet *packet)
         zab_look(z, "the leader synchronises at the wrong time");
         return;
     }
+    if (zxid_epoch(packet->zxid) > z->learner.epoch) {
+        zab_look(z, "the leader's history is of a later epoch than its own");
+        return;
+    }
     z->learner.committed_zxid = packet->zxid;
     if (packet->type == ZAB_TRUNC) {
         on_trunc(z, packet->zxid);

@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
+#include "server/core/invariants.h"
 #include "server/core/zab_config.h"
 #include "server/core/zxid.h"
 #include "server/jute/opcode.h"
@@ -409,17 +410,18 @@ static void on_client_event(struct zab *z, const struct zab_event *ev)
     }
 }
 
-/* What must hold between steps, whatever others say: a server that goes on without it could lose what it has promised. */
-static void check_order(const struct zab *z)
+/* Planted bugs are left to the simulator's checkers, which they are to test. */
+static void check_invariants(const struct zab *z, const struct zab_marks *before)
 {
-    const struct history *h = &z->history;
-    zk_assert(h->synced_zxid <= h->logged_zxid);
-    zk_assert(h->delivered_zxid <= h->committed_zxid);
-    zk_assert(h->delivered_zxid <= h->synced_zxid || MUTANT(S13));
+    const char *broken = invariants_find_broken(z, before);
+    if (broken && !IS_MUTATED) {
+        zk_assert_fail(broken, __FILE__, __LINE__, __func__);
+    }
 }
 
 void zab_step(struct zab *z, const struct zab_event *ev)
 {
+    const struct zab_marks before = invariants_mark(z);
     history_settle(&z->history);
     z->action_count = 0;
     buf_reset(&z->bytes);
@@ -506,7 +508,7 @@ void zab_step(struct zab *z, const struct zab_event *ev)
         break;
     }
     handover_progress(z);
-    check_order(z);
+    check_invariants(z, &before);
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */

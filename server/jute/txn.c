@@ -107,7 +107,7 @@ void txn_body_encode(struct buf *b, int32_t type, const union txn_body *body)
         error_txn_encode(b, &body->error);
         break;
     default:
-        zk_assert(!"txn type without a record");
+        zk_assert_fail("a txn type has a record", __FILE__, __LINE__, __func__);
     }
 }
 

@@ -52,9 +52,11 @@ enum zab_mutant {
 
 extern enum zab_mutant zab_mutant; /* the one at work; set before the first step */
 #define MUTANT(name) (zab_mutant == MUTANT_##name)
+#define IS_MUTATED (zab_mutant != MUTANT_NONE)
 
 #else
 #define MUTANT(name) 0
+#define IS_MUTATED 0
 #endif
 
 #endif

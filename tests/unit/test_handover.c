@@ -473,13 +473,20 @@ static void test_ZAB_19_a_learner_that_missed_an_epoch_lets_its_clients_go(void 
     }
 }
 
+/* As if it had proposed and delivered all but the last zxid, which is never used. */
+static void use_up_the_epoch(struct fixture *f)
+{
+    f->z.leader.next_zxid = zxid_make(5, ZXID_COUNTER_MAX);
+    history_reset(&f->z.history, f->z.leader.next_zxid - 1);
+}
+
 static void test_E8_the_leader_goes_on_in_a_new_epoch(void **state)
 {
     (void)state;
     struct fixture f;
     struct quorum_packet p;
     lead_ours(&f);
-    f.z.leader.next_zxid = zxid_make(5, ZXID_COUNTER_MAX);
+    use_up_the_epoch(&f);
     propose(&f, 1);
     assert_false(sends(&f, ZAB_PROPOSAL));
     assert_int_equal(find(&f, ZAB_DO_LOG_APPEND), -1);
@@ -489,7 +496,7 @@ static void test_E8_the_leader_goes_on_in_a_new_epoch(void **state)
     assert_int_equal(f.z.role, STATE_LEADING);
     assert_true(sent(&f, ZAB_LEADERINFO, &p) >= 0);
     assert_int_equal(p.zxid, zxid_make(6, 0));
-    ack_epoch(&f, -2, 5, 0x40000000a);
+    ack_epoch(&f, -2, 5, f.z.history.logged_zxid);
     receive_from(&f, -2, ZAB_ACK, zxid_make(6, 0), SLICE_NULL);
     assert_true(find(&f, ZAB_DO_SERVE) >= 0);
     resume(&f);
@@ -503,7 +510,8 @@ static void test_E8_without_a_quorum_of_ours_there_is_an_election(void **state)
     (void)state;
     struct fixture f;
     lead_to_broadcast(&f);
-    f.z.leader.next_zxid = zxid_make(5, ZXID_COUNTER_MAX);
+    use_up_the_epoch(&f);
+    commit_all(&f);
     propose(&f, 1);
     assert_false(sends(&f, ZAB_PROPOSAL));
     assert_int_equal(f.z.role, STATE_LOOKING);

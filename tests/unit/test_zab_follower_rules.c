@@ -139,6 +139,27 @@ static void test_S4_an_epoch_begins_with_1(void **state)
     fini(&f);
 }
 
+/* With it in its log this server could not start again, nor lead the next epoch. */
+static void test_S4_nothing_is_taken_of_a_later_epoch_than_the_leaders(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_to_sync(&f, 1);
+    receive_proposal(&f, zxid_make(6, 1));
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    assert_int_equal(f.z.history.logged_zxid, 0x40000000a);
+    fini(&f);
+
+    static const int32_t kinds[] = { ZAB_SNAP, ZAB_TRUNC };
+    for (size_t i = 0; i < 2; i++) {
+        follow(&f, 1, at_4_10);
+        receive(&f, ZAB_LEADERINFO, zxid_make(5, 0));
+        receive(&f, kinds[i], zxid_make(6, 1));
+        assert_int_equal(f.z.role, STATE_LOOKING);
+        fini(&f);
+    }
+}
+
 /* SNAP has come and is the tree. */
 static void follow_by_snap(struct fixture *f)
 {
@@ -499,6 +520,7 @@ int main(void)
         cmocka_unit_test(test_S3_a_commit_before_uptodate_finds_its_proposal),
         cmocka_unit_test(test_S4_a_gap_is_refused),
         cmocka_unit_test(test_S4_an_epoch_begins_with_1),
+        cmocka_unit_test(test_S4_nothing_is_taken_of_a_later_epoch_than_the_leaders),
         cmocka_unit_test(test_ZAB_11_a_learner_that_gets_the_tree_is_not_given_up),
         cmocka_unit_test(test_S5_nothing_is_logged_or_acked_before_the_snapshot_is_durable),
         cmocka_unit_test(test_S5_S12_a_broken_snap_is_forgotten_by_reloading),
