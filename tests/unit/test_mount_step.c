@@ -216,6 +216,31 @@ static void test_a_deletion_that_is_found_again_raises_no_event(void **state)
     assert_int_equal(core->stats.events[EVENT_FILE_DELETED], 0);
 }
 
+static void test_a_creation_that_is_found_again_raises_no_event(void **state)
+{
+    (void)state;
+    const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
+    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    call((struct op){ .kind = OP_CREATE,
+                      .ino = FUSE_ROOT_ID,
+                      .name = "g",
+                      .flags = 0644,
+                      .has_file = true,
+                      .file.flags = O_WRONLY | O_CREAT | O_SYNC });
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    answer_rc("create /g", ZCONNECTIONLOSS);
+    answer_names("names /", &root, "f,g");
+    answer_stat("stat /g", &empty);
+    answer_stat("stat /g", &empty);
+    answer_names("names /g", &empty, "");
+    answer_data("data /g", &empty, "");
+    answer_acl("acl /g", &empty);
+    assert_int_equal(reply, 0);
+    tell_all();
+    assert_int_equal(core->stats.events[EVENT_FILE_CREATED], 0);
+    close_session();
+}
+
 /* ---- signals ------------------------------------------------------------------------------------------------------- */
 
 static void test_a_signal_does_not_end_a_close(void **state)
@@ -425,6 +450,7 @@ int main(void)
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),
         TEST(test_a_deletion_that_is_found_again_raises_no_event),
+        TEST(test_a_creation_that_is_found_again_raises_no_event),
         TEST(test_a_signal_does_not_end_a_close),
         TEST(test_a_change_that_waits_for_a_server_is_called_back),
         TEST(test_a_change_that_may_have_been_done_is_not_called_back),

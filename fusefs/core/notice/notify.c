@@ -36,6 +36,7 @@ static struct notice *push(struct core *core, enum notice_type type, struct inod
 static void push_created(struct core *core, struct inode *inode)
 {
     inode->create_queued = true;
+    inode->made_here = false;
     renames_add(core, &push(core, NOTICE_CREATED, inode)->end, inode, CHANGE_CREATED);
 }
 
@@ -127,7 +128,11 @@ static bool is_announced(const struct inode *inode)
 void notify_deleting(struct core *core, const struct inode *gone)
 {
     struct inode *now = core_find_path(core, gone->path);
-    if (now && now != gone && is_announced(now)) {
+    if (!now || now == gone) {
+        return;
+    }
+    now->made_here = false; /* whatever watchers have heard of it, this event comes behind that */
+    if (is_announced(now)) {
         push_created(core, now);
     }
 }

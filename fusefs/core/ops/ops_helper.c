@@ -99,7 +99,7 @@ void ops_helper_create(struct request *r, const struct op *op)
     if (inode && inode->dead) {
         inode->create_skipped = true; /* deleted since, and here that has had its event */
     }
-    if (!inode || inode->dead) {
+    if (!inode || inode->dead || inode->made_here) {
         reply_err(r, EEXIST);
         return;
     }

@@ -152,7 +152,8 @@ struct inode {
     bool event_queued;   /* ... one of new data */
     bool attr_queued;    /* ... one of other attributes */
     bool create_skipped; /* it was gone again before its creation was announced */
-    bool deleted_here;   /* the kernel has raised DELETE, for a program of this host */
+    bool made_here;      /* the kernel has raised CREATE by itself, behind the notice of that */
+    bool deleted_here;   /* ... DELETE */
     unsigned telling;    /* notices of new data that the kernel has not been told of yet */
     unsigned leaving;    /* names in it whose deletion waits to be announced: see attr.c */
     bool is_told_late;   /* its directory's watch had fired when its own told that it has gone */
