@@ -30,10 +30,16 @@ def anonymous_kb(server: Server) -> int:
     return int(found[1])
 
 
-def processor_us(process: Any) -> float:
+def processor_us(pid: int) -> float:
     """That all its threads have used."""
-    threads = Path(f"/proc/{process.pid}/task").iterdir()
+    threads = Path(f"/proc/{pid}/task").iterdir()
     return sum(int((t / "schedstat").read_text().split()[0]) for t in threads) / 1000
+
+
+def helpers_us(pid: int) -> float:
+    """The same of a daemon's children, of which the event helper is one."""
+    children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    return sum(processor_us(int(child)) for child in children)
 
 
 class Fleet:
@@ -64,10 +70,11 @@ class Fleet:
             time.sleep(0.1)
             calm = time.monotonic() if watches(self.server) > few else calm
 
-    def cost(self) -> tuple[int, float, float]:
-        """So far: bytes, and the processor's time of the server and of the mounts."""
-        mounts = sum(processor_us(m.process) for m in self.mounts)
-        return self.connections.total(), processor_us(self.server.process), mounts
+    def cost(self) -> tuple[int, float, float, float]:
+        """So far: bytes, and the processor's time of the server, of the mounts' daemons and of their helpers."""
+        daemons = sum(processor_us(m.process.pid) for m in self.mounts)
+        helpers = sum(helpers_us(m.process.pid) for m in self.mounts)
+        return self.connections.total(), processor_us(self.server.process.pid), daemons, helpers
 
     def close(self) -> None:
         for watcher in self.watchers:
@@ -92,6 +99,7 @@ def bench_changes(fleet: Fleet, flag: str, change: Any) -> dict[str, float]:
         "bytes": used[0],
         "server_us": used[1],
         "mount_us": used[2],
+        "helper_us": used[3],
         "all_told_ms": statistics.median(told) * 1000,
     }
 
@@ -110,7 +118,7 @@ def bench_return(fleet: Fleet) -> dict[str, float]:
     )
     back = time.monotonic() - begin
     time.sleep(3)  # the watches of single files are removed later, over some minutes
-    server_us = processor_us(fleet.server.process)
+    server_us = processor_us(fleet.server.process.pid)
     passed = fleet.connections.total() - before
     return {"ms": back * 1000, "bytes": passed / count, "server_us": server_us / count}
 

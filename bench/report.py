@@ -181,11 +181,13 @@ def fleet_text(fleet):
         ("memory of the server, kB", "server_kb", None, "{:.1f}"),
         ("a file is changed: bytes", "set", "bytes", "{:,.0f}"),
         ("... the server's processor, us", "set", "server_us", "{:,.0f}"),
-        ("... the mount's processor, us", "set", "mount_us", "{:,.0f}"),
+        ("... the daemon's processor, us", "set", "mount_us", "{:,.0f}"),
+        ("... its event helper's, us", "set", "helper_us", "{:,.0f}"),
         ("... until the last watcher has heard, ms", "set", "all_told_ms", "{:,.1f}"),
         ("a file is created: bytes", "create", "bytes", "{:,.0f}"),
         ("... the server's processor, us", "create", "server_us", "{:,.0f}"),
-        ("... the mount's processor, us", "create", "mount_us", "{:,.0f}"),
+        ("... the daemon's processor, us", "create", "mount_us", "{:,.0f}"),
+        ("... its event helper's, us", "create", "helper_us", "{:,.0f}"),
         ("... until the last watcher has heard, ms", "create", "all_told_ms", "{:,.1f}"),
         ("the server is killed and started: until all are back, ms", "return", "ms", "{:,.0f}"),
         ("... bytes", "return", "bytes", "{:,.0f}"),
@@ -194,7 +196,7 @@ def fleet_text(fleet):
     ours, theirs = fleet["zkserver"], fleet["apache"]
 
     def cell(side, key, at, form):
-        figure = side[key][at] if at else side[key]
+        figure = side[key].get(at) if at else side[key]
         return "" if figure is None else form.format(figure)
 
     rows = [
