@@ -87,6 +87,8 @@ const char *invariants_find_broken(const struct zab *z, const struct zab_marks *
 {
     RULE(z->accepted_epoch >= before->accepted_epoch, "an epoch that was accepted stays so (E1)");
     const char *broken = of_history(&z->history);
-    broken = broken || !z->is_serving ? broken : of_serving(z, before);
+    if (!broken && z->is_serving) {
+        broken = of_serving(z, before);
+    }
     return broken ? broken : of_role(z);
 }

@@ -28,9 +28,13 @@
 
 enum { LIFE_US = 3000000, OUTAGE_US_MAX = 3000000, CALM_US = 8000000 };
 
-static bool is_ending;
-static int64_t ending_us; /* since when */
+static int64_t ending_us; /* when everybody was told to end; 0: not yet */
 static int running;
+
+static bool is_ending(void)
+{
+    return ending_us != 0;
+}
 
 static int any_file(void)
 {
@@ -39,7 +43,7 @@ static int any_file(void)
 
 static bool goes_on(void)
 {
-    return !is_ending && !process_current()->is_killed;
+    return !is_ending() && !process_current()->is_killed;
 }
 
 /* ---- on a machine ------------------------------------------------------------------------------------------------------ */
@@ -160,7 +164,7 @@ static void begin_watching(struct inotify *i, const char *path)
 /* Waits for the next event. False: all has been calm for a while. */
 static bool await_event(struct inotify *i, struct inotify_news *news)
 {
-    while (!is_ending || timeline_now_us() < ending_us + CALM_US) {
+    while (!is_ending() || timeline_now_us() < ending_us + CALM_US) {
         if (inotify_read(i, 100000, news)) {
             return true;
         }
@@ -234,10 +238,10 @@ static void stranger(int arg)
 static void breaker(int arg)
 {
     (void)arg;
-    while (!is_ending) {
+    while (!is_ending()) {
         fiber_pause(chance_below(1500000));
         struct machine *m = &machines[chance_below(machine_count)];
-        if (!is_ending) {
+        if (!is_ending()) {
             zkc_model_break(m->fs->zkc, chance_below(chance_one_in(6) ? OUTAGE_US_MAX : 50000));
         }
     }
@@ -247,7 +251,7 @@ static void breaker(int arg)
 static void signaller(int arg)
 {
     (void)arg;
-    while (!is_ending) {
+    while (!is_ending()) {
         struct process *p = process_any_program();
         if (p && !p->has_inotify && chance_one_in(40)) {
             process_signal(p, SIGKILL);
@@ -334,7 +338,6 @@ void programs_run(void)
         start(&machines[0], "whoever sends signals", signaller, 0);
     }
     fiber_pause(LIFE_US);
-    is_ending = true;
     ending_us = timeline_now_us();
     timeline_note("everybody ends");
     while (running > 0) {

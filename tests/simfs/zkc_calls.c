@@ -53,19 +53,21 @@ bool call_is_read(const struct call *c)
 
 static void note_answer(const struct call *c, int rc)
 {
-    static const char *const names[] = { "get",
-                                         "exists",
-                                         "children",
-                                         "getACL",
-                                         "set",
-                                         "setACL",
-                                         "create",
-                                         "delete",
-                                         "multi",
-                                         "unwatch",
-                                         "watch the tree",
-                                         "unwatch the tree",
-                                         "remove watches in" };
+    static const char *const names[] = {
+        [GET] = "get",
+        [EXISTS] = "exists",
+        [CHILDREN] = "children",
+        [GET_ACL] = "getACL",
+        [SET] = "set",
+        [SET_ACL] = "setACL",
+        [CREATE] = "create",
+        [DELETE] = "delete",
+        [MULTI] = "multi",
+        [UNWATCH] = "unwatch",
+        [WATCH_A_TREE] = "watch the tree",
+        [UNWATCH_A_TREE] = "unwatch the tree",
+        [THIN] = "remove watches in",
+    };
     timeline_note("told      machine %d: %s %s: %d, at %llx", process_current()->machine->index,
                   names[c->op], c->count > 0 ? c->steps[0].path : "", rc,
                   (unsigned long long)c->zxid);
