@@ -17,6 +17,7 @@ from harness import rawzk
 from harness.bench import ZKSERVER
 from harness.ensemble import Writer, log_bytes
 from harness.servers import free_port
+from harness.txnlog import read_changes
 from harness.waiting import holds_for, wait_for
 
 
@@ -29,11 +30,15 @@ def three(new_ensemble):
 
 
 def write_some(ensemble, parent, count, server=None):
+    """Returns when each server that runs has logged it all: for the answers a majority is enough."""
     client = ensemble.client([server] if server else None)
     client.ensure_path(parent)
     for number in range(count):
         client.create(f"{parent}/n{number}", b"v%d" % number)
     client.stop()
+    last = f"{parent}/n{count - 1}" if count else parent
+    for one in ensemble.running():
+        wait_for(f"{one.name} logs {last}", lambda s=one: last in [txn.path for txn in read_changes(s)])
 
 
 # ---- election ------------------------------------------------------------------------------------

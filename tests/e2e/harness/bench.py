@@ -21,6 +21,9 @@ BIN = Path(os.environ.get("ZKFS_BIN", REPO / "build" / "bin")).resolve()
 ZKSERVER = BIN / "zkserver"
 ZKFS = BIN / ("zkfs-faults" if "ZKFS_PAUSES" in os.environ else "zkfs")  # tests/e2e/pauses.c
 ZKCLI = BIN / "zkcli"
+# What zkcli rightly says of a server that takes so long, as Apache's may for its first login on a busy machine.
+ZKCLI_SILENCE = re.compile(r"^zkcli: no answer from \S+ yet; is this its client port\?\n", re.MULTILINE)
+ZKCLI_SILENCE_SECONDS = 3
 KEPT = Path(os.environ.get("ZKFS_E2E_KEEP", REPO / "build" / "e2e"))
 
 # Every process of a test inherits this variable: daemons that left their parent are found by it.
@@ -197,12 +200,15 @@ class Bench:
             cwd=cwd or self.folder,
             start_new_session=True,
         )
+        begun = time.monotonic()
         try:
             out, err = popen.communicate(stdin, timeout=PATIENCE * seconds)
         except subprocess.TimeoutExpired:
             os.killpg(popen.pid, signal.SIGKILL)
             out, err = popen.communicate()
             raise AssertionError(f"{shown} did not end in time\n{out}\n{err}") from None
+        if time.monotonic() - begun >= ZKCLI_SILENCE_SECONDS:
+            err = ZKCLI_SILENCE.sub("", err)
         done = subprocess.CompletedProcess(shown, popen.returncode, out, err)
         if check and done.returncode != 0:
             raise AssertionError(f"{shown} ended with {done.returncode}\n{out}\n{err}")
