@@ -139,6 +139,38 @@ static void test_create_that_somebody_has_done(void **state)
     assert_int_equal(reply, ETIMEDOUT);
 }
 
+/* The new ACL may be the very reason why it cannot be read back. */
+static void test_acl_that_may_not_be_read_back(void **state)
+{
+    (void)state;
+    static const char acl[] = "ip:127.0.0.1:w";
+    call((struct op){ .kind = OP_SETXATTR,
+                      .ino = core_find_path(core, "/f")->ino,
+                      .name = "user.zk.acl",
+                      .bytes = acl,
+                      .size = strlen(acl) });
+    answer_acl("acl /f", &old);
+    answer_rc("set acl /f", ZCONNECTIONLOSS);
+    answer_rc("acl /f", ZNOAUTH);
+    assert_int_equal(reply, EIO);
+}
+
+static void test_kind_that_may_not_be_read_back(void **state)
+{
+    (void)state;
+    static const struct Stat empty = { .czxid = 5, .mzxid = 8, .version = 3 };
+    call((struct op){ .kind = OP_SETXATTR,
+                      .ino = core_find_path(core, "/f")->ino,
+                      .name = "user.zk.kind",
+                      .bytes = "directory",
+                      .size = strlen("directory") });
+    answer_data("data /f", &empty, "");
+    answer_rc("set /f", ZCONNECTIONLOSS);
+    answer_rc("data /f", ZNOAUTH);
+    answer_rc("stat /f", ZNOAUTH);
+    assert_int_equal(reply, EIO);
+}
+
 static void on_control_made(void *arg, int rc, struct inode *take_node)
 {
     assert_null(take_node);
@@ -183,7 +215,8 @@ static void test_ephemeral_whose_remains_stay(void **state)
     start_control(INODE_CONTROL_EPHEMERAL, &end);
     answer_stat("stat /e", &ours);
     answer_rc("delete /e", ZNOAUTH);
-    assert_int_equal(end, ZNOAUTH);
+    assert_int_equal(errno_from_zk(end), EIO);
+    close_session();
 }
 
 /* Whoever wanted it has given up, and must not have it for as long as the session lasts. */
@@ -235,6 +268,15 @@ static void test_container_of_which_nobody_knows(void **state)
     start_control(INODE_CONTROL_CONTAINER, &end);
     answer_rc("stat /e", ZOPERATIONTIMEOUT);
     assert_int_equal(end, ZOPERATIONTIMEOUT);
+}
+
+static void test_container_that_may_not_be_looked_for(void **state)
+{
+    (void)state;
+    int end = NO_REPLY;
+    start_control(INODE_CONTROL_CONTAINER, &end);
+    answer_rc("stat /e", ZNOAUTH);
+    assert_int_equal(errno_from_zk(end), EIO);
 }
 
 static void rename_f(const char *to, unsigned flags)
@@ -472,12 +514,15 @@ int main(void)
         TEST(test_rmdir_of_what_may_not_be_listed),
         TEST(test_mkdir_that_somebody_has_done),
         TEST(test_create_that_somebody_has_done),
+        TEST(test_acl_that_may_not_be_read_back),
+        TEST(test_kind_that_may_not_be_read_back),
         TEST(test_ephemeral_whose_remains_are_in_the_way),
         TEST(test_ephemeral_whose_remains_stay),
         TEST(test_ephemeral_that_comes_too_late),
         TEST(test_container_that_somebody_has_made),
         TEST(test_container_that_gets_lost_each_time),
         TEST(test_container_of_which_nobody_knows),
+        TEST(test_container_that_may_not_be_looked_for),
         TEST(test_rename_that_was_done),
         TEST(test_rename_that_was_not_done),
         TEST(test_rename_that_was_done_and_is_heard_of),

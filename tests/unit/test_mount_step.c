@@ -316,6 +316,30 @@ static void test_a_part_of_a_new_file_is_not_its_first_value(void **state)
     answer_rc("create /n", ZNOAUTH);
 }
 
+/* Returns the errno of `echo x > n`, whose create ends with create_rc. The mount may not read n. */
+static int errno_of_unreadable_new_file(int create_rc)
+{
+    uint64_t ino;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
+    call_on(OP_WRITE, ino, fi, "x");
+    call_on(OP_FLUSH, ino, fi, NULL);
+    answer_rc("create /n", create_rc);
+    answer_rc("data /n", ZNOAUTH);
+    return reply;
+}
+
+static void test_a_lost_create_that_may_not_be_read_back_is_unknown(void **state)
+{
+    (void)state;
+    assert_int_equal(errno_of_unreadable_new_file(ZCONNECTIONLOSS), EIO);
+}
+
+static void test_a_name_that_an_unreadable_file_has_is_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(errno_of_unreadable_new_file(ZNODEEXISTS), EACCES);
+}
+
 /* Two threads write at once. Until there is a znode, the handle stands for the directory. */
 static void test_a_second_write_waits_for_the_znode_of_the_first(void **state)
 {
@@ -456,6 +480,8 @@ int main(void)
         TEST(test_a_change_that_may_have_been_done_is_not_called_back),
         TEST(test_who_is_told_that_nothing_is_changed_changes_nothing),
         TEST(test_a_part_of_a_new_file_is_not_its_first_value),
+        TEST(test_a_lost_create_that_may_not_be_read_back_is_unknown),
+        TEST(test_a_name_that_an_unreadable_file_has_is_refused),
         TEST(test_a_second_write_waits_for_the_znode_of_the_first),
         TEST(test_an_acl_that_is_set_while_the_rename_is_sent_follows_it),
         TEST(test_a_put_off_rename_spares_a_znode_that_was_made_anew),

@@ -87,6 +87,11 @@ bool lost_is_unknown(int rc)
     return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT;
 }
 
+int lost_unsettled(int rc)
+{
+    return lost_is_unknown(rc) ? rc : ZCONNECTIONLOSS;
+}
+
 bool lost_looks_again(int rc)
 {
     return rc == ZCONNECTIONLOSS || rc == ZBADVERSION;

@@ -62,6 +62,10 @@ bool lost_is_open(const struct lost_change *c, int rc);
 /* Whether there was no answer, so that it is open if anything was done. */
 bool lost_is_unknown(int rc);
 
+/* Returns the outcome of a change whose answer was lost, and which could not be settled because of rc. A refusal would tell its
+ * caller that nothing was done. */
+int lost_unsettled(int rc);
+
 /* Whether this answer leads back to the look, for a change that looks first and is then made only to the version that
  * was seen. The look shows what is still to be done. */
 bool lost_looks_again(int rc);

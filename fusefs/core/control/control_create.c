@@ -29,6 +29,7 @@ struct creation {
     char *name;          /* owned; as it was given */
     char *path;          /* owned; in dir */
     struct lost_change change;
+    bool was_lost; /* a create has had no answer */
 };
 
 bool control_is_sequential(enum inode_kind kind)
@@ -119,8 +120,10 @@ static void create_again(void *arg, int rc)
     struct creation *c = arg;
     if (rc == ZOK && c->change.resent++ < LOST_RESEND_MAX) {
         create_send(c);
+    } else if (rc == ZOK) {
+        create_end(c, ZCONNECTIONLOSS);
     } else {
-        create_end(c, rc == ZOK ? ZCONNECTIONLOSS : rc);
+        create_end(c, c->was_lost ? lost_unsettled(rc) : rc);
     }
 }
 
@@ -166,6 +169,7 @@ static void on_created(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;
     bool may_make_way = result->rc == ZNODEEXISTS && is_ephemeral(c->kind);
+    c->was_lost = c->was_lost || lost_is_unknown(result->rc);
     if (lost_is_open(&c->change, result->rc) || may_make_way) {
         settle(c);
     } else if (result->rc != ZOK) {

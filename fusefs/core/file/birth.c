@@ -52,6 +52,7 @@ struct birth {
     bool is_strange;       /* the znode's Stat or ACL is not known */
     bool sets;             /* somebody else has made a znode of the name */
     bool owes_acl;         /* acl is yet to be set, since no create has had it */
+    bool was_lost;         /* a request has had no answer */
     int tries;
     struct list waiters; /* see awaited.h */
 };
@@ -253,7 +254,8 @@ static void on_found(void *arg, const struct zkc_result *result)
         b->sets = is_file;
         birth_send(b);
     } else {
-        birth_end(b, result->rc == ZOK ? ZNODEEXISTS : result->rc, NULL);
+        int refusal = result->rc == ZOK ? ZNODEEXISTS : result->rc;
+        birth_end(b, b->was_lost ? lost_unsettled(refusal) : refusal, NULL);
     }
 }
 
@@ -261,6 +263,7 @@ static void on_answer(void *arg, const struct zkc_result *result)
 {
     struct birth *b = arg;
     int rc = result->rc;
+    b->was_lost = b->was_lost || lost_is_unknown(rc);
     if (rc == ZOK || ++b->tries >= TRIES_MAX) {
         birth_end(b, rc, result->stat);
     } else if (rc == ZCONNECTIONLOSS || rc == ZNODEEXISTS) {
