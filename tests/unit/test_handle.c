@@ -210,6 +210,22 @@ test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version(v
     handle_release(h);
 }
 
+/* The same if only the size of the new version is known, as of any large file. */
+static void test_so_he_does_if_the_new_version_has_not_been_read(void **state)
+{
+    (void)state;
+    const struct Stat large = { .czxid = 1, .pzxid = 1, .mzxid = 2, .dataLength = 100000 };
+    struct fuse_file_info fi;
+    struct handle *h = open_reader(&fi, NOW_MS);
+    cache_learn_stat(&core->cache, file, &large, NOW_MS);
+    grow_old(h);
+    assert_false(handle_look(h, 0));
+    assert_true(handle_recall(h, 2));
+    assert_true(handle_look(h, 2));
+    assert_reads(h, 0, "abc");
+    handle_release(h);
+}
+
 /* The kernel's pages are one reader's, then the other's. */
 static void test_new_readers_are_direct_while_one_may_be_at_an_old_version(void **state)
 {
@@ -448,6 +464,7 @@ int main(void)
         TEST(test_uncovered_file_is_read_directly),
         TEST(test_overtaken_cached_reader_ends_its_pass_first),
         TEST(test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version),
+        TEST(test_so_he_does_if_the_new_version_has_not_been_read),
         TEST(test_new_readers_are_direct_while_one_may_be_at_an_old_version),
         TEST(test_cached_reader_who_has_read_nothing_gets_what_he_opened),
         TEST(test_cached_reader_who_starts_over_or_asks_for_more_gets_the_present),

@@ -150,10 +150,9 @@ static void test_what_the_kernel_does_not_take_is_given_back(void **state)
     assert_true(list_is_empty(&inode->handles));
 }
 
-/* The kernel takes over the answer to the chmod by which the helper raises ATTRIB, whatever it has heard since. */
-static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
+/* Returns a file that somebody has read through the page cache, and that has become longer since. */
+static struct fuse_file_info overtake_a_reader(void)
 {
-    (void)state;
     const struct Stat longer = {
         .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 13
     };
@@ -162,11 +161,35 @@ static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
     call_on(OP_READ, file, fi, NULL);
     tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
     answer_data("data /f", &longer, "a longer text");
+    return fi;
+}
 
+/* The kernel takes over the answer to the chmod by which the helper raises ATTRIB, whatever it has heard since. */
+static void expect_chmod_to_keep_the_size(void)
+{
     call((struct op){
         .kind = OP_SETATTR, .ino = file, .is_helper = true, .flags = FUSE_SET_ATTR_MODE });
     assert_int_equal(replied.entry.attr.st_size, old.dataLength);
     assert_true(replied.entry.attr_timeout == 0);
+}
+
+static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
+{
+    (void)state;
+    overtake_a_reader();
+    expect_chmod_to_keep_the_size();
+}
+
+/* The kernel may have dropped the answer by which he was to start over. */
+static void test_also_one_who_was_told_of_the_new_size(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = overtake_a_reader();
+    now_ms += 1000;
+    peeked[PEEK_OFFSET] = 0;
+    call_on(OP_GETATTR, file, fi, NULL);
+    assert_int_not_equal(replied.entry.attr.st_size, old.dataLength);
+    expect_chmod_to_keep_the_size();
 }
 
 /* ---- an answer is lost, and a read comes before the look ----------------------------------------------------------- */
@@ -471,6 +494,7 @@ int main(void)
         TEST(test_a_save_does_not_wake_the_teller),
         TEST(test_what_the_kernel_does_not_take_is_given_back),
         TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
+        TEST(test_also_one_who_was_told_of_the_new_size),
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),
         TEST(test_a_deletion_that_is_found_again_raises_no_event),

@@ -262,9 +262,7 @@ bool handle_has_writer(const struct inode *inode, int64_t since_ms)
     return false;
 }
 
-/* Whether he may turn out to be still at the version that he was told to leave, by handle_recall: he has read nothing since. The
- * kernel's pages are to be his then. */
-static bool may_be_recalled(const struct handle *h)
+bool handle_may_be_recalled(const struct handle *h)
 {
     return h->left && h->inode->page_reads == h->left_reads;
 }
@@ -275,7 +273,7 @@ static bool may_cache(const struct inode *inode, int64_t now_ms)
     bool is_calm = inode->changed_before_ms == 0 || now_ms - inode->changed_before_ms > CALM_MS;
     return inode->kind == INODE_FILE && cache_is_covered(inode) &&
            !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
-           !handle_find(inode, handle_is_behind) && !handle_find(inode, may_be_recalled) &&
+           !handle_find(inode, handle_is_behind) && !handle_find(inode, handle_may_be_recalled) &&
            !handle_find(inode, handle_is_polled) && inode->telling == 0;
 }
 
@@ -457,12 +455,11 @@ bool handle_keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
 /* Keeps the version for handle_recall, unless the kernel has pages of the present one, and need not read any. */
 static void leave(struct handle *h)
 {
-    const struct value *now = h->node->value;
-    if (may_be_recalled(h)) {
+    if (handle_may_be_recalled(h)) {
         return;
     }
     value_unref(h->left);
-    bool must_read = now && h->inode->page_mzxid != now->mzxid;
+    bool must_read = h->inode->page_mzxid != h->node->stat.mzxid;
     h->left = must_read && h->value ? value_ref(h->value) : NULL;
     h->left_reads = h->inode->page_reads;
 }
@@ -491,7 +488,7 @@ void handle_look_in_vain(struct handle *h)
 
 bool handle_recall(struct handle *h, off_t offset)
 {
-    bool has_missed = may_be_recalled(h);
+    bool has_missed = handle_may_be_recalled(h);
     if (!h->left || (offset == 0 && has_missed)) {
         return false;
     }

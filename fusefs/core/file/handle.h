@@ -232,6 +232,8 @@ void handle_look_in_vain(struct handle *h);
 /* Puts a cached reader back at the version that he was told to leave, and returns true, if the kernel has not heard that: it has
  * read no page since, and he reads on at this offset. What the kernel was told of the size since does not hold then. */
 bool handle_recall(struct handle *h, off_t offset);
+/* Whether handle_recall may yet put him back: he has read nothing since. The kernel's pages are to be his then. */
+bool handle_may_be_recalled(const struct handle *h);
 
 /* Moves a reader, or a writer that has nothing to be committed, to the current version. True: the kernel's pages are of another
  * one. */

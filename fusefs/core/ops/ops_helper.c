@@ -6,6 +6,7 @@
 #include <fuse_lowlevel.h>
 
 #include "fusefs/core/base/event_kind.h"
+#include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
@@ -148,7 +149,7 @@ static void allow_helper(const struct core *core, struct stat *attr, double *tim
 }
 
 /* The kernel takes the answer to a SETATTR over whatever it has heard since, so that has the size of who still reads an older
- * version. */
+ * version, or may do so. */
 void ops_helper_attr(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
@@ -165,6 +166,11 @@ void ops_helper_attr(struct request *r, const struct op *op)
     bool is_set = op->kind == OP_SETATTR;
     double timeout = attr_timeout(inode);
     attr_fill(core, inode, is_set ? handle_find(inode, handle_is_behind) : NULL, &attr);
+    const struct handle *leaving = is_set ? handle_find(inode, handle_may_be_recalled) : NULL;
+    if (leaving) {
+        attr.st_size = (off_t)leaving->left->len;
+        timeout = 0;
+    }
     allow_helper(core, &attr, &timeout);
     if (!is_set && handle_keeps_size(inode)) {
         move_drop_attr(core, op->ino);
