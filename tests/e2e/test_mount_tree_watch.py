@@ -159,6 +159,45 @@ def test_too_many_files_to_know_each(server, tap, new_mount, zk):
 
 
 @pytest.mark.usefixtures("large")
+def test_one_of_too_many_is_made_anew(server, tap, new_mount, zk):
+    """No listing lacks its name, and nobody has looked at it."""
+    mount = new_mount(hosts=tap.hosts, options=["child_watches=50"])
+    watcher = mount.watch("top/d", events=["close_write", "create", "delete"])
+    has_few(server)
+
+    def make_anew(name):
+        both = zk.transaction()
+        both.delete(f"/top/d/{name}")
+        both.create(f"/top/d/{name}", b"anew")
+        assert both.commit() == [True, f"/top/d/{name}"]
+
+    make_anew("f500")
+    watcher.wait("top/d/f500", "DELETE")
+    watcher.wait("top/d/f500", "CREATE")
+    tap.cut()
+    make_anew("f600")
+    tap.mend()
+    watcher.wait("top/d/f600", "CLOSE_WRITE")
+    assert mount.read("top/d/f500") == mount.read("top/d/f600") == b"anew"
+
+
+@pytest.mark.usefixtures("large")
+def test_few_are_left_of_too_many(server, tap, new_mount, zk):
+    """The directory keeps its one watch, also behind a lost connection."""
+    mount = new_mount(hosts=tap.hosts, options=["child_watches=50"])
+    watcher = mount.watch("top/d", events=["close_write", "delete"])
+    has_few(server)
+    assert all(one.get(20) for one in [zk.delete_async(f"/top/d/f{n}") for n in range(2, FILES)])
+    watcher.wait(f"top/d/f{FILES - 1}", "DELETE")
+    tap.cut()
+    zk.set("/top/d/f0", b"meanwhile")
+    tap.mend()
+    watcher.wait("top/d/f0", "CLOSE_WRITE")
+    zk.set("/top/d/f1", b"after")
+    watcher.wait("top/d/f1", "CLOSE_WRITE")
+
+
+@pytest.mark.usefixtures("large")
 def test_too_many_files_behind_a_lost_connection(tap, new_mount, zk):
     """Each file that has changed meanwhile is told of once, and no other."""
     mount = new_mount(hosts=tap.hosts, options=["child_watches=50"])

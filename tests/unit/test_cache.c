@@ -11,6 +11,7 @@
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/untold.h"
 #include "fusefs/core/tree/news.h"
 #include "tests/lib/alloc_fault.h"
 
@@ -369,6 +370,66 @@ static void test_change_of_a_file_that_is_not_known(void **state)
     inode_unref(&cache.table, a);
 }
 
+/* The directory has the file "a", of which only the name is known. */
+static void list_too_many(void)
+{
+    const char *names[] = { "a" };
+    list(20, 1, names);
+    dir->cover.below = COVER_ARMED_MANY;
+    inode_reap_kids(&cache.table, dir);
+    expect("ATTR /d;LISTED /d/a;");
+}
+
+/* Somebody looks "a" up, and the kernel forgets it again. */
+static void look_at_a(int64_t mzxid)
+{
+    struct inode *a = inode_ref(inode_get_child(&cache.table, dir, "a", INODE_UNKNOWN));
+    struct Stat s = stat_at(5, mzxid, 1);
+    cache_learn_stat(&cache, a, &s, 0);
+    inode_unref(&cache.table, a);
+}
+
+static void test_change_of_a_file_that_is_being_looked_up(void **state)
+{
+    (void)state;
+    list_too_many();
+    inode_get_child(&cache.table, dir, "a", INODE_UNKNOWN);
+    cache_note_changed(&cache, dir, "a");
+    look_at_a(21);
+    expect("LISTED /d/a;DATA /d/a;");
+}
+
+static void test_file_that_is_not_known_is_made_anew(void **state)
+{
+    (void)state;
+    list_too_many();
+    cache_note_created(&cache, dir, "b");
+    expect(""); /* the names tell */
+    cache_note_created(&cache, dir, "a");
+    look_at_a(21);
+    expect("DELETED /d/a;LISTED /d/a;CREATED /d/a;");
+}
+
+static void test_first_look_finds_what_was_missed_once(void **state)
+{
+    (void)state;
+    list_too_many();
+    untold_open(&dir->untold, dir->listing, 30);
+    look_at_a(30);
+    expect("");
+    untold_open(&dir->untold, dir->listing, 40); /* the line is lost again at once */
+    look_at_a(31);
+    expect("DATA /d/a;");
+    look_at_a(31);
+    assert_non_null(untold_close(&dir->untold, 50));
+    assert_false(untold_take(&dir->untold, "a", 31)); /* as the search asks */
+    assert_false(untold_take(&dir->untold, "b", 45));
+    look_at_a(51);
+    expect("");
+    assert_true(untold_take(&dir->untold, "a", 50));
+    assert_null(untold_close(&dir->untold, 60));
+}
+
 static void test_own_create_and_delete_are_not_announced(void **state)
 {
     (void)state;
@@ -543,6 +604,9 @@ int main(void)
         TEST(test_more_news_than_are_kept),
         TEST(test_news_without_memory),
         TEST(test_change_of_a_file_that_is_not_known),
+        TEST(test_change_of_a_file_that_is_being_looked_up),
+        TEST(test_file_that_is_not_known_is_made_anew),
+        TEST(test_first_look_finds_what_was_missed_once),
         TEST(test_own_create_and_delete_are_not_announced),
         TEST(test_deleted_by_its_own_watch_then_by_the_listing),
         TEST(test_deleted_by_the_listing_then_by_its_own_watch),

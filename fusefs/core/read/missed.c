@@ -11,6 +11,7 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/untold.h"
 
 /* Names that are asked about at a time, and the pause behind them: a thousand mounts may have come back together. */
 enum { AT_ONCE = 100, PAUSE_MS = 50 };
@@ -18,11 +19,10 @@ enum { AT_ONCE = 100, PAUSE_MS = 50 };
 /* Goes through one directory. */
 struct search {
     struct core *core;
-    struct inode *dir;     /* referenced */
-    struct listing *names; /* counted */
-    size_t next;           /* of these */
-    size_t asked;          /* and not answered */
-    int64_t since_zxid, until_zxid;
+    struct inode *dir;  /* referenced */
+    struct untold *gap; /* owned; one of the directory's */
+    size_t next;        /* of its names */
+    size_t asked;       /* and not answered */
 };
 
 struct question {
@@ -32,16 +32,9 @@ struct question {
 
 void missed_note(struct core *core, struct inode *dir)
 {
-    if (dir->told_zxid == 0) {
-        dir->told_zxid = core->told_zxid;
+    if (core->told_zxid > 0) {
+        untold_open(&dir->untold, dir->listing, core->told_zxid);
     }
-}
-
-/* What was made meanwhile is found by its name. */
-static bool is_missed(const struct search *s, const struct Stat *stat)
-{
-    return stat->mzxid > s->since_zxid && stat->mzxid <= s->until_zxid &&
-           stat->czxid <= s->since_zxid;
 }
 
 static void ask_some(void *arg, bool is_due);
@@ -50,7 +43,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
 {
     struct question *q = arg;
     struct search *s = q->search;
-    if (result->rc == ZOK && is_missed(s, result->stat)) {
+    if (result->rc == ZOK && untold_take(&s->dir->untold, q->name, result->stat->mzxid)) {
         cache_note_changed(&s->core->cache, s->dir, q->name);
     }
     free(q);
@@ -62,15 +55,16 @@ static void on_stat(void *arg, const struct zkc_result *result)
 static void ask_some(void *arg, bool is_due)
 {
     struct search *s = arg;
-    if (!is_due || s->next == s->names->count || s->dir->dead) {
-        listing_unref(s->names);
+    const struct listing *names = s->gap->names;
+    if (!is_due || s->next == names->count || s->dir->dead) {
+        untold_free(s->gap);
         core_unref(s->core, s->dir);
         free(s);
         return;
     }
-    for (; s->asked < AT_ONCE && s->next < s->names->count; s->asked++) {
+    for (; s->asked < AT_ONCE && s->next < names->count; s->asked++) {
         struct question *q = xmalloc(sizeof(*q));
-        *q = (struct question){ s, s->names->names[s->next++] };
+        *q = (struct question){ s, names->names[s->next++] };
         char *path = name_join(s->dir->path, q->name);
         ask_exists(s->core, path, ZKC_PATIENT | ZKC_MANY, on_stat, q);
         free(path);
@@ -79,15 +73,12 @@ static void ask_some(void *arg, bool is_due)
 
 void missed_search(struct core *core, struct inode *dir)
 {
-    int64_t since_zxid = dir->told_zxid;
-    dir->told_zxid = 0;
-    if (since_zxid > 0 && core->session.heard_zxid > since_zxid && dir->listing) {
+    struct untold *gap = untold_close(&dir->untold, core->session.heard_zxid);
+    if (gap && gap->until_zxid <= gap->since_zxid) {
+        untold_free(gap);
+    } else if (gap) {
         struct search *s = xmalloc(sizeof(*s));
-        *s = (struct search){ .core = core,
-                              .dir = inode_ref(dir),
-                              .names = listing_ref(dir->listing),
-                              .since_zxid = since_zxid,
-                              .until_zxid = core->session.heard_zxid };
+        *s = (struct search){ .core = core, .dir = inode_ref(dir), .gap = gap };
         ask_some(s, true);
     }
 }

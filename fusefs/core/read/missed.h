@@ -5,11 +5,7 @@
 /*
  * Finds the files that have changed while the mount had no connection, in directories of too many files to know each. What
  * is known of a file has a watch that libzookeeper sets again, and the server tells of it then. The watch of a tree, which
- * tells of the others, is told of later changes only, so each name is asked about:
- *
- *      the connection ends     there is one again,        exists says, of each name:
- *      when all up to          and the tree is watched    mzxid 7 and less: it was told
- *      zxid 7 was told         from zxid 9 on             8, 9: it was missed       more: it is told
+ * tells of the others, is told of later changes only, so each name is asked about (untold.h).
  */
 struct core;
 struct inode;

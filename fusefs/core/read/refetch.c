@@ -63,6 +63,9 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
         cache_note_changed(&core->cache, inode, name);
         return;
     }
+    if (type == ZOO_CREATED_EVENT) {
+        cache_note_created(&core->cache, inode, name);
+    }
     bool is_shown = !inode->listing || news_add(&inode->news, name, type == ZOO_CREATED_EVENT);
     if (is_shown && cover_has_kids(inode->cover)) { /* else the names are being read */
         read_after(core, inode, DUE_KIDS_CHANGED);

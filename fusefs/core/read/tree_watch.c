@@ -178,8 +178,10 @@ static void ask_children_first(struct thinning *t)
 static struct thinning *thinning_new(struct core *core, struct inode *dir)
 {
     int least = core->options->tree_watch;
-    bool wants = least > 0 && !dir->dead && inode_is_znode(dir) && dir->subdirs == 0 &&
-                 dir->listing && dir->listing->count >= (size_t)least &&
+    /* One that has had too many goes on without knowing each, however few are left. */
+    bool is_large =
+        dir->listing && (dir->listing->count >= (size_t)least || cover_has_too_many(dir->cover));
+    bool wants = least > 0 && is_large && !dir->dead && inode_is_znode(dir) && dir->subdirs == 0 &&
                  dir->tree_watch_round != core->tree_watch_round;
     if (!wants) {
         return NULL;
@@ -194,7 +196,7 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
 /* Only asks: nothing is freed before an answer has come. */
 static void start(struct thinning *t, bool has_too_many)
 {
-    (has_too_many ? ask_children_first : go_on)(t);
+    (has_too_many && t->dir->listing->count > 0 ? ask_children_first : go_on)(t);
 }
 
 bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *arming)

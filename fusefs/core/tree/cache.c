@@ -12,6 +12,7 @@
 #include "fusefs/core/tree/news.h"
 #include "fusefs/core/base/planted.h"
 #include "fusefs/core/tree/times.h"
+#include "fusefs/core/tree/untold.h"
 
 void cache_init(struct cache *c, uint64_t seed, size_t value_bytes_max,
                 void (*on_change)(void *owner, enum change change, struct inode *inode),
@@ -158,16 +159,37 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
     }
 }
 
+static void report_put_off_change(struct cache *c, struct inode *inode)
+{
+    if (inode->has_changed) {
+        inode->has_changed = false;
+        report(c, CHANGE_DATA, inode);
+    }
+}
+
+/* There is nothing to compare it with, so a change is known only if the directory says so. */
+static void apply_first_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
+                             bool is_untold)
+{
+    inode_set_stat(&c->table, inode, stat);
+    inode->stat_known = true;
+    if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
+        times_entry_read(inode->parent, stat->ctime);
+    }
+    inode->has_changed = inode->has_changed || is_untold;
+    if (inode->kind != INODE_UNKNOWN && inode->writing == 0) {
+        report_put_off_change(c, inode);
+    }
+}
+
 static struct inode *apply_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
                                 int64_t now_ms)
 {
     zk_assert(!inode->dead);
+    struct inode *dir = inode->parent;
+    bool is_untold = dir && untold_take(&dir->untold, inode_name(inode), stat->mzxid);
     if (!inode->stat_known) {
-        inode_set_stat(&c->table, inode, stat);
-        inode->stat_known = true;
-        if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
-            times_entry_read(inode->parent, stat->ctime);
-        }
+        apply_first_stat(c, inode, stat, is_untold);
         return inode;
     }
     if (is_older(stat, &inode->stat)) {
@@ -240,11 +262,10 @@ static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode
         report(c, CHANGE_ATTR, inode->parent); /* one more link */
     }
     if (inode->announce) {
+        inode->has_changed = false;
         announce(c, inode);
-    } else if (inode->has_changed) {
-        report(c, CHANGE_DATA, inode);
     }
-    inode->has_changed = false;
+    report_put_off_change(c, inode);
     return inode;
 }
 
@@ -444,15 +465,34 @@ bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *sta
     return is_kept;
 }
 
-void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
+/* Whether the name is listed in a directory of too many to know each. */
+static bool is_one_of_too_many(const struct inode *dir, const char *name)
 {
     bool is_partial = cover_is_armed(dir->cover) && cover_has_too_many(dir->cover);
-    if (is_partial && dir->listing && listing_has(dir->listing, name) &&
-        !inode_find_child(&c->table, dir, name)) {
-        struct inode *child = inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
+    return is_partial && dir->listing && listing_has(dir->listing, name);
+}
+
+void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
+{
+    if (!is_one_of_too_many(dir, name)) {
+        return;
+    }
+    struct inode *child = inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
+    if (inode_is_znode(child) && !child->stat_known) {
         child->has_changed = true;
         report(c, CHANGE_LISTED, child);
     }
+}
+
+void cache_note_created(struct cache *c, struct inode *dir, const char *name)
+{
+    if (!is_one_of_too_many(dir, name) || inode_find_child(&c->table, dir, name)) {
+        cache_note_changed(c, dir, name);
+        return;
+    }
+    struct inode *old = inode_ref(inode_get_child(&c->table, dir, name, INODE_FILE));
+    report(c, CHANGE_LISTED, replace(c, old));
+    inode_unref(&c->table, old);
 }
 
 void cache_learn_gone(struct cache *c, struct inode *inode)
@@ -497,9 +537,8 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
 
 void cache_write_settled(struct cache *c, struct inode *inode)
 {
-    if (inode->has_changed && !inode->dead) {
-        inode->has_changed = false;
-        report(c, CHANGE_DATA, inode);
+    if (!inode->dead) {
+        report_put_off_change(c, inode);
     }
 }
 

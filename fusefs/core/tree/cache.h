@@ -59,9 +59,12 @@ struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struc
 /* Brings the listing up to date from dir->news, without the names being read. False: the Stat counts changes that the news
  * lack, or there is no memory, and the names have to be read. */
 bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms);
-/* Takes in that the data of a child have changed. If the directory has too many to know each, and this one is not known, it
- * is read and the change reported; else its own watch tells. */
+/* Takes in that the data of a child have changed. If the directory has too many to know each, and this one has no Stat yet,
+ * it is read and the change reported; else its own watch tells. */
 void cache_note_changed(struct cache *c, struct inode *dir, const char *name);
+/* Takes in that a child was created. If its name is listed still, it has replaced another one, which no listing will show. That
+ * is reported here for a child that is not known. */
+void cache_note_created(struct cache *c, struct inode *dir, const char *name);
 /* Takes in what an ACL grants that was read with this Stat, and reports it if it is a new one. No watch tells of that. */
 void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *stat, unsigned perms);
 /* Takes in what the ACL of this aversion grants, if that is the one of the copy. */

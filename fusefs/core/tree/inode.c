@@ -12,6 +12,7 @@
 #include "fusefs/core/tree/news.h"
 #include "fusefs/core/base/number.h"
 #include "fusefs/core/tree/times.h"
+#include "fusefs/core/tree/untold.h"
 #include "fusefs/core/base/value.h"
 
 static struct inode *from_ino_link(struct hlink *l)
@@ -76,6 +77,7 @@ static void destroy(struct inode_table *t, struct inode *inode)
     drop_scratch(t, inode);
     value_unref(inode->value);
     listing_unref(inode->listing);
+    untold_free_all(&inode->untold);
     news_clear(&inode->news);
     glance_unref(inode->glance);
     free(inode->times);
@@ -114,6 +116,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->lru);
     list_init(&inode->unwatched);
     list_init(&inode->to_arm);
+    list_init(&inode->untold);
     list_init(&inode->arm_waiters);
     list_init(&inode->perms_waiters);
     list_init(&inode->handles);
@@ -364,6 +367,7 @@ static void disarm(struct inode_table *t, struct inode *dir)
     cover_step(&dir->cover, COVER_UNUSED);
     listing_unref(dir->listing);
     dir->listing = NULL;
+    untold_free_all(&dir->untold);
     news_clear(&dir->news);
     glance_unref(dir->glance);
     dir->glance = NULL;

@@ -122,7 +122,7 @@ struct inode {
     /* A large directory. */
     bool has_tree_watch;       /* the servers have been asked for one, see tree_watch.h */
     unsigned tree_watch_round; /* core->tree_watch_round when that was seen to last; 0: never */
-    int64_t told_zxid;         /* its files' changes were told up to that; 0: all. See missed.h */
+    struct list untold;        /* times in which it did not tell, see untold.h */
     size_t last_looked_up;     /* index of a name, see readahead.h */
     size_t read_ahead;         /* index up to which names are read ahead; 0: none are */
 
@@ -147,7 +147,7 @@ struct inode {
 
     /* What watchers are to be told, see notify.h. */
     bool announce;       /* raise CREATE once the kind is known */
-    bool has_changed;    /* raise MODIFY once the kind is known, or our own setData is settled */
+    bool has_changed;    /* raise MODIFY once the node is known, or our own setData is settled */
     bool create_queued;  /* a notice of its creation waits in the queue */
     bool event_queued;   /* ... one of new data */
     bool attr_queued;    /* ... one of other attributes */
