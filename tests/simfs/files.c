@@ -48,6 +48,7 @@ static struct deeds {
     int64_t written_us;   /* when they wrote last, successfully or not */
     struct count writes;
     struct count removals;
+    struct count readings; /* from the open to the close */
 } deeds[MACHINES_MAX][FILES];
 
 static int machine_index(void)
@@ -180,8 +181,10 @@ static int read_all(int fd, char *out, size_t size, size_t piece, int *pieces)
 struct look {
     struct view *view;
     int file;
+    int64_t begun_us;
     size_t floor;  /* the oldest moment that he may get */
     int deeds;     /* of others on his machine, done by now */
+    int readings;  /* that have ended by now */
     bool is_again; /* he has had the file open since long */
 };
 
@@ -189,7 +192,12 @@ static struct look look_now(struct view *v, int file)
 {
     const struct deeds *d = &deeds[machine_index()][file];
     size_t floor = d->closed > v->seen[file] ? d->closed : v->seen[file];
-    return (struct look){ v, file, floor, d->writes.done + d->removals.done, false };
+    return (struct look){ .view = v,
+                          .file = file,
+                          .begun_us = timeline_now_us(),
+                          .floor = floor,
+                          .deeds = d->writes.done + d->removals.done,
+                          .readings = d->readings.done };
 }
 
 /* The same for who has the file open since long: he may get the old version once more in the moment of a change, even if he has
@@ -210,6 +218,14 @@ static bool is_undisturbed(const struct look *l)
 {
     const struct deeds *d = &deeds[machine_index()][l->file];
     return l->deeds == d->writes.begun + d->removals.begun;
+}
+
+/* Whether the kernel's pages and size have been his alone: nobody else on the machine has had the file open to read it since,
+ * or has just written to it. */
+static bool is_only_user(const struct look *l)
+{
+    const struct deeds *d = &deeds[machine_index()][l->file];
+    return d->readings.begun == l->readings + 1 && d->written_us + MOMENT_US < l->begun_us;
 }
 
 /* How somebody reads: past the kernel's pages, or through them at once or in several parts. */
@@ -238,10 +254,11 @@ static bool is_moment(int file)
 }
 
 /* What docs/mount-internals.md says of the moment of a change: a read can end too early, or in zero bytes, and one in several
- * pieces can get them from two versions. */
-static bool is_excused(int file, const char *bytes, int len, enum way way)
+ * pieces can get them from two versions if it shares the kernel's pages or size with another program. */
+static bool is_excused(const struct look *l, const char *bytes, int len, enum way way)
 {
-    return way != DIRECTLY && is_moment(file) && (way == IN_PIECES || is_of_one(bytes, len));
+    bool may_be_mixed = way == IN_PIECES && !is_only_user(l);
+    return way != DIRECTLY && is_moment(l->file) && (may_be_mixed || is_of_one(bytes, len));
 }
 
 /* Of bytes that are wrong. */
@@ -255,7 +272,7 @@ static void see(const struct look *l, const char *bytes, int len, enum way way)
     uint64_t hash = ensemble_hash(bytes, len);
     ssize_t at = find_moment(e, bytes != NULL, hash);
     bool is_checked = is_undisturbed(l);
-    if (is_checked && at < 0 && !is_excused(l->file, bytes, len, way)) {
+    if (is_checked && at < 0 && !is_excused(l, bytes, len, way)) {
         timeline_fail("%s on machine %d gets %d bytes of %s that it has never had:\n%.*s", v->who,
                       machine_index(), len, e->path, len < SHOWN_MAX ? len : SHOWN_MAX, bytes);
     }
@@ -290,7 +307,9 @@ static bool read_pass(const struct look *l, int fd)
 
 void file_read(struct view *v, int file)
 {
+    struct deeds *d = &deeds[machine_index()][file];
     struct look look = look_now(v, file);
+    d->readings.begun++;
     int fd = call_open(file_paths[file], O_RDONLY);
     if (fd >= 0) {
         read_pass(&look, fd);
@@ -298,6 +317,7 @@ void file_read(struct view *v, int file)
     } else if (fd == -ENOENT) {
         see(&look, NULL, 0, AT_ONCE);
     }
+    d->readings.done++;
 }
 
 /* Whether the name has stood for one znode since the moment that he has seen; the next one is another file. */
@@ -313,9 +333,10 @@ static bool is_same_file(const struct view *v, int file)
 
 void file_read_again_and_again(struct view *v, int file)
 {
-    const struct deeds *d = &deeds[machine_index()][file];
+    struct deeds *d = &deeds[machine_index()][file];
     int removed = d->removals.done;
     struct look look = look_now(v, file);
+    d->readings.begun++;
     int fd = call_open(file_paths[file], O_RDONLY);
     bool goes_on = fd >= 0;
     for (int pass = 0; pass < 10 && goes_on; pass++) {
@@ -328,6 +349,7 @@ void file_read_again_and_again(struct view *v, int file)
     if (fd >= 0) {
         call_close(fd);
     }
+    d->readings.done++;
 }
 
 /* ---- writing -------------------------------------------------------------------------------------------------------------- */

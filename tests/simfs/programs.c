@@ -213,11 +213,12 @@ static void counter(int arg)
 
 /* ---- elsewhere ---------------------------------------------------------------------------------------------------------- */
 
-/* Until every line has been back for a while. */
+/* Changes files. If he takes rights away, he gives them back when every line has been back for a while. Else his last changes may
+ * fall into an outage. */
 static void stranger(int arg)
 {
-    int64_t end_us = timeline_now_us() + LIFE_US + OUTAGE_US_MAX + 1000000;
     bool closes = chance_one_in(4);
+    int64_t end_us = timeline_now_us() + LIFE_US + (closes ? OUTAGE_US_MAX + 1000000 : 0);
     (void)arg;
     while (timeline_now_us() < end_us) {
         file_change_elsewhere(any_file());
