@@ -391,6 +391,23 @@ static void test_renamed_file_is_watched_once_there_is_a_connection(void **state
     assert_true(cache_is_covered(core_find_path(core, "/g")));
 }
 
+/* Who was told of the rename could not read the file, and others may have changed it since. */
+static void test_renamed_file_that_could_not_be_read_is_told_again(void **state)
+{
+    (void)state;
+    rename_f("g", 0);
+    read_both_ends();
+    answer_rc("multi /g", ZOK);
+    set_connected(false);
+    answer_rc("names /g", ZOPERATIONTIMEOUT);
+    answer_rc("data /g", ZOPERATIONTIMEOUT);
+    answer_rc("acl /g", ZOPERATIONTIMEOUT);
+    assert_false(core_find_path(core, "/g")->event_queued);
+    set_connected(true);
+    answer_all_after_rename();
+    assert_true(core_find_path(core, "/g")->event_queued);
+}
+
 /* Both ends are as they were, and then the lost multi is carried out. */
 static void test_rename_that_is_done_late(void **state)
 {
@@ -527,6 +544,7 @@ int main(void)
         TEST(test_rename_that_was_not_done),
         TEST(test_rename_that_was_done_and_is_heard_of),
         TEST(test_renamed_file_is_watched_once_there_is_a_connection),
+        TEST(test_renamed_file_that_could_not_be_read_is_told_again),
         TEST(test_rename_that_is_done_late),
         TEST(test_exchange_that_is_done_late),
         TEST(test_scratch_file_that_becomes_a_znode_late),

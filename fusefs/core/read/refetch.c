@@ -101,6 +101,8 @@ void refetch_note_own(struct core *core, struct inode *inode, struct inode *chan
 
 void refetch_note_unread(struct core *core, struct inode *inode)
 {
+    /* A file that was just renamed has no Stat to compare the next one with. */
+    inode->has_changed = inode->has_changed || (inode->kind == INODE_FILE && !inode->stat_known);
     if (list_is_empty(&inode->unwatched)) {
         list_push_back(&core->refetch.now, &inode->unwatched);
     }
