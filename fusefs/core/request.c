@@ -134,7 +134,8 @@ static struct request *find(const struct core *core, uint64_t id)
 
 static void give_up(struct request *r)
 {
-    reply_err(r, EINTR);
+    r->is_given_up = !r->is_done;
+    reply_err(r, r->is_done ? 0 : EINTR);
     if (r->on_given_up) {
         r->on_given_up(r);
     }

@@ -7,8 +7,8 @@
  * it, as the first member of whatever it goes on with.
  *
  * A request that is kept may be given up, with EINTR, because its caller has had a signal. The operation goes on to its end all
- * the same, and its answer is dropped. A signal alone ends nothing: for as long as there are such requests, their callers are
- * looked at (enum caller).
+ * the same, and its answer is dropped. The kernel knows nothing of a change that succeeds after that, so it is told of it as of
+ * another host's. A signal alone ends nothing: for as long as there are such requests, their callers are looked at (enum caller).
  *
  *                       the caller dies      a handler of the caller's is to run
  *      REQUEST_STANDS   after a moment       never
@@ -49,6 +49,8 @@ struct request {
     unsigned changes;       /* that were asked for, less those that have been refused */
     uint64_t open_change;   /* id of the ask of one that has no answer yet; 0: none */
     bool is_withdrawn;      /* the caller has been told that nothing is changed */
+    bool is_done;           /* its keeper says: if it is given up now, it has succeeded */
+    bool is_given_up;       /* the kernel has had EINTR */
     /* What is known of its caller, while its operation is run again (held.h); else NULL. */
     const struct facts *facts;
     void (*on_given_up)(struct request *r); /* may be NULL */

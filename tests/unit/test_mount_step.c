@@ -321,6 +321,116 @@ static void test_who_is_told_that_nothing_is_changed_changes_nothing(void **stat
     answer_ask(next_question(), &(struct zkc_result){ .rc = ZKC_WITHDRAWN });
 }
 
+/* The caller of the request that waits is killed. The kernel takes his call for failed, and raises no event. */
+static void kill_caller(void)
+{
+    now_ms += 5000;
+    signal_caller(CALLER_DIES);
+    assert_int_equal(reply, EINTR);
+    struct ask *withdrawal = list_entry(questions.prev, struct ask, link);
+    assert_int_equal(withdrawal->kind, ASK_WITHDRAW);
+    answer_ask(withdrawal, &(struct zkc_result){ .rc = ZOK }); /* too late */
+}
+
+static uint64_t count_events(enum event_kind kind)
+{
+    tell_all();
+    close_session();
+    return core->stats.events[kind];
+}
+
+static void test_the_save_of_who_was_killed_is_told(void **state)
+{
+    (void)state;
+    const struct Stat saved = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
+    const struct fuse_file_info fi = open_file(O_WRONLY);
+    call_on(OP_WRITE, file, fi, "new");
+    answer_data("data /f", &old, "old text");
+    call_on(OP_FLUSH, file, fi, NULL);
+    kill_caller();
+    answer_stat("set /f", &saved);
+    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
+}
+
+static void test_the_deletion_of_who_was_killed_is_told(void **state)
+{
+    (void)state;
+    call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    kill_caller();
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
+    answer_rc("delete /f", ZOK);
+    answer_rc("data /f", ZNONODE);
+    assert_int_equal(count_events(EVENT_FILE_DELETED), 1);
+}
+
+static void test_the_directory_of_who_was_killed_is_told(void **state)
+{
+    (void)state;
+    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    call((struct op){ .kind = OP_MKDIR, .ino = FUSE_ROOT_ID, .name = "d" });
+    kill_caller();
+    answer_stat("create /d", &empty);
+    assert_int_equal(count_events(EVENT_DIR_CREATED), 1);
+}
+
+static void test_the_acl_of_who_was_killed_is_told(void **state)
+{
+    (void)state;
+    static const char acl[] = "ip:127.0.0.1:r";
+    struct Stat changed = old;
+    changed.aversion++;
+    call((struct op){ .kind = OP_SETXATTR,
+                      .ino = file,
+                      .name = "user.zk.acl",
+                      .bytes = acl,
+                      .size = strlen(acl) });
+    answer_acl("acl /f", &old);
+    kill_caller();
+    answer_stat("set acl /f", &changed);
+    answer_data("data /f", &changed, "old text");
+    assert_int_equal(count_events(EVENT_ATTRIB), 1);
+}
+
+/* Up to the multi, in which f becomes g. */
+static void begin_rename(void)
+{
+    call((struct op){ .kind = OP_RENAME,
+                      .ino = FUSE_ROOT_ID,
+                      .name = "f",
+                      .new_dir = FUSE_ROOT_ID,
+                      .new_name = "g" });
+    answer_data("data /f", &old, "old text");
+    answer_rc("names /g", ZNONODE);
+    answer_rc("data /g", ZNONODE);
+    answer_rc("acl /g", ZNONODE);
+    answer_data("data /f", &old, "old text");
+    answer_acl("acl /f", &old);
+    answer_names("names /f", &old, "");
+}
+
+static void test_the_rename_of_who_was_killed_is_left_to_the_watches(void **state)
+{
+    (void)state;
+    begin_rename();
+    kill_caller();
+    answer_rc("multi /g", ZOK);
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
+    answer_rc("data /f", ZNONODE);
+    assert_int_equal(count_events(EVENT_FILE_DELETED), 1);
+}
+
+/* The kernel has to move the name, since the mount has. */
+static void test_a_rename_that_is_done_does_not_fail_for_who_is_killed(void **state)
+{
+    (void)state;
+    begin_rename();
+    answer_rc("multi /g", ZOK);
+    now_ms += 5000;
+    signal_caller(CALLER_DIES);
+    assert_int_equal(reply, 0);
+    close_session();
+}
+
 /* ---- births -------------------------------------------------------------------------------------------------------- */
 
 /* The shell has closed a duplicate of the descriptor, and the command has written only a part so far. */
@@ -503,6 +613,12 @@ int main(void)
         TEST(test_a_change_that_waits_for_a_server_is_called_back),
         TEST(test_a_change_that_may_have_been_done_is_not_called_back),
         TEST(test_who_is_told_that_nothing_is_changed_changes_nothing),
+        TEST(test_the_save_of_who_was_killed_is_told),
+        TEST(test_the_deletion_of_who_was_killed_is_told),
+        TEST(test_the_directory_of_who_was_killed_is_told),
+        TEST(test_the_acl_of_who_was_killed_is_told),
+        TEST(test_the_rename_of_who_was_killed_is_left_to_the_watches),
+        TEST(test_a_rename_that_is_done_does_not_fail_for_who_is_killed),
         TEST(test_a_part_of_a_new_file_is_not_its_first_value),
         TEST(test_a_lost_create_that_may_not_be_read_back_is_unknown),
         TEST(test_a_name_that_an_unreadable_file_has_is_refused),

@@ -127,6 +127,8 @@ static void learn_written(struct commit *c, const struct Stat *stat)
         v->version = stat->version;
     }
     if (!c->is_announced) {
+        /* Whoever has read it because of the close may have been too early. */
+        c->node->read_early = c->node->read_early || (c->asker && c->asker->is_given_up);
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
         handle_outdate_readers(c->node);
     } else if (!c->node->dead) {

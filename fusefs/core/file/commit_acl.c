@@ -58,7 +58,7 @@ static void on_acl_set(void *arg, const struct zkc_result *result)
     } else if (result->rc != ZOK) {
         acl_write_end(w, is_open ? EIO : errno_from_zk(result->rc));
     } else {
-        if (!w->announces) {
+        if (!w->announces && !(w->asker && w->asker->is_given_up)) {
             cache_acl_was_set(&w->core->cache, w->inode, w->aversion);
         }
         fetch_node(w->core, w->inode, on_known, w); /* no watch tells of a new ACL */

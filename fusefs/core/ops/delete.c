@@ -65,15 +65,16 @@ static void learn_deleted(struct gone *g)
 static void gone_end(struct gone *g, int err)
 {
     struct core *core = g->r.core;
-    if (!err) {
+    bool is_own = !err && !g->r.is_given_up;
+    if (is_own) {
         learn_deleted(g);
     }
     if (g->inode) {
         g->inode->deleting--;
         /* If the answer was lost, a read may have found it gone, and queued a notice. */
-        g->inode->deleted_here = g->inode->deleted_here || !err;
-        if (err && !g->inode->dead && !cover_has_data(g->inode->cover)) {
-            fetch_value(core, g->inode, NULL, NULL); /* what its watch has told was not our doing */
+        g->inode->deleted_here = g->inode->deleted_here || is_own;
+        if (!is_own && !g->inode->dead && !cover_has_data(g->inode->cover)) {
+            fetch_value(core, g->inode, NULL, NULL); /* what its watch has told is news */
         }
     }
     reply_err(&g->r, err);
@@ -142,7 +143,7 @@ static void on_tried(void *arg, const struct zkc_result *result)
     const struct zoo_op_result *steps = result->results;
     bool would_do = steps && result->rc == ZNONODE && steps[0].err == ZOK && steps[1].err == ZOK &&
                     steps[2].err == ZNONODE;
-    if (!would_do || g->inode->dead || core->phase != CORE_SERVING) {
+    if (!would_do || g->inode->dead || g->r.is_given_up || core->phase != CORE_SERVING) {
         gone_send(g); /* whatever there is against it is told by that */
         return;
     }

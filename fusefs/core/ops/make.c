@@ -124,7 +124,8 @@ static void learn_new(struct make *m, const struct Stat *stat)
 {
     struct core *core = m->r.core;
     m->is_new = true;
-    hold_node(m, cache_created(&core->cache, m->dir, name_base(m->path), stat, m->kind));
+    hold_node(m, (m->r.is_given_up ? cache_made : cache_created)(
+                     &core->cache, m->dir, name_base(m->path), stat, m->kind));
     if (m->kind == INODE_DIR) {
         struct inode *dir = inode_ref(m->node);
         on_known(m, ZOK);

@@ -121,6 +121,11 @@ static void read_moved(struct core *core, struct renamed *rn)
 static void rename_apply(struct rename *n)
 {
     struct core *core = n->r.core;
+    if (n->r.is_given_up) {
+        rename_end(n, 0); /* the watches tell */
+        return;
+    }
+    n->r.is_done = true;
     struct renamed *rn = xcalloc(1, sizeof(*rn));
     rn->rename = n;
     rn->pending = 1;
