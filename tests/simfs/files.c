@@ -291,8 +291,8 @@ static void see(const struct look *l, const char *bytes, int len, enum way way)
     v->seen[l->file] = first;
 }
 
-/* One pass over the open file; false: it could not be read. */
-static bool read_pass(const struct look *l, int fd)
+/* One pass over the open file: 0 or -errno. */
+static int read_pass(const struct look *l, int fd)
 {
     char bytes[2 * VALUE_BYTES_MAX];
     size_t piece = chance_one_in(2) ? sizeof(bytes) : 100 + (size_t)chance_below(400);
@@ -302,22 +302,24 @@ static bool read_pass(const struct look *l, int fd)
         bool is_in_pieces = pieces > 1 || len > PAGE_BYTES;
         see(l, bytes, len, call_is_direct(fd) ? DIRECTLY : is_in_pieces ? IN_PIECES : AT_ONCE);
     }
-    return len >= 0;
+    return len < 0 ? len : 0;
 }
 
-void file_read(struct view *v, int file)
+int file_read(struct view *v, int file)
 {
     struct deeds *d = &deeds[machine_index()][file];
     struct look look = look_now(v, file);
     d->readings.begun++;
     int fd = call_open(file_paths[file], O_RDONLY);
+    int rc = fd;
     if (fd >= 0) {
-        read_pass(&look, fd);
+        rc = read_pass(&look, fd);
         call_close(fd);
     } else if (fd == -ENOENT) {
         see(&look, NULL, 0, AT_ONCE);
     }
     d->readings.done++;
+    return rc;
 }
 
 /* Whether the name has stood for one znode since the moment that he has seen; the next one is another file. */
@@ -340,7 +342,7 @@ void file_read_again_and_again(struct view *v, int file)
     int fd = call_open(file_paths[file], O_RDONLY);
     bool goes_on = fd >= 0;
     for (int pass = 0; pass < 10 && goes_on; pass++) {
-        goes_on = read_pass(&look, fd);
+        goes_on = read_pass(&look, fd) == 0;
         fiber_pause(chance_below(3000));
         goes_on = goes_on && is_same_file(v, file) && removed == d->removals.begun;
         look = look_again(v, file);

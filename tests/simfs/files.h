@@ -32,8 +32,8 @@ struct view {
 void files_begin(void);
 void view_begin(struct view *v, const char *who);
 
-/* cat */
-void file_read(struct view *v, int file);
+/* cat: 0 or -errno. */
+int file_read(struct view *v, int file);
 /* Opens it, and reads it from its beginning to its end several times. */
 void file_read_again_and_again(struct view *v, int file);
 /* echo > */

@@ -26,7 +26,15 @@
 #include "tests/simfs/vnode.h"
 #include "tests/simfs/zkc_model.h"
 
-enum { LIFE_US = 3000000, OUTAGE_US_MAX = 3000000, CALM_US = 8000000 };
+enum { OUTAGE_US_MAX = 3000000, CALM_US = 8000000, RETRY_US = 100000 };
+
+/* A long run has time for rare races. In a short and rough one no later change covers what a fault has left behind. */
+static const struct pace {
+    int64_t life_us;
+    int64_t break_us_max; /* from one break of a line to the next */
+    int long_one_in;      /* of these */
+    int kill_one_in;      /* of the signals */
+} paces[] = { { 3000000, 1500000, 6, 40 }, { 300000, 250000, 2, 10 } }, *pace;
 
 static int64_t ending_us; /* when everybody was told to end; 0: not yet */
 static int running;
@@ -54,7 +62,11 @@ static void reader(int arg)
     (void)arg;
     view_begin(&v, "a reader");
     while (goes_on()) {
-        (chance_one_in(10) ? file_read_again_and_again : file_read)(&v, any_file());
+        if (chance_one_in(10)) {
+            file_read_again_and_again(&v, any_file());
+        } else {
+            file_read(&v, any_file());
+        }
         fiber_pause(chance_below(chance_one_in(3) ? 20000 : 500));
     }
 }
@@ -148,6 +160,11 @@ static bool tells_of_all(const struct machine *m)
     return o->tree_watch > 0 || o->child_watches > DIR_FILES;
 }
 
+static bool is_for_want_of_a_server(int rc)
+{
+    return rc == -ETIMEDOUT || rc == -EHOSTDOWN || rc == -EINTR;
+}
+
 static void begin_watching(struct inotify *i, const char *path)
 {
     process_current()->has_inotify = true;
@@ -155,7 +172,7 @@ static void begin_watching(struct inotify *i, const char *path)
     int rc;
     do {
         rc = call_inotify_add_watch(i, path);
-    } while (rc == -ETIMEDOUT || rc == -EHOSTDOWN || rc == -EINTR); /* there is no server */
+    } while (is_for_want_of_a_server(rc));
     if (rc != 0) {
         timeline_fail("cannot watch %s: %d", path, rc);
     }
@@ -172,6 +189,14 @@ static bool await_event(struct inotify *i, struct inotify_news *news)
     return false;
 }
 
+/* No event says that a read which has failed is worth another try. */
+static void read_patiently(struct view *v, int file)
+{
+    while (is_for_want_of_a_server(file_read(v, file))) {
+        fiber_pause(RETRY_US);
+    }
+}
+
 /* Reads each file once, and then again at each event that names it. */
 static void watcher(int dir)
 {
@@ -182,12 +207,12 @@ static void watcher(int dir)
     begin_watching(&i, dir_paths[dir]);
     int first = dir * DIR_FILES;
     for (int f = first; f < first + DIR_FILES; f++) {
-        file_read(&v, f);
+        read_patiently(&v, f);
     }
     while (await_event(&i, &news)) {
         for (int f = first; f < first + DIR_FILES && is_change(&news); f++) {
             if (strcmp(strrchr(file_paths[f], '/') + 1, news.name) == 0) {
-                file_read(&v, f);
+                read_patiently(&v, f);
             }
         }
     }
@@ -218,7 +243,7 @@ static void counter(int arg)
 static void stranger(int arg)
 {
     bool closes = chance_one_in(4);
-    int64_t end_us = timeline_now_us() + LIFE_US + (closes ? OUTAGE_US_MAX + 1000000 : 0);
+    int64_t end_us = timeline_now_us() + pace->life_us + (closes ? OUTAGE_US_MAX + 1000000 : 0);
     (void)arg;
     while (timeline_now_us() < end_us) {
         file_change_elsewhere(any_file());
@@ -240,10 +265,11 @@ static void breaker(int arg)
 {
     (void)arg;
     while (!is_ending()) {
-        fiber_pause(chance_below(1500000));
+        fiber_pause(chance_below(pace->break_us_max));
         struct machine *m = &machines[chance_below(machine_count)];
         if (!is_ending()) {
-            zkc_model_break(m->fs->zkc, chance_below(chance_one_in(6) ? OUTAGE_US_MAX : 50000));
+            int64_t longest_us = chance_one_in(pace->long_one_in) ? OUTAGE_US_MAX : 50000;
+            zkc_model_break(m->fs->zkc, chance_below(longest_us));
         }
     }
 }
@@ -254,7 +280,7 @@ static void signaller(int arg)
     (void)arg;
     while (!is_ending()) {
         struct process *p = process_any_program();
-        if (p && !p->has_inotify && chance_one_in(40)) {
+        if (p && !p->has_inotify && chance_one_in(pace->kill_one_in)) {
             process_signal(p, SIGKILL);
         } else if (p) {
             process_signal(p, chance_one_in(3) ? SIGALRM : SIGCHLD);
@@ -323,6 +349,7 @@ static void start_programs(struct machine *m)
 
 void programs_run(void)
 {
+    pace = &paces[chance_below(sizeof(paces) / sizeof(paces[0]))];
     files_begin();
     locks_begin();
     queue_begin();
@@ -338,7 +365,7 @@ void programs_run(void)
     if (chance_one_in(2)) {
         start(&machines[0], "whoever sends signals", signaller, 0);
     }
-    fiber_pause(LIFE_US);
+    fiber_pause(pace->life_us);
     ending_us = timeline_now_us();
     timeline_note("everybody ends");
     while (running > 0) {
