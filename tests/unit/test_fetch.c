@@ -75,6 +75,7 @@ static void test_a_directory_that_could_not_be_armed_is_once_there_is_a_connecti
     fetch_arm(core, dir, NULL, NULL);
     answer_data("data /a", &dir_stat, NULL);
     answer_names("names /a", &dir_stat, "x");
+    set_connected(false);
     answer_rc("stat /a/x", ZOPERATIONTIMEOUT);
     answer_rc("acl /a/x", ZOPERATIONTIMEOUT);
     expect_silence();

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "fusefs/core/tree/listing.h"
+
 /* The core by its events and moves alone. */
 
 static const struct Stat root_stat = { .czxid = 1, .mzxid = 1, .pzxid = 5, .numChildren = 1 };
@@ -92,6 +94,13 @@ static void tell_all(void)
     while (notify_due_ms(core) != INT64_MAX) {
         tell((struct mount_event){ .kind = MOUNT_ON_TELL });
     }
+}
+
+static uint64_t count_events(enum event_kind kind)
+{
+    tell_all();
+    close_session();
+    return core->stats.events[kind];
 }
 
 static void test_what_is_cached_takes_one_step_and_one_move(void **state)
@@ -264,6 +273,66 @@ static void test_a_creation_that_is_found_again_raises_no_event(void **state)
     close_session();
 }
 
+/* The name is listed for the new znode before the mount knows that it has deleted the old one. */
+static void test_a_name_that_is_taken_again_behind_a_lost_deletion_is_listed(void **state)
+{
+    (void)state;
+    const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 1 };
+    const struct Stat anew = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
+    call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    answer_rc("delete /f", ZCONNECTIONLOSS);
+    answer_names("names /", &root, "f");
+    answer_stat("stat /f", &anew);
+    assert_int_equal(reply, 0);
+    answer_stat("stat /f", &anew);
+    assert_true(listing_has(core->cache.table.root->listing, "f"));
+    assert_int_equal(count_events(EVENT_FILE_CREATED), 1);
+}
+
+/* Returns how many DELETE events a file raises that is gone before its CREATE is. */
+static uint64_t events_of_brief_file(bool is_looked_at)
+{
+    const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
+    const struct Stat brief = { .czxid = 9, .mzxid = 9, .ephemeralOwner = 2, .dataLength = 1 };
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    answer_names("names /", &root, "f,g");
+    answer_stat("stat /g", &brief);
+    struct inode *g = core_find_path(core, "/g");
+    if (is_looked_at) {
+        g->perms_known = true;
+        look_up(FUSE_ROOT_ID, "g");
+        g->nlookup = 0; /* the helper's own look-up makes the kernel forget it */
+    }
+    cache_learn_gone(&core->cache, g);
+    return count_events(EVENT_FILE_DELETED);
+}
+
+static void test_a_brief_file_that_nobody_has_seen_raises_no_event(void **state)
+{
+    (void)state;
+    assert_int_equal(events_of_brief_file(false), 0);
+}
+
+static void test_the_end_of_one_that_somebody_has_seen_does(void **state)
+{
+    (void)state;
+    assert_int_equal(events_of_brief_file(true), 1);
+}
+
+/* No new connection is to come, at which it would be tried again. */
+static void test_a_directory_that_times_out_on_a_good_line_is_armed_again(void **state)
+{
+    (void)state;
+    struct inode *dir = inode_add(&core->cache.table, core->cache.table.root, "/d", INODE_DIR);
+    dir->nlookup = 1;
+    cover_step(&dir->cover, COVER_DATA_KNOWN);
+    fetch_arm(core, dir, NULL, NULL);
+    answer_rc("names /d", ZOPERATIONTIMEOUT);
+    answer_names("names /d", &made, "");
+    assert_true(cover_is_armed(dir->cover));
+}
+
 /* ---- signals ------------------------------------------------------------------------------------------------------- */
 
 static void test_a_signal_does_not_end_a_close(void **state)
@@ -330,13 +399,6 @@ static void kill_caller(void)
     struct ask *withdrawal = list_entry(questions.prev, struct ask, link);
     assert_int_equal(withdrawal->kind, ASK_WITHDRAW);
     answer_ask(withdrawal, &(struct zkc_result){ .rc = ZOK }); /* too late */
-}
-
-static uint64_t count_events(enum event_kind kind)
-{
-    tell_all();
-    close_session();
-    return core->stats.events[kind];
 }
 
 static void test_the_save_of_who_was_killed_is_told(void **state)
@@ -471,6 +533,23 @@ static void test_a_name_that_an_unreadable_file_has_is_refused(void **state)
 {
     (void)state;
     assert_int_equal(errno_of_unreadable_new_file(ZNODEEXISTS), EACCES);
+}
+
+static void test_a_new_file_that_is_read_late_raises_no_event(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
+    const struct Stat born = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
+    call_on(OP_WRITE, ino, fi, "x");
+    call_on(OP_FLUSH, ino, fi, NULL);
+    answer_rc("create /n", ZCONNECTIONLOSS);
+    answer_data("data /n", &born, "x");
+    answer_rc("names /n", ZOPERATIONTIMEOUT);
+    answer_rc("data /n", ZOPERATIONTIMEOUT);
+    answer_rc("acl /n", ZOPERATIONTIMEOUT);
+    answer_names("names /n", &born, "");
+    assert_int_equal(count_events(EVENT_FILE_CHANGED), 0);
 }
 
 /* Two threads write at once. Until there is a znode, the handle stands for the directory. */
@@ -609,6 +688,10 @@ int main(void)
         TEST(test_what_is_found_in_its_place_does),
         TEST(test_a_deletion_that_is_found_again_raises_no_event),
         TEST(test_a_creation_that_is_found_again_raises_no_event),
+        TEST(test_a_name_that_is_taken_again_behind_a_lost_deletion_is_listed),
+        TEST(test_a_brief_file_that_nobody_has_seen_raises_no_event),
+        TEST(test_the_end_of_one_that_somebody_has_seen_does),
+        TEST(test_a_directory_that_times_out_on_a_good_line_is_armed_again),
         TEST(test_a_signal_does_not_end_a_close),
         TEST(test_a_change_that_waits_for_a_server_is_called_back),
         TEST(test_a_change_that_may_have_been_done_is_not_called_back),
@@ -622,6 +705,7 @@ int main(void)
         TEST(test_a_part_of_a_new_file_is_not_its_first_value),
         TEST(test_a_lost_create_that_may_not_be_read_back_is_unknown),
         TEST(test_a_name_that_an_unreadable_file_has_is_refused),
+        TEST(test_a_new_file_that_is_read_late_raises_no_event),
         TEST(test_a_second_write_waits_for_the_znode_of_the_first),
         TEST(test_an_acl_that_is_set_while_the_rename_is_sent_follows_it),
         TEST(test_a_put_off_rename_spares_a_znode_that_was_made_anew),

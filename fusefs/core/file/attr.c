@@ -157,4 +157,5 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     inode->size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->size_mzxid;
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
+    inode->was_shown = true;
 }

@@ -114,6 +114,9 @@ static void become_znode(struct birth *b, const struct Stat *stat)
     scratch_end(&core->cache.table, inode);
     if (b->is_strange) {
         cache_renamed(&core->cache, inode, dir, name);
+        if (stat) {
+            cache_learn_stat(&core->cache, inode, stat, core->now.ms);
+        }
     } else {
         cache_forget(&core->cache, inode);
         cache_created(&core->cache, dir, name, stat, INODE_FILE);

@@ -58,8 +58,8 @@ static void take_task(struct core *core, struct notice *n)
         inode->create_skipped = inode->dead && !inode->made_here;
     }
     t->is_known = notice_is_known(inode);
-    /* Who has looked it up meanwhile has to hear of its end, and so does the kernel. */
-    bool is_end_known = inode->deleted_here || (inode->create_skipped && !t->is_known);
+    /* Who has seen it meanwhile has to hear of its end, and so does the kernel. */
+    bool is_end_known = inode->deleted_here || (inode->create_skipped && !inode->was_shown);
     bool is_birth_known = n->type == NOTICE_CREATED && inode->made_here;
     t->is_void = n->type == NOTICE_DELETED ? is_end_known : inode->dead || is_birth_known;
     t->parent_ino = inode->parent ? inode->parent->ino : 0;

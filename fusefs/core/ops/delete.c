@@ -25,6 +25,7 @@
 #include "fusefs/core/ops/held.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/cover.h"
@@ -40,7 +41,8 @@ struct gone {
     struct inode *inode; /* referenced; what is to be deleted, if that is known */
     char *path;          /* owned */
     struct lost_change change;
-    int clearings; /* how often queues of locks in it were deleted */
+    bool has_successor; /* a look has found another znode of its name */
+    int clearings;      /* how often queues of locks in it were deleted */
     /* Monotonic time when the caller began, if he is one who replaces files; else -1. */
     int64_t replacer_ms;
     struct Stat old;     /* put off: what the ensemble is asked about */
@@ -59,6 +61,9 @@ static void learn_deleted(struct gone *g)
         cache_removed(&core->cache, inode);
         core_unref(core, inode);
         g->dir->own_ms = core->now.ms;
+    }
+    if (g->has_successor) {
+        refetch_successor(core, g->dir, name_base(g->path));
     }
 }
 
@@ -122,6 +127,7 @@ static void on_gone_listed(void *arg, const struct zkc_result *result)
 static void on_gone(void *arg, const struct zkc_result *result)
 {
     struct gone *g = arg;
+    g->has_successor = g->change.is_looking && result->rc == ZOK;
     int rc = lost_step(&g->change, result->rc, result->stat, NULL, -1);
     if (rc == LOST_LOOK) {
         ask_exists(g->r.core, g->path, 0, on_gone, g);

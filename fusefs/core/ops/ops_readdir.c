@@ -179,6 +179,7 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
         told->attr.st_mode = S_IFDIR;
     } else if (inode && (!rd->plus || handle_find(inode, handle_is_behind))) {
         attr_fill(core, inode, NULL, &told->attr);
+        inode->was_shown = true;
     } else if (inode) {
         attr_fill_entry(core, inode, told);
     } else {

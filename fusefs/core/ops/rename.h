@@ -49,10 +49,11 @@ struct rename {
     bool to_has_queues; /* an empty directory, but for queues of locks, which go first */
     bool to_was_away;   /* exists, but nobody here has seen it */
     bool is_dir;
-    bool from_scratch; /* there is no znode yet */
-    bool to_scratch;   /* there will be none */
-    bool is_made_anew; /* the target gets another znode, for the sake of from_acl */
-    bool was_resent;   /* an earlier multi may still come to pass */
+    bool from_scratch;  /* there is no znode yet */
+    bool to_scratch;    /* there will be none */
+    bool is_made_anew;  /* the target gets another znode, for the sake of from_acl */
+    bool was_resent;    /* an earlier multi may still come to pass */
+    bool has_successor; /* a look has found another znode of the source's name */
     int tries;
     int pending; /* reads still open */
     int rc;      /* the worse of them; of what is read back, what both ends say */

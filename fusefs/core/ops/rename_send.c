@@ -25,6 +25,7 @@
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
@@ -138,7 +139,12 @@ static void rename_apply(struct rename *n)
             scratch_end(&core->cache.table, n->from);
         }
         orphan_keep(core, n->to, n->to_value);
+        char *name = xstrdup(inode_name(n->from));
         cache_renamed(&core->cache, n->from, n->to_dir, n->to_name);
+        if (n->has_successor) {
+            refetch_successor(core, n->from_dir, name);
+        }
+        free(name);
     }
     for (size_t i = 0; n->is_dir && i < rn->count; i++) {
         forget_below(core, rn, rn->moved[i].inode);
@@ -184,7 +190,9 @@ static void on_source_read_back(void *arg, const struct zkc_result *now)
     if (n->flags & RENAME_EXCHANGE) {
         source = lost_set(n->from_stat.mzxid, n->to_value);
     }
-    leave_settling(n, lost_settle(&source, now->rc, now->stat, now->value, now->value_len));
+    int rc = lost_settle(&source, now->rc, now->stat, now->value, now->value_len);
+    n->has_successor = rc == ZOK && now->rc == ZOK;
+    leave_settling(n, rc);
 }
 
 static void on_target_read_back(void *arg, const struct zkc_result *now)

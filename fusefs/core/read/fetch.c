@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
+#include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/awaited.h"
 #include "fusefs/core/read/fetch_read.h"
@@ -146,6 +147,9 @@ static void on_armed(void *arg, int rc)
             refetch_note_unarmed(core, dir);
         }
         awaited_tell(&dir->arm_waiters, rc);
+        if ((rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE) && core->session.is_connected) {
+            refetch_on_connected(core); /* which has come before this answer */
+        }
     }
     shared_fetch_free(f);
 }

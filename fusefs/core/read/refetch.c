@@ -78,6 +78,13 @@ void refetch_listed(struct core *core, struct inode *inode)
     fetch_due(core, inode, &due, NULL);
 }
 
+void refetch_successor(struct core *core, struct inode *dir, const char *name)
+{
+    if (dir->listing && !dir->dead && !inode_find_child(&core->cache.table, dir, name)) {
+        refetch_listed(core, inode_get_child(&core->cache.table, dir, name, INODE_UNKNOWN));
+    }
+}
+
 size_t refetch_watch_bytes(const struct core *core)
 {
     size_t bytes = 0;

@@ -40,6 +40,9 @@ void refetch_on_watch(struct core *core, int type, const char *path);
 void refetch_on_child(struct core *core, int type, const char *dir, const char *name);
 /* Reads a name that has appeared in a directory, to find out what it is. */
 void refetch_listed(struct core *core, struct inode *inode);
+/* Reads a name in dir that this mount has taken out of the listing, and another znode has got meanwhile. The directory's watch
+ * may have told of both changes before the mount knew of its own. */
+void refetch_successor(struct core *core, struct inode *dir, const char *name);
 
 /* Arms the directories that could not be armed without a server. */
 void refetch_on_connected(struct core *core);

@@ -152,6 +152,7 @@ struct inode {
     bool event_queued;   /* ... one of new data */
     bool attr_queued;    /* ... one of other attributes */
     bool create_skipped; /* it was gone again before its creation was announced */
+    bool was_shown;      /* to somebody, by a look-up or a listing */
     bool made_here;      /* the kernel has raised CREATE by itself, behind the notice of that */
     bool deleted_here;   /* ... DELETE */
     unsigned telling;    /* notices of new data that the kernel has not been told of yet */
