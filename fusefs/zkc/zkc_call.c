@@ -132,6 +132,21 @@ static void on_watch(zhandle_t *zh, int type, int state, const char *path, void 
     }
 }
 
+/* Returns whether the server has to be asked something, so that it keeps the session. libzookeeper sends no ping while calls are
+ * open, and their answers may take longer than the session on a slow line. */
+static bool take_sign_of_life_locked(struct zkc *z)
+{
+    bool is_due = z->in_flight_count > 0 && z->answered_ms - z->asked_ms > z->timeout_ms / 3;
+    z->asked_ms = is_due ? z->answered_ms : z->asked_ms;
+    return is_due;
+}
+
+static void ignore_answer(void *arg, const struct zkc_result *result)
+{
+    (void)arg;
+    (void)result;
+}
+
 /* libzookeeper has finished with the call, for better or worse. */
 static void on_answer(struct zkc_call *call, struct zkc_result *result)
 {
@@ -166,8 +181,12 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
         }
         result->rc = z->stopping ? ZCLOSING : ZCONNECTIONLOSS;
     }
+    bool is_sign_due = !is_unanswered && take_sign_of_life_locked(z);
     pthread_mutex_unlock(&z->lock);
     call_answer(call, result);
+    if (is_sign_due) {
+        zkc_exists(z, "/", ZKC_PATIENT, ignore_answer, NULL);
+    }
 }
 
 static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *arg)
@@ -268,6 +287,7 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call)
     }
     list_push_back(&z->in_flight, &call->link);
     z->in_flight_count++;
+    z->asked_ms = clock_now_ms();
     z->requests[call->op]++;
     if (call->is_covered) {
         transport_hide_watches(z->io.socket, true);

@@ -73,6 +73,7 @@ struct zkc {
     struct zkc_history history; /* by lock */
     uint64_t connections;       /* by lock */
     int64_t connected_ms;       /* by lock: monotonic, of the last of them */
+    int64_t asked_ms;           /* by lock: monotonic, of the last call that was handed over */
     int64_t answered_ms;        /* by lock: monotonic, of the last answer to a call */
     int brief_connections;      /* by lock: in a row that the server has ended at once */
     uint64_t expiries;          /* by lock */

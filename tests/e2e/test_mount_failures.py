@@ -195,16 +195,20 @@ def test_server_that_answers_with_garbage(tap, new_mount, zk, garbage):
 
 
 def test_slow_server_is_waited_for_while_it_answers(tap, new_mount, zk):
-    """Everything that is asked about a large directory is asked at once, and waits for its turn."""
+    """Everything that is asked about a large directory is asked at once, and waits for its turn. The session outlives
+    that, though the server would hear nothing for longer."""
     zk.create("/d")
-    for number in range(2000):
+    for number in range(500):
         zk.create_async(f"/d/n{number}", b"v")
     zk.sync("/")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=1"])
-    tap.pace = 0.002
+    mount = new_mount(hosts=tap.hosts, options=["timeout=2", "session_timeout=6"])
+    tap.pace = 0.018
     begin = time.monotonic()
-    assert sum(entry.stat().st_size for entry in os.scandir(mount / "d")) == 2000
-    assert time.monotonic() - begin > 2
+    assert sum(entry.stat().st_size for entry in os.scandir(mount / "d")) == 500
+    assert time.monotonic() - begin > 8
+    tap.pace = 0
+    mount.write("d/n0", b"new")
+    assert "session expired" not in mount.process.log()
 
 
 # ---- the mount goes ------------------------------------------------------------------------------
