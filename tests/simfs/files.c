@@ -184,7 +184,7 @@ struct look {
     int64_t begun_us;
     size_t floor;  /* the oldest moment that he may get */
     int deeds;     /* of others on his machine, done by now */
-    int readings;  /* that have ended by now */
+    int readings;  /* that had ended when he opened it */
     bool is_again; /* he has had the file open since long */
 };
 
@@ -202,13 +202,16 @@ static struct look look_now(struct view *v, int file)
 
 /* The same for who has the file open since long: he may get the old version once more in the moment of a change, even if he has
  * had the new one (docs/mount-internals.md). */
-static struct look look_again(struct view *v, int file)
+static struct look look_again(const struct look *before)
 {
+    struct view *v = before->view;
+    int file = before->file;
     const struct deeds *d = &deeds[machine_index()][file];
     bool is_now = timeline_now_us() - d->closed_us < MOMENT_US;
     size_t closed = is_now ? d->closed_before : d->closed;
     struct look look = look_now(v, file);
     look.floor = closed > v->seen[file] ? closed : v->seen[file];
+    look.readings = before->readings; /* who has read since may have left other pages */
     look.is_again = true;
     return look;
 }
@@ -345,7 +348,7 @@ void file_read_again_and_again(struct view *v, int file)
         goes_on = read_pass(&look, fd) == 0;
         fiber_pause(chance_below(3000));
         goes_on = goes_on && is_same_file(v, file) && removed == d->removals.begun;
-        look = look_again(v, file);
+        look = look_again(&look);
         call_rewind(fd);
     }
     if (fd >= 0) {
