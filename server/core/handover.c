@@ -421,8 +421,7 @@ void handover_on_packet(struct zab *z, const struct quorum_packet *packet)
         return;
     }
     take_sessions(&w, z);
-    zab_add(z, ZAB_DO_CLOSE)->link = l->link;
-    l->link = 0;
+    learner_hang_up(z);
     begin_holding(z, HANDOVER_LEAVING);
 }
 

@@ -10,7 +10,7 @@ enum { REDIAL_FIRST_MS = 4, REDIAL_MAX_MS = 100 };
 
 void learner_send_packet(struct zab *z, const struct quorum_packet *packet)
 {
-    if (z->learner.link != 0) { /* else it is leaving (ZAB-19) */
+    if (z->learner.link != 0) { /* else it is leaving (R7, ZAB-19) */
         zab_send(z, z->learner.link, packet);
     }
 }
@@ -87,13 +87,18 @@ void learner_begin(struct zab *z, int64_t leader_sid)
     }
 }
 
+void learner_hang_up(struct zab *z)
+{
+    if (z->learner.link != 0) {
+        zab_add(z, ZAB_DO_CLOSE)->link = z->learner.link;
+        z->learner.link = 0;
+    }
+}
+
 void learner_end(struct zab *z)
 {
     struct learner *l = &z->learner;
-    if (l->link != 0) {
-        zab_add(z, ZAB_DO_CLOSE)->link = l->link;
-        l->link = 0;
-    }
+    learner_hang_up(z);
     held_line_clear(&l->requests);
     held_line_clear(&l->syncs);
     quorum_config_unref(l->config);

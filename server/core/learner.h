@@ -62,6 +62,8 @@ struct learner {
 
 /* Takes the role of a follower or an observer, and dials the leader. */
 void learner_begin(struct zab *z, int64_t leader_sid);
+/* Closes the link to the leader, if there is one. */
+void learner_hang_up(struct zab *z);
 /* Closes the link, and forgets the requests that were sent on. */
 void learner_end(struct zab *z);
 /* Counts the roles in a row that were lost before they had served for syncLimit. To be called before learner_end. */

@@ -140,10 +140,30 @@ static void start_election(struct zab *z)
     add_votes(z);
 }
 
+/* Whether clients may wait for answers to what is committed, which lack only the own log, and there is time for that. */
+static bool owes_answers(const struct zab *z)
+{
+    int64_t deadline_ms = z->role == STATE_LEADING ? z->leader.deadline_ms : z->learner.deadline_ms;
+    return z->is_serving && z->history.synced_zxid < z->history.committed_zxid &&
+           z->now_ms < deadline_ms;
+}
+
+/* R7: ends the role of a server that knows its next leader, once who asked it for the change has the answer. */
+static void leave_for_designated(struct zab *z)
+{
+    if (z->next_leader != NOBODY && !owes_answers(z)) {
+        zab_look(z, z->reason);
+    }
+}
+
 void zab_follow_designated(struct zab *z, int64_t leader_sid, const char *reason)
 {
     z->next_leader = leader_sid;
-    zab_look(z, reason);
+    z->reason = reason;
+    if (is_learner(z)) {
+        learner_hang_up(z);
+    }
+    leave_for_designated(z);
 }
 
 /* ZAB-12 */
@@ -282,6 +302,7 @@ static void on_log_synced(struct zab *z, int64_t zxid)
                z->history.synced_zxid == z->history.logged_zxid) {
         start_election(z);
     }
+    leave_for_designated(z);
 }
 
 /* What the log on disk is good for (S8). */

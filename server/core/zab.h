@@ -258,7 +258,8 @@ void zab_deliver(struct zab *z);
 void zab_serve(struct zab *z, int64_t epoch);
 /* Gives the role up and looks for a leader again. */
 void zab_look(struct zab *z, const char *reason);
-/* Does the same, but everybody who is told so takes leader_sid for the leader without an election. */
+/* Does the same once clients have the answers to what is committed, but everybody who is told so takes leader_sid for
+ * the leader without an election. */
 void zab_follow_designated(struct zab *z, int64_t leader_sid, const char *reason);
 
 #endif

@@ -216,7 +216,7 @@ def members_change(ensemble):
         wait_for(f"it is a {role}", lambda m=mode: ensemble.mode(observer) == m)
     try:
         leave(admin, leader)
-    except ConnectionLoss:  # a server that follows another leader lets its clients go
+    except ConnectionLoss:  # Apache's servers may let their clients go before the answer
         pass
     wait_for("another one leads", lambda: ensemble.mode(leader) != "leader")
     everybody_has(ensemble, [1, 2, 4])

@@ -121,8 +121,8 @@ def test_members_come_and_go_while_clients_write(
     assert told == everybody_has(ensemble, [1, 3, 4])
     try:
         leave(admin, leader)
-    except ConnectionLoss:  # a server that follows another leader lets its clients go
-        pass
+    except ConnectionLoss:  # Apache's servers may let their clients go before the answer
+        assert APACHE in kinds
     wait_for("another one leads", lambda: ensemble.mode(leader) != "leader", seconds=10)
     everybody_has(ensemble, [1, 4], [one, four])
     leader.kill9()

@@ -389,18 +389,81 @@ static void test_R7_another_leader_or_role_is_taken_without_an_election(void **s
     }
 }
 
-/* S11: what it says of its history must be on the disk. */
-static void test_R7_the_next_role_waits_for_the_log(void **state)
+/* Whether the last step delivers the change, and lets the clients go only then. */
+static bool answers_and_leaves(const struct fixture *f)
+{
+    int delivered = find(f, ZAB_DO_DELIVER);
+    return delivered >= 0 && f->z.actions[delivered].proposal->zxid == change &&
+           delivered < find(f, ZAB_DO_SERVE) && !f->z.is_serving;
+}
+
+/* The disks of the others were faster. */
+static void test_R7_a_learner_answers_the_change_before_its_clients_go(void **state)
+{
+    (void)state;
+    for (int64_t leader = 2; leader <= 3; leader++) {
+        struct fixture f;
+        follow_and_allow(&f);
+        receive_change(&f, leader == 2 ? four : us_observing);
+        receive_activation(&f, leader);
+        assert_true(f.z.is_serving);
+        assert_int_equal(f.z.actions[find(&f, ZAB_DO_CLOSE)].link, f.link);
+        step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+        log_synced(&f);
+        assert_true(answers_and_leaves(&f));
+        assert_int_equal(f.z.role, leader == 2 ? STATE_FOLLOWING : STATE_OBSERVING);
+        assert_int_equal(f.z.actions[find(&f, ZAB_DO_CONNECT)].sid, leader);
+        fini(&f);
+    }
+}
+
+/* The change is committed, and the successor has left, before the leader's own disk has it. */
+static void hand_over_with_a_slow_disk(struct fixture *f)
+{
+    lead_with_a_guest(f);
+    join(f, -2, 2, 4);
+    ack_epoch(f, -2, 4, 0x40000000a);
+    ack(f, -2, zxid_make(5, 0));
+    reconfigure(f, without_us);
+    ack(f, -1, change);
+    ack(f, -2, change);
+    assert_true(sends(f, ZAB_COMMITANDACTIVATE));
+    step(f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
+    assert_true(f->z.is_serving);
+}
+
+static void test_R7_a_leader_answers_the_change_before_its_clients_go(void **state)
 {
     (void)state;
     struct fixture f;
-    follow_and_allow(&f);
-    receive_change(&f, four);
-    receive_activation(&f, 2);
-    assert_int_equal(f.z.role, STATE_LOOKING);
+    hand_over_with_a_slow_disk(&f);
     log_synced(&f);
-    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    assert_true(answers_and_leaves(&f));
+    assert_int_equal(f.z.actions[find(&f, ZAB_DO_CONNECT)].sid, 1);
     fini(&f);
+}
+
+/* S11: what it says of its history must be on the disk. Its clients do not wait for a disk that hangs. */
+static void test_R7_the_next_role_waits_for_the_log(void **state)
+{
+    (void)state;
+    for (int leads = 0; leads < 2; leads++) {
+        struct fixture f;
+        if (leads) {
+            hand_over_with_a_slow_disk(&f);
+        } else {
+            follow_and_allow(&f);
+            receive_change(&f, four);
+            receive_activation(&f, 2);
+        }
+        tick(&f, 10 * TICK_MS);
+        assert_false(f.z.is_serving);
+        assert_int_equal(f.z.role, STATE_LOOKING);
+        log_synced(&f);
+        assert_int_equal(f.z.role, STATE_FOLLOWING);
+        assert_int_equal(find(&f, ZAB_DO_SEND_VOTE), -1);
+        fini(&f);
+    }
 }
 
 /* A change that nobody has committed counts with both configurations in the election. */
@@ -528,6 +591,8 @@ int main(void)
         cmocka_unit_test(test_R4_what_newleader_named_is_in_force_with_uptodate),
         cmocka_unit_test(test_R4_a_change_without_a_txn_is_in_force_with_uptodate),
         cmocka_unit_test(test_R7_another_leader_or_role_is_taken_without_an_election),
+        cmocka_unit_test(test_R7_a_learner_answers_the_change_before_its_clients_go),
+        cmocka_unit_test(test_R7_a_leader_answers_the_change_before_its_clients_go),
         cmocka_unit_test(test_R7_the_next_role_waits_for_the_log),
         cmocka_unit_test(test_R8_a_pending_change_asks_both_for_their_votes),
         cmocka_unit_test(test_R8_a_pending_change_keeps_nobody_from_following),
