@@ -7,6 +7,7 @@
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/tree/listing.h"
 
 /* System calls whose change has lost its answer. */
 
@@ -139,10 +140,8 @@ static void test_create_that_somebody_has_done(void **state)
     assert_int_equal(reply, ETIMEDOUT);
 }
 
-/* The new ACL may be the very reason why it cannot be read back. */
-static void test_acl_that_may_not_be_read_back(void **state)
+static void lose_set_acl(void)
 {
-    (void)state;
     static const char acl[] = "ip:127.0.0.1:w";
     call((struct op){ .kind = OP_SETXATTR,
                       .ino = core_find_path(core, "/f")->ino,
@@ -151,6 +150,24 @@ static void test_acl_that_may_not_be_read_back(void **state)
                       .size = strlen(acl) });
     answer_acl("acl /f", &old);
     answer_rc("set acl /f", ZCONNECTIONLOSS);
+}
+
+/* The new ACL may be the very reason why it cannot be read back. */
+static void test_acl_that_may_not_be_read_back(void **state)
+{
+    (void)state;
+    lose_set_acl();
+    answer_rc("acl /f", ZNOAUTH);
+    assert_int_equal(reply, EIO);
+}
+
+/* The second setACL may be refused because the first has come late. */
+static void test_acl_that_is_refused_and_may_not_be_read_back(void **state)
+{
+    (void)state;
+    lose_set_acl();
+    answer_acl("acl /f", &old);
+    answer_rc("set acl /f", ZBADVERSION);
     answer_rc("acl /f", ZNOAUTH);
     assert_int_equal(reply, EIO);
 }
@@ -518,6 +535,62 @@ static void test_copy_that_was_made(void **state)
     finish_away();
 }
 
+/* ---- another host has made a new f by the time at which the answer is missed ------------------------------------------- */
+
+static void list_f(void)
+{
+    struct inode *root = core->cache.table.root;
+    root->listing = listing_new((const char *[]){ "f" }, 1);
+}
+
+/* No watch is left to tell of it. */
+static void expect_new_f_to_be_listed(void)
+{
+    while (next_question()) {
+        char text[128];
+        snprintf(text, sizeof(text), "%s", text_of(next_question()));
+        answer(text, &(struct zkc_result){ .rc = ZOK,
+                                           .stat = &anew,
+                                           .value = "new",
+                                           .value_len = 3,
+                                           .names = &(struct String_vector){ 0 },
+                                           .acl = &ZOO_OPEN_ACL_UNSAFE });
+    }
+    assert_int_equal(reply, 0);
+    assert_true(is_there("/f"));
+    assert_int_equal(core_find_path(core, "/f")->stat.czxid, anew.czxid);
+    assert_true(listing_has(core->cache.table.root->listing, "f"));
+}
+
+static void test_name_that_is_taken_behind_a_delete(void **state)
+{
+    (void)state;
+    list_f();
+    start_delete();
+    answer_stat("stat /f", &anew);
+    expect_new_f_to_be_listed();
+}
+
+static void test_name_that_is_taken_behind_a_rename(void **state)
+{
+    (void)state;
+    list_f();
+    start_rename();
+    answer_data("data /f", &anew, "new");
+    answer_data("data /g", &anew, "old");
+    expect_new_f_to_be_listed();
+}
+
+static void test_name_that_is_taken_behind_a_rename_that_was_put_off(void **state)
+{
+    (void)state;
+    list_f();
+    start_away();
+    core->cache.table.root->cover = (struct cover){ COVER_BOTH, COVER_ARMED };
+    answer_stat("stat /f", &anew);
+    expect_new_f_to_be_listed();
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -532,6 +605,7 @@ int main(void)
         TEST(test_mkdir_that_somebody_has_done),
         TEST(test_create_that_somebody_has_done),
         TEST(test_acl_that_may_not_be_read_back),
+        TEST(test_acl_that_is_refused_and_may_not_be_read_back),
         TEST(test_kind_that_may_not_be_read_back),
         TEST(test_ephemeral_whose_remains_are_in_the_way),
         TEST(test_ephemeral_whose_remains_stay),
@@ -551,6 +625,9 @@ int main(void)
         TEST(test_rename_of_which_nobody_knows),
         TEST(test_copy_of_what_another_host_deletes),
         TEST(test_copy_that_was_made),
+        TEST(test_name_that_is_taken_behind_a_delete),
+        TEST(test_name_that_is_taken_behind_a_rename),
+        TEST(test_name_that_is_taken_behind_a_rename_that_was_put_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -87,9 +87,14 @@ bool lost_is_unknown(int rc)
     return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT;
 }
 
-int lost_unsettled(int rc)
+void lost_note(struct lost_change *c, int rc)
 {
-    return lost_is_unknown(rc) ? rc : ZCONNECTIONLOSS;
+    c->was_lost = c->was_lost || lost_is_unknown(rc);
+}
+
+int lost_failure(const struct lost_change *c, int rc)
+{
+    return c->was_lost && !lost_is_unknown(rc) ? ZCONNECTIONLOSS : rc;
 }
 
 bool lost_looks_again(int rc)
@@ -108,6 +113,7 @@ bool lost_is_open(const struct lost_change *c, int rc)
 int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len)
 {
     bool was_looking = c->is_looking;
+    lost_note(c, rc);
     c->is_looking = !was_looking && lost_is_open(c, rc);
     return was_looking ? lost_settle(c, rc, stat, bytes, len) : c->is_looking ? LOST_LOOK : rc;
 }

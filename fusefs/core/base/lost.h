@@ -33,6 +33,7 @@ struct lost_change {
     const void *bytes; /* create, set; not owned */
     int len;           /* of them; -1: null data */
     int resent;        /* how often it was sent again */
+    bool was_lost;     /* one of its sendings has had no answer */
     bool is_looking;   /* lost_step's: the next answer is what was read of its znode */
 };
 
@@ -62,9 +63,12 @@ bool lost_is_open(const struct lost_change *c, int rc);
 /* Whether there was no answer, so that it is open if anything was done. */
 bool lost_is_unknown(int rc);
 
-/* Returns the outcome of a change whose answer was lost, and which could not be settled because of rc. A refusal would tell its
- * caller that nothing was done. */
-int lost_unsettled(int rc);
+/* Takes in the answer to a sending of the change. For who settles it in a way of his own; lost_step does this itself. */
+void lost_note(struct lost_change *c, int rc);
+
+/* Returns the outcome of a change that cannot go on because of rc. Once an answer was lost that is no refusal, which would tell
+ * its caller that nothing was done. */
+int lost_failure(const struct lost_change *c, int rc);
 
 /* Whether this answer leads back to the look, for a change that looks first and is then made only to the version that
  * was seen. The look shows what is still to be done. */

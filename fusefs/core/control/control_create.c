@@ -29,7 +29,6 @@ struct creation {
     char *name;          /* owned; as it was given */
     char *path;          /* owned; in dir */
     struct lost_change change;
-    bool was_lost; /* a create has had no answer */
 };
 
 bool control_is_sequential(enum inode_kind kind)
@@ -120,10 +119,8 @@ static void create_again(void *arg, int rc)
     struct creation *c = arg;
     if (rc == ZOK && c->change.resent++ < LOST_RESEND_MAX) {
         create_send(c);
-    } else if (rc == ZOK) {
-        create_end(c, ZCONNECTIONLOSS);
     } else {
-        create_end(c, c->was_lost ? lost_unsettled(rc) : rc);
+        create_end(c, rc == ZOK ? ZCONNECTIONLOSS : lost_failure(&c->change, rc));
     }
 }
 
@@ -169,7 +166,7 @@ static void on_created(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;
     bool may_make_way = result->rc == ZNODEEXISTS && is_ephemeral(c->kind);
-    c->was_lost = c->was_lost || lost_is_unknown(result->rc);
+    lost_note(&c->change, result->rc);
     if (lost_is_open(&c->change, result->rc) || may_make_way) {
         settle(c);
     } else if (result->rc != ZOK) {

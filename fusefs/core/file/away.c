@@ -271,10 +271,6 @@ static void on_source_read(void *arg, const struct zkc_result *result)
     struct away *a = arg;
     int rc = lost_settle(&a->source, result->rc, result->stat, NULL, -1);
     if (rc == ZOK) {
-        struct inode *dir = find_dir(a);
-        if (dir && result->rc == ZOK) {
-            refetch_successor(a->core, dir, name_base(a->path));
-        }
         on_done(a, false);
     } else if (rc == LOST_AGAIN) {
         send_multi(a);

@@ -52,7 +52,7 @@ struct birth {
     bool is_strange;       /* the znode's Stat or ACL is not known */
     bool sets;             /* somebody else has made a znode of the name */
     bool owes_acl;         /* acl is yet to be set, since no create has had it */
-    bool was_lost;         /* a request has had no answer */
+    struct lost_change change;
     int tries;
     struct list waiters; /* see awaited.h */
 };
@@ -257,8 +257,7 @@ static void on_found(void *arg, const struct zkc_result *result)
         b->sets = is_file;
         birth_send(b);
     } else {
-        int refusal = result->rc == ZOK ? ZNODEEXISTS : result->rc;
-        birth_end(b, b->was_lost ? lost_unsettled(refusal) : refusal, NULL);
+        birth_end(b, lost_failure(&b->change, result->rc == ZOK ? ZNODEEXISTS : result->rc), NULL);
     }
 }
 
@@ -266,7 +265,7 @@ static void on_answer(void *arg, const struct zkc_result *result)
 {
     struct birth *b = arg;
     int rc = result->rc;
-    b->was_lost = b->was_lost || lost_is_unknown(rc);
+    lost_note(&b->change, rc);
     if (rc == ZOK || ++b->tries >= TRIES_MAX) {
         birth_end(b, rc, result->stat);
     } else if (rc == ZCONNECTIONLOSS || rc == ZNODEEXISTS) {

@@ -25,7 +25,7 @@ struct acl_write {
     struct ACL_vector acl;
     int32_t aversion; /* of the ACL that is replaced */
     bool announces;
-    bool is_lost; /* the last setACL has had no answer */
+    struct lost_change change;
     int tries;
     struct request *asker;
     void (*done)(void *arg, int err);
@@ -52,7 +52,7 @@ static void on_acl_set(void *arg, const struct zkc_result *result)
 {
     struct acl_write *w = arg;
     bool is_open = lost_looks_again(result->rc);
-    w->is_lost = lost_is_unknown(result->rc);
+    lost_note(&w->change, result->rc);
     if (is_open && ++w->tries < TRIES_MAX) {
         ask_get_acl(w->core, w->path, 0, on_acl_read, w);
     } else if (result->rc != ZOK) {
@@ -69,8 +69,8 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
 {
     struct acl_write *w = arg;
     fetch_learn_acl(w->core, w->inode, result);
-    if (w->is_lost && result->rc != ZOK && result->rc != ZNONODE) {
-        acl_write_end(w, errno_from_zk(lost_unsettled(result->rc)));
+    if (result->rc != ZOK && result->rc != ZNONODE) {
+        acl_write_end(w, errno_from_zk(lost_failure(&w->change, result->rc)));
     } else if (result->rc != ZOK || !result->acl || !result->stat) {
         acl_write_end(w, errno_of_inode(result->rc));
     } else if (acl_is_equal(result->acl, &w->acl)) {

@@ -23,7 +23,7 @@ struct turn {
     char *path;          /* owned */
     int64_t czxid;       /* of the life that is meant; 0: not known yet */
     enum inode_kind kind;
-    bool is_lost; /* the last setData has had no answer */
+    struct lost_change change;
     int tries;
 };
 
@@ -53,7 +53,7 @@ static void on_set(void *arg, const struct zkc_result *result)
     struct turn *t = arg;
     struct core *core = t->r.core;
     bool is_open = lost_looks_again(result->rc);
-    t->is_lost = lost_is_unknown(result->rc);
+    lost_note(&t->change, result->rc);
     if (is_open && ++t->tries < TRIES_MAX) {
         fetch_value(core, t->inode, on_read, t);
         return;
@@ -72,10 +72,9 @@ static void on_read(void *arg, int rc)
     struct turn *t = arg;
     struct core *core = t->r.core;
     struct inode *live = rc == ZOK ? find_live(t) : NULL;
-    if (t->is_lost && rc != ZOK && rc != ZNONODE) {
-        turn_end(t, errno_from_zk(lost_unsettled(rc)));
-    } else if (!live) {
-        turn_end(t, rc == ZOK ? ESTALE : errno_of_inode(rc));
+    if (!live) {
+        bool is_gone = rc == ZOK || rc == ZNONODE;
+        turn_end(t, is_gone ? ESTALE : errno_from_zk(lost_failure(&t->change, rc)));
     } else if (live->kind == t->kind) {
         turn_end(t, 0);
     } else if (!live->parent) {

@@ -36,7 +36,6 @@ struct make {
     struct lost_change change; /* LOST_CLAIM: it must not be there yet */
     bool opens;
     bool is_new;   /* we made it */
-    bool was_lost; /* the answer to a create */
     bool was_away; /* renamed away a moment ago: its znode gets the new bytes, see away.h */
     struct fuse_file_info fi;
 };
@@ -106,7 +105,8 @@ static void on_known(void *arg, int rc)
         struct fuse_entry_param e;
         attr_fill_entry(core, node, &e);
         /* If it is as we would have made it, a read that came first has queued a notice of our own doing. */
-        node->made_here = m->was_lost && node->stat.version == 0 && node->stat.dataLength == 0;
+        node->made_here =
+            m->change.was_lost && node->stat.version == 0 && node->stat.dataLength == 0;
         if (m->is_new && m->change.kind == LOST_CLAIM) {
             lockers_note(&core->lockers, m->r.thread);
         }
@@ -164,7 +164,6 @@ static void on_made(void *arg, const struct zkc_result *result)
     struct make *m = arg;
     int rc = lost_step(&m->change, result->rc, result->stat, NULL, -1);
     if (rc == LOST_LOOK) {
-        m->was_lost = true;
         ask_exists(m->r.core, m->path, 0, on_made, m);
     } else if (rc == LOST_AGAIN) {
         make_send(m);

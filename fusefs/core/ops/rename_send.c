@@ -139,12 +139,12 @@ static void rename_apply(struct rename *n)
             scratch_end(&core->cache.table, n->from);
         }
         orphan_keep(core, n->to, n->to_value);
-        char *name = xstrdup(inode_name(n->from));
+        char *taken = n->has_successor ? xstrdup(inode_name(n->from)) : NULL;
         cache_renamed(&core->cache, n->from, n->to_dir, n->to_name);
-        if (n->has_successor) {
-            refetch_successor(core, n->from_dir, name);
+        if (taken) {
+            refetch_successor(core, n->from_dir, taken);
+            free(taken);
         }
-        free(name);
     }
     for (size_t i = 0; n->is_dir && i < rn->count; i++) {
         forget_below(core, rn, rn->moved[i].inode);
