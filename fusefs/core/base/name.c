@@ -59,8 +59,14 @@ int name_check(const char *name)
 
 char *name_join(const char *dir, const char *name)
 {
-    bool is_root = strcmp(dir, "/") == 0;
-    return xasprintf("%s/%s", is_root ? "" : dir, name);
+    /* Without printf, which would take a fourteenth of the daemon's time for a large listing. */
+    size_t dir_len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
+    size_t name_size = strlen(name) + 1;
+    char *path = xmalloc(dir_len + 1 + name_size);
+    char *slash = mempcpy(path, dir, dir_len);
+    *slash = '/';
+    memcpy(slash + 1, name, name_size);
+    return path;
 }
 
 const char *name_base(const char *path)
