@@ -121,6 +121,8 @@ static const struct option_row rows[] = {
           "an entry of the ACL that new znodes get, may be given\n"
           "again (world:anyone:cdrwa); auth::cdrwa stands for the\n"
           "identities of auth_file"),
+    FLAG("direct_io", direct_io, "read all files past the kernel's page cache: slower,\n"
+         "but exact in the very moment of a change, too"),
     FLAG("strict", strict, "refuse chmod, chown and explicit times (EPERM), which\n"
          "cannot be stored"),
     FLAG("allow_other", allow_other, "let other users enter the mount, as far as the mode\n"

@@ -429,6 +429,40 @@ def test_readers_at_two_versions_read_in_turn(mount, zk):
         os.close(file)
 
 
+def test_direct_io_leaves_no_moment_in_which_versions_mix(new_mount, zk):
+    """Readers who keep the file open and read it in pieces, beside writers here and elsewhere, and values of many sizes."""
+    values = [bytes([ord("a") + number]) * (30_000 - 2_900 * number) for number in range(10)]
+    zk.create("/f", values[0])
+    mount = new_mount(options=["direct_io"])
+    with open(mount / "f", "rb") as file, pytest.raises(OSError) as refusal:
+        mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED, mmap.PROT_READ)
+    assert refusal.value.errno == errno.ENODEV
+    stop = threading.Event()
+
+    def read_passes():
+        seen = set()
+        with open(mount / "f", "rb", buffering=0) as file:
+            while not stop.is_set():
+                file.seek(0)
+                seen.add(b"".join(iter(lambda: file.read(5_000), b"")))
+        return seen
+
+    with ThreadPoolExecutor() as pool:
+        readers = [pool.submit(read_passes) for _ in range(3)]
+        try:
+            for number in range(1, 100):
+                value = values[number % len(values)]
+                if number % 3:
+                    zk.set("/f", value)
+                else:
+                    mount.write("f", value)
+                wait_for("it is here", lambda v=value: mount.read("f") == v)
+        finally:
+            stop.set()
+    seen = set().union(*(reader.result() for reader in readers))
+    assert len(seen) > 1 and seen <= set(values), [(v[:1], v[-1:], len(v)) for v in seen]
+
+
 SHELL_LOOP = """
 while read -r line; do
     echo "$line"

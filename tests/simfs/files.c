@@ -200,6 +200,12 @@ static struct look look_now(struct view *v, int file)
                           .readings = d->readings.done };
 }
 
+/* Whether readers on this machine share the kernel's pages. Without them the moment of a change excuses nothing. */
+static bool has_pages(void)
+{
+    return !process_current()->machine->fs->options.direct_io;
+}
+
 /* The same for who has the file open since long: he may get the old version once more in the moment of a change, even if he has
  * had the new one (docs/mount-internals.md). */
 static struct look look_again(const struct look *before)
@@ -207,7 +213,7 @@ static struct look look_again(const struct look *before)
     struct view *v = before->view;
     int file = before->file;
     const struct deeds *d = &deeds[machine_index()][file];
-    bool is_now = timeline_now_us() - d->closed_us < MOMENT_US;
+    bool is_now = has_pages() && timeline_now_us() - d->closed_us < MOMENT_US;
     size_t closed = is_now ? d->closed_before : d->closed;
     struct look look = look_now(v, file);
     look.floor = closed > v->seen[file] ? closed : v->seen[file];
@@ -253,7 +259,7 @@ static bool is_moment(int file)
     for (size_t i = e->count; i > 0 && i + RECENT_MOMENTS > e->count; i--) {
         is_long = is_long || e->moments[i - 1].len > PAGE_BYTES;
     }
-    return timeline_now_us() - since_us < (is_long ? LONG_PASS_US : MOMENT_US);
+    return has_pages() && timeline_now_us() - since_us < (is_long ? LONG_PASS_US : MOMENT_US);
 }
 
 /* What docs/mount-internals.md says of the moment of a change: a read can end too early, or in zero bytes, and one in several

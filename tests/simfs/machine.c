@@ -39,6 +39,7 @@ static void daemon_main(void *arg)
     options.session_timeout_ms = SESSION_MS;
     /* Where it is not needed it would hide what else goes wrong. */
     options.recheck_time_ms = ensemble_is_discreet() ? 500 : 0;
+    options.direct_io = chance_one_in(8);
     options.tree_watch = chance_one_in(2) ? 2 : 0;
     options.child_watches = ensemble_is_discreet() ? 2 : options.child_watches;
     snprintf(device, sizeof(device), "/dev/fd/%d", device_fd(m));

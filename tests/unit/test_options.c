@@ -127,7 +127,7 @@ static void test_values_arrive(void **state)
     char *error;
     int err = parse(&o,
                     "session_timeout=2.5,timeout=1500ms,offline=error,ro,ro_ok,strict,uid=7,gid=8,"
-                    "umask=077,max_data=2048,child_watches=0,control=off,control_name=.ctl",
+                    "umask=077,max_data=2048,child_watches=0,control=off,control_name=.ctl,direct_io",
                     &error);
     assert_int_equal(err, 0);
     assert_int_equal(o.session_timeout_ms, 2500);
@@ -136,6 +136,7 @@ static void test_values_arrive(void **state)
     assert_true(o.ro);
     assert_true(o.ro_ok);
     assert_true(o.strict);
+    assert_true(o.direct_io);
     assert_int_equal(o.uid, 7);
     assert_int_equal(o.gid, 8);
     assert_int_equal(o.umask, 077);

@@ -300,7 +300,7 @@ void handle_open_reader(struct handle *h, struct fuse_file_info *fi)
     note_reader(inode, h->opener, now_ms);
     h->value = value_ref(h->node->value);
     cache_touch_value(&h->core->cache, h->node);
-    h->is_cached = may_cache(inode, now_ms);
+    h->is_cached = !h->core->options->direct_io && may_cache(inode, now_ms);
     fi->direct_io = !h->is_cached; /* sendfile and private mappings use pages all the same */
     fi->keep_cache = inode->page_mzxid == h->value->mzxid && inode->page_drops == 0;
     fi->noflush = 1;
