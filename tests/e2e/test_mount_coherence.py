@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a reader sees while others write: one version, the current one, by whatever way he reads; and
 nothing is kept that no watch covers."""
+import contextlib
 import errno
+import itertools
 import mmap
 import os
 import threading
@@ -539,6 +541,46 @@ def test_open_file_that_is_deleted_is_read_to_its_end(mount, zk):
         zk.delete("/f")
         wait_for("it has gone", lambda: not (mount / "f").exists())
         assert len(file.readall()) == 199_000
+
+
+def has_value(path, value):
+    with contextlib.suppress(FileNotFoundError):
+        return path.read_bytes() == value
+    return False
+
+
+ENDS = {
+    "deleted": lambda path: path.unlink(),
+    "renamed": lambda path: path.rename(path.with_suffix(".1")),
+    "replaced": lambda path: path.with_suffix(".other").rename(path),
+}
+
+
+@pytest.mark.parametrize("options", [[], ["direct_io"]], ids=["cached", "direct"])
+@pytest.mark.parametrize("end", ENDS)
+def test_open_file_that_loses_its_name_has_its_last_version(new_mount, zk, options, end):
+    """As tail has it when a log is written and rotated between two of its looks, on this host or another."""
+    first = b"old 1\n"
+    here, there = new_mount("here", options=options), new_mount("there")
+    cases = itertools.product([b"new\n", first + b"old 2\n", b"a longer one\n"], (here, there), (here, there))
+    for number, (last, writer, rotator) in enumerate(cases):
+        name = f"log{number}"
+        zk.create(f"/{name}.other", b"other")
+        zk.create(f"/{name}", first)
+        here.shows(name)
+        there.shows(name)
+        with open(here / name, "rb", buffering=0) as file:
+            assert file.read(len(first)) == first
+            writer.write(name, last)
+            wait_for("both have it", lambda n=name, v=last: here.read(n) == there.read(n) == v)
+            ENDS[end](rotator / name)
+            wait_for("the name is lost", lambda n=name, v=last: not has_value(here / n, v))
+            if end == "replaced" and rotator is there:  # the znode stays, and is set
+                last = b"other"
+            if last.startswith(first):
+                assert (os.fstat(file.fileno()).st_size, first + file.read(100)) == (len(last), last), name
+            file.seek(0)
+            assert (os.fstat(file.fileno()).st_size, file.read(100)) == (len(last), last), name
 
 
 def test_file_can_be_mapped_as_soon_as_it_has_changed(new_mount, zk):

@@ -347,14 +347,19 @@ void file_read_again_and_again(struct view *v, int file)
     struct deeds *d = &deeds[machine_index()][file];
     int removed = d->removals.done;
     struct look look = look_now(v, file);
+    struct view unknowing = *v;
     d->readings.begun++;
     int fd = call_open(file_paths[file], O_RDONLY);
     bool goes_on = fd >= 0;
     for (int pass = 0; pass < 10 && goes_on; pass++) {
         goes_on = read_pass(&look, fd) == 0;
         fiber_pause(chance_below(3000));
-        goes_on = goes_on && is_same_file(v, file) && removed == d->removals.begun;
+        goes_on = goes_on && removed == d->removals.begun;
         look = look_again(&look);
+        if (!is_same_file(v, file)) { /* it may be any version now, but it is one */
+            look.view = &unknowing;
+            look.floor = 0;
+        }
         call_rewind(fd);
     }
     if (fd >= 0) {

@@ -194,6 +194,25 @@ static void grow_old(struct handle *h)
     h->opened_us -= 1000000;
 }
 
+/* The size of the last version is known, and its bytes are not. */
+static void test_reader_of_a_file_that_is_gone_keeps_the_only_bytes_that_there_are(void **state)
+{
+    (void)state;
+    static const struct Stat last = { .czxid = 1, .pzxid = 1, .mzxid = 2, .dataLength = 100 };
+    struct fuse_file_info fi;
+    struct handle *h = open_reader(&fi, NOW_MS);
+    cache_learn_stat(&core->cache, file, &last, NOW_MS);
+    cache_learn_gone(&core->cache, file);
+    grow_old(h);
+    assert_true(handle_keeps_version(h, 3, LATE_MS));
+    assert_true(handle_look(h, 0));
+    assert_false(handle_start_over(h));
+    assert_true(handle_has_own_size(h));
+    assert_int_equal(handle_size(h), 3);
+    assert_reads(h, 0, "abc");
+    handle_release(h);
+}
+
 /* The kernel has heard of the change while it waited for the answer by which it was to start over, and reads old pages. */
 static void
 test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version(void **state)
@@ -457,6 +476,7 @@ int main(void)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
     const struct CMUnitTest tests[] = {
         TEST(test_quiet_file_is_read_through_the_page_cache),
+        TEST(test_reader_of_a_file_that_is_gone_keeps_the_only_bytes_that_there_are),
         TEST(test_pages_are_used_once_the_kernel_has_been_told),
         TEST(test_size_is_kept_for_who_is_in_the_middle_of_an_old_version),
         TEST(test_changing_file_is_read_directly),

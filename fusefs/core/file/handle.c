@@ -213,11 +213,16 @@ static bool is_gone(const struct inode *node)
     return node->dead && !scratch_is(node);
 }
 
+/* Whether there is no version for h to move on to: the znode is gone, and its last bytes are not kept. */
+static bool is_stranded(const struct handle *h)
+{
+    return is_gone(h->node) && !h->node->value;
+}
+
 bool handle_is_old(const struct handle *h)
 {
     bool is_bound = !h->is_append && (h->is_dirty || h->committing);
-    return h->value && !h->is_text && !is_bound && !is_gone(h->node) &&
-           h->value->mzxid != h->node->stat.mzxid;
+    return h->value && !h->is_text && !is_bound && h->value->mzxid != h->node->stat.mzxid;
 }
 
 bool handle_start_over(struct handle *h)
@@ -226,7 +231,7 @@ bool handle_start_over(struct handle *h)
         return false;
     }
     drop_committed(h);
-    if (!handle_is_old(h)) {
+    if (!handle_is_old(h) || is_stranded(h)) {
         return false;
     }
     take_present(h);
@@ -355,7 +360,8 @@ bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
     const struct value *now = h->node->value;
     bool has_more = !h->is_cached && now && h->value && value_is_prefix(h->value, now);
-    return handle_is_old(h) && (has_more || PLANTED(PASS) || !goes_on(h, offset, now_ms));
+    return handle_is_old(h) && !is_stranded(h) &&
+           (has_more || PLANTED(PASS) || !goes_on(h, offset, now_ms));
 }
 
 /* The file has bytes of its own by now, which all handles share (orphan.h). */
@@ -371,9 +377,9 @@ static void forget(struct handle *h)
     h->is_at_end = false;
 }
 
-void handle_share(struct handle *h, int64_t now_ms)
+void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
 {
-    if (!handle_is_old(h) || !goes_on(h, 1, now_ms)) {
+    if (!handle_is_old(h) || value_is_prefix(h->value, whole) || !goes_on(h, 1, now_ms)) {
         forget(h);
     }
 }
@@ -449,7 +455,7 @@ bool handle_keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
     struct pass pass = h->pass;
     pass.has_read = pass.has_read || offset > 0;
     pass.is_outdated = pass.is_outdated || (h->is_cached && !is_unread(h));
-    return pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
+    return is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
 }
 
 /* Keeps the version for handle_recall, unless the kernel has pages of the present one, and need not read any. */
@@ -467,7 +473,7 @@ static void leave(struct handle *h)
 bool handle_look(struct handle *h, off_t offset)
 {
     bool goes_on = offset > 0 && !h->pass.is_over;
-    if (offset == 0 && is_unread(h)) {
+    if (is_stranded(h) || (offset == 0 && is_unread(h))) {
         return true;
     }
     if (goes_on) {
@@ -689,9 +695,7 @@ void handle_undo_write(struct handle *h, size_t len)
 bool handle_has_own_size(const struct handle *h)
 {
     bool has_changed = h->is_dirty || (h->has_data && !h->is_append);
-    bool is_last =
-        is_gone(h->node) && h->value && !h->is_text; /* what it has is all that he will get */
-    return handle_is_old(h) || is_last || (has_changed && !handle_find(h->inode, handle_is_cached));
+    return handle_is_old(h) || (has_changed && !handle_find(h->inode, handle_is_cached));
 }
 
 size_t handle_size(const struct handle *h)

@@ -238,9 +238,9 @@ bool handle_may_be_recalled(const struct handle *h);
 /* Moves a reader, or a writer that has nothing to be committed, to the current version. True: the kernel's pages are of another
  * one. */
 bool handle_start_over(struct handle *h);
-/* Has h share the bytes of a file that lives in memory from now on (orphan.h). Who is in the middle of an older version ends that
- * first. */
-void handle_share(struct handle *h, int64_t now_ms);
+/* Has h share whole, the bytes of a file that lives in memory from now on (orphan.h). Who is in the middle of an older version
+ * ends that first, unless whole only continues it. */
+void handle_share(struct handle *h, const struct value *whole, int64_t now_ms);
 
 /* ---- writing ----------------------------------------------------------------------------------------------------------- */
 

@@ -68,7 +68,7 @@ void orphan_keep(struct core *core, struct inode *inode, struct value *last)
         inode_set_stat(&core->cache.table, inode, &stat);
         inode->number = number; /* by which those know it who have it open */
         list_for_each (l, &inode->handles) {
-            handle_share(list_entry(l, struct handle, link), core->now.ms);
+            handle_share(list_entry(l, struct handle, link), whole, core->now.ms);
         }
     }
     value_unref(whole);
