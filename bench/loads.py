@@ -5,7 +5,7 @@ import socket
 import statistics
 import subprocess
 
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.waiting import wait_for
 from programs import run, say
 

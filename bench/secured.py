@@ -8,8 +8,9 @@ from typing import Any
 from harness.bench import ZKCLI, Bench
 from harness.certificates import Authority
 from harness.mounts import Mount
+from harness.ports import free_port
 from harness.sasl import DIGEST, PROVIDER, section
-from harness.servers import Server, free_port
+from harness.servers import Server
 from programs import create_children, run, say
 
 ROUNDS = 3

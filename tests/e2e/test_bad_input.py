@@ -11,7 +11,7 @@ from harness import rawzk as z
 from harness.admin import HttpPort
 from harness.certificates import Authority
 from harness.learner import NUMBERS
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.waiting import allowed, wait_for
 
 MB = 1 << 20

@@ -10,7 +10,7 @@ import socket
 import pytest
 from harness import rawzk as z
 from harness.bench import ZKCLI
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.terminal import CTRL_C, CTRL_D, TAB, Terminal
 from harness.waiting import wait_for
 from kazoo.security import make_acl

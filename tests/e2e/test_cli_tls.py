@@ -6,7 +6,8 @@ import pytest
 
 from harness.bench import ZKCLI
 from harness.certificates import Authority
-from harness.servers import APACHE_CLASSPATH, QUICK_JVM, free_port
+from harness.ports import free_port
+from harness.servers import APACHE_CLASSPATH, QUICK_JVM
 from harness.terminal import Terminal
 
 OK, MISUSED, NO_SERVER = 0, 2, 3

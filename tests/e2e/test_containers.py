@@ -9,7 +9,7 @@ import pytest
 
 from harness.bench import BIN, REPO, ZKCLI
 from harness.machines import Machines
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.waiting import wait_for
 
 ENTRYPOINT = REPO / "containers/zkserver-entrypoint"

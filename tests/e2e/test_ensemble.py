@@ -16,7 +16,7 @@ from kazoo.exceptions import NodeExistsError
 from harness import rawzk
 from harness.bench import ZKSERVER
 from harness.ensemble import Writer, log_bytes
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.txnlog import read_changes
 from harness.waiting import holds_for, wait_for
 

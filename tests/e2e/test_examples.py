@@ -3,7 +3,7 @@
 import pytest
 
 from harness.bench import BIN, REPO
-from harness.servers import free_ports
+from harness.ports import free_ports
 
 ON_ANY_SERVER = [
     "barrier",

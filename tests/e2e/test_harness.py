@@ -23,6 +23,17 @@ def spoilt(scratch):
     shutil.rmtree(bench.folder)
 
 
+def test_processes_are_given_different_ports():
+    """Nobody listens on them yet, as when a server is still starting."""
+    take = "from harness.ports import free_port; print(*(free_port() for _ in range(100)))"
+    takers = [
+        subprocess.Popen([sys.executable, "-c", take], cwd=Path(__file__).parent, stdout=subprocess.PIPE)
+        for _ in range(8)
+    ]
+    ports = [port for taker in takers for port in taker.communicate()[0].split()]
+    assert len(set(ports)) == len(ports) == 800
+
+
 def test_clean_bench_has_no_complaints(spoilt):
     spoilt.spawn(["true"], "true").wait()
     assert spoilt.close() == []

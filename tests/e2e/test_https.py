@@ -7,7 +7,8 @@ from urllib.error import URLError
 import pytest
 from harness.admin import AdminPort, MetricsPort
 from harness.certificates import Authority
-from harness.servers import SUPER, free_port
+from harness.ports import free_port
+from harness.servers import SUPER
 from harness.waiting import wait_for
 from kazoo.security import make_acl, make_digest_acl
 

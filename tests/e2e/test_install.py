@@ -11,7 +11,7 @@ import pytest
 
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.namespaces import AS_NOBODY
-from harness.servers import free_port
+from harness.ports import free_port
 
 
 def make(*words):

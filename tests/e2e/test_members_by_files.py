@@ -11,8 +11,9 @@ import pytest
 from harness import workload as w
 from harness.ensemble import Writer
 from harness.members import Filed, everybody_has
+from harness.ports import free_port
 from harness.scene import check, make_registers
-from harness.servers import LOOPBACK, free_port
+from harness.servers import LOOPBACK
 from harness.waiting import wait_for
 
 OURS, APACHE = "zkserver", "apache"

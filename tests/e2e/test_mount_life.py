@@ -14,7 +14,7 @@ import pytest
 from harness import rawzk as z
 from harness.bench import BIN, REPO, ZKFS, mount_table
 from harness.mounts import Mount
-from harness.servers import free_ports
+from harness.ports import free_ports
 from harness.waiting import allowed, wait_for
 
 

@@ -11,8 +11,9 @@ import pytest
 from harness.bench import ZKFS
 from harness.curator import Curator, compile_curator
 from harness.mounts import Mount
+from harness.ports import free_port
 from harness.sasl import DIGEST, PASSWORDS, PROVIDER, kazoo, keytab_section, section, server_of
-from harness.servers import QUICK_JVM, free_port
+from harness.servers import QUICK_JVM
 from harness.tap import Tap
 from harness.waiting import wait_for
 from kazoo.security import make_acl

@@ -15,7 +15,8 @@ from harness.admin import AdminPort
 from harness.bench import BROKEN_LINE, ZKCLI, ZKFS
 from harness.certificates import Authority
 from harness.mounts import Mount
-from harness.servers import SUPER, free_port
+from harness.ports import free_port
+from harness.servers import SUPER
 from harness.waiting import wait_for
 
 

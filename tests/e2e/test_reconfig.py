@@ -23,8 +23,9 @@ from harness.apaches_shell import zkcli
 from harness.bench import ZKCLI
 from harness.ensemble import TICK, Ensemble, Writer
 from harness.members import CONFIG, Changing, everybody_has, join, leave, members, replace
+from harness.ports import free_port
 from harness.scene import check, make_registers
-from harness.servers import LOOPBACK, SUPER, Server, free_port
+from harness.servers import LOOPBACK, SUPER, Server
 from harness.waiting import allowed, wait_for
 
 OURS, APACHE = "zkserver", "apache"

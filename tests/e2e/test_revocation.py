@@ -6,8 +6,8 @@ import ssl
 import pytest
 from harness.bench import ZKCLI
 from harness.certificates import Authority
+from harness.ports import free_port
 from harness.revocation import LIST, STATUS, TellingAuthority
-from harness.servers import free_port
 from harness.waiting import wait_for
 
 

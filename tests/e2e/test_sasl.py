@@ -5,8 +5,8 @@ from urllib.request import urlopen
 
 import pytest
 from harness import rawzk as z
+from harness.ports import free_port
 from harness.sasl import DIGEST, Login, is_refused, java_shell, kazoo, section, server_of
-from harness.servers import free_port
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl
 

@@ -11,7 +11,8 @@ import pytest
 from harness import rawzk as z
 from harness.admin import MONITORED
 from harness.bench import ZKSERVER
-from harness.servers import QUICK_JVM, SUPER_DIGEST, free_port
+from harness.ports import free_port
+from harness.servers import QUICK_JVM, SUPER_DIGEST
 from harness.waiting import allowed, wait_for
 
 ZKSERVER_SH = "/usr/share/zookeeper/bin/zkServer.sh"

@@ -7,7 +7,8 @@ import struct
 import pytest
 from harness.bench import ZKSERVER
 from harness.members import Changing, join
-from harness.servers import APACHE_CLASSPATH, QUICK_JVM, free_port
+from harness.ports import free_port
+from harness.servers import APACHE_CLASSPATH, QUICK_JVM
 from harness.waiting import wait_for
 from kazoo.exceptions import InvalidACLError, NoAuthError
 from kazoo.security import make_acl, make_digest_acl

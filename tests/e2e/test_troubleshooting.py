@@ -7,7 +7,7 @@ import re
 import pytest
 
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
-from harness.servers import free_port
+from harness.ports import free_port
 
 PAGE = "docs/troubleshooting.md"
 IN_A_MOUNT = "A program fails in a mount"

@@ -22,8 +22,9 @@ from harness.bench import ZKSERVER, Bench
 from harness.certificates import Authority
 from harness.members import Filed, everybody_has
 from harness.mounts import Mount
+from harness.ports import free_port
 from harness.scene import EXPECTED_LOG, check, make_registers
-from harness.servers import LOOPBACK, free_port
+from harness.servers import LOOPBACK
 from harness.waiting import wait_for
 
 SPARE = 7  # members that there may be in turn

@@ -8,7 +8,7 @@ from collections import namedtuple
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
-from .servers import free_port
+from .ports import free_port
 
 # What monitoring tools read, without the prefix zk_.
 MONITORED = """

@@ -8,7 +8,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 from kazoo.retry import KazooRetry
 
-from .servers import LOOPBACK, Server, free_port
+from .ports import free_port
+from .servers import LOOPBACK, Server
 from .tree import OWN, differences, read_tree
 from .waiting import start_client, wait_for
 

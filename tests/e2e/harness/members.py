@@ -4,7 +4,8 @@ import re
 
 from .bench import ZKSERVER
 from .ensemble import TICK, Ensemble
-from .servers import LOOPBACK, SUPER, Server, free_port
+from .ports import free_port
+from .servers import LOOPBACK, SUPER, Server
 from .waiting import wait_for
 
 CONFIG = "/zookeeper/config"

@@ -4,7 +4,7 @@ refused a second after its end, not five minutes."""
 import re
 import socket
 
-from .servers import free_port
+from .ports import free_port
 from .waiting import wait_for
 
 NAME = "TEST.ZK"

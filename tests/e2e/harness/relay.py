@@ -6,7 +6,7 @@ import threading
 import time
 
 from .namespaces import NAMESPACES, enter
-from .servers import free_port
+from .ports import free_port
 from .waiting import PATIENCE
 
 # What comes from other hosts; the relay is on the server's own.

@@ -2,8 +2,6 @@
 """A standalone ZooKeeper server, Debian's Apache package or our zkserver: same face, same
 zoo.cfg."""
 import os
-import fcntl
-import random
 import re
 import socket
 import subprocess
@@ -15,6 +13,7 @@ from kazoo.exceptions import NoNodeError, NotEmptyError
 
 from . import rawzk
 from .bench import BROKEN_LINE, REPO, ZKSERVER
+from .ports import free_port
 from .waiting import NotComing, start_client, wait_for
 
 KINDS = ("apache", "zkserver")
@@ -58,58 +57,6 @@ DEFAULTS = {
 # Where a server runs: its address, and what to write before a command that shall run there.
 Host = namedtuple("Host", "address prefix")
 LOOPBACK = Host("127.0.0.1", ())
-
-
-_given = set()  # ports: whoever was given one may listen on it only later
-_part = []  # the lock file of this process' part, and the part
-
-# Below the range that outgoing connections come from; a part each for test runs at the same time.
-PARTS = [range(first, first + 4400) for first in range(10001, 32001, 4400)]
-
-
-def own_part():
-    """Ports that no other test run gives away while this process lives, unless there are too many."""
-    for number, ports in enumerate(PARTS):
-        lock = open(f"/tmp/zkfs-e2e-ports.{number}", "w", encoding="ascii")
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except OSError:
-            lock.close()
-            continue
-        return lock, ports
-    return None, range(PARTS[0].start, PARTS[-1].stop)
-
-
-def free_port():
-    """A loopback port that nobody listens on and nobody else was given."""
-    if not _part:
-        _part.extend(own_part())
-    while True:
-        port = random.choice(_part[1])
-        if port in _given:
-            continue
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-            _given.add(port)
-            return port
-
-
-def free_ports(count):
-    """The first of so many free ports in a row."""
-    while True:
-        first = free_port()
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        return first
-
 
 # Apache's server writes snapshots in their places, so that its end may leave a part of one to whoever opens them next.
 CUT_SNAPSHOT = r" WARN +store \S+ is not a whole snapshot \(ends too early\), trying an older"

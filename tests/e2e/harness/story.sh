@@ -29,7 +29,7 @@ soon() {
 
 # Prints a port that nobody listens at.
 free_port() {
-    python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'
+    python3 "$harness/ports.py"
 }
 
 make_tree() {
@@ -45,6 +45,7 @@ make_tree() {
 
 # Debian's programs, whatever else a machine has.
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin${NODE_PATH:+:$NODE_PATH/.bin}
+harness=$(dirname "$(realpath "$0")")
 story=$(realpath "$1")
 cd "$2"
 export THERE=$3

@@ -5,7 +5,7 @@ import urllib.request
 
 import pytest
 
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.waiting import wait_for
 
 CONFIG = """<yandex>

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.bench import REPO, ZKSERVER
-from harness.servers import free_ports
+from harness.ports import free_ports
 
 KAZOO = {
     "caches": "cache barrier counter election",

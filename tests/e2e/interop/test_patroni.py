@@ -7,7 +7,7 @@ from glob import glob
 
 import pytest
 
-from harness.servers import free_port
+from harness.ports import free_port
 from harness.waiting import wait_for
 
 # As a user that may run PostgreSQL.
