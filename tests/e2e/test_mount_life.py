@@ -197,13 +197,14 @@ def test_mount_command(bench, server, zk):
 
 
 def test_lines_of_fstab_are_mounted_once_and_remounted(bench, server, zk):
-    """As those of any other file system; the hosts are written without a port."""
+    """As those of any other file system; a host is written without a port. It is one that nobody can connect to, because
+    port 2181 of this machine may be somebody's ZooKeeper."""
     zk.create("/f", b"value")
     points = [bench.path(name) for name in ("mnt", "private")]
     for point in points:
         point.mkdir()
     fstab = bench.path("fstab")
-    hosts = f"localhost:{server.port},127.0.0.1/"
+    hosts = f"localhost:{server.port},255.255.255.255/"
     fstab.write_text(
         f"{hosts} {points[0]} fuse.zkfs ro,_netdev 0 0\n"
         f"none {points[1]} fuse.zkfs embedded={bench.path('data')} 0 0\n"
