@@ -26,7 +26,7 @@ def fails_with(number, call, *args):
 def folder(server, zk, mount):
     """A directory, and changes() in it: (kind, path) of every transaction."""
     zk.create("/d", None)
-    mount.shows("d")
+    mount.announces("d")
     os.listdir(mount / "d")
     before = zk.get("/d")[1].czxid
     mount.changes = lambda: [(t.kind, t.path) for t in read_changes(server, after=before)]

@@ -28,7 +28,7 @@ class Config:
     def __init__(self, server, zk, mount):
         zk.create("/etc", None)
         zk.create("/etc/app.conf", OLD)
-        mount.shows("etc/app.conf")
+        mount.announces("etc/app.conf")
         self.server, self.zk, self.mount = server, zk, mount
         self.folder = mount / "etc"
         self.before = zk.get("/etc/app.conf")[1]

@@ -15,7 +15,7 @@ def config(zk, mount):
     """A directory with one configuration file."""
     zk.create("/etc", None)
     zk.create("/etc/app.conf", b"colour=red\nsize=1\n")
-    mount.shows("etc/app.conf")
+    mount.announces("etc/app.conf")
     return mount / "etc"
 
 

@@ -112,6 +112,11 @@ class Mount:
         for name in names:
             wait_for(f"{self.name} shows {name}", lambda n=name: os.path.lexists(self.path / n), 5)
 
+    def announces(self, *names):
+        """Waits until they are there and their events have been raised. While that of a directory is, getcwd fails in it."""
+        self.shows(*names)
+        wait_for(f"{self.name} has raised its events", lambda: b"zkfs_pending_events 0\n" in self.read(".zk/stats"))
+
     # ---- the file system ------------------------------------------------------------------------
 
     def __truediv__(self, name):
