@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # mod_cache_disk writes answer and headers beside one another, and renames both into place.
-port=$(free_port)
+port=$(free_port) source_port=$(free_port)
 cat > "$TMPDIR/conf" <<END
 $(for m in mpm_event authz_core proxy proxy_http cache cache_disk; do
     echo "LoadModule ${m}_module /usr/lib/apache2/modules/mod_$m.so"
@@ -13,10 +13,10 @@ ErrorLog $TMPDIR/errors
 CacheRoot $PWD/cache
 CacheEnable disk /
 CacheIgnoreNoLastMod On
-ProxyPass / http://127.0.0.1:$((port + 1))/
+ProxyPass / http://127.0.0.1:$source_port/
 END
 mkdir cache
-python3 -m http.server --bind 127.0.0.1 --directory tree $((port + 1)) > /dev/null 2>&1 &
+python3 -m http.server --bind 127.0.0.1 --directory tree "$source_port" > /dev/null 2>&1 &
 source=$!
 apache2 -D FOREGROUND -f "$TMPDIR/conf" &
 get() { curl -fs "127.0.0.1:$port/logs/log"; }
