@@ -201,6 +201,36 @@ static void test_also_one_who_was_told_of_the_new_size(void **state)
     expect_chmod_to_keep_the_size();
 }
 
+/* Returns whether the kernel, which has the time of the old version, drops its pages if it takes over this GETATTR. */
+static bool is_told_to_drop_pages(struct fuse_file_info fi)
+{
+    now_ms += 1000;
+    peeked[PEEK_OFFSET] = 0;
+    call_on(OP_GETATTR, file, fi, NULL);
+    return replied.entry.attr.st_mtim.tv_nsec != 0;
+}
+
+/* The new version has the time and the size of the old one, and the kernel takes over none of the first answers. */
+static void test_old_pages_are_told_of_until_new_ones_are_read(void **state)
+{
+    (void)state;
+    const struct Stat alike = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
+    const struct fuse_file_info fi = open_file(O_RDONLY);
+    call_on(OP_READ, file, fi, NULL);
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
+    answer_data("data /f", &alike, "new text");
+    tell_all();
+    assert_true(is_told_to_drop_pages(fi));
+    assert_true(is_told_to_drop_pages(fi));
+    assert_true(replied.entry.attr_timeout == 0);
+    look_up(FUSE_ROOT_ID, "f");
+    assert_true(replied.entry.attr_timeout == 0);
+
+    call_on(OP_READ, file, fi, NULL);
+    assert_false(is_told_to_drop_pages(fi));
+    assert_true(replied.entry.attr_timeout > 0);
+}
+
 /* ---- an answer is lost, and a read comes before the look ----------------------------------------------------------- */
 
 /* Returns how many events a save of "new text" raises, if the znode has these bytes afterwards. */
@@ -684,6 +714,7 @@ int main(void)
         TEST(test_what_the_kernel_does_not_take_is_given_back),
         TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
         TEST(test_also_one_who_was_told_of_the_new_size),
+        TEST(test_old_pages_are_told_of_until_new_ones_are_read),
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),
         TEST(test_a_deletion_that_is_found_again_raises_no_event),

@@ -184,6 +184,13 @@ bool handle_keeps_size(const struct inode *inode)
     return false;
 }
 
+bool handle_doubts_pages(const struct inode *inode)
+{
+    bool may_have_pages = inode->page_mzxid != 0 || inode->page_drops > 0;
+    return may_have_pages && inode->page_mzxid != inode->stat.mzxid &&
+           handle_find(inode, handle_is_cached);
+}
+
 bool handle_is_locked(const struct handle *h)
 {
     return h->guard || !handle_is_lock_in_order(h);

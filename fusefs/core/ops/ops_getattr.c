@@ -70,13 +70,14 @@ static const struct handle *choose(const struct request *r, struct inode *inode,
 
 /* Returns the time by which the kernel drops pages that are wrong for who is about to read (FUSE_AUTO_INVAL_DATA): another one
  * in the same millisecond after each drop. It may not take an answer over, if it has heard anything else of the file since it
- * asked, and so is told the same again for as long as there are readers of an older version. */
+ * asked, and so is told the same again until it has read new pages, and for as long as there are readers of an older version.
+ * The true time would not do: two versions can have the same time and size. */
 static long tell_drops(struct inode *inode, int64_t wanted, long nsec)
 {
     if (has_wrong_pages(inode, wanted)) {
         inode->page_mzxid = 0;
         inode->page_drops++;
-    } else if (!handle_find(inode, handle_is_old)) {
+    } else if (!handle_find(inode, handle_is_old) && !handle_doubts_pages(inode)) {
         inode->page_drops = 0;
     }
     return nsec - nsec % NS_PER_MS + (nsec + inode->page_drops) % NS_PER_MS;
@@ -94,7 +95,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
     const struct handle *seen_by = choose(r, inode, h, where, is_in_vain, &is_recalled);
     bool is_old = seen_by && handle_is_old(seen_by);
     int64_t wanted = is_old ? seen_by->value->mzxid : inode->stat.mzxid;
-    double timeout = is_old || has_wrong_pages(inode, wanted) ? 0 : attr_timeout(inode);
+    double timeout = is_old ? 0 : attr_timeout(inode);
     struct stat attr;
     attr_fill(core, inode, seen_by, &attr);
     if (h && h->is_cached) {
