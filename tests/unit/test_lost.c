@@ -197,10 +197,17 @@ static void test_from_the_first_answer_to_the_end(void **state)
 static void test_who_looks_first_looks_again(void **state)
 {
     (void)state;
-    assert_true(lost_looks_again(ZCONNECTIONLOSS));
-    assert_true(lost_looks_again(ZBADVERSION));
-    assert_false(lost_looks_again(ZOK));
-    assert_false(lost_looks_again(ZOPERATIONTIMEOUT));
+    struct lost_change sent = { .kind = LOST_AFTER_LOOK };
+    assert_int_equal(lost_step(&sent, ZOK, NULL, NULL, -1), ZOK);
+    assert_int_equal(lost_step(&sent, ZBADVERSION, NULL, NULL, -1), LOST_LOOK);
+    assert_int_equal(lost_step(&sent, ZNOAUTH, NULL, NULL, -1), ZNOAUTH);
+    assert_int_equal(lost_step(&sent, ZOPERATIONTIMEOUT, NULL, NULL, -1), ZOPERATIONTIMEOUT);
+    assert_int_equal(lost_step(&sent, ZCONNECTIONLOSS, NULL, NULL, -1), LOST_LOOK);
+    /* The lost sending may be the reason for the refusal. */
+    assert_int_equal(lost_step(&sent, ZNOAUTH, NULL, NULL, -1), ZCONNECTIONLOSS);
+    assert_int_equal(lost_step(&sent, ZNONODE, NULL, NULL, -1), ZNONODE);
+    sent.resent = LOST_LOOKS_MAX - 1;
+    assert_int_equal(lost_step(&sent, ZBADVERSION, NULL, NULL, -1), ZSYSTEMERROR);
 }
 
 int main(void)

@@ -110,10 +110,21 @@ bool lost_is_open(const struct lost_change *c, int rc)
     return rc == ZCONNECTIONLOSS || (rc == refusal && c->resent > 0);
 }
 
+static int step_after_look(struct lost_change *c, int rc)
+{
+    if (lost_looks_again(rc)) {
+        return ++c->resent < LOST_LOOKS_MAX ? LOST_LOOK : ZSYSTEMERROR;
+    }
+    return rc == ZOK || rc == ZNONODE ? rc : lost_failure(c, rc);
+}
+
 int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len)
 {
-    bool was_looking = c->is_looking;
     lost_note(c, rc);
+    if (c->kind == LOST_AFTER_LOOK) {
+        return step_after_look(c, rc);
+    }
+    bool was_looking = c->is_looking;
     c->is_looking = !was_looking && lost_is_open(c, rc);
     return was_looking ? lost_settle(c, rc, stat, bytes, len) : c->is_looking ? LOST_LOOK : rc;
 }

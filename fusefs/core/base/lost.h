@@ -22,6 +22,7 @@ enum lost_kind {
     LOST_CREATE, /* a create with bytes by which it is known again */
     LOST_SET,    /* a setData */
     LOST_DELETE,
+    LOST_AFTER_LOOK, /* made only to the version that a look has shown; the next look shows what is still to be done */
 };
 
 /* The change as it was sent. */
@@ -37,8 +38,8 @@ struct lost_change {
     bool is_looking;   /* lost_step's: the next answer is what was read of its znode */
 };
 
-/* How often that is done. */
-enum { LOST_RESEND_MAX = 3 };
+/* How often that is done; and how often a LOST_AFTER_LOOK is, which other writers turn back, too. */
+enum { LOST_RESEND_MAX = 3, LOST_LOOKS_MAX = 20 };
 
 /* Like no rc of libzookeeper. */
 enum { LOST_AGAIN = 1, LOST_LOOK };
@@ -53,7 +54,7 @@ enum { LOST_AGAIN = 1, LOST_LOOK };
 int lost_settle(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len);
 
 /* Returns what is next after an answer to the change. LOST_LOOK: its znode is to be read, and the answer to that to be given
- * here, too. LOST_AGAIN: it is to be sent again. Anything else is its outcome. */
+ * here, too, unless it is a LOST_AFTER_LOOK. LOST_AGAIN: it is to be sent again. Anything else is its outcome. */
 int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len);
 
 /* Whether this answer leaves open if the change was done: there was none, or it is refused because of what an earlier
@@ -70,8 +71,7 @@ void lost_note(struct lost_change *c, int rc);
  * its caller that nothing was done. */
 int lost_failure(const struct lost_change *c, int rc);
 
-/* Whether this answer leads back to the look, for a change that looks first and is then made only to the version that
- * was seen. The look shows what is still to be done. */
+/* Whether this answer leads a LOST_AFTER_LOOK back to its look. */
 bool lost_looks_again(int rc);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/commit_acl.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #include "common/xalloc.h"
@@ -16,8 +15,6 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-enum { TRIES_MAX = 20 };
-
 struct acl_write {
     struct core *core;
     struct inode *inode; /* the caller holds it */
@@ -26,7 +23,6 @@ struct acl_write {
     int32_t aversion; /* of the ACL that is replaced */
     bool announces;
     struct lost_change change;
-    int tries;
     struct request *asker;
     void (*done)(void *arg, int err);
     void *arg;
@@ -51,12 +47,11 @@ static void on_acl_read(void *arg, const struct zkc_result *result);
 static void on_acl_set(void *arg, const struct zkc_result *result)
 {
     struct acl_write *w = arg;
-    bool is_open = lost_looks_again(result->rc);
-    lost_note(&w->change, result->rc);
-    if (is_open && ++w->tries < TRIES_MAX) {
+    int rc = lost_step(&w->change, result->rc, NULL, NULL, -1);
+    if (rc == LOST_LOOK) {
         ask_get_acl(w->core, w->path, 0, on_acl_read, w);
-    } else if (result->rc != ZOK) {
-        acl_write_end(w, is_open ? EIO : errno_from_zk(result->rc));
+    } else if (rc != ZOK) {
+        acl_write_end(w, errno_from_zk(rc));
     } else {
         if (!w->announces && !(w->asker && w->asker->is_given_up)) {
             cache_acl_was_set(&w->core->cache, w->inode, w->aversion);
@@ -90,6 +85,7 @@ void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_
                              .path = xstrdup(inode->path),
                              .acl = acl_take(take_acl),
                              .announces = announces,
+                             .change.kind = LOST_AFTER_LOOK,
                              .asker = asker,
                              .done = done,
                              .arg = arg };

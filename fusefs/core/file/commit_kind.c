@@ -15,8 +15,6 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-enum { TRIES_MAX = 20 };
-
 struct turn {
     struct request r;
     struct inode *inode; /* referenced */
@@ -24,7 +22,6 @@ struct turn {
     int64_t czxid;       /* of the life that is meant; 0: not known yet */
     enum inode_kind kind;
     struct lost_change change;
-    int tries;
 };
 
 static void turn_end(struct turn *t, int err)
@@ -52,19 +49,18 @@ static void on_set(void *arg, const struct zkc_result *result)
 {
     struct turn *t = arg;
     struct core *core = t->r.core;
-    bool is_open = lost_looks_again(result->rc);
-    lost_note(&t->change, result->rc);
-    if (is_open && ++t->tries < TRIES_MAX) {
+    int rc = lost_step(&t->change, result->rc, NULL, NULL, -1);
+    if (rc == LOST_LOOK) {
         fetch_value(core, t->inode, on_read, t);
         return;
     }
-    struct inode *live = result->rc == ZOK ? find_live(t) : NULL;
+    struct inode *live = rc == ZOK ? find_live(t) : NULL;
     if (live && live->kind == INODE_DIR && t->kind == INODE_FILE) {
         cache_turn_into_file(&core->cache, live, result->stat, "", 0, core->now.ms);
     } else if (live) {
         cache_learn_value(&core->cache, live, result->stat, NULL, -1, core->now.ms);
     }
-    turn_end(t, is_open ? EIO : errno_from_zk(result->rc));
+    turn_end(t, errno_from_zk(rc));
 }
 
 static void on_read(void *arg, int rc)
@@ -98,6 +94,7 @@ void commit_kind(struct request *r, struct inode *inode, enum inode_kind kind)
         t->path = xstrdup(inode->path);
         t->czxid = inode->stat_known ? inode->stat.czxid : 0;
         t->kind = kind;
+        t->change = (struct lost_change){ .kind = LOST_AFTER_LOOK };
         fetch_value(t->r.core, inode, on_read, t);
     }
 }

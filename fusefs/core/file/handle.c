@@ -232,13 +232,19 @@ bool handle_is_old(const struct handle *h)
     return h->value && !h->is_text && !is_bound && h->value->mzxid != h->node->stat.mzxid;
 }
 
+/* Whether the file has a newer version than h, and h can get it. */
+static bool can_move_on(const struct handle *h)
+{
+    return handle_is_old(h) && !is_stranded(h);
+}
+
 bool handle_start_over(struct handle *h)
 {
     if (h->is_text || h->is_dirty || h->committing) {
         return false;
     }
     drop_committed(h);
-    if (!handle_is_old(h) || is_stranded(h)) {
+    if (!can_move_on(h)) {
         return false;
     }
     take_present(h);
@@ -366,9 +372,11 @@ static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
     const struct value *now = h->node->value;
-    bool has_more = !h->is_cached && now && h->value && value_is_prefix(h->value, now);
-    return handle_is_old(h) && !is_stranded(h) &&
-           (has_more || PLANTED(PASS) || !goes_on(h, offset, now_ms));
+    if (!can_move_on(h)) {
+        return false;
+    }
+    bool has_more = !h->is_cached && now && value_is_prefix(h->value, now);
+    return has_more || PLANTED(PASS) || !goes_on(h, offset, now_ms);
 }
 
 /* The file has bytes of its own by now, which all handles share (orphan.h). */
