@@ -11,6 +11,7 @@ import pytest
 
 from harness import rawzk as z
 from harness.bench import Bench, mount_table
+from harness.complaints import complaints_in
 from harness.waiting import NotComing, wait_for
 
 
@@ -70,6 +71,20 @@ def test_unregistered_log_lines_are_found(spoilt, line, is_bad):
     spoilt.expect_log(r"WARN .*foreseen")
     spoilt.spawn(["echo", line], "program", ours=True).wait()
     assert (spoilt.close() != []) == is_bad
+
+
+@pytest.mark.parametrize(
+    "cause, counts",
+    [
+        ("java.net.SocketException: Broken pipe", False),
+        ("java.net.SocketTimeoutException: Read timed out", True),
+        ("java.io.IOException: Received packet with invalid packet: 7", True),
+        ("", True),
+    ],
+)
+def test_apache_may_complain_only_of_the_end_of_a_connection(cause, counts):
+    line = "[SendWorker:2] ERROR org.apache.zookeeper.server.quorum.QuorumCnxManager - Failed to send last message."
+    assert complaints_in(f"{line}\n{cause}") == [line] * counts
 
 
 def test_crash_is_found(spoilt):

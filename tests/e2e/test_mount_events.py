@@ -180,16 +180,16 @@ def test_children_that_nobody_opened(zk, new_mount):
     assert all(len(watcher.of(f"d/n{number}", "MODIFY")) == 1 for number in range(200))
 
 
-def test_an_event_takes_three_calls(mount, zk):
+def test_an_event_takes_three_calls(zk, new_mount):
     """Open, change and close. Linux before 5.11 also asks for the file's privileges each time."""
     calls = 'zkfs_fuse_requests_total{op="helper"}'
     zk.create("/f", b"0")
+    mount = new_mount()  # or the event of the create would be counted
     watcher = mount.watch("f", events=["close_write"])
-    before = metric(mount, calls)
     for number in range(10):
         zk.set("/f", b"%d" % number)
         watcher.wait("f", "CLOSE_WRITE", count=number + 1)
-    assert metric(mount, calls) - before <= 3 * 10 + 2
+    assert metric(mount, calls) <= 3 * 10 + 2
 
 
 def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount, measure):

@@ -29,6 +29,11 @@ def mntr(server):
     return dict(line.split("\t", 1) for line in server.four_letter("mntr").splitlines())
 
 
+def shows(server, **figures):
+    """Waits for these figures of mntr, which Apache's threads set some time after it has begun to serve."""
+    wait_for(lambda: f"{server.name} shows {figures}: {mntr(server)}", lambda: figures.items() <= mntr(server).items())
+
+
 # ---- with Apache's -------------------------------------------------------------------------------
 
 
@@ -86,13 +91,9 @@ def is_back(ensemble, observer, way):
         said = SYNCED_BY.get((observer.kind, other))
         assert said is None or (said in log) == (way == other), log[-3000:]
     assert ensemble.mode(observer) == "observer"
-    assert mntr(observer)["zk_peer_state"] == "observing - broadcast"
-    assert mntr(observer)["zk_observer_master_id"] == str(ensemble.leader().sid)
-    figures = mntr(ensemble.leader())
-    assert figures["zk_synced_observers"] == "1"
-    assert figures["zk_quorum_size"] == "2"
-    assert figures["zk_synced_followers"] == "1"
-    assert figures["zk_learners"] == "2"
+    leader = ensemble.leader()
+    shows(observer, zk_peer_state="observing - broadcast", zk_observer_master_id=str(leader.sid))
+    shows(leader, zk_synced_observers="1", zk_quorum_size="2", zk_synced_followers="1", zk_learners="2")
 
 
 def reads_its_own_sync(leader, observer):
@@ -125,8 +126,8 @@ def a_session_outlives_the_leader(ensemble, observer):
     raw.ok(z.SET_DATA, z.set_body("/held", b"changed"))
     wait_for("the watch fires", lambda: seen)
     client.stop()
-    assert raw.call(z.SYNC, z.jstr("/")).err == 0
-    assert raw.call(z.EXISTS, z.watched("/held")).err == -101
+    # A write, since a leader of Apache's may answer a read with less than its observer has shown.
+    assert raw.call(z.SET_DATA, z.set_body("/held", b"late")).err == -101
 
 
 # ---- ours alone ----------------------------------------------------------------------------------

@@ -9,6 +9,7 @@ from pathlib import Path
 from . import rawzk as z
 from .requests import UNREADABLE
 from .servers import APACHE_IS_39
+from .waiting import wait_for
 
 RECORDED = Path(__file__).resolve().parents[2] / "data" / "client.jsonl"
 
@@ -30,9 +31,9 @@ class Conversation:
         self.pacers = [server.raw() for server in servers] if len(servers) > 1 else []
 
     def settle(self):
-        """Until all servers have applied what was answered: what the next one knows would be chance."""
-        for conn in self.pacers:
-            conn.ok(z.SYNC, z.jstr("/"))
+        """Waits until all servers have applied what was answered: what the next one knows would be chance. One sync
+        would not do, which a leader of Apache's answers too early."""
+        wait_for("all have one zxid", lambda: len({c.call(z.SYNC, z.jstr("/")).zxid for c in self.pacers}) <= 1)
 
     def open(self, name):
         conn = next(self.servers).raw(timeout=8000)

@@ -63,12 +63,13 @@ def a_session_moves(ensemble):
         old, conn = conn, server.tcp()
         back = conn.connect(session=session.session, password=session.password, timeout=8000)
         assert back and back.session == session.session
-        assert conn.call(z.SYNC, z.jstr("/")).err == 0  # it may not have heard of /watched yet
+        assert conn.call(z.SYNC, z.jstr("/")).err == 0
+        # The session may write from here. Only behind that has a leader of Apache's surely applied /watched.
+        conn.ok(z.SET_DATA, z.set_body("/moving", b"x"))
         conn.ok(z.GET_DATA, z.watched("/watched", True))
         other = first.raw()
         other.ok(z.SET_DATA, z.set_body("/watched", b"x"))
         assert conn.next_event().path == "/watched"
-        conn.ok(z.SET_DATA, z.set_body("/moving", b"x"))  # the session may write from here
         old.close()
     owner = conn.ok(z.EXISTS, z.watched("/moving")).owner
     assert owner == session.session
