@@ -435,6 +435,7 @@ def test_name_that_is_taken_here_before_its_delete_is_made(mount, zk, how):
     zk.create("/d/last", b"")
     directory.wait("d/last", "CREATE")
     begins = "CREATE" if how == "created" else "MOVED_TO"
+    directory.wait("d/name", "CREATE", count=1 + (begins == "CREATE"))  # which may stand behind d/last
     assert directory.kinds("d/name") == [begins, "DELETE", "CREATE"]
     zk.set("/d/name", b"newer")
     file.wait("d/name" if how == "created" else "d/other", "MODIFY")

@@ -155,6 +155,7 @@ def test_changes_that_no_watch_tells_of(new_mount, zk):
     zk.set_acls("/d/closed", [make_acl("world", "anyone", all=True)])
     wait_for("the mount shows it", lambda: can_read(mount, "d/closed"))
     assert mount.read("d/closed") == b"hidden"
+    watcher.wait("d/closed", "CLOSE_WRITE")  # or two changes would be told as one
     zk.set("/d/closed", b"new")
     watcher.wait("d/closed", "CLOSE_WRITE", count=2)
     wait_for("the mount shows it", lambda: mount.read("d/closed") == b"new")
