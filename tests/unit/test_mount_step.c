@@ -231,6 +231,42 @@ static void test_old_pages_are_told_of_until_new_ones_are_read(void **state)
     assert_true(replied.entry.attr_timeout > 0);
 }
 
+/* The teller has not come to the change yet. */
+static void test_who_reads_on_in_a_file_that_has_grown_gets_the_rest(void **state)
+{
+    (void)state;
+    const struct Stat grown = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 9 };
+    const struct fuse_file_info fi = open_file(O_RDONLY);
+    call_on(OP_READ, file, fi, NULL);
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
+    answer_data("data /f", &grown, "old text!");
+    peeked[PEEK_OFFSET] = old.dataLength;
+    call_on(OP_GETATTR, file, fi, NULL);
+    assert_int_equal(replied.entry.attr.st_size, grown.dataLength);
+}
+
+/* cp and tar take a file for replaced whose inode number changes between their stat and their open. */
+static void test_a_scratch_file_is_not_stored_right_behind_a_look(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "g.tmp", &ino);
+    call_on(OP_WRITE, ino, fi, "x");
+    call_on(OP_RELEASE, ino, fi, NULL);
+    int64_t closed_ms = now_ms;
+    while (!next_question()) {
+        assert_in_range(now_ms - closed_ms, 0, 2000); /* however often it is looked at */
+        now_ms += 50;
+        look_up(FUSE_ROOT_ID, "g.tmp");
+        if (now_ms >= core->chores.due_ms) {
+            answer_ask(list_entry(timers.next, struct ask, link), &(struct zkc_result){ 0 });
+        }
+    }
+    assert_string_equal(text_of(next_question()), "acl /g"); /* which its create is to get */
+    assert_true(now_ms - closed_ms > 1000);
+    close_session();
+}
+
 /* ---- an answer is lost, and a read comes before the look ----------------------------------------------------------- */
 
 /* Returns how many events a save of "new text" raises, if the znode has these bytes afterwards. */
@@ -715,6 +751,8 @@ int main(void)
         TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
         TEST(test_also_one_who_was_told_of_the_new_size),
         TEST(test_old_pages_are_told_of_until_new_ones_are_read),
+        TEST(test_who_reads_on_in_a_file_that_has_grown_gets_the_rest),
+        TEST(test_a_scratch_file_is_not_stored_right_behind_a_look),
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),
         TEST(test_a_deletion_that_is_found_again_raises_no_event),

@@ -34,6 +34,8 @@
 
 /* Between two steps of a tool that writes a copy and renames it there is less than IDLE_MS. */
 enum { IDLE_MS = 500, OPEN_MS = 30000, LOOK_MS = 100, SESSION_LOOK_MS = 1000 };
+/* How long a scratch file waits for the open of who has looked at it, and how long after its last use at most. */
+enum { SHOWN_MS = 200, SHOWN_MAX_MS = 1500 };
 /* How long a new file waits for more bytes. */
 enum { NEXT_WRITE_MS = 100 };
 enum { RETRY_MS = 10000, TRIES_MAX = 10 };
@@ -487,6 +489,16 @@ static bool waits_for_maker(const struct scratch *s)
     return scratch_is_session(s->inode) || (scratch_has_own_acl(s) && s->len == 0);
 }
 
+/* Returns the time at which a closed scratch file is stored. It gets its znode's inode number then, and cp and tar take a file
+ * for replaced if that happens between their stat and their open. */
+static int64_t closed_due_ms(const struct scratch *s)
+{
+    int64_t idle_ms = is_makers_own(s) && !s->has_maker ? 0 : IDLE_MS;
+    int64_t shown_ms = s->shown_ms + SHOWN_MS - s->used_ms;
+    shown_ms = shown_ms < SHOWN_MAX_MS ? shown_ms : SHOWN_MAX_MS;
+    return s->used_ms + (idle_ms > shown_ms ? idle_ms : shown_ms);
+}
+
 /* Returns the milliseconds until the file is to be stored, or looked at again. */
 static int64_t due_in_ms(struct scratch *s, int64_t now_ms)
 {
@@ -498,11 +510,10 @@ static int64_t due_in_ms(struct scratch *s, int64_t now_ms)
     if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
         return SESSION_LOOK_MS;
     }
-    bool is_its_own = is_makers_own(s);
-    int64_t idle_ms = is_its_own && !s->has_maker ? 0 : IDLE_MS;
-    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : s->used_ms + idle_ms;
+    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : closed_due_ms(s);
     int64_t left_ms = (due_ms > s->retry_ms ? due_ms : s->retry_ms) - now_ms;
-    bool may_change = is_open || is_its_own; /* it may be closed, or its maker end, at any time */
+    /* It may be closed, or its maker end, at any time. */
+    bool may_change = is_open || is_makers_own(s);
     return may_change && left_ms > LOOK_MS ? LOOK_MS : left_ms;
 }
 

@@ -339,6 +339,18 @@ bool handle_is_lost(const struct handle *h)
     return is_expired || h->node->dead;
 }
 
+/* Whether the present version has all of h's, and perhaps more behind it: so moving on to it mixes nothing. */
+static bool is_continued(const struct handle *h)
+{
+    return h->value && h->node->value && value_is_prefix(h->value, h->node->value);
+}
+
+static void advance(struct handle *h)
+{
+    value_unref(h->value);
+    h->value = value_ref(h->node->value);
+}
+
 void handle_advance_readers(struct inode *inode)
 {
     if (!inode->value) {
@@ -346,9 +358,8 @@ void handle_advance_readers(struct inode *inode)
     }
     list_for_each (l, &inode->handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (handle_is_behind(h) && (h->is_polled || value_is_prefix(h->value, inode->value))) {
-            value_unref(h->value);
-            h->value = value_ref(inode->value);
+        if (handle_is_behind(h) && (h->is_polled || is_continued(h))) {
+            advance(h);
         }
     }
 }
@@ -371,12 +382,8 @@ static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    const struct value *now = h->node->value;
-    if (!can_move_on(h)) {
-        return false;
-    }
-    bool has_more = !h->is_cached && now && value_is_prefix(h->value, now);
-    return has_more || PLANTED(PASS) || !goes_on(h, offset, now_ms);
+    return can_move_on(h) &&
+           ((!h->is_cached && is_continued(h)) || PLANTED(PASS) || !goes_on(h, offset, now_ms));
 }
 
 /* The file has bytes of its own by now, which all handles share (orphan.h). */
@@ -490,6 +497,10 @@ bool handle_look(struct handle *h, off_t offset)
     bool goes_on = offset > 0 && !h->pass.is_over;
     if (is_stranded(h) || (offset == 0 && is_unread(h))) {
         return true;
+    }
+    if (goes_on && is_continued(h)) {
+        advance(h);
+        return false;
     }
     if (goes_on) {
         h->pass.has_read = true; /* from pages, of which nobody was told */

@@ -227,8 +227,8 @@ void handle_note_read(const struct handle *h);
 /* Whether h, which is old and whose descriptor is at this offset, will be read on in its version. */
 bool handle_keeps_version(const struct handle *h, off_t offset, int64_t now_ms);
 
-/* Takes in that an old cached reader is about to read at this offset. True: he goes on in his version. False: he starts over, and
- * is at the present version now, for which the kernel's pages have to go. */
+/* Takes in that an old cached reader is about to read at this offset. True: he goes on in his version. False: he starts over, or
+ * the file has only grown, and he is at the present version now, for which the kernel's pages have to go. */
 bool handle_look(struct handle *h, off_t offset);
 /* Does the same if the kernel will not take the answer over: he goes on by the size and the pages of his version. */
 void handle_look_in_vain(struct handle *h);

@@ -48,6 +48,7 @@ struct scratch {
     bool has_maker;        /* that was still running when it was last looked at */
     int64_t made_ms;       /* monotonic */
     int64_t used_ms;       /* monotonic time when it was seen open last, or changed */
+    int64_t shown_ms;      /* monotonic time when its name was looked up or listed last */
     int64_t retry_ms;      /* monotonic; of the next try, after it has been refused; else 0 */
 };
 
