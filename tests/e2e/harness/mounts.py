@@ -90,12 +90,15 @@ class Mount:
         wait_for("the dead mount is removed", lambda: not self.is_mounted())
 
     def close(self):
-        """The end of a test: never fails, leaves the rest to the bench's search."""
+        """Unmounts at the end of a test, and leaves the rest to the bench's search. It also waits for a daemon that the
+        test has unmounted itself, which would be killed with its network."""
         self.stop_watching()
-        if self.process and self.process.is_running() and self.is_mounted():
-            if self._is_unmounted_within(10 * PATIENCE):
-                self.process.killed_by_test = True
-                self.process.wait()
+        if not (self.process and self.process.is_running()):
+            return
+        is_ending = not self.is_mounted() and " mounted on " in self.process.log()
+        if is_ending or (self.is_mounted() and self._is_unmounted_within(10 * PATIENCE)):
+            self.process.killed_by_test = True
+            self.process.wait()
 
     def _is_unmounted_within(self, seconds):
         """Whoever has just been using it may need a moment to let go."""

@@ -55,6 +55,7 @@ class Worker:
         self.name, self.random, self.file = name, random.Random(seed), file
         self.count = 0
         self.lock = threading.Lock()  # of the file
+        self.watching = threading.Lock()  # so that the answers to watch() are noted in their order
         self.unwatched = set(REGISTERS)  # nothing tells of their next change
         self.versions = {}  # register -> the last version this client has heard of
         self.ephemerals = []  # (session, path)
@@ -115,7 +116,8 @@ class Worker:
             self.note(saw=path, value=value.decode(), version=stat.version, session=self.session())
 
         self.unwatched.discard(path)
-        self.client.get_async(path, watch=lambda event: self.changed(path, event)).rawlink(answered)
+        with self.watching:
+            self.client.get_async(path, watch=lambda event: self.changed(path, event)).rawlink(answered)
 
     def changed(self, path, event):
         if event.type == EventType.CHANGED:
