@@ -170,3 +170,23 @@ def test_listing_after_a_walk_is_of_now(new_mount, zk):
     zk.create("/d/b/child", b"")
     wait_for("it has become a directory", lambda: os.path.isdir(mount / "d/b"))
     wait_for("it is listed as one", lambda: {e.name for e in os.scandir(mount / "d") if e.is_dir()} == {"a", "b"})
+
+
+@pytest.mark.own_server()
+def test_a_new_directory_costs_nothing_until_somebody_looks_into_it(server, mount, zk):
+    """The kernel has it from its CREATE event, so that each mount would follow all that ever grows below it."""
+    top = mount.watch("", events=["create"])
+    zk.create("/new", None)
+    top.wait("new", "CREATE")
+    before = settled(mount)
+    for number in range(200):
+        zk.create(f"/new/f{number}", b"v")
+        zk.create(f"/new/d{number}/f", b"v", makepath=True)
+    assert settled(mount) - before < 10
+    assert watches(server) < 10
+
+    inside = mount.watch("new", events=["create"])
+    assert len(os.listdir(mount / "new")) == 400
+    zk.create("/new/last", b"v")
+    inside.wait("new/last", "CREATE")
+    assert len(inside.events) == 1

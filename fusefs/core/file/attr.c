@@ -158,6 +158,7 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
     inode->was_shown = true;
+    inode->is_helpers = false;
     if (inode->scratch) {
         inode->scratch->shown_ms = core->now.ms;
     }

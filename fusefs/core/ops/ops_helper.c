@@ -59,6 +59,14 @@ static struct inode *find_last(const struct core *core, uint64_t dir, const char
     return is_last ? inode : NULL;
 }
 
+/* Fills in an entry for the helper. A program gets it only by a look-up of its own, unless the kernel may keep the name. */
+static void fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *e)
+{
+    bool has_no_user = inode->is_helpers || inode->nlookup == 0;
+    attr_fill_entry(core, inode, e);
+    inode->is_helpers = has_no_user && e->entry_timeout == 0;
+}
+
 void ops_helper_lookup(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
@@ -74,7 +82,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
         reply_err(r, ENOENT);
         return;
     }
-    attr_fill_entry(core, inode, &e);
+    fill_entry(core, inode, &e);
     e.entry_timeout = inode->dead || node ? 0 : e.entry_timeout;
     ops_reply_entry(r, &e);
 }
@@ -106,7 +114,7 @@ void ops_helper_create(struct request *r, const struct op *op)
     }
     struct fuse_entry_param e;
     const struct fuse_file_info fi = open_nothing(op);
-    attr_fill_entry(core, inode, &e);
+    fill_entry(core, inode, &e);
     if (handle_keeps_size(inode)) {
         /* The kernel takes this one over whatever it has heard since: it is to stay as its reader needs it. */
         attr_fill(core, inode, handle_find(inode, handle_is_behind), &e.attr);

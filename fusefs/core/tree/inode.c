@@ -387,7 +387,8 @@ void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool 
 
 void inode_reap(struct inode_table *t, struct inode *inode)
 {
-    if (!is_held(inode) && inode_is_dir(inode)) {
+    bool is_used = inode->refs > 0 || (inode->nlookup > 0 && !inode->is_helpers);
+    if (!is_used && inode_is_dir(inode)) {
         disarm(t, inode);
     }
     while (inode && is_free(inode)) {

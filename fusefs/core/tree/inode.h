@@ -80,6 +80,7 @@ struct inode {
     enum inode_kind kind;
     bool dead;        /* the znode is gone, or not this inode's any more */
     uint64_t nlookup; /* references that the kernel holds */
+    bool is_helpers;  /* all of them come from events: no program has it, so none watches it */
     unsigned refs;    /* references of handles, and of what waits */
 
     /* The copy of the znode, see cache.h. */
@@ -227,7 +228,8 @@ struct inode *inode_ref(struct inode *inode);
 void inode_unref(struct inode_table *t, struct inode *inode);
 /* Gives so many of the kernel's references back, which may free the inode. */
 void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count);
-/* Frees the inode, and ancestors that waited for it, if nobody needs them. */
+/* Frees the inode, and ancestors that waited for it, if nobody needs them. A directory that no program has loses its listing, so
+ * that the mount does not follow what comes and goes in it. */
 void inode_reap(struct inode_table *t, struct inode *inode);
 /* Frees the children of a directory that nobody needs. */
 void inode_reap_kids(struct inode_table *t, struct inode *dir);
