@@ -441,7 +441,7 @@ static void test_a_change_that_may_have_been_done_is_not_called_back(void **stat
     signal_caller(CALLER_ASKS);
     assert_int_equal(reply, NO_REPLY);
     answer_rc("create /d", ZNOAUTH);
-    assert_int_equal(reply, EACCES);
+    assert_int_equal(reply, EIO);
 }
 
 static void test_who_is_told_that_nothing_is_changed_changes_nothing(void **state)
@@ -586,6 +586,7 @@ static int errno_of_unreadable_new_file(int create_rc)
     call_on(OP_FLUSH, ino, fi, NULL);
     answer_rc("create /n", create_rc);
     answer_rc("data /n", ZNOAUTH);
+    answer_rc("stat /n", ZNOAUTH);
     return reply;
 }
 
@@ -593,6 +594,65 @@ static void test_a_lost_create_that_may_not_be_read_back_is_unknown(void **state
 {
     (void)state;
     assert_int_equal(errno_of_unreadable_new_file(ZCONNECTIONLOSS), EIO);
+}
+
+/* Somebody else may have read and deleted it before the look. */
+static void test_also_one_that_is_missing_and_is_refused_the_second_time(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
+    call_on(OP_WRITE, ino, fi, "x");
+    call_on(OP_FLUSH, ino, fi, NULL);
+    answer_rc("create /n", ZCONNECTIONLOSS);
+    answer_rc("data /n", ZNONODE);
+    answer_rc("create /n", ZNOAUTH);
+    assert_int_equal(reply, EIO);
+    answer_rc("stat /n", ZNONODE);
+}
+
+/* The create may have been done, and added to since: a second try would store the line twice. */
+static void test_and_one_that_has_other_bytes(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct Stat added = {
+        .czxid = 9, .mzxid = 10, .pzxid = 9, .version = 1, .dataLength = 4
+    };
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
+    call_on(OP_WRITE, ino, fi, "x\n");
+    call_on(OP_FLUSH, ino, fi, NULL);
+    answer_rc("create /n", ZCONNECTIONLOSS);
+    answer_data("data /n", &added, "x\ny\n");
+    assert_int_equal(reply, EIO);
+    answer_stat("stat /n", &added);
+    assert_true(listing_has(core->cache.table.root->listing, "n"));
+    close_session();
+}
+
+static void answer_rename_to_g(int rc)
+{
+    answer_rc("names /g", ZNONODE);
+    answer_rc("data /g", ZNONODE);
+    answer_rc("acl /g", ZNONODE);
+    answer_rc("multi /g", rc);
+}
+
+static void test_and_one_that_is_made_by_a_rename(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "g.tmp", &ino);
+    call_on(OP_RELEASE, ino, fi, NULL);
+    call((struct op){ .kind = OP_RENAME,
+                      .ino = FUSE_ROOT_ID,
+                      .name = "g.tmp",
+                      .new_dir = FUSE_ROOT_ID,
+                      .new_name = "g" });
+    answer_rename_to_g(ZCONNECTIONLOSS);
+    answer_rc("data /g", ZNONODE);
+    answer_rename_to_g(ZNOAUTH);
+    assert_int_equal(reply, EIO);
 }
 
 static void test_a_name_that_an_unreadable_file_has_is_refused(void **state)
@@ -773,6 +833,9 @@ int main(void)
         TEST(test_a_rename_that_is_done_does_not_fail_for_who_is_killed),
         TEST(test_a_part_of_a_new_file_is_not_its_first_value),
         TEST(test_a_lost_create_that_may_not_be_read_back_is_unknown),
+        TEST(test_also_one_that_is_missing_and_is_refused_the_second_time),
+        TEST(test_and_one_that_has_other_bytes),
+        TEST(test_and_one_that_is_made_by_a_rename),
         TEST(test_a_name_that_an_unreadable_file_has_is_refused),
         TEST(test_a_new_file_that_is_read_late_raises_no_event),
         TEST(test_a_second_write_waits_for_the_znode_of_the_first),

@@ -94,7 +94,8 @@ void lost_note(struct lost_change *c, int rc)
 
 int lost_failure(const struct lost_change *c, int rc)
 {
-    return c->was_lost && !lost_is_unknown(rc) ? ZCONNECTIONLOSS : rc;
+    bool is_certain = rc == ZOK || rc == ZNONODE;
+    return c->was_lost && !is_certain && !lost_is_unknown(rc) ? ZCONNECTIONLOSS : rc;
 }
 
 bool lost_looks_again(int rc)
@@ -115,7 +116,7 @@ static int step_after_look(struct lost_change *c, int rc)
     if (lost_looks_again(rc)) {
         return ++c->resent < LOST_LOOKS_MAX ? LOST_LOOK : ZSYSTEMERROR;
     }
-    return rc == ZOK || rc == ZNONODE ? rc : lost_failure(c, rc);
+    return lost_failure(c, rc);
 }
 
 int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len)
@@ -126,5 +127,10 @@ int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void
     }
     bool was_looking = c->is_looking;
     c->is_looking = !was_looking && lost_is_open(c, rc);
-    return was_looking ? lost_settle(c, rc, stat, bytes, len) : c->is_looking ? LOST_LOOK : rc;
+    if (was_looking || c->is_looking) {
+        return was_looking ? lost_settle(c, rc, stat, bytes, len) : LOST_LOOK;
+    }
+    /* A look proves that a znode is as it was, but not that one which is missing has never been there. */
+    bool is_create = c->kind != LOST_SET && c->kind != LOST_DELETE;
+    return is_create ? lost_failure(c, rc) : rc;
 }

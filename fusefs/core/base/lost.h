@@ -68,7 +68,7 @@ bool lost_is_unknown(int rc);
 void lost_note(struct lost_change *c, int rc);
 
 /* Returns the outcome of a change that cannot go on because of rc. Once an answer was lost that is no refusal, which would tell
- * its caller that nothing was done. */
+ * its caller that nothing was done; but it may be ZNONODE, which tells that nothing is there. */
 int lost_failure(const struct lost_change *c, int rc);
 
 /* Whether this answer leads a LOST_AFTER_LOOK back to its look. */

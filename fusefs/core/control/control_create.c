@@ -170,7 +170,7 @@ static void on_created(void *arg, const struct zkc_result *result)
     if (lost_is_open(&c->change, result->rc) || may_make_way) {
         settle(c);
     } else if (result->rc != ZOK) {
-        create_end(c, result->rc);
+        create_end(c, lost_failure(&c->change, result->rc));
     } else {
         learn_node(c, name_base(result->name), result->stat);
     }

@@ -233,6 +233,10 @@ static void birth_end(struct birth *b, int rc, const struct Stat *stat)
         ask_delete(core, b->path, stat ? stat->version : 0, NULL, NULL, NULL);
     } else if (inode->scratch && !inode->dead) {
         note_refused(core, inode->scratch, rc);
+        if (b->is_strange || b->change.was_lost) {
+            refetch_successor(core, inode->parent,
+                              inode_name(inode)); /* a znode may have its name */
+        }
     }
     chores_wake(core, LOOK_MS); /* the file may be in memory still */
     birth_free(b, rc);
@@ -252,7 +256,9 @@ static void on_found(void *arg, const struct zkc_result *result)
                                 .len = (int)b->value->len };
     int rc = lost_settle(&made, result->rc, result->stat, result->value, result->value_len);
     b->is_strange = true;
-    if (is_file && (rc == ZOK || b->is_new)) {
+    if (is_file && rc != ZOK && b->is_new && b->change.was_lost && b->value->len > 0) {
+        birth_end(b, rc, NULL); /* its bytes may have been there, and must not be stored twice */
+    } else if (is_file && (rc == ZOK || b->is_new)) {
         b->changes -= rc != ZOK; /* who has it open writes it as one that was there */
         birth_end(b, ZOK, result->stat);
     } else if (is_file || rc == LOST_AGAIN) {
@@ -269,14 +275,14 @@ static void on_answer(void *arg, const struct zkc_result *result)
     int rc = result->rc;
     lost_note(&b->change, rc);
     if (rc == ZOK || ++b->tries >= TRIES_MAX) {
-        birth_end(b, rc, result->stat);
+        birth_end(b, lost_failure(&b->change, rc), result->stat);
     } else if (rc == ZCONNECTIONLOSS || rc == ZNODEEXISTS) {
         ask_get(b->core, b->path, 0, on_found, b);
     } else if (rc == ZNONODE && b->sets) {
         b->sets = false;
         birth_send(b);
     } else {
-        birth_end(b, rc, NULL);
+        birth_end(b, lost_failure(&b->change, rc), NULL);
     }
 }
 

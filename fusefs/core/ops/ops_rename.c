@@ -41,7 +41,8 @@
 void rename_end(struct rename *n, int err)
 {
     struct core *core = n->r.core;
-    reply_err(&n->r, err);
+    /* A scratch file has no znode to show that a lost multi was not done: its target may have come and gone. */
+    reply_err(&n->r, err && n->was_resent && n->from_scratch ? EIO : err);
     core_unref(core, n->from);
     core_unref(core, n->to);
     core_unref(core, n->from_dir);
