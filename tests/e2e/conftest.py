@@ -184,9 +184,9 @@ def authority(bench):
 
 
 @pytest.fixture
-def realm(bench):
-    """Of Kerberos, with a KDC."""
-    made = Realm(bench).start()
+def realm(bench, request):
+    """Of Kerberos, with a KDC. An indirect parameter has the options of Realm."""
+    made = Realm(bench, **getattr(request, "param", {})).start()
     yield made
     made.stop()
 

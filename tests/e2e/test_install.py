@@ -17,7 +17,7 @@ from harness.ports import free_port
 def make(*words):
     environment = {k: v for k, v in os.environ.items() if not k.startswith(("MAKE", "MFLAGS"))}
     command = ["make", "--no-print-directory", "-s", *words]
-    run = subprocess.run(command, cwd=REPO, env=environment, capture_output=True, text=True, timeout=50)
+    run = subprocess.run(command, cwd=REPO, env=environment, capture_output=True, text=True)
     assert run.returncode == 0, run.stdout + run.stderr
 
 

@@ -377,6 +377,7 @@ def test_who_looks_before_the_event_is_made_takes_it_from_nobody(new_mount, zk):
         wait_for("the new file", lambda: mount.read("d/replaced") == b"new")
         file = mount.watch("d/replaced")
     directory.wait("d/last", "CREATE")
+    directory.wait("d/replaced", "CREATE")
     assert directory.kinds("d/gone") == ["DELETE"]
     assert directory.kinds("d/replaced") == ["DELETE", "CREATE"]
     zk.set("/d/replaced", b"newer")
@@ -425,7 +426,7 @@ def test_name_that_is_taken_here_before_its_delete_is_made(mount, zk, how):
         zk.create("/d/first", b"")
         wait_for("its event is being made", (mount / "d/first").exists)
         zk.delete("/d/name")
-        wait_until_known(mount, zk, "d")
+        wait_for("the mount knows", lambda: "name" not in os.listdir(mount / "d"))
         if how == "created":
             mount.write("d/name", b"new")
             file = mount.watch("d/name")

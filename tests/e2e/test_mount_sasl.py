@@ -23,6 +23,7 @@ USERS = {"user_bob": "bobsecret", "user_eve": "evesecret", "user_super": "admins
 MINE = [make_acl("sasl", "bob", all=True)]
 LOST = r"WARN +zkc "
 LIFE_S = 5  # of a ticket
+SKEW_S = 5  # a server takes it for so much longer
 
 
 @pytest.fixture
@@ -219,6 +220,7 @@ def test_kerberos(bench, kerberos_server, realm):
     tap.close()
 
 
+@pytest.mark.parametrize("realm", [{"skew_s": SKEW_S}], indirect=True, ids=["strict"])
 def test_ticket_that_ends_while_the_mount_is_in_use(bench, kerberos_server, realm):
     """The session goes on without it, and the next connection has a new one; a server takes no old one."""
     bench.expect_log(LOST)
@@ -229,7 +231,7 @@ def test_ticket_that_ends_while_the_mount_is_in_use(bench, kerberos_server, real
     hosts = tap.hosts.replace("127.0.0.1", "localhost")
     mount = Mount(bench, hosts, options=options, env=realm.environment).start()
     session = mount.session_id()
-    ends = time.monotonic() + LIFE_S + 2
+    ends = time.monotonic() + LIFE_S + SKEW_S + 1
     number = 0
     while time.monotonic() < ends:
         number += 1

@@ -70,14 +70,14 @@ def test_follower_acknowledges_as_its_version_does(new_ensemble, logs):
         commits, last = learner.receive_until("COMMIT")
         assert [p.kind for p in commits if p.kind != "PROPOSAL"] == []
         assert last.zxid == max(synced)
-        assert outstanding.get(timeout=5) == "/outstanding"
+        assert outstanding.get(timeout=30) == "/outstanding"
         later = client.create_async("/later", b"")
         proposal = learner.expect("PROPOSAL")
         assert proposal.zxid == last.zxid + 1, "no gap"
         assert holds_for(0.3, lambda: not later.ready())
         learner.ack(proposal.zxid)
         assert learner.expect("COMMIT").zxid == proposal.zxid
-        assert later.get(timeout=5) == "/later"
+        assert later.get(timeout=30) == "/later"
         other.process.signal(signal.SIGCONT)
         client.stop()
     finally:

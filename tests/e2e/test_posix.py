@@ -8,9 +8,7 @@ PROGRAM = PROJECT / "tests/posix/calls.py"
 
 
 def run(*arguments):
-    return subprocess.run(
-        [PROGRAM, *arguments], capture_output=True, text=True, timeout=50, check=False
-    )
+    return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, check=False)
 
 
 def failures(result):

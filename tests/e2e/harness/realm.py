@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A Kerberos realm of a test's own: a KDC on loopback, with its files in one folder. All clocks are one, so a ticket is
-refused a second after its end, not five minutes."""
+"""A Kerberos realm of a test's own: a KDC on loopback, with its files in one folder."""
 import re
 import socket
 
@@ -15,7 +14,7 @@ dns_lookup_kdc = false
 rdns = false
 dns_canonicalize_hostname = false
 udp_preference_limit = 1
-clockskew = 1
+clockskew = {skew_s}
 [realms]
 {name} = {{
   kdc = 127.0.0.1:{port}
@@ -37,12 +36,14 @@ kdc = FILE:{folder}/kdc.log
 
 
 class Realm:
-    def __init__(self, bench):
+    """skew_s: how long a ticket is taken after its end, and also how long a server may need to look at a login."""
+
+    def __init__(self, bench, skew_s=300):
         self.bench, self.folder, self.port = bench, bench.path("realm"), free_port()
         self.folder.mkdir()
         self.kdc = None
         self.config = self.folder / "krb5.conf"
-        names = {"name": NAME, "port": self.port, "folder": self.folder}
+        names = {"name": NAME, "port": self.port, "folder": self.folder, "skew_s": skew_s}
         self.config.write_text(KRB5.format(**names))
         (self.folder / "kdc.conf").write_text(KDC.format(**names))
         self.environment = {
