@@ -323,8 +323,12 @@ check: all unit sim-check sim-mount-check fuzz-replay lint-arrows ## fast tests,
 PYTEST := /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini
 
 .PHONY: e2e check-interop check-programs check-members check-more test bench soak
-e2e: all $(B)/bin/zkworker build/bin/zkfs-faults ## end-to-end tests; T=expression runs a selection (pytest -k), F=file one file
-	+@$(PYTEST) $(if $(T),-k '$(T)') tests/e2e$(if $(F),/$(F))
+e2e: all $(B)/bin/zkworker build/bin/zkfs-faults $(if $(STALLS),build/stalls.so) ## end-to-end tests; T=expression runs a selection (pytest -k), F=file one file
+	+@$(if $(STALLS),LD_PRELOAD='$(CURDIR)/build/stalls.so') $(PYTEST) $(if $(T),-k '$(T)') tests/e2e$(if $(F),/$(F))
+
+build/stalls.so: tests/e2e/stalls.c
+	$(call say,CC)
+	$(Q)$(CC) -D_GNU_SOURCE -O2 -shared -fPIC -o $@ $<
 
 check-interop: all ## clients that others wrote: Curator, kazoo, Patroni, browsers, editors ...; T= and F= as for e2e
 	@scripts/deps interop programs

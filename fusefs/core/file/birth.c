@@ -233,9 +233,8 @@ static void birth_end(struct birth *b, int rc, const struct Stat *stat)
         ask_delete(core, b->path, stat ? stat->version : 0, NULL, NULL, NULL);
     } else if (inode->scratch && !inode->dead) {
         note_refused(core, inode->scratch, rc);
-        if (b->is_strange || b->change.was_lost) {
-            refetch_successor(core, inode->parent,
-                              inode_name(inode)); /* a znode may have its name */
+        if (b->is_strange || b->change.was_lost) { /* a znode may have its name */
+            refetch_successor(core, inode->parent, inode_name(inode));
         }
     }
     chores_wake(core, LOOK_MS); /* the file may be in memory still */
