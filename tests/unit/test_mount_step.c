@@ -245,6 +245,25 @@ static void test_who_reads_on_in_a_file_that_has_grown_gets_the_rest(void **stat
     assert_int_equal(replied.entry.attr.st_size, grown.dataLength);
 }
 
+/* The kernel was told that it is empty, and would read by that size if it dropped the answer with the true one. */
+static void test_a_file_that_has_just_become_readable_is_read_directly(void **state)
+{
+    (void)state;
+    const struct Stat secret = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
+    call((struct op){ .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = "s" });
+    while (reply == NO_REPLY) {
+        answer_ask(next_question(), &(struct zkc_result){ .rc = ZNOAUTH });
+    }
+    assert_int_equal(replied.entry.attr.st_size, 0);
+    call((struct op){ .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = "s" });
+    answer_names("names /s", &secret, "");
+    answer_data("data /s", &secret, "x");
+    answer_acl("acl /s", &secret);
+    call((struct op){ .kind = OP_OPEN, .ino = replied.entry.ino, .has_file = true });
+    assert_int_equal(reply, 0);
+    assert_true(replied.file.direct_io);
+}
+
 /* cp and tar take a file for replaced whose inode number changes between their stat and their open. */
 static void test_a_scratch_file_is_not_stored_right_behind_a_look(void **state)
 {
@@ -812,6 +831,7 @@ int main(void)
         TEST(test_also_one_who_was_told_of_the_new_size),
         TEST(test_old_pages_are_told_of_until_new_ones_are_read),
         TEST(test_who_reads_on_in_a_file_that_has_grown_gets_the_rest),
+        TEST(test_a_file_that_has_just_become_readable_is_read_directly),
         TEST(test_a_scratch_file_is_not_stored_right_behind_a_look),
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),

@@ -169,8 +169,13 @@ static void report_put_off_change(struct cache *c, struct inode *inode)
 
 /* There is nothing to compare it with, so a change is known only if the directory says so. */
 static void apply_first_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
-                             bool is_untold)
+                             bool is_untold, int64_t now_ms)
 {
+    if (inode->nlookup > 0 && stat->dataLength != inode->stat.dataLength) {
+        /* The kernel has another size, as of a file that could not be read. It is taken for one that is changing, and so is
+         * read directly for a moment. */
+        inode->changed_ms = inode->changed_before_ms = now_ms;
+    }
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
     if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
@@ -189,7 +194,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     struct inode *dir = inode->parent;
     bool is_untold = dir && untold_take(&dir->untold, inode_name(inode), stat->mzxid);
     if (!inode->stat_known) {
-        apply_first_stat(c, inode, stat, is_untold);
+        apply_first_stat(c, inode, stat, is_untold, now_ms);
         return inode;
     }
     if (is_older(stat, &inode->stat)) {
