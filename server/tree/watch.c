@@ -236,8 +236,8 @@ void watch_trigger_path(struct watch_table *t, enum watch_event_type type, struc
     }
     struct firing f = { type, path_for_client(path), deliver, arg };
     t->event_serial++;
+    fire_above(t, &f); /* first: who watches a tree keeps a copy of it, which others read */
     fire_at(t, f.path, type == EVENT_NODE_DELETED ? WATCH_ANY : WATCH_ON_DATA, &f);
-    fire_above(t, &f);
     struct slice parent;
     struct slice name;
     if (type != EVENT_NODE_DATA_CHANGED && path_split(f.path, &parent, &name)) {
