@@ -520,14 +520,22 @@ def test_size_and_bytes_are_of_one_version_while_the_file_changes(new_mount, zk)
     writer = threading.Thread(target=change_all_the_time)
     writer.start()
     try:
-        # The kernel gives the first version from pages that it has, without a word: docs/mount-internals.md.
-        wait_for("the file has changed", lambda: mount.read("f") != ordered[0])
-        for _ in range(2000):
+        # docs/mount-internals.md promises it of a file that has changed twice in 0.3 s, to who reads within 0.1 s of his
+        # open. A busy machine may hold up the writer or the reader for longer; such a round does not count.
+        rounds, last, last_begin, changed_after = 0, ordered[0], 0, [0, 0]
+        while rounds < 2000:
+            begin = time.monotonic()
             file = os.open(mount / "f", os.O_RDONLY)
             size = os.fstat(file).st_size
             data = os.read(file, size)
+            end = time.monotonic()
             os.close(file)
-            assert len(data) == size and data in versions
+            if end - begin < 0.09 and end - changed_after[0] < 0.29:
+                assert len(data) == size and data in versions
+                rounds += 1
+            if data != last:
+                changed_after = [changed_after[1], last_begin]
+            last, last_begin = data, begin
     finally:
         stop.set()
         writer.join()

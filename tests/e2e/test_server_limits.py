@@ -7,6 +7,7 @@ import time
 import pytest
 
 from harness import rawzk as z
+from harness.bench import BIN
 from harness.disks import give_orders
 from harness.waiting import allowed, wait_for
 
@@ -32,7 +33,8 @@ class Calm:
             return
         assert self.server.raw().ok(z.EXISTS, z.watched("/before")).version == 0
         grown = self.server.resident_bytes() - self.memory
-        assert grown < (60 if self.server.kind == "apache" else 16) * MB, f"grew by {grown} bytes"
+        keeps_what_is_freed = self.server.kind == "apache" or "asan" in BIN.parts
+        assert grown < (60 if keeps_what_is_freed else 16) * MB, f"grew by {grown} bytes"
         if self.server.kind == "zkserver":
             warnings = [line for line in self.server.process.log().splitlines() if " WARN " in line]
             assert len(warnings) == self.lines, warnings
