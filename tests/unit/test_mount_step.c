@@ -159,17 +159,17 @@ static void test_what_the_kernel_does_not_take_is_given_back(void **state)
     assert_true(list_is_empty(&inode->handles));
 }
 
-/* Returns a file that somebody has read through the page cache, and that has become longer since. */
-static struct fuse_file_info overtake_a_reader(void)
+/* Returns a file that somebody has read through the page cache, and that has got these bytes since. Its time is the same. */
+static struct fuse_file_info overtake_a_reader(const char *bytes)
 {
-    const struct Stat longer = {
-        .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 13
+    const struct Stat now = {
+        .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = (int32_t)strlen(bytes)
     };
     const struct fuse_file_info fi = open_file(O_RDONLY);
     assert_false(fi.direct_io);
     call_on(OP_READ, file, fi, NULL);
     tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
-    answer_data("data /f", &longer, "a longer text");
+    answer_data("data /f", &now, bytes);
     return fi;
 }
 
@@ -185,7 +185,7 @@ static void expect_chmod_to_keep_the_size(void)
 static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
 {
     (void)state;
-    overtake_a_reader();
+    overtake_a_reader("a longer text");
     expect_chmod_to_keep_the_size();
 }
 
@@ -193,7 +193,7 @@ static void test_the_event_of_an_acl_leaves_a_reader_his_size(void **state)
 static void test_also_one_who_was_told_of_the_new_size(void **state)
 {
     (void)state;
-    const struct fuse_file_info fi = overtake_a_reader();
+    const struct fuse_file_info fi = overtake_a_reader("a longer text");
     now_ms += 1000;
     peeked[PEEK_OFFSET] = 0;
     call_on(OP_GETATTR, file, fi, NULL);
@@ -214,11 +214,7 @@ static bool is_told_to_drop_pages(struct fuse_file_info fi)
 static void test_old_pages_are_told_of_until_new_ones_are_read(void **state)
 {
     (void)state;
-    const struct Stat alike = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
-    const struct fuse_file_info fi = open_file(O_RDONLY);
-    call_on(OP_READ, file, fi, NULL);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
-    answer_data("data /f", &alike, "new text");
+    const struct fuse_file_info fi = overtake_a_reader("new text");
     tell_all();
     assert_true(is_told_to_drop_pages(fi));
     assert_true(is_told_to_drop_pages(fi));
@@ -235,14 +231,10 @@ static void test_old_pages_are_told_of_until_new_ones_are_read(void **state)
 static void test_who_reads_on_in_a_file_that_has_grown_gets_the_rest(void **state)
 {
     (void)state;
-    const struct Stat grown = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 9 };
-    const struct fuse_file_info fi = open_file(O_RDONLY);
-    call_on(OP_READ, file, fi, NULL);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
-    answer_data("data /f", &grown, "old text!");
+    const struct fuse_file_info fi = overtake_a_reader("old text!");
     peeked[PEEK_OFFSET] = old.dataLength;
     call_on(OP_GETATTR, file, fi, NULL);
-    assert_int_equal(replied.entry.attr.st_size, grown.dataLength);
+    assert_int_equal(replied.entry.attr.st_size, strlen("old text!"));
 }
 
 /* The kernel was told that it is empty, and would read by that size if it dropped the answer with the true one. */
