@@ -9,7 +9,7 @@ from pathlib import Path
 from . import rawzk as z
 from .requests import UNREADABLE
 from .servers import APACHE_IS_39
-from .waiting import wait_for
+from .waiting import NotComing, wait_for
 
 RECORDED = Path(__file__).resolve().parents[2] / "data" / "client.jsonl"
 
@@ -33,7 +33,14 @@ class Conversation:
     def settle(self):
         """Waits until all servers have applied what was answered: what the next one knows would be chance. One sync
         would not do, which a leader of Apache's answers too early."""
-        wait_for("all have one zxid", lambda: len({c.call(z.SYNC, z.jstr("/")).zxid for c in self.pacers}) <= 1)
+
+        def have_one_zxid():
+            replies = [conn.call(z.SYNC, z.jstr("/")) for conn in self.pacers]
+            if any(reply.err for reply in replies):
+                raise NotComing(f"a sync has failed: {replies}")
+            return len({reply.zxid for reply in replies}) <= 1
+
+        wait_for("all have one zxid", have_one_zxid)
 
     def open(self, name):
         conn = next(self.servers).raw(timeout=8000)
