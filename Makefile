@@ -328,7 +328,7 @@ e2e: all $(B)/bin/zkworker build/bin/zkfs-faults $(if $(STALLS),build/stalls.so)
 
 build/stalls.so: tests/e2e/faults/stalls.c
 	$(call say,CC)
-	$(Q)$(CC) -D_GNU_SOURCE -O2 -shared -fPIC -o $@ $<
+	$(Q)$(CC) -D_GNU_SOURCE -I. -O2 -shared -fPIC -o $@ $<
 
 check-interop: all ## clients that others wrote: Curator, kazoo, Patroni, browsers, editors ...; T= and F= as for e2e
 	@scripts/deps interop programs

@@ -13,6 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/prng.h"
+
 /* A thread stalls at one of ONE_IN calls, and is left alone for up to CALM_MS after that. */
 enum { ONE_IN = 6, SHORTEST_MS = 10, LONGEST_MS = 80, CALM_MS = 500, NS_PER_MS = 1000000 };
 
@@ -25,14 +27,14 @@ static void stall(void)
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     int64_t now_ms = now.tv_sec * 1000 + now.tv_nsec / NS_PER_MS;
-    int64_t chance = (int64_t)(((uint64_t)now.tv_nsec * UINT64_C(0x9e3779b97f4a7c15)) >> 20);
-    if (now_ms < calm_until_ms || chance % ONE_IN != 0) {
+    struct prng dice = { (uint64_t)now.tv_nsec };
+    if (now_ms < calm_until_ms || prng_below(&dice, ONE_IN) != 0) {
         return;
     }
     int saved = errno;
-    int64_t ms = SHORTEST_MS + (chance >> 8) % (LONGEST_MS - SHORTEST_MS);
+    int64_t ms = SHORTEST_MS + (int64_t)prng_below(&dice, LONGEST_MS - SHORTEST_MS);
     nanosleep(&(struct timespec){ .tv_nsec = ms * NS_PER_MS }, NULL);
-    calm_until_ms = now_ms + ms + (chance >> 20) % CALM_MS;
+    calm_until_ms = now_ms + ms + (int64_t)prng_below(&dice, CALM_MS);
     errno = saved;
 }
 
