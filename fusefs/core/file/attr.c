@@ -126,7 +126,8 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 double attr_timeout(const struct inode *inode)
 {
     bool is_settled = cache_is_covered(inode) && inode->writers == 0 && !inode->closing &&
-                      !handle_find(inode, handle_is_behind) && !handle_doubts_pages(inode) &&
+                      !handle_find(inode, handle_is_behind) &&
+                      !handle_doubts_pages(inode, inode->stat.mzxid) &&
                       !handle_find(inode, handle_is_locked);
     bool is_complete =
         inode->perms_known && (inode->kind != INODE_DIR || cover_is_armed(inode->cover));

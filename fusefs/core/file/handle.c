@@ -184,11 +184,10 @@ bool handle_keeps_size(const struct inode *inode)
     return false;
 }
 
-bool handle_doubts_pages(const struct inode *inode)
+bool handle_doubts_pages(const struct inode *inode, int64_t mzxid)
 {
     bool may_have_pages = inode->page_mzxid != 0 || inode->page_drops > 0;
-    return may_have_pages && inode->page_mzxid != inode->stat.mzxid &&
-           handle_find(inode, handle_is_cached);
+    return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, handle_is_cached);
 }
 
 bool handle_is_locked(const struct handle *h)
@@ -203,11 +202,16 @@ static void drop_committed(struct handle *h)
     h->any_version = false;
 }
 
+/* Gives h the published version; none if its bytes are not kept. */
+static void advance(struct handle *h)
+{
+    value_unref(h->value);
+    h->value = h->node->value ? value_ref(h->node->value) : NULL;
+}
+
 static void take_present(struct handle *h)
 {
-    struct value *now = h->node->value;
-    value_unref(h->value);
-    h->value = now ? value_ref(now) : NULL;
+    advance(h);
     h->was_read = false;
     if (!h->is_append) {
         drop_committed(h);
@@ -288,7 +292,7 @@ bool handle_may_be_recalled(const struct handle *h)
 /* Whether a new reader can use the page cache. */
 static bool may_cache(const struct inode *inode, int64_t now_ms)
 {
-    bool is_calm = inode->changed_before_ms == 0 || now_ms - inode->changed_before_ms > CALM_MS;
+    bool is_calm = inode->restless_ms == 0 || now_ms - inode->restless_ms > CALM_MS;
     return inode->kind == INODE_FILE && cache_is_covered(inode) &&
            !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
            !handle_find(inode, handle_is_behind) && !handle_find(inode, handle_may_be_recalled) &&
@@ -343,12 +347,6 @@ bool handle_is_lost(const struct handle *h)
 static bool is_continued(const struct handle *h)
 {
     return h->value && h->node->value && value_is_prefix(h->value, h->node->value);
-}
-
-static void advance(struct handle *h)
-{
-    value_unref(h->value);
-    h->value = value_ref(h->node->value);
 }
 
 void handle_advance_readers(struct inode *inode)

@@ -205,9 +205,9 @@ bool handle_may_have_read(const struct inode *inode, pid_t thread, int64_t since
 /* Whether the kernel has to keep the size that it has, because a reader who is behind needs it for the rest of his pass
  * (move_drop_attr). Not after a local write, which has set another size. */
 bool handle_keeps_size(const struct inode *inode);
-/* Whether a reader through the page cache may get pages of another version than the published one. That the kernel was told to
+/* Whether a reader through the page cache may get pages of another version than this one. That the kernel was told to
  * drop them is not enough, since it does not take over each answer: they are gone when it reads new ones. */
-bool handle_doubts_pages(const struct inode *inode);
+bool handle_doubts_pages(const struct inode *inode, int64_t mzxid);
 /* Moves those readers on to the new value that poll, or whose version it only continues. */
 void handle_advance_readers(struct inode *inode);
 /* Does the same after a write in this kernel, and notes that each reader may know of it. */

@@ -37,13 +37,6 @@ static const struct peek nowhere = { .found = -1 };
 
 /* ---- the answer -------------------------------------------------------------------------------------------------------- */
 
-/* Whether the kernel has pages that readers through its cache must not get. */
-static bool has_wrong_pages(const struct inode *inode, int64_t wanted)
-{
-    return inode->page_mzxid != 0 && inode->page_mzxid != wanted &&
-           handle_find(inode, handle_is_cached);
-}
-
 /* Returns the handle whose version is told; NULL: the published one is. h: the kernel asks before it reads or seeks by this;
  * NULL: somebody asks who stands in the file where the peek says, or nowhere. is_in_vain: the kernel will not take the answer
  * over. *is_recalled: what it was told of the size does not hold. */
@@ -74,10 +67,11 @@ static const struct handle *choose(const struct request *r, struct inode *inode,
  * The true time would not do: two versions can have the same time and size. */
 static long tell_drops(struct inode *inode, int64_t wanted, long nsec)
 {
-    if (has_wrong_pages(inode, wanted)) {
+    bool is_in_doubt = handle_doubts_pages(inode, wanted);
+    if (is_in_doubt && inode->page_mzxid != 0) {
         inode->page_mzxid = 0;
         inode->page_drops++;
-    } else if (!handle_find(inode, handle_is_old) && !handle_doubts_pages(inode)) {
+    } else if (!is_in_doubt && !handle_find(inode, handle_is_old)) {
         inode->page_drops = 0;
     }
     return nsec - nsec % NS_PER_MS + (nsec + inode->page_drops) % NS_PER_MS;

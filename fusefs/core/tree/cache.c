@@ -126,7 +126,8 @@ static struct inode *replace(struct cache *c, struct inode *inode)
 
 static void note_change(struct inode *inode, int64_t now_ms)
 {
-    inode->changed_before_ms = inode->changed_ms;
+    inode->restless_ms =
+        inode->changed_ms > inode->restless_ms ? inode->changed_ms : inode->restless_ms;
     inode->changed_ms = now_ms;
 }
 
@@ -172,9 +173,8 @@ static void apply_first_stat(struct cache *c, struct inode *inode, const struct 
                              bool is_untold, int64_t now_ms)
 {
     if (inode->nlookup > 0 && stat->dataLength != inode->stat.dataLength) {
-        /* The kernel has another size, as of a file that could not be read. It is taken for one that is changing, and so is
-         * read directly for a moment. */
-        inode->changed_ms = inode->changed_before_ms = now_ms;
+        inode->restless_ms =
+            now_ms; /* the kernel has another size, as of a file that could not be read */
     }
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;

@@ -95,7 +95,6 @@ struct inode {
     struct times *times;       /* owned; NULL: the znode has them all. See times.h */
     struct scratch *scratch;   /* owned; INODE_SCRATCH only */
     int64_t changed_ms;        /* monotonic time of the last change of the data seen; 0: none */
-    int64_t changed_before_ms; /* ... and of the one before */
 
     /* Changes of our own, see refetch.h. */
     unsigned writing;  /* setData under way */
@@ -140,6 +139,9 @@ struct inode {
     int64_t told;           /* the state that whoever polls is told of, see poll.h */
 
     /* What the kernel has cached of a file. */
+    /* Monotonic time from which on it is read directly for a moment: of its last change but one, or when the kernel turned out
+     * to have a wrong size. 0: none. */
+    int64_t restless_ms;
     int64_t page_mzxid;  /* version that its pages were filled from; 0: none, or PAGES_UNSURE */
     int64_t size_mzxid;  /* version whose size it has, as far as it took over what it was told */
     bool size_moved;     /* written here since a reader came: the size is not that of his pages */
