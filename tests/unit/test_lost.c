@@ -34,7 +34,7 @@ static void check(const struct lost_case *cases, size_t count)
             fail_msg("%s: %d, sent again %d times", c->what, end, sent.resent);
         }
         struct lost_change looking = c->sent;
-        looking.is_looking = true;
+        looking.was_lost = looking.is_looking = true;
         assert_int_equal(lost_step(&looking, c->rc, c->rc == ZOK ? &c->now : NULL, c->bytes, len),
                          c->end);
         assert_int_equal(looking.resent, sent.resent);
@@ -135,10 +135,9 @@ static void test_sending_again(void **state)
     (void)state;
     struct lost_change sent = SET(ANY);
     const struct Stat now = NOW(7, 2);
-    assert_false(lost_is_open(&sent, ZBADVERSION));
     for (int i = 0; i < LOST_RESEND_MAX; i++) {
-        assert_true(lost_is_open(&sent, ZCONNECTIONLOSS));
-        assert_int_equal(lost_settle(&sent, ZOK, &now, "old", 3), LOST_AGAIN);
+        assert_int_equal(lost_step(&sent, ZCONNECTIONLOSS, NULL, NULL, -1), LOST_LOOK);
+        assert_int_equal(lost_step(&sent, ZOK, &now, "old", 3), LOST_AGAIN);
         assert_int_equal(sent.version, 2);
     }
     assert_int_equal(lost_settle(&sent, ZOK, &now, "old", 3), ZSYSTEMERROR);
@@ -149,18 +148,18 @@ static const int refusals[] = {
     [LOST_SET] = ZBADVERSION,    [LOST_DELETE] = ZNONODE,
 };
 
-/* A refusal after that may be the first one's doing. */
-static void test_refusals_that_are_open(void **state)
+/* Nothing was lost, so a look that fails is a refusal like any other. */
+static void test_a_name_that_a_forerunner_may_have_taken(void **state)
 {
     (void)state;
-    for (enum lost_kind kind = LOST_ENSURE; kind <= LOST_DELETE; kind++) {
-        const struct lost_change first = { .kind = kind };
-        const struct lost_change second = { .kind = kind, .resent = 1 };
-        assert_false(lost_is_open(&first, refusals[kind]));
-        assert_true(lost_is_open(&second, refusals[kind]));
-        assert_false(lost_is_open(&second, ZNOAUTH));
-        assert_false(lost_is_open(&second, ZOK));
-    }
+    struct lost_change sent = {
+        .kind = LOST_CREATE, .bytes = "new", .len = 3, .has_forerunner = true
+    };
+    const struct Stat now = NOW(7, 0);
+    assert_int_equal(lost_step(&sent, ZNODEEXISTS, NULL, NULL, -1), LOST_LOOK);
+    assert_int_equal(lost_step(&sent, ZOK, &now, "new", 3), ZOK);
+    assert_int_equal(lost_step(&sent, ZNODEEXISTS, NULL, NULL, -1), LOST_LOOK);
+    assert_int_equal(lost_step(&sent, ZNOAUTH, NULL, NULL, -1), ZNOAUTH);
 }
 
 /* Of a change that has been sent once, and again: all that does not leave it open is its end. */
@@ -218,7 +217,7 @@ int main(void)
         cmocka_unit_test(test_create),
         cmocka_unit_test(test_delete),
         cmocka_unit_test(test_sending_again),
-        cmocka_unit_test(test_refusals_that_are_open),
+        cmocka_unit_test(test_a_name_that_a_forerunner_may_have_taken),
         cmocka_unit_test(test_each_answer_to_a_change),
         cmocka_unit_test(test_from_the_first_answer_to_the_end),
         cmocka_unit_test(test_who_looks_first_looks_again),

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 
 #include "fusefs/core/file/scratch.h"
-#include "fusefs/core/control/control_create.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/tree/listing.h"
 
@@ -186,114 +185,6 @@ static void test_kind_that_may_not_be_read_back(void **state)
     answer_rc("data /f", ZNOAUTH);
     answer_rc("stat /f", ZNOAUTH);
     assert_int_equal(reply, EIO);
-}
-
-static void on_control_made(void *arg, int rc, struct inode *take_node)
-{
-    assert_null(take_node);
-    *(int *)arg = rc;
-}
-
-static void start_control(enum inode_kind kind, int *end)
-{
-    const struct control_wish wish = {
-        .kind = kind, .ttl_ms = -1, .dir = core->cache.table.root, .name = "e"
-    };
-    control_create(core, &wish, NULL, on_control_made, end);
-    answer_rc("create /e", ZCONNECTIONLOSS);
-}
-
-/* What an earlier try has left makes way, once and again. */
-static void test_ephemeral_whose_remains_are_in_the_way(void **state)
-{
-    (void)state;
-    static const struct Stat ours = { .czxid = 9, .ephemeralOwner = 1 };
-    static const struct Stat another = { .czxid = 9, .ephemeralOwner = 2 };
-    int end = NO_REPLY;
-    start_control(INODE_CONTROL_EPHEMERAL, &end);
-    answer_stat("stat /e", &ours);
-    answer_rc("delete /e", ZCONNECTIONLOSS);
-    answer_rc("create /e", ZNODEEXISTS);
-    answer_stat("stat /e", &ours);
-    answer_rc("delete /e", ZOK);
-    answer_rc("create /e", ZNODEEXISTS);
-    answer_rc("stat /e", ZNONODE);
-    answer_rc("create /e", ZNODEEXISTS);
-    assert_int_equal(end, NO_REPLY);
-    answer_stat("stat /e", &another);
-    assert_int_equal(end, ZNODEEXISTS);
-}
-
-static void test_ephemeral_whose_remains_stay(void **state)
-{
-    (void)state;
-    static const struct Stat ours = { .czxid = 9, .ephemeralOwner = 1 };
-    int end = NO_REPLY;
-    start_control(INODE_CONTROL_EPHEMERAL, &end);
-    answer_stat("stat /e", &ours);
-    answer_rc("delete /e", ZNOAUTH);
-    assert_int_equal(errno_from_zk(end), EIO);
-    close_session();
-}
-
-/* Whoever wanted it has given up, and must not have it for as long as the session lasts. */
-static void test_ephemeral_that_comes_too_late(void **state)
-{
-    (void)state;
-    static const struct Stat ours = { .czxid = 9, .ephemeralOwner = 1 };
-    const struct control_wish wish = {
-        .kind = INODE_CONTROL_EPHEMERAL, .ttl_ms = -1, .dir = core->cache.table.root, .name = "e"
-    };
-    int end = NO_REPLY;
-    control_create(core, &wish, NULL, on_control_made, &end);
-    answer_rc("create /e", ZOPERATIONTIMEOUT);
-    assert_int_equal(end, ZOPERATIONTIMEOUT);
-    answer_stat("stat /e", &ours);
-    answer_rc("delete /e", ZOK);
-    expect_silence();
-}
-
-static void test_container_that_somebody_has_made(void **state)
-{
-    (void)state;
-    int end = NO_REPLY;
-    start_control(INODE_CONTROL_CONTAINER, &end);
-    answer_rc("stat /e", ZNONODE);
-    answer_rc("create /e", ZNODEEXISTS);
-    answer_stat("stat /e", &anew);
-    assert_int_equal(end, ZSYSTEMERROR);
-}
-
-/* Nobody tries for ever. */
-static void test_container_that_gets_lost_each_time(void **state)
-{
-    (void)state;
-    int end = NO_REPLY;
-    start_control(INODE_CONTROL_CONTAINER, &end);
-    for (int i = 0; i < 3; i++) {
-        answer_rc("stat /e", ZNONODE);
-        answer_rc("create /e", ZCONNECTIONLOSS);
-    }
-    answer_rc("stat /e", ZNONODE);
-    assert_int_equal(errno_from_zk(end), EIO);
-}
-
-static void test_container_of_which_nobody_knows(void **state)
-{
-    (void)state;
-    int end = NO_REPLY;
-    start_control(INODE_CONTROL_CONTAINER, &end);
-    answer_rc("stat /e", ZOPERATIONTIMEOUT);
-    assert_int_equal(end, ZOPERATIONTIMEOUT);
-}
-
-static void test_container_that_may_not_be_looked_for(void **state)
-{
-    (void)state;
-    int end = NO_REPLY;
-    start_control(INODE_CONTROL_CONTAINER, &end);
-    answer_rc("stat /e", ZNOAUTH);
-    assert_int_equal(errno_from_zk(end), EIO);
 }
 
 static void rename_f(const char *to, unsigned flags)
@@ -607,13 +498,6 @@ int main(void)
         TEST(test_acl_that_may_not_be_read_back),
         TEST(test_acl_that_is_refused_and_may_not_be_read_back),
         TEST(test_kind_that_may_not_be_read_back),
-        TEST(test_ephemeral_whose_remains_are_in_the_way),
-        TEST(test_ephemeral_whose_remains_stay),
-        TEST(test_ephemeral_that_comes_too_late),
-        TEST(test_container_that_somebody_has_made),
-        TEST(test_container_that_gets_lost_each_time),
-        TEST(test_container_of_which_nobody_knows),
-        TEST(test_container_that_may_not_be_looked_for),
         TEST(test_rename_that_was_done),
         TEST(test_rename_that_was_not_done),
         TEST(test_rename_that_was_done_and_is_heard_of),

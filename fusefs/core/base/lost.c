@@ -87,11 +87,6 @@ bool lost_is_unknown(int rc)
     return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT;
 }
 
-void lost_note(struct lost_change *c, int rc)
-{
-    c->was_lost = c->was_lost || lost_is_unknown(rc);
-}
-
 int lost_failure(const struct lost_change *c, int rc)
 {
     bool is_certain = rc == ZOK || rc == ZNONODE;
@@ -103,12 +98,13 @@ bool lost_looks_again(int rc)
     return rc == ZCONNECTIONLOSS || rc == ZBADVERSION;
 }
 
-bool lost_is_open(const struct lost_change *c, int rc)
+/* Whether the znode has to be read after this answer: there was none, or it is a refusal that may be our own doing. */
+static bool needs_look(const struct lost_change *c, int rc)
 {
     int refusal = c->kind == LOST_SET      ? ZBADVERSION
                   : c->kind == LOST_DELETE ? ZNONODE
                                            : ZNODEEXISTS;
-    return rc == ZCONNECTIONLOSS || (rc == refusal && c->resent > 0);
+    return rc == ZCONNECTIONLOSS || (rc == refusal && (c->resent > 0 || c->has_forerunner));
 }
 
 static int step_after_look(struct lost_change *c, int rc)
@@ -121,14 +117,17 @@ static int step_after_look(struct lost_change *c, int rc)
 
 int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len)
 {
-    lost_note(c, rc);
+    c->was_lost = c->was_lost || lost_is_unknown(rc);
     if (c->kind == LOST_AFTER_LOOK) {
         return step_after_look(c, rc);
     }
     bool was_looking = c->is_looking;
-    c->is_looking = !was_looking && lost_is_open(c, rc);
-    if (was_looking || c->is_looking) {
-        return was_looking ? lost_settle(c, rc, stat, bytes, len) : LOST_LOOK;
+    c->is_looking = !was_looking && needs_look(c, rc);
+    if (c->is_looking) {
+        return LOST_LOOK;
+    }
+    if (was_looking && (c->was_lost || rc == ZOK || rc == ZNONODE)) {
+        return lost_settle(c, rc, stat, bytes, len);
     }
     /* A look proves that a znode is as it was, but not that one which is missing has never been there. */
     bool is_create = c->kind != LOST_SET && c->kind != LOST_DELETE;

@@ -28,14 +28,15 @@ enum lost_kind {
 /* The change as it was sent. */
 struct lost_change {
     enum lost_kind kind;
-    int32_t version;   /* set, delete: only of that version; -1: of any */
-    int64_t mzxid;     /* of the znode before; 0: there was none, or it is not known */
-    int64_t czxid;     /* delete: of the life that is to end; 0: not known */
-    const void *bytes; /* create, set; not owned */
-    int len;           /* of them; -1: null data */
-    int resent;        /* how often it was sent again */
-    bool was_lost;     /* one of its sendings has had no answer */
-    bool is_looking;   /* lost_step's: the next answer is what was read of its znode */
+    int32_t version;     /* set, delete: only of that version; -1: of any */
+    int64_t mzxid;       /* of the znode before; 0: there was none, or it is not known */
+    int64_t czxid;       /* delete: of the life that is to end; 0: not known */
+    const void *bytes;   /* create, set; not owned */
+    int len;             /* of them; -1: null data */
+    bool has_forerunner; /* create: an earlier one of ours may have taken the name */
+    int resent;          /* how often it was sent again */
+    bool was_lost;       /* one of its sendings has had no answer */
+    bool is_looking;     /* lost_step's: the next answer is what was read of its znode */
 };
 
 /* How often that is done; and how often a LOST_AFTER_LOOK is, which other writers turn back, too. */
@@ -45,7 +46,7 @@ enum { LOST_RESEND_MAX = 3, LOST_LOOKS_MAX = 20 };
 enum { LOST_AGAIN = 1, LOST_LOOK };
 
 /* Returns what has become of the change, by what was read back of its znode: rc, the Stat if rc is ZOK, and the data if the
- * change has bytes.
+ * change has bytes. lost_step calls this; by itself it is for the steps of a multi.
  *
  *      ZOK           it has been done
  *      LOST_AGAIN    it has not been done, and is to be sent again. That is counted, and a setData is then for the version
@@ -57,15 +58,8 @@ int lost_settle(struct lost_change *c, int rc, const struct Stat *stat, const vo
  * here, too, unless it is a LOST_AFTER_LOOK. LOST_AGAIN: it is to be sent again. Anything else is its outcome. */
 int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void *bytes, int len);
 
-/* Whether this answer leaves open if the change was done: there was none, or it is refused because of what an earlier
- * sending may have done. */
-bool lost_is_open(const struct lost_change *c, int rc);
-
 /* Whether there was no answer, so that it is open if anything was done. */
 bool lost_is_unknown(int rc);
-
-/* Takes in the answer to a sending of the change. For who settles it in a way of his own; lost_step does this itself. */
-void lost_note(struct lost_change *c, int rc);
 
 /* Returns the outcome of a change that cannot go on because of rc. Once an answer was lost that is no refusal, which would tell
  * its caller that nothing was done; but it may be ZNONODE, which tells that nothing is there. */

@@ -83,7 +83,7 @@ static void create_end(struct creation *c, int rc)
     if (rc != ZOK && node) {
         control_let_go(core, node, control_session(c->kind, node));
         node = NULL;
-    } else if (lost_is_unknown(rc) && is_ephemeral(c->kind)) {
+    } else if ((rc == ZSYSTEMERROR || lost_is_unknown(rc)) && is_ephemeral(c->kind)) {
         control_forsake(core, c->dir, c->name, control_is_sequential(c->kind));
     }
     c->done(c->arg, rc, node);
@@ -113,50 +113,56 @@ static void learn_node(struct creation *c, const char *name, const struct Stat *
 
 /* ---- it may be there ------------------------------------------------------------------------------------------- */
 
-/* Sends it again if rc is ZOK: nothing is in the way any more. */
-static void create_again(void *arg, int rc)
+static void go_on(struct creation *c, int rc, const struct Stat *stat);
+
+/* With ZOK nothing is in the way any more. */
+static void on_swept(void *arg, int rc)
 {
-    struct creation *c = arg;
-    if (rc == ZOK && c->change.resent++ < LOST_RESEND_MAX) {
-        create_send(c);
-    } else {
-        create_end(c, rc == ZOK ? ZCONNECTIONLOSS : lost_failure(&c->change, rc));
-    }
+    go_on(arg, rc == ZOK ? ZNONODE : rc, NULL);
 }
 
 static void on_remains_deleted(void *arg, const struct zkc_result *result)
 {
-    bool may_be_gone = result->rc == ZNONODE || lost_looks_again(result->rc);
-    create_again(arg, may_be_gone ? ZOK : result->rc);
+    on_swept(arg, lost_looks_again(result->rc) ? ZOK : result->rc);
 }
 
-/* The name is taken, or may be: by the remains of an earlier try, or of a descriptor that was closed a moment
- * ago. What this session owns and nobody holds makes way; adopting it instead would hand it to a deletion
- * that is on its way. */
+/* The name may be taken by the remains of an earlier try, or of a descriptor that was closed a moment ago. What this session
+ * owns and nobody holds makes way; adopting it instead would hand it to a deletion that is on its way. */
 static void on_looked_for(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;
-    if (result->rc != ZOK) {
-        create_again(c, result->rc == ZNONODE ? ZOK : result->rc);
-    } else if (!is_ephemeral(c->kind)) {
-        create_end(c, ZSYSTEMERROR); /* nothing tells who has made it */
-    } else if (result->stat->ephemeralOwner != c->core->session.id ||
-               control_is_held(c->core, c->path)) {
-        create_end(c, ZNODEEXISTS);
-    } else {
+    bool is_remains = result->rc == ZOK && is_ephemeral(c->kind) &&
+                      result->stat->ephemeralOwner == c->core->session.id &&
+                      !control_is_held(c->core, c->path);
+    if (is_remains) {
         ask_delete(c->core, c->path, result->stat->version, c->asker, on_remains_deleted, c);
+    } else {
+        go_on(c, result->rc, result->stat);
     }
 }
 
-static void settle(struct creation *c)
+static void look(struct creation *c)
 {
     struct core *core = c->core;
     if (!control_is_sequential(c->kind)) {
         ask_exists(core, c->path, 0, on_looked_for, c);
     } else if (is_ephemeral(c->kind)) {
-        control_sweep(core, c->dir, c->name, create_again, c);
+        control_sweep(core, c->dir, c->name, on_swept, c);
     } else {
-        create_end(c, ZCONNECTIONLOSS); /* nothing tells which of many numbers would be ours */
+        create_end(c, ZSYSTEMERROR); /* nothing tells which of many numbers would be ours */
+    }
+}
+
+/* Does what is next after a create that has not succeeded, or after the look behind it. */
+static void go_on(struct creation *c, int rc, const struct Stat *stat)
+{
+    int next = lost_step(&c->change, rc, stat, NULL, -1);
+    if (next == LOST_LOOK) {
+        look(c);
+    } else if (next == LOST_AGAIN) {
+        create_send(c);
+    } else {
+        create_end(c, next);
     }
 }
 
@@ -164,15 +170,10 @@ static void settle(struct creation *c)
 
 static void on_created(void *arg, const struct zkc_result *result)
 {
-    struct creation *c = arg;
-    bool may_make_way = result->rc == ZNODEEXISTS && is_ephemeral(c->kind);
-    lost_note(&c->change, result->rc);
-    if (lost_is_open(&c->change, result->rc) || may_make_way) {
-        settle(c);
-    } else if (result->rc != ZOK) {
-        create_end(c, lost_failure(&c->change, result->rc));
+    if (result->rc == ZOK) {
+        learn_node(arg, name_base(result->name), result->stat);
     } else {
-        learn_node(c, name_base(result->name), result->stat);
+        go_on(arg, result->rc, NULL);
     }
 }
 
@@ -195,7 +196,8 @@ void control_create(struct core *core, const struct control_wish *wish, struct r
     c->ttl_ms = wish->ttl_ms;
     c->value = wish->value ? value_ref(wish->value) : NULL;
     c->name = xstrdup(wish->name);
-    c->change.kind = LOST_CLAIM;
+    c->change.kind = is_ephemeral(c->kind) ? LOST_ENSURE : LOST_CLAIM;
+    c->change.has_forerunner = is_ephemeral(c->kind);
     c->dir = inode_ref(wish->dir);
     c->path = name_join(c->dir->path, wish->name);
     create_send(c);

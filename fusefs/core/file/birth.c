@@ -220,6 +220,7 @@ static void birth_end(struct birth *b, int rc, const struct Stat *stat)
 {
     struct core *core = b->core;
     struct inode *inode = b->inode;
+    rc = lost_failure(&b->change, rc);
     core->births.count--;
     if (inode->scratch) {
         inode->scratch->birth = NULL;
@@ -245,43 +246,41 @@ static void birth_end(struct birth *b, int rc, const struct Stat *stat)
 
 static void birth_send(struct birth *b);
 
-/* What is there already; it was made by an earlier try of ours, or by somebody else. */
-static void on_found(void *arg, const struct zkc_result *result)
+/* Goes on with a znode that has the name. is_ours: it has the bytes that were sent. */
+static void take_found(struct birth *b, const struct zkc_result *found, bool is_ours)
 {
-    struct birth *b = arg;
-    bool is_file = result->rc == ZOK && result->value && result->stat->numChildren == 0;
-    struct lost_change made = { .kind = LOST_CREATE,
-                                .bytes = b->value->bytes,
-                                .len = (int)b->value->len };
-    int rc = lost_settle(&made, result->rc, result->stat, result->value, result->value_len);
-    b->is_strange = true;
-    if (is_file && rc != ZOK && b->is_new && b->change.was_lost && b->value->len > 0) {
-        birth_end(b, rc, NULL); /* its bytes may have been there, and must not be stored twice */
-    } else if (is_file && (rc == ZOK || b->is_new)) {
-        b->changes -= rc != ZOK; /* who has it open writes it as one that was there */
-        birth_end(b, ZOK, result->stat);
-    } else if (is_file || rc == LOST_AGAIN) {
-        b->sets = is_file;
+    if (!found->value || found->stat->numChildren > 0) {
+        birth_end(b, ZNODEEXISTS, NULL);
+    } else if (is_ours) {
+        birth_end(b, ZOK, found->stat);
+    } else if (!b->is_new) {
+        b->sets = true;
         birth_send(b);
+    } else if (b->change.was_lost && b->value->len > 0) {
+        birth_end(b, ZSYSTEMERROR,
+                  NULL); /* its bytes may have been there, and must not be stored twice */
     } else {
-        birth_end(b, lost_failure(&b->change, result->rc == ZOK ? ZNODEEXISTS : result->rc), NULL);
+        b->changes--; /* who has it open writes it as one that was there */
+        birth_end(b, ZOK, found->stat);
     }
 }
 
+/* Takes the answer to the create, to the setData in its place, or to the look behind either. */
 static void on_answer(void *arg, const struct zkc_result *result)
 {
     struct birth *b = arg;
-    int rc = result->rc;
-    lost_note(&b->change, rc);
-    if (rc == ZOK || ++b->tries >= TRIES_MAX) {
-        birth_end(b, lost_failure(&b->change, rc), result->stat);
-    } else if (rc == ZCONNECTIONLOSS || rc == ZNODEEXISTS) {
-        ask_get(b->core, b->path, 0, on_found, b);
-    } else if (rc == ZNONODE && b->sets) {
+    bool is_look = b->change.is_looking;
+    int rc = lost_step(&b->change, result->rc, result->stat, result->value, result->value_len);
+    b->is_strange = b->is_strange || is_look;
+    if (rc == LOST_LOOK) {
+        ask_get(b->core, b->path, 0, on_answer, b);
+    } else if (is_look && result->rc == ZOK) {
+        take_found(b, result, rc == ZOK);
+    } else if (rc == LOST_AGAIN || (rc == ZNONODE && b->sets)) {
         b->sets = false;
         birth_send(b);
     } else {
-        birth_end(b, lost_failure(&b->change, rc), NULL);
+        birth_end(b, rc, result->stat);
     }
 }
 
@@ -370,10 +369,14 @@ static int take_bytes(struct birth *b)
 
 static void birth_send(struct birth *b)
 {
-    int rc = take_bytes(b);
+    int rc = ++b->tries > TRIES_MAX ? ZSYSTEMERROR : take_bytes(b);
     if (rc != ZOK) {
         birth_end(b, rc, NULL);
-    } else if (b->sets) {
+        return;
+    }
+    b->change.bytes = b->value->bytes;
+    b->change.len = (int)b->value->len;
+    if (b->sets) {
         ask_set(b->core, b->path, b->value->bytes, (int)b->value->len, -1, NULL, on_answer, b);
     } else if (b->has_acl || !ask_for_origin(b)) {
         birth_create(b);
@@ -387,6 +390,7 @@ static struct birth *birth_new(struct core *core, struct inode *inode)
     b->core = core;
     b->inode = inode;
     b->is_new = b->has_acl = s->is_new;
+    b->change = (struct lost_change){ .kind = LOST_CREATE, .has_forerunner = true };
     list_init(&b->waiters);
     s->birth = b;
     core->births.count++;
@@ -496,9 +500,8 @@ static bool waits_for_maker(const struct scratch *s)
 
 /* Returns the time at which a closed scratch file is stored. It gets its znode's inode number then, and cp and tar take a file
  * for replaced if that happens between their stat and their open. */
-static int64_t closed_due_ms(const struct scratch *s)
+static int64_t closed_due_ms(const struct scratch *s, int64_t idle_ms)
 {
-    int64_t idle_ms = is_makers_own(s) && !s->has_maker ? 0 : IDLE_MS;
     int64_t shown_ms = s->shown_ms + SHOWN_MS - s->used_ms;
     shown_ms = shown_ms < SHOWN_MAX_MS ? shown_ms : SHOWN_MAX_MS;
     return s->used_ms + (idle_ms > shown_ms ? idle_ms : shown_ms);
@@ -515,10 +518,12 @@ static int64_t due_in_ms(struct scratch *s, int64_t now_ms)
     if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
         return SESSION_LOOK_MS;
     }
-    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : closed_due_ms(s);
+    bool is_own = is_makers_own(s);
+    int64_t idle_ms = is_own && !s->has_maker ? 0 : IDLE_MS;
+    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : closed_due_ms(s, idle_ms);
     int64_t left_ms = (due_ms > s->retry_ms ? due_ms : s->retry_ms) - now_ms;
     /* It may be closed, or its maker end, at any time. */
-    bool may_change = is_open || is_makers_own(s);
+    bool may_change = is_open || is_own;
     return may_change && left_ms > LOOK_MS ? LOOK_MS : left_ms;
 }
 
