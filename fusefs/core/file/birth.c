@@ -257,8 +257,8 @@ static void take_found(struct birth *b, const struct zkc_result *found, bool is_
         b->sets = true;
         birth_send(b);
     } else if (b->change.was_lost && b->value->len > 0) {
-        birth_end(b, ZSYSTEMERROR,
-                  NULL); /* its bytes may have been there, and must not be stored twice */
+        /* Its bytes may have been there, and must not be stored twice. */
+        birth_end(b, ZSYSTEMERROR, NULL);
     } else {
         b->changes--; /* who has it open writes it as one that was there */
         birth_end(b, ZOK, found->stat);

@@ -173,8 +173,8 @@ static void apply_first_stat(struct cache *c, struct inode *inode, const struct 
                              bool is_untold, int64_t now_ms)
 {
     if (inode->nlookup > 0 && stat->dataLength != inode->stat.dataLength) {
-        inode->restless_ms =
-            now_ms; /* the kernel has another size, as of a file that could not be read */
+        /* The kernel has another size, as of a file that could not be read. */
+        inode->restless_ms = now_ms;
     }
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
