@@ -155,6 +155,14 @@ bool transport_flush(int fd)
     return !c || connection_flush(c);
 }
 
+void transport_flush_if_read(int fd)
+{
+    struct connection *c = find(fd);
+    if (c && !connection_has_input(c)) {
+        connection_flush(c);
+    }
+}
+
 bool transport_insert(int fd, const void *frame, size_t len)
 {
     struct connection *c = find(fd);

@@ -24,8 +24,10 @@ struct transport_plan {
     struct tls_context *tls; /* of what is said there; NULL: no TLS */
     const struct address *addresses;
     size_t count;
-    bool may_wait;                 /* who reads may wait for Kerberos */
-    void (*on_refused)(void *arg); /* a server does not believe that we are who we say; from who reads. NULL: none */
+    bool may_wait; /* who reads may wait for Kerberos */
+    void (*on_refused)(
+        void *
+            arg); /* a server does not believe that we are who we say; from who reads. NULL: none */
     /* Hears all that the library receives, from who reads and before it does; NULL and 0: that connection is over. NULL: none */
     void (*on_received)(void *arg, const void *data, size_t len);
     void *arg; /* of these two */
@@ -42,6 +44,8 @@ void transport_get_identity(const struct security *s, struct identity *out);
 
 /* Sends what has been gathered. False: the socket is full, and this, or the library, is to try again after POLLOUT. */
 bool transport_flush(int fd);
+/* Does the same if all that has come has been read: no answer is left then that could add a request. */
+void transport_flush_if_read(int fd);
 
 /* Puts a request of our own, which the library does not know of, between two of its. False: it cannot be done now. The
  * library throws an answer with the xid TRANSPORT_OWN_XID away. */

@@ -73,6 +73,7 @@ static void *io_main(void *arg)
         bool is_silent = events == 0;
         while (!ends && zkc_dial_process(z, zh, events) && (events & ZOOKEEPER_READ)) {
             events = ZOOKEEPER_READ;
+            transport_flush_if_read(w.fd); /* an event waits for the read behind its watch */
             zkc_trees_tell(z);
             send_parked(z, false);
         }

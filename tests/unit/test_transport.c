@@ -91,6 +91,20 @@ static void test_answers_arrive_together(void **state)
     assert_memory_equal(got, "four", 4);
 }
 
+static void test_what_answers_lead_to_leaves_behind_the_last_of_them(void **state)
+{
+    (void)state;
+    char got[8];
+    assert_int_equal(send(fds[1], "onetwo", 6, 0), 6);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(count_waiting(fds[1]), 0);
+        assert_int_equal(transport_recv(fds[0], got, 3, 0), 3);
+        assert_int_equal(transport_send(fds[0], "ask", 3, 0), 3);
+        transport_flush_if_read(fds[0]);
+    }
+    assert_int_equal(count_waiting(fds[1]), 6);
+}
+
 /* A request to read the path, which is to leave a watch. */
 static const char *watching_read(char type)
 {
@@ -413,6 +427,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_what_is_waited_for_has_been_sent, open_pair,
                                         close_pair),
         cmocka_unit_test_setup_teardown(test_answers_arrive_together, open_pair, close_pair),
+        cmocka_unit_test_setup_teardown(test_what_answers_lead_to_leaves_behind_the_last_of_them,
+                                        open_pair, close_pair),
         cmocka_unit_test_setup_teardown(test_requests_of_our_own, open_pair, close_pair),
         cmocka_unit_test_setup_teardown(test_a_full_socket_loses_nothing, open_pair, close_pair),
         cmocka_unit_test_setup_teardown(test_a_broken_connection_shows_when_it_is_read, open_pair,
