@@ -377,6 +377,11 @@ bench: all $(BENCH_PROGRAMS) ## measure server and mount beside Apache's server;
 	@scripts/deps run test bench
 	+@/usr/bin/python3 bench/bench.py --out '$(OUT)' $(PARTS)
 
+.PHONY: bench-compare
+bench-compare: all $(BENCH_PROGRAMS) ## measure this build beside the one in BEFORE=folder/build/bin; PARTS='mounts lists' a selection, ROUNDS=9
+	@scripts/deps run test bench
+	+@/usr/bin/python3 bench/compare.py $(if $(BEFORE),'$(BEFORE)') $(if $(ROUNDS),--rounds $(ROUNDS)) $(PARTS)
+
 $(foreach p,zkload zkfanout baresender zkchurn barecall,$(B)/bin/$(p)): $(B)/bin/%: $(B)/obj/bench/%.o \
         $(B)/obj/bench/load_conn.o $(B)/obj/bench/latency.o $(call lib_of,common)
 	@mkdir -p $(@D)

@@ -25,6 +25,14 @@ def mntr(server):
     return {line[0]: line[1] for line in lines if len(line) == 2}
 
 
+def fill(server):
+    """Creates a million znodes and some, and returns how many."""
+    made = 0
+    while made < ZNODES:
+        made += load(server, "create", 16, 64, seconds=2)["count"]
+    return made
+
+
 def start_ms(server):
     server.kill9()
     begin = time.monotonic()
@@ -54,9 +62,8 @@ def bench_capacity(bench):
     for kind in ("zkserver", "apache"):
         say(f"{kind} with {ZNODES} znodes")
         server = Server(bench, kind, f"{kind}-large", jvm=LARGE_JVM, **SETTINGS).start()
-        empty, made = server.resident_bytes(), 0
-        while made < ZNODES:
-            made += load(server, "create", 16, 64, seconds=2)["count"]
+        empty = server.resident_bytes()
+        made = fill(server)
         figures = {"znodes": made, "bytes_per_znode": (server.resident_bytes() - empty) / made}
         figures["start_ms"] = statistics.median(start_ms(server) for _ in range(STARTS))
         figures["started_bytes_per_znode"] = (server.resident_bytes() - empty) / made

@@ -6,15 +6,15 @@ import tempfile
 import time
 from pathlib import Path
 
+from capacity import ZNODES, fill
 from harness import rawzk as z
 from harness.bench import Bench
 from harness.ensemble import Ensemble
-from loads import JVM, SHAPES, bench_servers, load
+from loads import JVM, SHAPES, bench_servers
 from programs import say
 
 KINDS = ("zkserver", "apache")
 FAILOVERS = 5
-LARGE_ZNODES = 1_000_000
 # What an operator would have; the tests' own ticks are shorter.
 TICKS = {"tickTime": 2000, "initLimit": 10, "syncLimit": 5, "preAllocSize": 65536}
 
@@ -48,13 +48,6 @@ def failovers_ms(ensemble):
     return [failover_ms(ensemble) for _ in range(FAILOVERS)]
 
 
-def fill(ensemble):
-    count = 0
-    while count < LARGE_ZNODES:
-        count += load(ensemble.leader(), "create", 16, 64, seconds=5)["count"]
-    return count
-
-
 def restart_ms(ensemble):
     """A follower's stop and start until it serves again."""
     follower = ensemble.followers()[0]
@@ -82,9 +75,9 @@ def bench_ensembles():
         for kind, ensemble in made.items():
             say(f"fail-over, {kind}")
             result["failover_ms"][kind] = failovers_ms(ensemble)
-        say(f"zkserver with {LARGE_ZNODES} znodes")
+        say(f"zkserver with {ZNODES} znodes")
         large = made["zkserver"]
-        result["large"]["znodes"] = fill(large)
+        result["large"]["znodes"] = fill(large.leader())
         result["large"]["failover_ms"] = failovers_ms(large)
         result["large"]["restart_ms"] = restart_ms(large)
     finally:

@@ -57,6 +57,14 @@ class Passthrough:
         shutil.rmtree(self.source)
 
 
+def fill(server):
+    """Creates what CASES and the events are about."""
+    for path, count in (("/ev", 500), ("/cold", 1000), ("/made", 500), ("/raw", 500)):
+        create_children(server, path, count)
+    server.client().create("/hot", b"v" * 100)
+    server.close_clients()
+
+
 def bench_calls(roots, servers):
     """{title: {column: (p50, p99)}}, us."""
     rows = {}
@@ -122,9 +130,7 @@ def bench_mounts(bench, servers):
     passthrough = Passthrough(bench)
     try:
         for server in servers.values():
-            for path, count in (("/ev", 500), ("/cold", 1000), ("/made", 500), ("/raw", 500)):
-                create_children(server, path, count)
-            server.client().create("/hot", b"v" * 100)
+            fill(server)
         for name, count in (("cold", 1000), ("made", 0)):
             passthrough.fill(name, count)
         (passthrough.source / "hot").write_bytes(b"v" * 100)

@@ -78,6 +78,7 @@ class Server:
         self.settings["clientPortAddress"] = host.address
         self.settings.update({k.replace("__", "."): v for k, v in settings.items()})
         self.config = self.folder / "zoo.cfg"
+        self.program = ZKSERVER
         self.environment = {}
         self.process = None
         self.connections = []
@@ -93,7 +94,7 @@ class Server:
 
     def command(self):
         if self.kind == "zkserver":
-            return [*self.host.prefix, ZKSERVER, "start-foreground", self.config]
+            return [*self.host.prefix, self.program, "start-foreground", self.config]
         main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
         return [*self.host.prefix, "java", *self.jvm, "-cp", APACHE_CLASSPATH, main, self.config]
 

@@ -1,0 +1,195 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-calls
+"""make bench-compare: this build beside another one of ours, figure by figure. Two runs of `make bench` differ by
+more than most changes do. So each round starts both builds anew, and takes each figure of one right behind that
+of the other, in an order that turns from round to round."""
+import argparse
+import math
+import shutil
+import statistics
+import sys
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "e2e"))
+
+import capacity
+import crowds
+import ensembles
+import mounts
+from harness.bench import BIN, Bench
+from harness.ensemble import Ensemble
+from harness.mounts import Mount
+from harness.servers import Server
+from loads import SHAPES, load
+from programs import create_children, run, say
+from report import table
+
+# A title, and a cost: less is better.
+Figures = Iterator[tuple[str, float]]
+Pairs = dict[str, list[tuple[float, float]]]
+CONFIDENCE = 0.9
+
+
+class Build:
+    """The programs in one folder, and what has been started of them."""
+
+    def __init__(self, folder: Path, bench: Bench) -> None:
+        self.folder, self.bench = folder, bench
+        self.mounted = 0
+
+    def server(self) -> Server:
+        server = Server(self.bench, "zkserver", **capacity.SETTINGS)
+        server.program = self.folder / "zkserver"
+        return server.start()
+
+    def ensemble(self) -> Ensemble:
+        ensemble = Ensemble(self.bench, ("zkserver",) * 3, **ensembles.TICKS)
+        for server in ensemble.servers:
+            server.program = self.folder / "zkserver"
+        return ensemble.start()
+
+    @contextmanager
+    def mount(self, server: Server) -> Iterator[Mount]:
+        self.mounted += 1
+        mount = Mount(self.bench, server.hosts, f"mnt{self.mounted}", program=self.folder / "zkfs").start()
+        yield mount
+        mount.unmount()
+
+
+# ---- the figures ---------------------------------------------------------------------------------------
+
+
+def request_figures(server: Server, ops: str, shapes: list[Any], title: str = "{}") -> Figures:
+    for op in ops.split():
+        for shape, connections, depth in shapes:
+            rate = load(server, op, connections, depth)["per_second"]
+            yield f"{title.format(op)}, {shape}, us a request", 1e6 / rate
+
+
+def server_figures(build: Build) -> Figures:
+    server = build.server()
+    for watchers in crowds.WATCHERS:
+        yield f"{watchers} watchers told, us", run("zkfanout", server.port, watchers, crowds.CHANGES)["p50_us"]
+    yield "a session, us", 1e6 / run("zkchurn", server.port, crowds.CLIENTS, crowds.SECONDS)["per_second"]
+    yield from request_figures(server, "get exists children set mix create", SHAPES)
+
+
+def capacity_figures(build: Build) -> Figures:
+    server = build.server()
+    empty = server.resident_bytes()
+    made = capacity.fill(server)
+    yield "bytes a znode, after creating them", (server.resident_bytes() - empty) / made
+    yield "start, ms for a million znodes", capacity.start_ms(server) * 1e6 / made
+    yield "bytes a znode, after a start", (server.resident_bytes() - empty) / made
+    writes = capacity.write_under_snapshots(server)
+    server.kill9()  # or its last snapshot would be in the other one's figure
+    yield "set under snapshots, us a request", 1e6 / writes["sets_per_second"]
+
+
+def ensemble_figures(build: Build) -> Figures:
+    ensemble = build.ensemble()
+    ensemble.leader().client().create("/failover")
+    ensemble.leader().close_clients()
+    yield "loss of the leader, ms", statistics.median(ensembles.failovers_ms(ensemble))
+    yield from request_figures(ensemble.leader(), "set", SHAPES[:3], "3 servers, {}")
+
+
+def mount_figures(build: Build) -> Figures:
+    server = build.server()
+    mounts.fill(server)
+    with build.mount(server) as mount:
+        for title, op, name, count, _ in mounts.CASES:
+            yield f"{title}, us", run("fsload", op, mount / name, count)["p50_us"]
+        for rate, seconds in mounts.RATES:
+            told = run("rawload", server.port, "events", "/ev", mount / "ev", rate, seconds)
+            assert told["inotify_lost"] == 0
+            yield f"an event behind the watch, {rate}/s, us", told["inotify"]["p50_us"] - told["watch"]["p50_us"]
+
+
+def list_figures(build: Build) -> Figures:
+    server = build.server()
+    for count in mounts.SIZES:
+        create_children(server, f"/d{count}", count)
+        for title, op, path in (("cat among", "read", f"d{count}/n7"), ("list of", "list", f"d{count}")):
+            with build.mount(server) as mount:
+                first, again = mounts.first_and_again("fsload", op, mount / path)
+            yield f"{title} {count}, first, ms", first / 1000
+            yield f"{title} {count}, again, ms", again / 1000
+
+
+PARTS = {
+    "mounts": mount_figures,
+    "lists": list_figures,
+    "server": server_figures,
+    "capacity": capacity_figures,
+    "ensembles": ensemble_figures,
+}
+
+# ---- rounds --------------------------------------------------------------------------------------------
+
+
+@contextmanager
+def started(folder: Path) -> Iterator[Build]:
+    place = Path(tempfile.mkdtemp(prefix="zkfs-bench-"))
+    bench = Bench("bench", place / "run")
+    try:
+        yield Build(folder, bench)
+    finally:
+        for process in bench.processes:
+            process.kill9()
+        bench.close()
+        shutil.rmtree(place, ignore_errors=True)
+
+
+def compare(figures: Callable[[Build], Figures], before: Path, rounds: int) -> Pairs:
+    """{title: [(before, now) of each round]}"""
+    pairs: Pairs = {}
+    for number in range(rounds):
+        turn = -1 if number % 2 else 1
+        with started(before) as old, started(BIN) as new:
+            for both in zip(*(figures(old), figures(new))[::turn]):
+                (title, was), (_, now) = both[::turn]
+                pairs.setdefault(title, []).append((was, now))
+        say(f"round {number + 1} of {rounds}")
+    return pairs
+
+
+def range_of_median(values: list[float]) -> str:
+    """Between which of the values the true median lies, with CONFIDENCE at least; empty if they are too few."""
+    count, ordered = len(values), sorted(values)
+    outside = [2 * sum(math.comb(count, k) for k in range(rank + 1)) / 2**count for rank in range(count)]
+    ranks = [rank for rank, chance in enumerate(outside) if chance <= 1 - CONFIDENCE]
+    return f"{ordered[ranks[-1]]:.2f} to {ordered[-1 - ranks[-1]]:.2f}" if ranks else ""
+
+
+def rows(pairs: Pairs) -> Iterator[list[str]]:
+    for title, costs in pairs.items():
+        medians = [statistics.median(column) for column in zip(*costs)]
+        ratios = [now / was for was, now in costs]
+        shown = [f"{m:,.0f}" if m >= 100 else f"{m:.3g}" for m in medians]
+        yield [title, *shown, f"{statistics.median(ratios):.2f}", range_of_median(ratios)]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("before", type=Path, metavar="FOLDER", help="that has the other build's zkserver and zkfs")
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: all")
+    parser.add_argument("--rounds", type=int, default=9, help="default: %(default)s")
+    options = parser.parse_intermixed_args()
+    if unknown := set(options.parts) - set(PARTS):
+        parser.error(f"no such part: {', '.join(unknown)}")
+    if missing := [name for name in ("zkserver", "zkfs") if not (options.before / name).is_file()]:
+        parser.error(f"there is no {missing[0]} in {options.before}")
+    for part in options.parts or PARTS:
+        pairs = compare(PARTS[part], options.before.resolve(), options.rounds)
+        head = [f"{part}, {options.rounds} rounds", "before", "now", "now : before", f"with {CONFIDENCE:.0%}"]
+        print(table(head, rows(pairs)), flush=True)
+
+
+if __name__ == "__main__":
+    main()
