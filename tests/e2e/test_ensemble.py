@@ -191,7 +191,9 @@ def write_many(ensemble, parent, count, server):
 @pytest.mark.parametrize("restarted", [False, True], ids=["leader-stays", "all-restart"])
 def test_follower_far_behind_gets_the_log_from_disk(new_ensemble, restarted):
     """More than memory holds, and yet no snapshot is sent."""
-    three = new_ensemble(commitLogCount=500, snapshotSizeFactor=0, snapCount=3000).start()
+    # How many snapshots are written is chance, and a purge would take the first log away.
+    kept = {"snapCount": 1500, "autopurge.snapRetainCount": 20}
+    three = new_ensemble(commitLogCount=500, snapshotSizeFactor=0, **kept).start()
     follower, other = three.followers()
     write_some(three, "/a", 50)
     follower.kill9()
