@@ -326,7 +326,7 @@ PYTEST := /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini
 e2e: all $(B)/bin/zkworker build/bin/zkfs-faults $(if $(STALLS),build/stalls.so) ## end-to-end tests; T=expression runs a selection (pytest -k), F=file one file
 	+@$(if $(STALLS),LD_PRELOAD='$(CURDIR)/build/stalls.so') $(PYTEST) $(if $(T),-k '$(T)') tests/e2e$(if $(F),/$(F))
 
-build/stalls.so: tests/e2e/faults/stalls.c
+build/stalls.so: tests/e2e/faults/stalls.c common/prng.h
 	$(call say,CC)
 	$(Q)$(CC) -D_GNU_SOURCE -I. -O2 -shared -fPIC -o $@ $<
 

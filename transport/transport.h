@@ -25,9 +25,8 @@ struct transport_plan {
     const struct address *addresses;
     size_t count;
     bool may_wait; /* who reads may wait for Kerberos */
-    void (*on_refused)(
-        void *
-            arg); /* a server does not believe that we are who we say; from who reads. NULL: none */
+    /* A server does not believe that we are who we say; from who reads. NULL: none */
+    void (*on_refused)(void *arg);
     /* Hears all that the library receives, from who reads and before it does; NULL and 0: that connection is over. NULL: none */
     void (*on_received)(void *arg, const void *data, size_t len);
     void *arg; /* of these two */

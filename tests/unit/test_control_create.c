@@ -12,13 +12,15 @@ enum { NO_END = -1 };
 static const struct Stat ours = { .czxid = 9, .mzxid = 9, .pzxid = 9, .ephemeralOwner = 1 };
 static const struct Stat theirs = { .czxid = 9, .mzxid = 9, .pzxid = 9, .ephemeralOwner = 2 };
 static const struct Stat parent = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 1 };
-static int outcome; /* an errno, or NO_END */
+static int outcome;    /* an errno, or NO_END */
+static int outcome_rc; /* that it was made of */
 
 static void on_created(void *arg, int rc, struct inode *take_node)
 {
     (void)arg;
     assert_null(take_node);
     outcome = errno_from_zk(rc);
+    outcome_rc = rc;
 }
 
 /* Creates /n, which is answered with rc. */
@@ -107,7 +109,7 @@ static void test_nothing_tells_who_has_made_what_outlives_sessions(void **state)
     answer_rc("stat /n", ZNONODE);
     answer_rc("create /n", ZNODEEXISTS);
     answer_stat("stat /n", &parent);
-    assert_int_equal(outcome, EIO);
+    assert_int_equal(outcome_rc, ZSYSTEMERROR);
     create(INODE_CONTROL_SEQUENTIAL, ZCONNECTIONLOSS);
     assert_int_equal(outcome, EIO);
 }
