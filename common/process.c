@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/process.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -20,9 +21,6 @@ static bool is_proc_ours(void)
     }
     return is_ours;
 }
-
-/* A shell gives a file one of the first numbers. */
-enum { DESCRIPTORS_MAX = 16 };
 
 bool process_read(pid_t pid, const char *file, char *out, size_t size)
 {
@@ -73,25 +71,26 @@ bool process_is_named(pid_t pid, const char *name)
            comm[len] == '\n';
 }
 
-bool process_has_open(pid_t pid, const char *path_end)
+bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg)
 {
-    char target[4096];
-    size_t len = strlen(path_end);
-    bool is_open = false;
-    int count = pid > 0 && is_proc_ours() ? DESCRIPTORS_MAX : 0;
-    for (int fd = 0; !is_open && fd < count; fd++) {
-        char link[64];
-        snprintf(link, sizeof(link), "/proc/%d/fd/%d", (int)pid, fd);
-        ssize_t got = readlink(link, target, sizeof(target));
-        is_open = got >= (ssize_t)len && memcmp(target + got - len, path_end, len) == 0;
+    char path[32];
+    snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+    DIR *dir = pid > 0 && is_proc_ours() ? opendir(path) : NULL;
+    if (!dir) {
+        return false;
     }
-    return is_open;
-}
-
-bool process_has_closed(pid_t pid, const char *path_end)
-{
-    char folder[32];
-    snprintf(folder, sizeof(folder), "/proc/%d/fd", (int)pid);
-    return pid > 0 && is_proc_ours() && access(folder, R_OK | X_OK) == 0 &&
-           !process_has_open(pid, path_end);
+    bool goes_on = true;
+    for (const struct dirent *e; goes_on && most > 0 && (e = readdir(dir)) != NULL;) {
+        char target[32];
+        ssize_t len = e->d_name[0] == '.'
+                          ? -1
+                          : readlinkat(dirfd(dir), e->d_name, target, sizeof(target) - 1);
+        if (len > 0) {
+            target[len] = '\0';
+            goes_on = see(arg, atoi(e->d_name), target);
+            most--;
+        }
+    }
+    closedir(dir);
+    return true;
 }

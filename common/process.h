@@ -21,9 +21,10 @@ bool process_is_alive(pid_t pid);
 bool process_is_busy(pid_t thread);
 /* Whether /proc/PID/comm says so. */
 bool process_is_named(pid_t pid, const char *name);
-/* Whether it has a file open whose path ends so, among its first descriptors; false, too, if that cannot be seen. */
-bool process_has_open(pid_t pid, const char *path_end);
-/* Whether it can be seen that it has no such file open. */
-bool process_has_closed(pid_t pid, const char *path_end);
+
+/* Takes a descriptor, and the beginning of what it stands for: "/etc/hosts", "anon_inode:inotify". False ends the search. */
+typedef bool (*process_descriptor_fn)(void *arg, int fd, const char *target);
+/* Calls see for the descriptors that it has open, lowest first, and for so many at most. False: they cannot be seen. */
+bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg);
 
 #endif

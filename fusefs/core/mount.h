@@ -173,7 +173,7 @@ enum peek_kind {
     PEEK_IS_UMOUNT,    /* whether it is umount(8) */
     PEEK_ONLY_READS,   /* whether its system call only looks at what it looks up */
     PEEK_CANNOT_WATCH, /* whether that is so, and it has no inotify descriptor either */
-    PEEK_HAS_OPEN,     /* whether it has the file at move.text open */
+    PEEK_HAS_OPEN,     /* whether it has that file open */
     PEEK_SHARES_FILE,  /* whether that is so, or the opener is a thread of the same process */
     PEEK_CLOSES_LAST, /* whether it is of the opener's process, which has no descriptor of that file left */
     PEEK_CLOSES_DONE, /* nothing; answered when every OP_RELEASE that the kernel has sent before has had its step */
@@ -184,7 +184,7 @@ struct peek {
     enum peek_kind kind;
     pid_t thread;
     pid_t opener;
-    uint64_t st_ino;
+    uint64_t st_ino; /* of the file; not its path, which is another one in a container */
     /* PEEK_OFFSET: the kernel says that the thread's system call is about a descriptor of the file. */
     bool by_descriptor;
     /* The answer. */

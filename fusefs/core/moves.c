@@ -82,13 +82,12 @@ static void on_peeked(struct core *core, const struct move *m, int err)
     m->peek.done(m->arg, &m->peek);
 }
 
-void move_peek(struct core *core, struct peek question, const char *path,
+void move_peek(struct core *core, struct peek question,
                void (*done)(void *arg, const struct peek *p), void *arg)
 {
     question.done = done;
     move_add(core, &(struct move){ .kind = MOVE_PEEK,
                                    .peek = question,
-                                   .text = path ? xstrdup(path) : NULL,
                                    .report = REPORT_ALWAYS,
                                    .done = on_peeked,
                                    .arg = arg });

@@ -29,8 +29,8 @@ void move_free_poll(struct core *core, struct fuse_pollhandle *take_poll);
 __attribute__((format(printf, 4, 5))) void move_log(struct core *core, enum log_level level,
                                                     const char *module, const char *fmt, ...);
 
-/* Asks the question about a process, and calls done with the answer in a later step. path is copied; NULL: it needs none. */
-void move_peek(struct core *core, struct peek question, const char *path,
+/* Asks the question about a process, and calls done with the answer in a later step. */
+void move_peek(struct core *core, struct peek question,
                void (*done)(void *arg, const struct peek *p), void *arg);
 
 #endif

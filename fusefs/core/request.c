@@ -205,7 +205,7 @@ static void look_at_callers(void *arg, bool is_due)
     for (int i = 0; is_due && i < LOOKS_MAX && !list_is_empty(&all->signalled); i++) {
         struct request *r = list_entry(list_take_front(&all->signalled), struct request, signalled);
         list_push_back(&looked_at, &r->signalled);
-        move_peek(core, (struct peek){ .kind = PEEK_WISH, .thread = r->thread, .id = r->id }, NULL,
+        move_peek(core, (struct peek){ .kind = PEEK_WISH, .thread = r->thread, .id = r->id },
                   on_wish, core);
     }
     all->is_timed = !list_is_empty(&looked_at);

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/shell/descriptor.h"
 
-#include <dirent.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 
 #include "common/process.h"
 
-/* A process with more descriptors is not searched to the end. */
+/* Descriptors of a process that are searched for a reader's offset, which is rarely needed. */
 enum { SEARCHED_MAX = 4096 };
+/* Descriptors that are looked at for a close or a look-up. */
+enum { LOOKED_AT_MAX = 256 };
 
 enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
 
@@ -27,9 +27,9 @@ static const struct call {
 };
 
 /* No file has this number. */
-enum { ANY_FILE = 0 };
+#define ANY_FILE UINT64_MAX
 
-/* The offset of this descriptor, if it is one of the file. */
+/* Returns the offset of this descriptor, if it is one of the file. */
 static int64_t offset_of(pid_t thread, int fd, uint64_t st_ino)
 {
     char file[32];
@@ -69,31 +69,52 @@ static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
     return d;
 }
 
-static int64_t offset_of_last(pid_t thread, uint64_t st_ino)
+struct search {
+    pid_t thread;
+    uint64_t st_ino;
+    bool wants_last;
+    int64_t offset; /* in the descriptor that was found */
+};
+
+static bool note_offset(void *arg, int fd, const char *target)
 {
-    char path[64];
-    snprintf(path, sizeof(path), "/proc/%d/fdinfo", (int)thread);
-    DIR *dir = opendir(path);
-    int64_t found = NOT_OPEN;
-    const struct dirent *entry = NULL;
-    for (int i = 0; dir && i < SEARCHED_MAX && (entry = readdir(dir)) != NULL; i++) {
-        int64_t offset = entry->d_name[0] == '.'
-                             ? NOT_OPEN
-                             : offset_of(thread, (int)strtol(entry->d_name, NULL, 10), st_ino);
-        found = offset == NOT_OPEN ? found : offset; /* they come by number */
-    }
-    if (dir) {
-        closedir(dir);
-    }
-    return found;
+    struct search *s = arg;
+    int64_t offset = target[0] == '/' ? offset_of(s->thread, fd, s->st_ino) : NOT_OPEN;
+    s->offset = offset == NOT_OPEN ? s->offset : offset;
+    return s->wants_last || offset == NOT_OPEN;
 }
 
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it)
 {
-    struct descriptor d = { NOT_OPEN, false };
-    if (thread > 0) {
-        d = find_by_call(thread, is_asked_by_it ? ANY_FILE : st_ino);
-        d.offset = d.offset == NOT_OPEN ? offset_of_last(thread, st_ino) : d.offset;
+    struct descriptor d = find_by_call(thread, is_asked_by_it ? ANY_FILE : st_ino);
+    if (d.offset == NOT_OPEN) {
+        struct search s = { thread, st_ino, .wants_last = true, .offset = NOT_OPEN };
+        process_each_descriptor(thread, SEARCHED_MAX, note_offset, &s);
+        d.offset = s.offset;
     }
     return d;
+}
+
+enum descriptor_state descriptor_look(pid_t thread, uint64_t st_ino)
+{
+    struct search s = { thread, st_ino, .offset = NOT_OPEN };
+    if (!process_each_descriptor(thread, LOOKED_AT_MAX, note_offset, &s)) {
+        return DESCRIPTOR_UNSEEN;
+    }
+    return s.offset == NOT_OPEN ? DESCRIPTOR_CLOSED : DESCRIPTOR_OPEN;
+}
+
+static bool note_inotify(void *arg, int fd, const char *target)
+{
+    bool *is_found = arg;
+    (void)fd;
+    *is_found = strcmp(target, "anon_inode:inotify") == 0;
+    return !*is_found;
+}
+
+bool descriptor_has_inotify(pid_t thread)
+{
+    bool is_found = false;
+    process_each_descriptor(thread, LOOKED_AT_MAX, note_inotify, &is_found);
+    return is_found;
 }

@@ -3,9 +3,8 @@
 #define FUSEFS_SHELL_DESCRIPTOR_H
 
 /*
- * Where a process stands in a file that it has open. Who reads through the kernel's page cache does not tell the file
- * system, but proc(5) does, while he waits for an answer. Only asked for when the file has changed under a reader. Any
- * thread, without a lock.
+ * What a process has open, and where it stands in a file. The kernel tells a file system neither which descriptor is the last one
+ * nor what is read through its page cache; proc(5) does, while the process waits for an answer. Any thread, without a lock.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,8 +15,16 @@ struct descriptor {
     bool is_asking; /* only for the size, by fstat or lseek: nothing is read yet */
 };
 
-/* The descriptor of the file with this st_ino that the thread's system call is about, or else the one that its process has
- * opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
+/* Returns the descriptor of the file with this st_ino that the thread's system call is about, or else the one that its process
+ * has opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
+
+enum descriptor_state { DESCRIPTOR_UNSEEN, DESCRIPTOR_CLOSED, DESCRIPTOR_OPEN };
+
+/* Tells whether the file is open in the thread's process, among its first 256 descriptors. */
+enum descriptor_state descriptor_look(pid_t thread, uint64_t st_ino);
+
+/* Whether an inotify descriptor is among these. */
+bool descriptor_has_inotify(pid_t thread);
 
 #endif

@@ -17,10 +17,10 @@ static int64_t find_offset(struct peek *p)
 
 static bool is_of_opener(const struct peek *p)
 {
-    return process_of_thread(p->thread) == process_of_thread(p->opener);
+    return p->thread == p->opener || process_of_thread(p->thread) == process_of_thread(p->opener);
 }
 
-static int64_t find(struct fusefs *fs, struct peek *p, const char *path)
+static int64_t find(struct fusefs *fs, struct peek *p)
 {
     switch (p->kind) {
     case PEEK_WISH:
@@ -40,21 +40,21 @@ static int64_t find(struct fusefs *fs, struct peek *p, const char *path)
     case PEEK_ONLY_READS:
         return caller_only_reads(p->thread);
     case PEEK_CANNOT_WATCH:
-        return caller_only_reads(p->thread) && !process_has_open(p->thread, "inotify");
+        return caller_only_reads(p->thread) && !descriptor_has_inotify(p->thread);
     case PEEK_HAS_OPEN:
-        return process_has_open(p->thread, path);
+        return descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_OPEN;
     case PEEK_SHARES_FILE:
-        return is_of_opener(p) || process_has_open(p->thread, path);
+        return is_of_opener(p) || descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_OPEN;
     case PEEK_CLOSES_LAST:
         /* Who has the file from a shell closes it, too, and the shell goes on with it. */
-        return is_of_opener(p) && process_has_closed(p->thread, path);
+        return is_of_opener(p) && descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_CLOSED;
     default:
         closes_wait(&fs->closes);
         return 0;
     }
 }
 
-void peek_answer(struct fusefs *fs, struct peek *p, const char *path)
+void peek_answer(struct fusefs *fs, struct peek *p)
 {
-    p->found = find(fs, p, path);
+    p->found = find(fs, p);
 }

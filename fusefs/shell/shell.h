@@ -92,8 +92,8 @@ void teller_stop(struct fusefs *fs);
 /* teller.c: carries out MOVE_RAISE. 0 or -errno, as event_helper_raise. */
 int teller_raise(struct fusefs *fs, const struct move *m);
 
-/* peek.c: fills in the answer of MOVE_PEEK, whose text is path. */
-void peek_answer(struct fusefs *fs, struct peek *p, const char *path);
+/* peek.c: fills in the answer of MOVE_PEEK. */
+void peek_answer(struct fusefs *fs, struct peek *p);
 
 /* report.c: appends the text of a control file. */
 void report_print(struct zkc *zkc, const struct report *report, struct buf *out);

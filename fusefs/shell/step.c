@@ -39,7 +39,7 @@ static int carry_out(struct fusefs *fs, struct move *m)
     case MOVE_SHRINK:
         return event_helper_shrink(fs->helper);
     case MOVE_PEEK:
-        peek_answer(fs, &m->peek, m->text);
+        peek_answer(fs, &m->peek);
         return 0;
     case MOVE_PRINT:
         print(fs, m);

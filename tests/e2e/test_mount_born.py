@@ -36,6 +36,7 @@ def folder(server, zk, mount):
 WRITERS = {
     "bash": "echo value > f",
     "bash >>": "echo value >> f",
+    "bash, descriptor 200": "bash -c 'exec 200> f; echo value >&200'",
     "python": """python3 -c 'open("f", "w").write("value\\n")'""",
     "perl": """perl -e 'open(F, ">", "f"); print F "value\\n"'""",
     "awk": """awk 'BEGIN { print "value" > "f" }'""",
@@ -47,6 +48,34 @@ def test_new_file_has_its_content_at_once(bench, folder, mount, zk, script):
     bench.sh(script, cwd=folder)
     assert zk.get("/d/f")[0] == b"value\n" == mount.read("d/f")
     assert mount.changes() == [("create", "/d/f")]
+
+
+def test_no_empty_value_under_the_paths_of_a_container(bench, folder, mount, zk):
+    """It has one directory of the mount, or one file, by another name."""
+    zk.create("/d/old", b"old")
+    zk.create("/d/q", None)
+    mount.shows("d/q")
+    place = bench.path("container")
+    (place / "config").mkdir(parents=True)
+    (place / "app.conf").touch()
+    story = f"""mount --bind {folder} config && mount --bind {folder}/old app.conf
+        echo new > config/f; echo new > app.conf; echo job > config/q/.zk/sequential/a-"""
+    bench.run(["unshare", "--mount", "bash", "-ec", story], cwd=place)
+    assert mount.changes()[2:] == [("create", "/d/f"), ("setData", "/d/old"), ("create", "/d/q/a-0000000000")]
+
+
+def test_close_of_an_empty_copy_tells_of_a_failure(bench, folder, zk):
+    """The source is still open then, and its path ends like that of the copy."""
+    source = bench.path("d", "f")
+    source.parent.mkdir()
+    source.touch()
+    zk.create("/d/f", b"old")
+    story = "import sys; s, f = open(sys.argv[1]), open(sys.argv[2], 'w'); print(flush=True); input(); f.close()"
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-c", story, source, folder / "f"], **pipes) as copier:
+        copier.stdout.readline()
+        zk.set_acls("/d/f", [make_acl("world", "anyone", read=True)])
+        assert b"Permission denied" in copier.communicate(b"\n")[1]
 
 
 def test_empty_file_is_there_when_it_is_closed(folder, zk):

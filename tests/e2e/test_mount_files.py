@@ -208,6 +208,13 @@ def test_truncate_and_write_shows_no_empty_value_to_others(server, mount, zk):
     assert watcher.ok(z.GET_DATA, z.watched("/f"))[0] == b"newer"
 
 
+def test_redirection_to_a_high_number_shows_no_empty_value_either(bench, mount, zk):
+    zk.create("/f", b"old")
+    bench.run(["bash", "-c", "exec 200> f; echo new >&200"], cwd=mount.path)
+    wait_for("it is stored", lambda: zk.get("/f")[0] == b"new\n")
+    assert zk.get("/f")[1].version == 1
+
+
 def test_value_is_written_at_fsync(mount, zk):
     zk.create("/f", b"old")
     with open(mount / "f", "wb") as file:

@@ -104,10 +104,27 @@ number = os.open(sys.argv[1], os.O_PATH)
 os.set_inheritable(number, True)
 os.execvp("sh", ["sh", "-c", f"{WATCH} /proc/self/fd/{{number}}"])
 """
+# As a server has it: the inotify descriptor is one of many.
+AMONG_MANY = """
+import ctypes, os, struct, sys
+others = [os.open("/dev/null", os.O_RDONLY) for _ in range(100)]
+libc = ctypes.CDLL(None)
+inotify = libc.inotify_init()
+os.listdir(os.path.dirname(sys.argv[1]))  # the first directory that it reads is watched anyway
+number = os.open(sys.argv[1], os.O_RDONLY)
+NAMES = {0x8: "CLOSE_WRITE,CLOSE", 0x40000100: "CREATE,ISDIR", 0x200: "DELETE"}
+libc.inotify_add_watch(inotify, b"/proc/self/fd/%d" % number, 0x308)
+print("Watches established", flush=True)
+with open(inotify, "rb") as events:
+    while True:
+        _, mask, _, length = struct.unpack("iIII", events.read(16))
+        print(events.read(length).rstrip(bytes(1)).decode(), NAMES.get(mask), sep=":", flush=True)
+"""
 WAYS = {
     "path": ["sh", "-c", f'{WATCH} "$1"', "sh"],
     "working directory": ["sh", "-c", f'cd "$1" && {WATCH} .', "sh"],
     "descriptor": ["/usr/bin/python3", "-c", BY_DESCRIPTOR],
+    "descriptor among many": ["/usr/bin/python3", "-c", AMONG_MANY],
 }
 
 

@@ -368,6 +368,7 @@ int call_close(int fd)
     struct file *f = m->files[fd];
     struct fuse_flush_in flush = { .fh = f->fh };
     int rc = 0;
+    f->opener = NULL; /* the descriptor is gone before the file system hears of it */
     if (!(f->open_flags & FOPEN_NOFLUSH)) {
         rc = ask(f->vnode, FUSE_FLUSH, &flush, sizeof(flush), NULL, NULL, 0);
     }

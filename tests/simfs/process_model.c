@@ -10,6 +10,7 @@
 #include "tests/simfs/calls.h"
 #include "tests/simfs/device.h"
 #include "tests/simfs/fiber.h"
+#include "tests/simfs/machine.h"
 #include "tests/simfs/timeline.h"
 
 #define SIGNAL_BIT(signal) (1ULL << ((signal)-1))
@@ -103,13 +104,14 @@ bool process_is_named(pid_t pid, const char *name)
     return false;
 }
 
-bool process_has_closed(pid_t pid, const char *path_end)
-{
-    return find(pid) && !process_has_open(pid, path_end); /* nobody duplicates a descriptor */
-}
-
-bool process_has_open(pid_t pid, const char *path_end)
+bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg)
 {
     const struct process *p = find(pid);
-    return p && p->has_inotify && strcmp(path_end, "inotify") == 0;
+    bool goes_on = p && (!p->has_inotify || see(arg, FILES_MAX, "anon_inode:inotify"));
+    for (int fd = 0; goes_on && fd < FILES_MAX && fd < most; fd++) {
+        int64_t offset;
+        uint64_t number;
+        goes_on = !call_find_file(p, fd, &offset, &number) || see(arg, fd, "/");
+    }
+    return p;
 }

@@ -24,18 +24,38 @@ static void test_own_process(void **state)
     assert_true(process_is_alive(getpid()) && process_is_busy(getpid()));
 }
 
-static void test_open_files(void **state)
+struct seen {
+    int count, last;
+    int until; /* the descriptor that ends the search */
+    char target[32];
+};
+
+static bool see(void *arg, int fd, const char *target)
+{
+    struct seen *seen = arg;
+    seen->count++;
+    seen->last = fd;
+    snprintf(seen->target, sizeof(seen->target), "%s", target);
+    return fd != seen->until;
+}
+
+static void test_descriptors(void **state)
 {
     (void)state;
-    FILE *file = tmpfile();
+    FILE *file = fopen("/dev/null", "re");
     assert_non_null(file);
-    assert_int_equal(dup2(fileno(file), 9), 9);
-    assert_true(process_has_open(getpid(), " (deleted)"));
-    assert_false(process_has_closed(getpid(), " (deleted)"));
-    close(9);
+    assert_int_equal(dup2(fileno(file), 900), 900);
+    assert_int_equal(dup2(fileno(file), 901), 901);
+    struct seen seen = { .until = 900 };
+    assert_true(process_each_descriptor(getpid(), 100, see, &seen));
+    assert_int_equal(seen.last, 900);
+    assert_string_equal(seen.target, "/dev/null");
+    seen = (struct seen){ .until = -1 };
+    assert_true(process_each_descriptor(getpid(), 2, see, &seen));
+    assert_int_equal(seen.count, 2);
+    close(900);
+    close(901);
     fclose(file);
-    assert_false(process_has_open(getpid(), "/no such file"));
-    assert_true(process_has_closed(getpid(), "/no such file"));
 }
 
 static void *tell_process(void *arg)
@@ -66,8 +86,8 @@ static void test_what_cannot_be_seen(void **state)
     char text[64];
     assert_false(process_is_alive(child) || process_is_alive(0));
     assert_false(process_is_busy(child) || process_is_busy(0));
-    assert_false(process_has_open(child, "") || process_has_open(0, ""));
-    assert_false(process_has_closed(child, "") || process_has_closed(0, ""));
+    assert_false(process_each_descriptor(child, 1, see, NULL));
+    assert_false(process_each_descriptor(0, 1, see, NULL));
     assert_false(process_read(child, "comm", text, sizeof(text)));
     assert_false(process_read(0, "comm", text, sizeof(text)));
     assert_int_equal(process_of_thread(0), 0);
@@ -77,7 +97,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_own_process),
-        cmocka_unit_test(test_open_files),
+        cmocka_unit_test(test_descriptors),
         cmocka_unit_test(test_thread_belongs_to_its_process),
         cmocka_unit_test(test_what_cannot_be_seen),
     };

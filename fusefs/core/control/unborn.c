@@ -135,7 +135,7 @@ static void on_time(void *arg, bool is_due)
     if (u->is_sent) {
         unborn_unref(u);
     } else if (is_due) {
-        move_peek(u->core, (struct peek){ .kind = PEEK_IS_BUSY, .thread = u->opener }, NULL,
+        move_peek(u->core, (struct peek){ .kind = PEEK_IS_BUSY, .thread = u->opener },
                   on_opener_seen, u);
     } else {
         u->refs--; /* the list has the other one */

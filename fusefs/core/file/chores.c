@@ -44,7 +44,7 @@ void chores_peek(struct core *core, enum peek_kind kind, pid_t thread)
     if (c->last.kind != kind || c->last.thread != thread) {
         c->last = (struct peek){ .kind = kind, .thread = thread };
         c->peeks++;
-        move_peek(core, c->last, NULL, on_peeked, core);
+        move_peek(core, c->last, on_peeked, core);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "fusefs/core/base/planted.h"
 #include "fusefs/core/control/unborn.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/away.h"
 #include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/handle.h"
@@ -134,9 +135,9 @@ enum verdict { PASSES, WAITS, IS_HELD };
 static enum verdict judge_close(struct request *r, const struct op *op, const struct inode *inode,
                                 bool is_empty)
 {
+    const struct peek question = { .kind = PEEK_HAS_OPEN, .st_ino = attr_number(inode) };
     int64_t is_open = false;
-    if (op->kind == OP_FLUSH && is_empty &&
-        !held_knows(r, op, (struct peek){ .kind = PEEK_HAS_OPEN }, inode->path, &is_open)) {
+    if (op->kind == OP_FLUSH && is_empty && !held_knows(r, op, question, &is_open)) {
         return IS_HELD;
     }
     return is_open ? PASSES : WAITS;
@@ -176,9 +177,11 @@ static bool holds_in_directory(struct request *r, const struct op *op, struct un
         (name && strncmp(name, prefix, strlen(prefix)) != 0)) {
         return false;
     }
-    const struct peek question = { .kind = PEEK_SHARES_FILE, .opener = u->opener, .id = u->id };
+    const struct peek question = {
+        .kind = PEEK_SHARES_FILE, .opener = u->opener, .st_ino = attr_number(made), .id = u->id
+    };
     int64_t shares = false;
-    if (!held_knows(r, op, question, made->path, &shares)) {
+    if (!held_knows(r, op, question, &shares)) {
         return true;
     }
     if (shares) {

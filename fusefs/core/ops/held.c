@@ -64,8 +64,7 @@ static void on_peeked(void *arg, const struct peek *p)
     held_resume(held);
 }
 
-bool held_knows(struct request *r, const struct op *op, struct peek question, const char *path,
-                int64_t *found)
+bool held_knows(struct request *r, const struct op *op, struct peek question, int64_t *found)
 {
     const struct facts *facts = r->facts;
     if (facts && (facts->known & 1u << question.kind) &&
@@ -78,12 +77,12 @@ bool held_knows(struct request *r, const struct op *op, struct peek question, co
     struct held *held = held_new(r, op, REQUEST_STANDS);
     if (held) {
         question.thread = op->thread;
-        move_peek(r->core, question, path, on_peeked, held);
+        move_peek(r->core, question, on_peeked, held);
     }
     return false;
 }
 
 bool held_knows_plain(struct request *r, const struct op *op, enum peek_kind kind, int64_t *found)
 {
-    return held_knows(r, op, (struct peek){ .kind = kind }, NULL, found);
+    return held_knows(r, op, (struct peek){ .kind = kind }, found);
 }

@@ -33,9 +33,8 @@ struct held *held_new(struct request *r, const struct op *op, enum request_kind 
 void held_resume(struct held *take);
 
 /* Whether the answer to this question about the caller is known, and so in *found. If not, the operation is held until it is,
- * and has to return now. The question's thread is filled in here; path is as for move_peek. found may be NULL. */
-bool held_knows(struct request *r, const struct op *op, struct peek question, const char *path,
-                int64_t *found);
+ * and has to return now. The question's thread is filled in here. found may be NULL. */
+bool held_knows(struct request *r, const struct op *op, struct peek question, int64_t *found);
 
 /* Does the same for a question that has nothing but its kind. */
 bool held_knows_plain(struct request *r, const struct op *op, enum peek_kind kind, int64_t *found);

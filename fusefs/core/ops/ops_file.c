@@ -12,6 +12,7 @@
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/added.h"
+#include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/commit_course.h"
 #include "fusefs/core/file/handle.h"
@@ -257,9 +258,11 @@ void ops_write(struct request *r, const struct op *op)
 static void flush_znode(struct request *r, struct handle *h, const struct op *op)
 {
     bool may_wait = h->is_dirty && h->only_truncated && !h->spoiled;
-    const struct peek question = { .kind = PEEK_CLOSES_LAST, .opener = h->opener };
+    const struct peek question = { .kind = PEEK_CLOSES_LAST,
+                                   .opener = h->opener,
+                                   .st_ino = attr_number(h->inode) };
     int64_t is_last = false;
-    if (may_wait && !held_knows(r, op, question, h->inode->path, &is_last)) {
+    if (may_wait && !held_knows(r, op, question, &is_last)) {
         return;
     }
     h->is_flushed = true;

@@ -141,7 +141,7 @@ static void on_fetched(void *arg, int rc)
                                        .thread = g->r.thread,
                                        .st_ino = attr_number(g->inode),
                                        .by_descriptor = g->handle };
-        move_peek(g->r.core, question, NULL, on_offset, g);
+        move_peek(g->r.core, question, on_offset, g);
     } else {
         getattr_end(g, err, &nowhere);
     }

@@ -97,10 +97,10 @@ static void arm_child(struct lookup *l)
     size_t slot = (unsigned)l->r.thread % CORE_USERS_MAX;
     if (core->walkers[slot] == l->r.thread && core->users[slot] != l->r.thread) {
         question.kind = glance_lasts(dir, core->now.ms) ? PEEK_ONLY_READS : PEEK_CANNOT_WATCH;
-        move_peek(core, question, NULL, on_walker_seen, l);
+        move_peek(core, question, on_walker_seen, l);
     } else if ((dir->passes + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
         dir->passes++;
-        move_peek(core, question, NULL, on_passer_seen, l);
+        move_peek(core, question, on_passer_seen, l);
     } else {
         fetch_arm(core, dir, on_fetched, l);
     }
