@@ -12,10 +12,8 @@ Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has meas
 import argparse
 import json
 import os
-import shutil
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 
@@ -28,10 +26,11 @@ from fleet import bench_fleet
 from loads import JVM, Redis, bench_servers
 from metrics import bench_metrics
 from mounts import bench_mounts
+from programs import exit_status, scratch_bench
 from report import write_report
 from secured import bench_secured
 from walks import bench_walks
-from harness.bench import REPO, Bench
+from harness.bench import REPO
 from harness.servers import Server
 
 
@@ -72,7 +71,7 @@ PARTS = {
     "walks": on_two_servers(bench_walks),
     "fleet": on_two_servers(bench_fleet),
     "secured": bench_secured,
-    "ensembles": lambda _: bench_ensembles(),
+    "ensembles": bench_ensembles,
 }
 
 
@@ -106,20 +105,13 @@ def main():
     results["machine"] = machine()  # before anything is written here, which would make the commit a dirty one
     complaints = []
     for part in options.parts or PARTS:
-        folder = Path(tempfile.mkdtemp(prefix="zkfs-bench-"))
-        bench = Bench("bench", folder / "run")
-        try:
+        with scratch_bench(complaints) as bench:
             # Through JSON, as a later run will find it.
             results[part] = json.loads(json.dumps(PARTS[part](bench)))
-        finally:
-            complaints += bench.close()
-            shutil.rmtree(folder, ignore_errors=True)
         saved.write_text(json.dumps(results, indent=1) + "\n")
     write_report(results, options.out)
     print((options.out / "RESULTS.md").read_text())
-    for complaint in complaints:
-        print(complaint, file=sys.stderr)
-    return int(bool(complaints))
+    return exit_status(complaints)
 
 
 if __name__ == "__main__":

@@ -6,12 +6,11 @@ more than most changes do. So each round starts both builds anew, and takes each
 of the other, in an order that turns from round to round."""
 import argparse
 import math
-import shutil
 import statistics
 import sys
-import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,9 +24,9 @@ from harness.bench import BIN, Bench
 from harness.ensemble import Ensemble
 from harness.mounts import Mount
 from harness.servers import Server
-from loads import SHAPES, load
-from programs import create_children, run, say
-from report import table
+from loads import JVM, SHAPES, load
+from markdown_table import table
+from programs import create_children, exit_status, run, say, scratch_bench
 
 # A title, and a cost: less is better.
 Figures = Iterator[tuple[str, float]]
@@ -42,12 +41,13 @@ class Build:
         self.folder, self.bench = folder, bench
         self.mounted = 0
 
-    def server(self) -> Server:
-        server = Server(self.bench, "zkserver", **capacity.SETTINGS)
+    def server(self, kind: str = "zkserver") -> Server:
+        server = Server(self.bench, kind, jvm=JVM, **capacity.SETTINGS)
         server.program = self.folder / "zkserver"
         return server.start()
 
     def ensemble(self) -> Ensemble:
+        self.bench.expect_log(r" (WARN|ERROR) ")
         ensemble = Ensemble(self.bench, ("zkserver",) * 3, **ensembles.TICKS)
         for server in ensemble.servers:
             server.program = self.folder / "zkserver"
@@ -64,11 +64,17 @@ class Build:
 # ---- the figures ---------------------------------------------------------------------------------------
 
 
+def latency_figures(title: str, latency: dict[str, float], since_us: float = 0) -> Figures:
+    for part in ("p50", "p99"):
+        yield f"{title}, {part} us", latency[f"{part}_us"] - since_us
+
+
 def request_figures(server: Server, ops: str, shapes: list[Any], title: str = "{}") -> Figures:
     for op in ops.split():
         for shape, connections, depth in shapes:
-            rate = load(server, op, connections, depth)["per_second"]
-            yield f"{title.format(op)}, {shape}, us a request", 1e6 / rate
+            loaded = load(server, op, connections, depth)
+            yield f"{title.format(op)}, {shape}, us a request", 1e6 / loaded["per_second"]
+            yield from latency_figures(f"{title.format(op)}, {shape}", loaded)
 
 
 def server_figures(build: Build) -> Figures:
@@ -89,6 +95,7 @@ def capacity_figures(build: Build) -> Figures:
     writes = capacity.write_under_snapshots(server)
     server.kill9()  # or its last snapshot would be in the other one's figure
     yield "set under snapshots, us a request", 1e6 / writes["sets_per_second"]
+    yield from latency_figures("set under snapshots", {key.removeprefix("set_"): us for key, us in writes.items()})
 
 
 def ensemble_figures(build: Build) -> Figures:
@@ -99,20 +106,20 @@ def ensemble_figures(build: Build) -> Figures:
     yield from request_figures(ensemble.leader(), "set", SHAPES[:3], "3 servers, {}")
 
 
-def mount_figures(build: Build) -> Figures:
-    server = build.server()
+def mount_figures(kind: str, build: Build) -> Figures:
+    server = build.server(kind)
     mounts.fill(server)
     with build.mount(server) as mount:
         for title, op, name, count, _ in mounts.CASES:
-            yield f"{title}, us", run("fsload", op, mount / name, count)["p50_us"]
+            yield from latency_figures(title, run("fsload", op, mount / name, count))
         for rate, seconds in mounts.RATES:
             told = run("rawload", server.port, "events", "/ev", mount / "ev", rate, seconds)
             assert told["inotify_lost"] == 0
-            yield f"an event behind the watch, {rate}/s, us", told["inotify"]["p50_us"] - told["watch"]["p50_us"]
+            yield from latency_figures(f"an event behind the watch, {rate}/s", told["inotify"], told["watch"]["p50_us"])
 
 
-def list_figures(build: Build) -> Figures:
-    server = build.server()
+def list_figures(kind: str, build: Build) -> Figures:
+    server = build.server(kind)
     for count in mounts.SIZES:
         create_children(server, f"/d{count}", count)
         for title, op, path in (("cat among", "read", f"d{count}/n7"), ("list of", "list", f"d{count}")):
@@ -122,9 +129,11 @@ def list_figures(build: Build) -> Figures:
             yield f"{title} {count}, again, ms", again / 1000
 
 
-PARTS = {
-    "mounts": mount_figures,
-    "lists": list_figures,
+PARTS: dict[str, Callable[[Build], Figures]] = {
+    "mounts": partial(mount_figures, "zkserver"),
+    "lists": partial(list_figures, "zkserver"),
+    "mounts-apache": partial(mount_figures, "apache"),
+    "lists-apache": partial(list_figures, "apache"),
     "server": server_figures,
     "capacity": capacity_figures,
     "ensembles": ensemble_figures,
@@ -134,25 +143,23 @@ PARTS = {
 
 
 @contextmanager
-def started(folder: Path) -> Iterator[Build]:
-    place = Path(tempfile.mkdtemp(prefix="zkfs-bench-"))
-    bench = Bench("bench", place / "run")
-    try:
-        yield Build(folder, bench)
-    finally:
-        for process in bench.processes:
-            process.kill9()
-        bench.close()
-        shutil.rmtree(place, ignore_errors=True)
+def started(folder: Path, complaints: list[str]) -> Iterator[Build]:
+    with scratch_bench(complaints) as bench:
+        try:
+            yield Build(folder, bench)
+        finally:
+            for process in bench.processes:
+                if process.is_running():
+                    process.kill9()
 
 
-def compare(figures: Callable[[Build], Figures], before: Path, rounds: int) -> Pairs:
+def compare(figures: Callable[[Build], Figures], before: Path, rounds: int, complaints: list[str]) -> Pairs:
     """{title: [(before, now) of each round]}"""
     pairs: Pairs = {}
     for number in range(rounds):
         turn = -1 if number % 2 else 1
-        with started(before) as old, started(BIN) as new:
-            for both in zip(*(figures(old), figures(new))[::turn]):
+        with started(before, complaints) as old, started(BIN, complaints) as new:
+            for both in zip(*(figures(old), figures(new))[::turn], strict=True):
                 (title, was), (_, now) = both[::turn]
                 pairs.setdefault(title, []).append((was, now))
         say(f"round {number + 1} of {rounds}")
@@ -175,7 +182,7 @@ def rows(pairs: Pairs) -> Iterator[list[str]]:
         yield [title, *shown, f"{statistics.median(ratios):.2f}", range_of_median(ratios)]
 
 
-def main() -> None:
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("before", type=Path, metavar="FOLDER", help="that has the other build's zkserver and zkfs")
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: all")
@@ -185,11 +192,13 @@ def main() -> None:
         parser.error(f"no such part: {', '.join(unknown)}")
     if missing := [name for name in ("zkserver", "zkfs") if not (options.before / name).is_file()]:
         parser.error(f"there is no {missing[0]} in {options.before}")
+    complaints: list[str] = []
     for part in options.parts or PARTS:
-        pairs = compare(PARTS[part], options.before.resolve(), options.rounds)
+        pairs = compare(PARTS[part], options.before.resolve(), options.rounds, complaints)
         head = [f"{part}, {options.rounds} rounds", "before", "now", "now : before", f"with {CONFIDENCE:.0%}"]
         print(table(head, rows(pairs)), flush=True)
+    return exit_status(complaints)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -1,14 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three of ours beside three of Apache's: throughput through the leader, the time from kill -9 of
 the leader to the next acknowledged write, and both again with a large tree."""
-import shutil
-import tempfile
 import time
-from pathlib import Path
 
 from capacity import ZNODES, fill
 from harness import rawzk as z
-from harness.bench import Bench
 from harness.ensemble import Ensemble
 from loads import JVM, SHAPES, bench_servers
 from programs import say
@@ -58,15 +54,13 @@ def restart_ms(ensemble):
     return (time.monotonic() - begin) * 1000
 
 
-def bench_ensembles():
-    folder = Path(tempfile.mkdtemp(prefix="zkfs-bench-"))
-    benches = {kind: Bench(kind, folder / kind) for kind in KINDS}
+def bench_ensembles(bench):
+    bench.expect_log(r" (WARN|ERROR) ")
     result = {"failover_ms": {}, "large": {}}
     made = {}
     try:
         for kind in KINDS:
-            benches[kind].expect_log(r" (WARN|ERROR) ")
-            made[kind] = Ensemble(benches[kind], (kind,) * 3, jvm=JVM, **TICKS).start()
+            made[kind] = Ensemble(bench, (kind,) * 3, name=kind, jvm=JVM, **TICKS).start()
             conn = made[kind].leader().raw()
             conn.ok(z.CREATE, z.create_body("/failover"))
             conn.close()
@@ -83,7 +77,4 @@ def bench_ensembles():
     finally:
         for ensemble in made.values():
             ensemble.close()
-        for bench in benches.values():
-            bench.close()
-        shutil.rmtree(folder, ignore_errors=True)
     return result

@@ -1,15 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the parts of `make bench` share: our load generators, a large directory, and a word on what goes on."""
 import json
+import shutil
 import subprocess
 import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from harness import rawzk as z
-from harness.bench import REPO
+from harness.bench import REPO, Bench
 from harness.servers import Server
 
 BIN = REPO / "build" / "rel" / "bin"
+
+
+@contextmanager
+def scratch_bench(complaints: list[str]) -> Iterator[Bench]:
+    """A bench in a folder that is removed afterwards. What has gone wrong there is added to the complaints."""
+    folder = Path(tempfile.mkdtemp(prefix="zkfs-bench-"))
+    bench = Bench("bench", folder / "run")
+    try:
+        yield bench
+    finally:
+        complaints += bench.close()
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def exit_status(complaints: list[str]) -> int:
+    """Prints the complaints, and returns 1 if there are any."""
+    for complaint in complaints:
+        print(complaint, file=sys.stderr)
+    return int(bool(complaints))
 
 
 def run(program: str, *arguments: object) -> dict[str, Any]:

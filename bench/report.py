@@ -4,6 +4,8 @@ import statistics
 
 import matplotlib
 
+from markdown_table import table
+
 matplotlib.use("svg")
 import matplotlib.pyplot as plt
 
@@ -22,12 +24,6 @@ MOUNT_COLUMNS = {
     "library apache": "libzookeeper, Apache",
     "apache": "mount, Apache",
 }
-
-
-def table(head, rows):
-    """head: titles; the first column is text, the others are numbers."""
-    lines = [head, ["---"] + ["---:"] * (len(head) - 1), *rows]
-    return "\n".join("| " + " | ".join(str(cell) for cell in line) + " |" for line in lines) + "\n"
 
 
 def ratio(ours, theirs):
