@@ -112,8 +112,6 @@ static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int d
     switch (kind) {
     case EVENT_FILE_CHANGED:
         return raise_modify_only(dir_fd, name);
-    case EVENT_FILE_CREATED:
-        return modify_and_close(mount_ref_open_at(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0666));
     case EVENT_FILE_DELETED:
         return unlinkat(dir_fd, name, 0) == 0 ? 0 : -errno;
     case EVENT_DIR_CREATED:
@@ -126,12 +124,16 @@ static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int d
         return raise_moved(ref, EVENT_HELPER_DIR "/" EVENT_HELPER_FILE, dir_fd, name);
     case EVENT_FILE_MOVED:
         return raise_moved(ref, from, dir_fd, name);
+    default:
+        return -EINVAL;
     }
-    return -EINVAL;
 }
 
 static int child_raise(const struct mount_ref *ref, enum event_kind kind, const char *path)
 {
+    if (kind == EVENT_FILE_CREATED) {
+        return modify_and_close(mount_ref_open(ref, path, O_WRONLY | O_CREAT | O_EXCL));
+    }
     if (kind == EVENT_FILE_CHANGED) {
         int refused = modify_and_close(mount_ref_open(ref, path, O_WRONLY | O_NONBLOCK | O_NOCTTY));
         if (refused != -EACCES && refused != -EPERM && refused != -ETXTBSY) {

@@ -184,51 +184,47 @@ static int root_open(const struct mount_ref *ref)
     return fd;
 }
 
-int mount_ref_open_at(int dir_fd, const char *path, int flags, mode_t mode)
+static int open_beneath(int root_fd, const char *path, int flags)
 {
     struct open_how how = {
         .flags = (uint64_t)(flags | O_CLOEXEC),
-        .mode = mode,
+        .mode = flags & O_CREAT ? 0666 : 0,
         .resolve = RESOLVE_BENEATH | RESOLVE_NO_XDEV | RESOLVE_NO_SYMLINKS,
     };
-    long fd = syscall(SYS_openat2, dir_fd, path, &how, sizeof(how));
+    long fd = syscall(SYS_openat2, root_fd, path, &how, sizeof(how));
     return fd >= 0 ? (int)fd : -errno;
 }
 
 int mount_ref_open(const struct mount_ref *ref, const char *path, int flags)
 {
     if (ref->clone_fd >= 0) {
-        return mount_ref_open_at(ref->clone_fd, path, flags, 0);
+        return open_beneath(ref->clone_fd, path, flags);
     }
     int root_fd = root_open(ref);
     if (root_fd < 0) {
         return root_fd;
     }
-    int fd = mount_ref_open_at(root_fd, path, flags, 0);
+    int fd = open_beneath(root_fd, path, flags);
     close(root_fd);
     return fd;
 }
 
 int mount_ref_open_parent(const struct mount_ref *ref, const char *path, const char **name)
 {
-    int root_fd = root_open(ref);
     const char *slash = strrchr(path, '/');
-    if (root_fd < 0 || slash == NULL) {
+    if (slash == NULL) {
         *name = *path != '\0' ? path : ".";
-        return root_fd;
+        return root_open(ref);
     }
     char parent[PATH_MAX];
     size_t len = (size_t)(slash - path);
     if (len >= sizeof(parent)) {
-        close(root_fd);
         return -ENAMETOOLONG;
     }
     memcpy(parent, path, len);
     parent[len] = '\0';
-    int fd = mount_ref_open_at(root_fd, parent, O_PATH | O_DIRECTORY, 0);
-    close(root_fd);
     *name = slash + 1;
-    return fd;
+    return mount_ref_open(ref, parent, O_PATH | O_DIRECTORY);
 }
 
 /* Every reconfiguration of a file system begins with that; this one changes nothing. */

@@ -44,9 +44,7 @@ bool mount_ref_is_visible(const struct mount_ref *ref);
  * nothing is attached, or -errno. */
 int mount_ref_open_parent(const struct mount_ref *ref, const char *path, const char **name);
 
-/* openat2 with the same confinement. A descriptor or -errno. */
-int mount_ref_open_at(int dir_fd, const char *path, int flags, mode_t mode);
-/* The same of a path below the mount's root, which has to exist. */
+/* Opens a path below the mount's root, with the same confinement. A descriptor or -errno. */
 int mount_ref_open(const struct mount_ref *ref, const char *path, int flags);
 
 /* Has the kernel drop every name of the file system that nobody holds, as it does when memory is short. 0, -EPERM in path
