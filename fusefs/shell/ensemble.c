@@ -133,6 +133,7 @@ void ensemble_send(struct fusefs *fs)
         fs->is_sending = true;
         list_move_all(&fs->asks, &asks);
         pthread_mutex_unlock(&fs->lock);
+        zkc_cork(fs->zkc);
         for (struct list *l = list_pop_front(&asks); l; l = list_pop_front(&asks)) {
             struct ask *a = list_entry(l, struct ask, link);
             a->sender = fs;
@@ -142,6 +143,7 @@ void ensemble_send(struct fusefs *fs)
                 send_ask(fs->zkc, a);
             }
         }
+        zkc_uncork(fs->zkc);
         pthread_mutex_lock(&fs->lock);
         fs->is_sending = false;
     }

@@ -90,6 +90,10 @@ void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, z
 void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
                zkc_done_fn done, void *arg);
 
+/* Keeps the requests of the calls that follow back, and then sends them together. One thread at a time. */
+void zkc_cork(struct zkc *z);
+void zkc_uncork(struct zkc *z);
+
 /* Calls the change with this number back if it is still parked. It is answered with ZKC_WITHDRAWN then. */
 void zkc_withdraw(struct zkc *z, uint64_t errand);
 

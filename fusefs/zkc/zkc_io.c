@@ -128,9 +128,26 @@ bool zkc_io_is_mine_locked(const struct zkc *z)
 
 void zkc_io_flush_locked(struct zkc *z)
 {
-    if (z->io.waits && !transport_flush(z->io.socket)) {
+    if (z->io.waits && !z->io.is_corked && !transport_flush(z->io.socket)) {
         zkc_io_wake_locked(z);
     }
+}
+
+void zkc_cork(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    z->io.is_corked = true;
+    pthread_mutex_unlock(&z->lock);
+}
+
+void zkc_uncork(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    z->io.is_corked = false;
+    if (z->connected) {
+        zkc_io_flush_locked(z);
+    }
+    pthread_mutex_unlock(&z->lock);
 }
 
 void zkc_io_wake_locked(struct zkc *z)

@@ -21,10 +21,11 @@ struct zkc;
 struct zkc_io {
     pthread_t thread;
     bool runs;
-    int wake_fd; /* by zkc's lock; eventfd, -1: the thread does not run */
-    int socket;  /* who may use the handle; -1: not connected */
-    bool waits;  /* by zkc's lock: it does not use the handle */
-    bool ends;   /* by zkc's lock: it is to end */
+    int wake_fd;    /* by zkc's lock; eventfd, -1: the thread does not run */
+    int socket;     /* who may use the handle; -1: not connected */
+    bool waits;     /* by zkc's lock: it does not use the handle */
+    bool is_corked; /* by zkc's lock: see zkc_cork */
+    bool ends;      /* by zkc's lock: it is to end */
 };
 
 /* z->zh is open. 0 or -errno. */
@@ -35,7 +36,7 @@ void zkc_io_stop(struct zkc *z);
 bool zkc_io_is_mine_locked(const struct zkc *z);
 /* The thread is to look for parked calls, and for what has not fitted the socket. */
 void zkc_io_wake_locked(struct zkc *z);
-/* Requests have been given to the library, and no more follow: they leave now, or at the end of the thread's turn. */
+/* Requests have been given to the library: they leave now, at zkc_uncork, or at the end of the thread's turn. */
 void zkc_io_flush_locked(struct zkc *z);
 
 #endif

@@ -159,6 +159,33 @@ def test_one_file_of_many_costs_what_it_costs(server, new_mount):
     assert requests(mount) - before < 3
 
 
+def test_one_file_of_many_costs_no_more_for_a_program_that_watches_something_else(bench, server, new_mount):
+    fill_large(server)
+    mount = new_mount()
+    before = requests(mount)
+    story = "import ctypes, sys; ctypes.CDLL(None).inotify_init(); print(open(sys.argv[1]).read())"
+    assert bench.run(["/usr/bin/python3", "-c", story, mount / "d/b"]).stdout == "1\n"
+    assert requests(mount) - before < 20
+
+
+def test_the_requests_of_one_look_up_leave_in_one_packet(bench, server, new_mount):
+    """A ping may come between, so the best of five counts."""
+
+    def packets():
+        told = bench.run(["ss", "-tinH", "state", "established", f"( dport = :{server.port} )"]).stdout
+        return sum(map(int, re.findall(r"data_segs_out:(\d+)", told)))
+
+    fill_large(server)
+    mount = new_mount()
+    use_one(mount)
+    costs = []
+    for number in range(5):
+        before = requests(mount), packets()
+        os.close(os.open(mount / f"d/f{number}", os.O_RDONLY))
+        costs.append((requests(mount) - before[0], packets() - before[1]))
+    assert min(costs) == (3, 1)
+
+
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("look", [walk, use_one])
 def test_who_watches_after_a_look_hears_of_everything(server, bench, new_mount, zk, look, way):

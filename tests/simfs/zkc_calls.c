@@ -288,6 +288,17 @@ static void end_withdrawn(void *arg)
     end_with(arg, ZKC_WITHDRAWN);
 }
 
+/* The line of the model has no packets. */
+void zkc_cork(struct zkc *z)
+{
+    (void)z;
+}
+
+void zkc_uncork(struct zkc *z)
+{
+    (void)z;
+}
+
 void zkc_withdraw(struct zkc *z, uint64_t errand)
 {
     list_for_each_safe (l, next, &z->parked) {

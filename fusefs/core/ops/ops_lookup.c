@@ -100,6 +100,8 @@ static void arm_child(struct lookup *l)
         move_peek(core, question, on_walker_seen, l);
     } else if ((dir->passes + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
         dir->passes++;
+        /* To open the directory itself arms it, unless a walk has been there. */
+        question.kind = dir->glance ? PEEK_CANNOT_WATCH : PEEK_ONLY_READS;
         move_peek(core, question, on_passer_seen, l);
     } else {
         fetch_arm(core, dir, on_fetched, l);
