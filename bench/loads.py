@@ -26,6 +26,12 @@ def load(server, op, connections, depth, seconds=SECONDS):
     return run("zkload", server.port, op, connections, depth, seconds)
 
 
+def warm_up(server, ops):
+    """Lets a JVM compile what it will run."""
+    for op in ops:
+        load(server, op, 16, 4, seconds=2)
+
+
 class Redis:
     """With the same promise: an answer to a write leaves after its fdatasync."""
 
@@ -68,9 +74,8 @@ class Redis:
 
 def bench_servers(servers, ops=("get", "set"), shapes=SHAPES, title="{}", redis=None):
     """A row for each operation and shape: what each server did, rounds in turn, the median."""
-    for server in servers.values():  # let the JVM compile what it will run
-        for op in ops:
-            load(server, op, 16, 4, seconds=2)
+    for server in servers.values():
+        warm_up(server, ops)
     rows = []
     for op in ops:
         for shape, connections, depth in shapes:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from harness.mounts import Mount
 from harness.waiting import wait_for
+from loads import warm_up
 from programs import BIN, create_children, run, say
 
 ROUNDS = 3
@@ -63,6 +64,8 @@ def fill(server):
         create_children(server, path, count)
     server.client().create("/hot", b"v" * 100)
     server.close_clients()
+    if server.kind == "apache":  # or the mount that sends it more requests would find it faster
+        warm_up(server, ("get", "set"))
 
 
 def bench_calls(roots, servers):
