@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# nginx keeps descriptors open; when a file changes, also elsewhere, each answer is one version.
+# nginx keeps descriptors open; when a file changes, also elsewhere, it sends the new version whole once it has looked again.
 port=$(free_port)
 mkdir www
 seq 1000 > www/page
