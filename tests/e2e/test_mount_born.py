@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A new file is born with its first value, in one request: others never see it empty."""
+import contextlib
 import errno
 import fcntl
 import os
+import select
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -48,6 +50,51 @@ def test_new_file_has_its_content_at_once(bench, folder, mount, zk, script):
     bench.sh(script, cwd=folder)
     assert zk.get("/d/f")[0] == b"value\n" == mount.read("d/f")
     assert mount.changes() == [("create", "/d/f")]
+
+
+def register(fd):
+    """As Go does with every file that it opens."""
+    with select.epoll() as poller:
+        poller.register(fd)
+
+
+PREPARATIONS = {
+    "epoll": register,
+    "fchmod": lambda fd: os.fchmod(fd, 0o600),
+    "fchown": lambda fd: os.fchown(fd, os.getuid(), os.getgid()),
+    "ftruncate": lambda fd: os.ftruncate(fd, 0),
+    "fallocate": lambda fd: os.posix_fallocate(fd, 0, 1),
+    "label": lambda fd: os.getxattr(fd, "security.selinux"),
+    "attribute": lambda fd: os.setxattr(fd, "user.mime_type", b"text/plain"),
+    "no POSIX ACL": lambda fd: os.removexattr(fd, "system.posix_acl_access"),
+}
+
+
+@pytest.mark.parametrize("prepare", PREPARATIONS.values(), ids=PREPARATIONS.keys())
+@pytest.mark.parametrize("name", ["f", ".zk/sequential/f"])
+def test_what_a_writer_prepares_does_not_make_an_empty_znode(folder, mount, zk, name, prepare):
+    fd = os.open(folder / name, FLAGS)
+    with contextlib.suppress(OSError):
+        prepare(fd)
+    os.write(fd, b"value")
+    os.close(fd)
+    [(kind, path)] = mount.changes()
+    assert (kind, zk.get(path)[0]) == ("create", b"value")
+
+
+def test_each_of_many_new_files_has_its_content_at_once(bench, folder, mount):
+    """The mount reads the directory's names again only in a pause."""
+    bench.sh("for n in $(seq 200); do echo value > f$n; done", cwd=folder)
+    assert mount.changes() == [("create", f"/d/f{n}") for n in range(1, 201)]
+
+
+def test_new_file_among_many_that_nobody_has_listed_has_its_content_at_once(bench, new_mount, zk):
+    zk.create("/many", None)
+    for made in [zk.create_async(f"/many/f{n}", b"1") for n in range(500)]:
+        made.get()
+    bench.sh("echo value > many/new", cwd=new_mount().path)
+    value, stat = zk.get("/many/new")
+    assert (value, stat.version) == (b"value\n", 0)
 
 
 def test_no_empty_value_under_the_paths_of_a_container(bench, folder, mount, zk):

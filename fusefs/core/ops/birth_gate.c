@@ -18,13 +18,20 @@
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/awaited.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
 
 /* ---- which operations -------------------------------------------------------------------------------------------------- */
 
-/* Whether it is asked through a descriptor, by who writes the file: whoever comes by its name has looked that up first. */
+static bool is_of_attribute(const struct op *op)
+{
+    return op->kind == OP_GETXATTR || op->kind == OP_SETXATTR || op->kind == OP_REMOVEXATTR;
+}
+
+/* Whether it belongs to writing the file, and needs no znode. It comes through a descriptor: whoever comes by the file's name has
+ * looked that up first. */
 static bool is_of_writer(const struct op *op)
 {
     switch (op->kind) {
@@ -33,20 +40,21 @@ static bool is_of_writer(const struct op *op)
     case OP_FLUSH:
     case OP_RELEASE:
     case OP_GETATTR:
+    case OP_FALLOCATE:
+    case OP_POLL: /* Go asks that of every file that it opens */
         return true;
     case OP_SETATTR:
-        return op->flags & FUSE_SET_ATTR_SIZE;
+        return (op->flags & FUSE_SET_ATTR_SIZE) ||
+               !(op->flags & (FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME));
     default:
-        return false;
+        return is_of_attribute(op) && !ops_is_own_attribute(op->name);
     }
 }
 
 /* Returns the name that it gives of an entry in the directory that it is for, or NULL. */
 static const char *entry_name(const struct op *op)
 {
-    bool is_of_attribute =
-        op->kind == OP_GETXATTR || op->kind == OP_SETXATTR || op->kind == OP_REMOVEXATTR;
-    return is_of_attribute ? NULL : op->name;
+    return is_of_attribute(op) ? NULL : op->name;
 }
 
 /* Whether it is an fsync, or an open whose writes are to be synchronous. */

@@ -123,4 +123,7 @@ void ops_entry_sent(struct core *core, const struct fuse_entry_param *e, int err
 /* Gives so many of the kernel's references on the inode back. */
 void ops_give_back(struct core *core, uint64_t ino, uint64_t count);
 
+/* Whether the name of an extended attribute begins with "user.zk.". */
+bool ops_is_own_attribute(const char *name);
+
 #endif

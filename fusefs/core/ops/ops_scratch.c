@@ -16,7 +16,6 @@
 #include "fusefs/core/ops/held.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/options/options.h"
@@ -47,10 +46,8 @@ static bool is_scratch_name(const struct core *core, const struct op *op)
 static bool may_wait(const struct core *core, const struct inode *dir, const struct op *op)
 {
     int flags = op->file.flags;
-    bool is_absent = dir->listing && cover_has_kids(dir->cover) &&
-                     !listing_has(dir->listing, op->name) && !lock_name_is_hidden(op->name) &&
-                     !away_is(core, dir, op->name);
-    return op->has_file && !(flags & O_TRUNC) != !(flags & O_APPEND) && is_absent &&
+    bool is_free = !lock_name_is_hidden(op->name) && !away_is(core, dir, op->name);
+    return op->has_file && !(flags & O_TRUNC) != !(flags & O_APPEND) && is_free &&
            birth_may_wait(core, dir, flags) && scratch_has_room(core, 0);
 }
 

@@ -39,10 +39,15 @@ enum { ATTRIBUTE_COUNT = sizeof(attributes) / sizeof(attributes[0]) };
 /* Not among the attributes of a znode: only who holds a lock through this mount has it. */
 static const char fence_attribute[] = "user.zk.fence";
 
+bool ops_is_own_attribute(const char *name)
+{
+    return strncmp(name, prefix, sizeof(prefix) - 1) == 0;
+}
+
 /* The part after user.zk., as the table has it, or NULL if it is none of ours. */
 static const char *attribute_of(const char *name)
 {
-    if (strncmp(name, prefix, sizeof(prefix) - 1) != 0) {
+    if (!ops_is_own_attribute(name)) {
         return NULL;
     }
     const char *attribute = name + sizeof(prefix) - 1;
