@@ -39,6 +39,7 @@ WRITERS = {
     "bash": "echo value > f",
     "bash >>": "echo value >> f",
     "bash, descriptor 200": "bash -c 'exec 200> f; echo value >&200'",
+    "dd, not emptying": "dd if=../../value of=f conv=notrunc status=none",
     "python": """python3 -c 'open("f", "w").write("value\\n")'""",
     "perl": """perl -e 'open(F, ">", "f"); print F "value\\n"'""",
     "awk": """awk 'BEGIN { print "value" > "f" }'""",
@@ -47,6 +48,7 @@ WRITERS = {
 
 @pytest.mark.parametrize("script", WRITERS.values(), ids=WRITERS.keys())
 def test_new_file_has_its_content_at_once(bench, folder, mount, zk, script):
+    bench.path("value").write_text("value\n")
     bench.sh(script, cwd=folder)
     assert zk.get("/d/f")[0] == b"value\n" == mount.read("d/f")
     assert mount.changes() == [("create", "/d/f")]
@@ -146,6 +148,23 @@ def test_file_that_is_held_open_is_there_soon(folder, mount, zk):
     os.close(fd)
     assert (zk.get("/d/f")[0], zk.get("/d/g")[0]) == (b"late", b"one two")
     assert (mount.read("d/f"), mount.read("d/g")) == (b"late", b"one two")
+
+
+@pytest.mark.parametrize(
+    "flags, written, left",
+    [(0, b"", b"of another host"), (0, b"ours", b"ours"), (os.O_TRUNC, b"", b""), (os.O_APPEND, b"!", b"of another host!")],
+)
+def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flags, written, left):
+    mount = new_mount(hosts=tap.hosts)
+    os.listdir(mount.path)
+    assert not (mount / "f").exists()
+    tap.hold()
+    zk.create("/f", b"of another host")
+    fd = os.open(mount / "f", os.O_WRONLY | os.O_CREAT | flags)
+    os.write(fd, written)
+    tap.release()
+    os.close(fd)
+    assert zk.get("/f")[0] == left == mount.read("f")
 
 
 def test_what_another_host_has_written_first_is_replaced(folder, zk):

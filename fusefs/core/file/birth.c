@@ -45,6 +45,7 @@ struct birth {
     struct inode *inode; /* referenced once it is sent */
     bool is_sent;
     bool is_new;           /* see scratch.is_new */
+    bool empties;          /* of a new file: it was opened with O_TRUNC */
     bool is_opener_idle;   /* of a new file: no bytes are to be expected */
     char *path;            /* owned; where the znode is being made */
     struct value *value;   /* counted; what it gets */
@@ -260,7 +261,8 @@ static void take_found(struct birth *b, const struct zkc_result *found, bool is_
         /* Its bytes may have been there, and must not be stored twice. */
         birth_end(b, ZSYSTEMERROR, NULL);
     } else {
-        b->changes--; /* who has it open writes it as one that was there */
+        /* Who has it open writes it as one that was there, if he has changed anything. */
+        b->changes -= b->empties || (b->inode->scratch && birth_is_written(b->inode));
         birth_end(b, ZOK, found->stat);
     }
 }
@@ -406,10 +408,10 @@ bool birth_may_wait(const struct core *core, const struct inode *dir, int flags)
     return writes && is_allowed && core->session.is_connected && !core->session.is_read_only;
 }
 
-void birth_expect(struct core *core, struct inode *inode)
+void birth_expect(struct core *core, struct inode *inode, bool empties)
 {
     inode->scratch->is_new = true;
-    birth_new(core, inode);
+    birth_new(core, inode)->empties = empties;
 }
 
 bool birth_is_written(const struct inode *inode)

@@ -58,8 +58,8 @@ void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg);
 void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
                     struct ACL_vector *take_acl);
 
-/* Marks the scratch file as a new file, which will be born in a moment. */
-void birth_expect(struct core *core, struct inode *inode);
+/* Marks the scratch file as a new file, which will be born in a moment. empties: it was opened with O_TRUNC. */
+void birth_expect(struct core *core, struct inode *inode, bool empties);
 
 /* Whether a file that is made in dir with these flags of open(2) can get its znode a moment later: it is opened for write, it does
  * not ask for more certainty, and nothing is known that stands against a znode there. */

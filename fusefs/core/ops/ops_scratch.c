@@ -42,13 +42,15 @@ static bool is_scratch_name(const struct core *core, const struct op *op)
 }
 
 /* Whether a new file can be born a moment later: if nothing is known that stands against it, and if it does not matter should
- * somebody else be faster, since the file is emptied or added to. */
+ * somebody else be faster, since the file is emptied or added to, or its opener cannot read what was there. */
 static bool may_wait(const struct core *core, const struct inode *dir, const struct op *op)
 {
     int flags = op->file.flags;
     bool is_free = !lock_name_is_hidden(op->name) && !away_is(core, dir, op->name);
-    return op->has_file && !(flags & O_TRUNC) != !(flags & O_APPEND) && is_free &&
-           birth_may_wait(core, dir, flags) && scratch_has_room(core, 0);
+    int ways = flags & (O_TRUNC | O_APPEND);
+    bool is_blind = ways ? ways != (O_TRUNC | O_APPEND) : (flags & O_ACCMODE) == O_WRONLY;
+    return op->has_file && is_blind && is_free && birth_may_wait(core, dir, flags) &&
+           scratch_has_room(core, 0);
 }
 
 struct handle *scratch_open(struct request *r, struct inode *inode, struct fuse_file_info *fi)
@@ -100,7 +102,7 @@ bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
         return true;
     }
     if (!is_scratch) {
-        birth_expect(core, inode);
+        birth_expect(core, inode, op->file.flags & O_TRUNC);
     }
     reply_made(r, op, inode);
     return true;
