@@ -64,7 +64,7 @@ def fill(server):
         create_children(server, path, count)
     server.client().create("/hot", b"v" * 100)
     server.close_clients()
-    if server.kind == "apache":  # or the mount that sends it more requests would find it faster
+    if server.kind == "apache":
         warm_up(server, ("get", "set"))
 
 
