@@ -588,6 +588,45 @@ static void test_a_part_of_a_new_file_is_not_its_first_value(void **state)
     answer_rc("create /n", ZNOAUTH);
 }
 
+/* The kernel had found the name free. Then it was listed, and what it is has not been read yet. */
+static void expect_a_listed_directory_to_refuse_the_open(const char *name)
+{
+    const struct Stat grown = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
+    const struct Stat dir = { .czxid = 9, .mzxid = 9, .pzxid = 10, .numChildren = 1 };
+    char names[32];
+    snprintf(names, sizeof(names), "f,%s", name);
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    answer_names("names /", &grown, names);
+    call((struct op){ .kind = OP_CREATE,
+                      .ino = FUSE_ROOT_ID,
+                      .name = name,
+                      .flags = 0644,
+                      .has_file = true,
+                      .file.flags = O_WRONLY | O_CREAT | O_TRUNC });
+    for (struct ask *a; reply == NO_REPLY && (a = next_question()) != NULL;) {
+        const struct String_vector below = { 1, (char *[]){ (char[]){ "x" } } };
+        answer_ask(a, &(struct zkc_result){ .rc = a->kind == ASK_CREATE ? ZNODEEXISTS : ZOK,
+                                            .stat = &dir,
+                                            .value_len = -1,
+                                            .names = &below,
+                                            .acl = &ZOO_OPEN_ACL_UNSAFE });
+    }
+    assert_int_equal(reply, EISDIR);
+    close_session();
+}
+
+static void test_a_name_that_is_listed_and_not_read_yet_is_no_new_file(void **state)
+{
+    (void)state;
+    expect_a_listed_directory_to_refuse_the_open("n");
+}
+
+static void test_nor_is_it_a_scratch_file(void **state)
+{
+    (void)state;
+    expect_a_listed_directory_to_refuse_the_open("n.tmp");
+}
+
 /* Returns the errno of `echo x > n`, whose create ends with create_rc. The mount may not read n. */
 static int errno_of_unreadable_new_file(int create_rc)
 {
@@ -844,6 +883,8 @@ int main(void)
         TEST(test_the_rename_of_who_was_killed_is_left_to_the_watches),
         TEST(test_a_rename_that_is_done_does_not_fail_for_who_is_killed),
         TEST(test_a_part_of_a_new_file_is_not_its_first_value),
+        TEST(test_a_name_that_is_listed_and_not_read_yet_is_no_new_file),
+        TEST(test_nor_is_it_a_scratch_file),
         TEST(test_a_lost_create_that_may_not_be_read_back_is_unknown),
         TEST(test_also_one_that_is_missing_and_is_refused_the_second_time),
         TEST(test_and_one_that_has_other_bytes),

@@ -29,8 +29,10 @@ static bool is_mkstemp(const struct op *op)
 /* Whether a znode of that name is known: then it is the one that is meant. */
 static bool is_znode(const struct inode *dir, const struct inode *child, const char *name)
 {
-    return child ? !scratch_is(child) && child->stat_known
-                 : dir->listing && listing_has(dir->listing, name);
+    if (child && (scratch_is(child) || child->stat_known)) {
+        return !scratch_is(child);
+    }
+    return dir->listing && listing_has(dir->listing, name);
 }
 
 /* Whether the name is a scratch file's. What is written synchronously is stored at once, but for an editor's session. */
