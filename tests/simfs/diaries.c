@@ -31,9 +31,10 @@ void diaries_begin(void)
 
 /* ---- authors ----------------------------------------------------------------------------------------------------------- */
 
+/* The text is always the same, so the file need not be emptied first. */
 static bool write_diary(const char *path)
 {
-    int fd = call_open(path, O_WRONLY | O_CREAT | O_TRUNC);
+    int fd = call_open(path, O_WRONLY | O_CREAT | (chance_one_in(2) ? O_TRUNC : 0));
     if (fd < 0) {
         return false;
     }
