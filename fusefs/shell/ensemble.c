@@ -133,7 +133,7 @@ void ensemble_send(struct fusefs *fs)
         fs->is_sending = true;
         list_move_all(&fs->asks, &asks);
         pthread_mutex_unlock(&fs->lock);
-        zkc_cork(fs->zkc);
+        zkc_cork();
         for (struct list *l = list_pop_front(&asks); l; l = list_pop_front(&asks)) {
             struct ask *a = list_entry(l, struct ask, link);
             a->sender = fs;

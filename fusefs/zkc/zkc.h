@@ -90,8 +90,9 @@ void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, z
 void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
                zkc_done_fn done, void *arg);
 
-/* Keeps the requests of the calls that follow back, and then sends them together. One thread at a time. */
-void zkc_cork(struct zkc *z);
+/* Keeps the requests of this thread's next calls back, and then sends them together. It is for the few of one step: calls with
+ * ZKC_MANY are left to the I/O thread, which sends some while their caller still makes more. */
+void zkc_cork(void);
 void zkc_uncork(struct zkc *z);
 
 /* Calls the change with this number back if it is still parked. It is answered with ZKC_WITHDRAWN then. */

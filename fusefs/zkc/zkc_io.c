@@ -18,6 +18,9 @@
 /* Calls that are sent without giving the lock back. */
 enum { AT_ONCE = 64 };
 
+/* Where the calling thread is between zkc_cork and zkc_uncork. */
+static __thread enum { CORK_NONE, CORK_SET, CORK_HOLDS_REQUESTS } cork;
+
 /* Sends what others have called meanwhile. If there was nothing, and the thread is to wait next,
  * they send it themselves from now on. */
 static bool send_parked(struct zkc *z, bool waits_next)
@@ -73,9 +76,9 @@ static void *io_main(void *arg)
         bool is_silent = events == 0;
         while (!ends && zkc_dial_process(z, zh, events) && (events & ZOOKEEPER_READ)) {
             events = ZOOKEEPER_READ;
-            transport_flush_if_read(w.fd); /* an event waits for the read behind its watch */
             zkc_trees_tell(z);
             send_parked(z, false);
+            transport_flush_if_read(w.fd); /* an event waits for the read behind its watch */
         }
         zkc_trees_tell(z);
         if (!ends) {
@@ -128,22 +131,29 @@ bool zkc_io_is_mine_locked(const struct zkc *z)
 
 void zkc_io_flush_locked(struct zkc *z)
 {
-    if (z->io.waits && !z->io.is_corked && !transport_flush(z->io.socket)) {
+    if (!z->io.waits) {
+        return;
+    }
+    if (cork != CORK_NONE) {
+        cork = CORK_HOLDS_REQUESTS;
+    } else if (!transport_flush(z->io.socket)) {
         zkc_io_wake_locked(z);
     }
 }
 
-void zkc_cork(struct zkc *z)
+void zkc_cork(void)
 {
-    pthread_mutex_lock(&z->lock);
-    z->io.is_corked = true;
-    pthread_mutex_unlock(&z->lock);
+    cork = CORK_SET;
 }
 
 void zkc_uncork(struct zkc *z)
 {
+    bool has_requests = cork == CORK_HOLDS_REQUESTS;
+    cork = CORK_NONE;
+    if (!has_requests) {
+        return;
+    }
     pthread_mutex_lock(&z->lock);
-    z->io.is_corked = false;
     if (z->connected) {
         zkc_io_flush_locked(z);
     }

@@ -21,11 +21,10 @@ struct zkc;
 struct zkc_io {
     pthread_t thread;
     bool runs;
-    int wake_fd;    /* by zkc's lock; eventfd, -1: the thread does not run */
-    int socket;     /* who may use the handle; -1: not connected */
-    bool waits;     /* by zkc's lock: it does not use the handle */
-    bool is_corked; /* by zkc's lock: see zkc_cork */
-    bool ends;      /* by zkc's lock: it is to end */
+    int wake_fd; /* by zkc's lock; eventfd, -1: the thread does not run */
+    int socket;  /* who may use the handle; -1: not connected */
+    bool waits;  /* by zkc's lock: it does not use the handle */
+    bool ends;   /* by zkc's lock: it is to end */
 };
 
 /* z->zh is open. 0 or -errno. */

@@ -289,9 +289,8 @@ static void end_withdrawn(void *arg)
 }
 
 /* The line of the model has no packets. */
-void zkc_cork(struct zkc *z)
+void zkc_cork(void)
 {
-    (void)z;
 }
 
 void zkc_uncork(struct zkc *z)
