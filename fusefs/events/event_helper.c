@@ -350,7 +350,9 @@ static int await_reply(struct event_helper *h, uint32_t sequence)
 static int call(struct event_helper *h, enum command command, enum event_kind kind,
                 const char *path, const char *from)
 {
-    struct request request = { .command = (uint16_t)command, .kind = (uint16_t)kind };
+    struct request request; /* not cleared: it is long, and only what is filled in is sent */
+    request.command = (uint16_t)command;
+    request.kind = (uint16_t)kind;
     pthread_mutex_lock(&h->lock);
     request.sequence = ++h->sequence;
     int err = send_request(h, &request, path, from);
