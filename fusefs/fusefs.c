@@ -143,6 +143,7 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
     clock_cond_init(&fs->teller_wake);
     clock_cond_init(&fs->settled_wake);
     list_init(&fs->asks);
+    shift_init(&fs->shift);
     closes_init(&fs->closes);
     fs->zkc = zkc_new(&fs->options, &callbacks);
     fs->core = new_core(fs);

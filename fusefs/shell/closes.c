@@ -59,9 +59,13 @@ void closes_enter(struct closes *c, int number, const struct fuse_buf *buf)
 
 void closes_leave(struct closes *c)
 {
+    if (!self) {
+        return;
+    }
     pthread_mutex_lock(&c->lock);
     self->is_there = false;
     pthread_mutex_unlock(&c->lock);
+    atomic_fetch_add(&self->turns, 1); /* for who has just asked: his signal may come too late */
     self = NULL;
 }
 

@@ -31,7 +31,7 @@ struct closes {
 };
 
 void closes_init(struct closes *c);
-/* The calling thread is the worker of that number, and receives requests in buf, until it leaves. */
+/* The calling thread is the worker of that number, and receives requests in buf, until it leaves. Leaving twice is fine. */
 void closes_enter(struct closes *c, int number, const struct fuse_buf *buf);
 void closes_leave(struct closes *c);
 /* The calling worker is done with its last request, and about to receive the next one. */

@@ -7,6 +7,7 @@
 #include "fusefs/shell/descriptor.h"
 #include "fusefs/shell/replacer.h"
 #include "fusefs/shell/shell.h"
+#include "fusefs/shell/shift.h"
 
 static int64_t find_offset(struct peek *p)
 {
@@ -49,12 +50,17 @@ static int64_t find(struct fusefs *fs, struct peek *p)
         /* Who has the file from a shell closes it, too, and the shell goes on with it. */
         return is_of_opener(p) && descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_CLOSED;
     default:
-        closes_wait(&fs->closes);
         return 0;
     }
 }
 
 void peek_answer(struct fusefs *fs, struct peek *p)
 {
+    if (p->kind == PEEK_CLOSES_DONE) {
+        closes_wait(&fs->closes);
+        return;
+    }
+    shift_go_away(&fs->shift); /* the process that it waits for may be waiting for the mount */
     p->found = find(fs, p);
+    shift_come_back(&fs->shift);
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fuse3/fuse_lowlevel.h>
+#include <linux/fuse.h>
 #include <pthread.h>
 #include <poll.h>
 #include <stdbool.h>
@@ -13,6 +14,7 @@
 
 #include "fusefs/shell/shell.h"
 #include "fusefs/shell/session_io.h"
+#include "fusefs/shell/shift.h"
 
 enum { WORKER_COUNT = CLOSES_WORKERS_MAX };
 
@@ -27,6 +29,7 @@ struct worker {
     int number;
     pthread_t thread;
     struct fuse_buf buf;
+    uint32_t caller; /* the thread whose request it had last */
 };
 
 static void worker_end(void *arg)
@@ -36,13 +39,35 @@ static void worker_end(void *arg)
     free(w->buf.mem);
 }
 
-/* The end comes to a worker while it waits for a request, never while it has one. */
-static int receive(struct fusefs *fs, struct fuse_buf *buf)
+/* Waits for the worker's next request, after a rest if it is not needed. The end comes to it here, never while it has one. */
+static int receive(struct worker *w)
 {
+    struct fusefs *fs = w->server->fs;
     pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
-    int got = session_io_receive(fs, buf);
+    if (shift_go_off(&fs->shift)) {
+        closes_leave(&fs->closes);
+        shift_rest(&fs->shift);
+        closes_enter(&fs->closes, w->number, &w->buf);
+    }
+    shift_note_waiting(&fs->shift, true);
+    int got = session_io_receive(fs, &w->buf);
+    shift_note_waiting(&fs->shift, false);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     return got;
+}
+
+/* Calls another worker if the requests of several callers queue up. One caller alone would gain nothing by that. */
+static void call_if_busy(struct worker *w)
+{
+    struct fusefs *fs = w->server->fs;
+    const struct fuse_in_header *request = w->buf.mem;
+    if (request->pid == 0 || request->pid == w->caller) {
+        return;
+    }
+    w->caller = request->pid;
+    if (poll(&(struct pollfd){ .fd = fuse_session_fd(fs->se), .events = POLLIN }, 1, 0) > 0) {
+        shift_call(&fs->shift);
+    }
 }
 
 static void *worker_main(void *arg)
@@ -50,12 +75,14 @@ static void *worker_main(void *arg)
     struct worker *w = arg;
     struct server *s = w->server;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
+    shift_join(&s->fs->shift);
     closes_enter(&s->fs->closes, w->number, &w->buf);
     pthread_cleanup_push(worker_end, w);
     while (!fuse_session_exited(s->fs->se)) {
         closes_next();
-        int got = receive(s->fs, &w->buf);
+        int got = receive(w);
         if (got > 0) {
+            call_if_busy(w);
             fuse_session_process_buf(s->fs->se, &w->buf);
         } else if (got != -EINTR) {
             if (got < 0) {
@@ -65,6 +92,7 @@ static void *worker_main(void *arg)
         }
     }
     pthread_cleanup_pop(true);
+    shift_go_away(&s->fs->shift);
     uint64_t one = 1;
     ssize_t written = write(s->left_fd, &one, sizeof(one));
     (void)written; /* it can only be full, and then it is readable already */

@@ -24,6 +24,7 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/options/options.h"
 #include "fusefs/shell/closes.h"
+#include "fusefs/shell/shift.h"
 #include "fusefs/zkc/zkc.h"
 
 struct buf;
@@ -56,6 +57,7 @@ struct fusefs {
     struct zkc *zkc;
     struct fuse_session *se; /* NULL until mounted */
     char *mountpoint;        /* owned */
+    struct shift shift;
     struct closes closes;
     atomic_uint notices[MOUNT_NOTICE_COUNTS]; /* see mount_time */
     atomic_bool init_answered;                /* see session_io.h */
