@@ -7,6 +7,7 @@ import os
 import select
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -40,6 +41,7 @@ WRITERS = {
     "bash >>": "echo value >> f",
     "bash, descriptor 200": "bash -c 'exec 200> f; echo value >&200'",
     "dd, not emptying": "dd if=../../value of=f conv=notrunc status=none",
+    "bash <>": "echo value 1<> f",
     "python": """python3 -c 'open("f", "w").write("value\\n")'""",
     "perl": """perl -e 'open(F, ">", "f"); print F "value\\n"'""",
     "awk": """awk 'BEGIN { print "value" > "f" }'""",
@@ -165,6 +167,32 @@ def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flag
     tap.release()
     os.close(fd)
     assert zk.get("/f")[0] == left == mount.read("f")
+
+
+# How it is opened, and how its opener finds the end of the file.
+EDITS = {
+    "read": (os.O_RDWR, lambda fd: len(os.read(fd, 100))),
+    "read, appending": (os.O_RDWR | os.O_APPEND, lambda fd: len(os.read(fd, 100))),
+    "fstat": (os.O_RDWR, lambda fd: os.fstat(fd).st_size),
+    "lseek": (os.O_WRONLY, lambda fd: os.lseek(fd, 0, os.SEEK_END)),
+    "ftruncate": (os.O_WRONLY, lambda fd: os.ftruncate(fd, 6) or 6),
+    "knows it": (os.O_WRONLY, lambda fd: len(b"theirs")),
+}
+
+
+@pytest.mark.parametrize("flags, find_end", EDITS.values(), ids=EDITS.keys())
+def test_who_edits_a_new_file_keeps_what_another_host_has_just_put_there(tap, new_mount, zk, flags, find_end):
+    mount = new_mount(hosts=tap.hosts)
+    os.listdir(mount.path)
+    assert not (mount / "f").exists()
+    tap.hold()
+    zk.create("/f", b"theirs")
+    threading.Timer(0.2, tap.release).start()
+    fd = os.open(mount / "f", os.O_CREAT | flags)
+    end = find_end(fd)
+    os.pwrite(fd, b" and ours", end)
+    os.close(fd)
+    assert (end, zk.get("/f")[0], mount.read("f")) == (6, b"theirs and ours", b"theirs and ours")
 
 
 def test_what_another_host_has_written_first_is_replaced(folder, zk):

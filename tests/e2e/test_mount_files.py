@@ -278,14 +278,15 @@ def test_truncate(mount, zk):
     assert zk.get("/f")[0] == b"01"
 
 
-def test_writer_sees_the_size_that_it_has_made(mount, zk):
-    fd = os.open(mount / "f", os.O_RDWR | os.O_CREAT)
+@pytest.mark.parametrize("flags", [0, os.O_EXCL], ids=["born later", "born at once"])
+def test_writer_sees_the_size_that_it_has_made(mount, zk, flags):
+    fd = os.open(mount / "f", os.O_RDWR | os.O_CREAT | flags)
     os.write(fd, b"hello")
     assert (os.fstat(fd).st_size, os.lseek(fd, 0, os.SEEK_END)) == (5, 5)
     os.ftruncate(fd, 2)
     assert (os.fstat(fd).st_size, os.lseek(fd, -1, os.SEEK_END)) == (2, 1)
     os.write(fd, b"at the end")
-    assert zk.get("/f")[0] == b""  # nobody else sees it before the close
+    assert not zk.exists("/f") or zk.get("/f")[0] == b""  # nobody else sees it before the close
     os.close(fd)
     assert zk.get("/f")[0] == b"hat the end"
     fd = os.open(mount / "f", os.O_WRONLY | os.O_APPEND)

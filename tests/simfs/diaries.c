@@ -34,7 +34,8 @@ void diaries_begin(void)
 /* The text is always the same, so the file need not be emptied first. */
 static bool write_diary(const char *path)
 {
-    int fd = call_open(path, O_WRONLY | O_CREAT | (chance_one_in(2) ? O_TRUNC : 0));
+    int fd = call_open(path, O_CREAT | (chance_one_in(2) ? O_WRONLY : O_RDWR) |
+                                 (chance_one_in(2) ? O_TRUNC : 0));
     if (fd < 0) {
         return false;
     }

@@ -45,7 +45,7 @@ struct birth {
     struct inode *inode; /* referenced once it is sent */
     bool is_sent;
     bool is_new;           /* see scratch.is_new */
-    bool empties;          /* of a new file: it was opened with O_TRUNC */
+    int flags;             /* of a new file: those of its open(2) */
     bool is_opener_idle;   /* of a new file: no bytes are to be expected */
     char *path;            /* owned; where the znode is being made */
     struct value *value;   /* counted; what it gets */
@@ -262,7 +262,7 @@ static void take_found(struct birth *b, const struct zkc_result *found, bool is_
         birth_end(b, ZSYSTEMERROR, NULL);
     } else {
         /* Who has it open writes it as one that was there, if he has changed anything. */
-        b->changes -= b->empties || (b->inode->scratch && birth_is_written(b->inode));
+        b->changes -= (b->flags & O_TRUNC) || (b->inode->scratch && birth_is_written(b->inode));
         birth_end(b, ZOK, found->stat);
     }
 }
@@ -408,10 +408,33 @@ bool birth_may_wait(const struct core *core, const struct inode *dir, int flags)
     return writes && is_allowed && core->session.is_connected && !core->session.is_read_only;
 }
 
-void birth_expect(struct core *core, struct inode *inode, bool empties)
+void birth_expect(struct core *core, struct inode *inode, int flags)
 {
     inode->scratch->is_new = true;
-    birth_new(core, inode)->empties = empties;
+    birth_new(core, inode)->flags = flags;
+}
+
+/* Whether the operation depends on where the file ends. */
+static bool needs_end(const struct op *op, int flags)
+{
+    switch (op->kind) {
+    case OP_GETATTR:
+        /* The kernel names the descriptor for lseek(2). Many who only write call fstat(2), and not for the size. */
+        return op->has_file || (flags & O_ACCMODE) == O_RDWR;
+    case OP_SETATTR:
+        return (op->flags & FUSE_SET_ATTR_SIZE) && op->attr.st_size > 0;
+    default:
+        return op->kind == OP_WRITE && op->offset > 0;
+    }
+}
+
+bool birth_is_asked_for(const struct inode *inode, const struct op *op)
+{
+    const struct birth *b = inode->scratch->birth;
+    if (!b->is_new || (b->flags & O_TRUNC) || birth_is_written(inode)) {
+        return false;
+    }
+    return op->kind == OP_READ || (!(b->flags & O_APPEND) && needs_end(op, b->flags));
 }
 
 bool birth_is_written(const struct inode *inode)

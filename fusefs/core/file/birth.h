@@ -37,6 +37,7 @@ struct ACL_vector;
 struct birth;
 struct core;
 struct inode;
+struct op;
 
 /* How long a new file waits for its first byte, and how long at most if its opener is still busy. */
 enum { BIRTH_FIRST_WRITE_MS = 10, BIRTH_BUSY_MS = 200 };
@@ -58,8 +59,12 @@ void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg);
 void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
                     struct ACL_vector *take_acl);
 
-/* Marks the scratch file as a new file, which will be born in a moment. empties: it was opened with O_TRUNC. */
-void birth_expect(struct core *core, struct inode *inode, bool empties);
+/* Marks the scratch file as a new file, which will be born in a moment. flags are those of open(2). */
+void birth_expect(struct core *core, struct inode *inode, int flags);
+
+/* Whether this operation of its writer needs the znode of a file that is being born: he builds on what is in the file, and another
+ * host may have been faster. */
+bool birth_is_asked_for(const struct inode *inode, const struct op *op);
 
 /* Whether a file that is made in dir with these flags of open(2) can get its znode a moment later: it is opened for write, it does
  * not ask for more certainty, and nothing is known that stands against a znode there. */

@@ -70,7 +70,7 @@ static bool concerns(const struct op *op, const struct inode *inode)
         return true;
     }
     if (op->ino == inode->ino) {
-        return !is_of_writer(op);
+        return !is_of_writer(op) || birth_is_asked_for(inode, op);
     }
     const char *name = entry_name(op);
     return op->ino == inode->parent->ino && (!name || strcmp(name, inode_name(inode)) == 0);

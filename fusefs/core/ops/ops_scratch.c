@@ -43,15 +43,13 @@ static bool is_scratch_name(const struct core *core, const struct op *op)
             scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
 }
 
-/* Whether a new file can be born a moment later: if nothing is known that stands against it, and if it does not matter should
- * somebody else be faster, since the file is emptied or added to, or its opener cannot read what was there. */
+/* Whether a new file can be born a moment later: nothing is known that stands against it. Should somebody else be faster, a birth
+ * can empty his file or add to it, but not both. */
 static bool may_wait(const struct core *core, const struct inode *dir, const struct op *op)
 {
-    int flags = op->file.flags;
     bool is_free = !lock_name_is_hidden(op->name) && !away_is(core, dir, op->name);
-    int ways = flags & (O_TRUNC | O_APPEND);
-    bool is_blind = ways ? ways != (O_TRUNC | O_APPEND) : (flags & O_ACCMODE) == O_WRONLY;
-    return op->has_file && is_blind && is_free && birth_may_wait(core, dir, flags) &&
+    bool has_one_way = (op->file.flags & (O_TRUNC | O_APPEND)) != (O_TRUNC | O_APPEND);
+    return op->has_file && has_one_way && is_free && birth_may_wait(core, dir, op->file.flags) &&
            scratch_has_room(core, 0);
 }
 
@@ -104,7 +102,7 @@ bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
         return true;
     }
     if (!is_scratch) {
-        birth_expect(core, inode, op->file.flags & O_TRUNC);
+        birth_expect(core, inode, op->file.flags);
     }
     reply_made(r, op, inode);
     return true;
