@@ -66,8 +66,7 @@ static void call_on(enum op_kind kind, uint64_t ino, struct fuse_file_info fi, c
                       .size = bytes ? strlen(bytes) : 100 });
 }
 
-/* Returns the open file; *ino is its node id. */
-static struct fuse_file_info create(uint64_t dir, const char *name, uint64_t *ino)
+static void call_create(uint64_t dir, const char *name)
 {
     call((struct op){ .kind = OP_CREATE,
                       .ino = dir,
@@ -75,6 +74,12 @@ static struct fuse_file_info create(uint64_t dir, const char *name, uint64_t *in
                       .flags = 0644,
                       .has_file = true,
                       .file.flags = O_WRONLY | O_CREAT | O_TRUNC });
+}
+
+/* Returns the open file; *ino is its node id. */
+static struct fuse_file_info create(uint64_t dir, const char *name, uint64_t *ino)
+{
+    call_create(dir, name);
     assert_int_equal(reply, 0);
     *ino = replied.entry.ino;
     return replied.file;
@@ -597,12 +602,7 @@ static void expect_a_listed_directory_to_refuse_the_open(const char *name)
     snprintf(names, sizeof(names), "f,%s", name);
     tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_names("names /", &grown, names);
-    call((struct op){ .kind = OP_CREATE,
-                      .ino = FUSE_ROOT_ID,
-                      .name = name,
-                      .flags = 0644,
-                      .has_file = true,
-                      .file.flags = O_WRONLY | O_CREAT | O_TRUNC });
+    call_create(FUSE_ROOT_ID, name);
     for (struct ask *a; reply == NO_REPLY && (a = next_question()) != NULL;) {
         const struct String_vector below = { 1, (char *[]){ (char[]){ "x" } } };
         answer_ask(a, &(struct zkc_result){ .rc = a->kind == ASK_CREATE ? ZNODEEXISTS : ZOK,
