@@ -27,9 +27,9 @@ struct server {
 struct worker {
     struct server *server;
     int number;
+    uint32_t caller; /* the thread whose request it had last */
     pthread_t thread;
     struct fuse_buf buf;
-    uint32_t caller; /* the thread whose request it had last */
 };
 
 static void worker_end(void *arg)
