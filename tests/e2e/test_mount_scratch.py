@@ -475,6 +475,21 @@ def test_what_is_left_is_stored(bench, mount, zk, name):
 LEFT = {"a.tmp": b"1", "b~": b"", ".c.swp": b"x" * 100_000, "#d#": b"4", "4913": b"5"}
 
 
+@pytest.mark.parametrize("name", ["log.tmp", "log~", "4913"])
+@pytest.mark.parametrize("first, left", [("echo one >>", b"one\ntwo\n"), ("touch", b"two\n")])
+def test_what_two_hosts_add_is_kept_whatever_it_is_called(bench, mount, new_mount, zk, name, first, left):
+    other = new_mount("other")
+    bench.sh(f"{first} {mount / name}; echo two >> {other / name}")
+    for each in (other, mount):
+        each.unmount()
+    assert zk.get(f"/{name}")[0] == left
+
+
+def test_flock_by_such_a_name_locks_for_all_hosts(bench, mount, new_mount):
+    other = new_mount("other")
+    assert bench.run(["flock", mount / "job.tmp", "flock", "-n", "-E", "7", other / "job.tmp", "true"], check=False).returncode == 7
+
+
 def test_unmount_waits_until_all_is_stored(mount, zk):
     for name, data in LEFT.items():
         mount.write(name, data)

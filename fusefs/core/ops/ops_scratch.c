@@ -35,12 +35,15 @@ static bool is_znode(const struct inode *dir, const struct inode *child, const c
     return dir->listing && listing_has(dir->listing, name);
 }
 
-/* Whether the name is a scratch file's. What is written synchronously is stored at once, but for an editor's session. */
-static bool is_scratch_name(const struct core *core, const struct op *op)
+/* Whether the file is a scratch file, by its name and by how it is made. Tools begin their copies anew, while who would take a file
+ * that is there may share it with other hosts. What is written synchronously is stored at once. An editor's session is its own
+ * in any case. */
+static bool makes_scratch(const struct core *core, const struct op *op)
 {
+    int flags = op->file.flags;
+    bool is_copy = (!op->has_file || (flags & (O_TRUNC | O_EXCL))) && !(flags & O_DSYNC);
     return scratch_pattern_match(core->options->scratch, op->name, is_mkstemp(op)) &&
-           (!(op->file.flags & O_DSYNC) ||
-            scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
+           (is_copy || scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
 }
 
 /* Whether a new file can be born a moment later: nothing is known that stands against it. Should somebody else be faster, a birth
@@ -80,7 +83,8 @@ bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
     struct core *core = r->core;
     struct inode_table *t = &core->cache.table;
     struct inode *inode = inode_find_child(t, dir, op->name);
-    bool is_scratch = is_scratch_name(core, op);
+    bool is_there = inode && scratch_is(inode);
+    bool is_scratch = is_there || makes_scratch(core, op);
     int64_t maker = 0;
     if (is_znode(dir, inode, op->name) || !(is_scratch || may_wait(core, dir, op))) {
         return false;
@@ -90,7 +94,7 @@ bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
     }
 
     int err = 0;
-    if (inode && scratch_is(inode)) {
+    if (is_there) {
         err = !op->has_file || (op->file.flags & O_EXCL) ? EEXIST : 0;
     } else {
         inode = inode ? inode : inode_get_child(t, dir, op->name, INODE_UNKNOWN);
