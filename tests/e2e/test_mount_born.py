@@ -154,7 +154,13 @@ def test_file_that_is_held_open_is_there_soon(folder, mount, zk):
 
 @pytest.mark.parametrize(
     "flags, written, left",
-    [(0, b"", b"of another host"), (0, b"ours", b"ours"), (os.O_TRUNC, b"", b""), (os.O_APPEND, b"!", b"of another host!")],
+    [
+        (0, b"", b"of another host"),
+        (0, b"by", b"by another host"),
+        (os.O_TRUNC, b"", b""),
+        (os.O_APPEND, b"!", b"of another host!"),
+        (os.O_APPEND, b"of another host", b"of another host" * 2),
+    ],
 )
 def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flags, written, left):
     mount = new_mount(hosts=tap.hosts)
@@ -169,30 +175,58 @@ def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flag
     assert zk.get("/f")[0] == left == mount.read("f")
 
 
-# How it is opened, and how its opener finds the end of the file.
+def write_at(fd, end):
+    os.pwrite(fd, b"!", end)
+
+
+def write_twice(fd):
+    os.write(fd, b"T")
+    write_at(fd, 6)
+
+
+def write_and_cut(fd):
+    os.write(fd, b"our")
+    os.ftruncate(fd, 3)
+
+
 EDITS = {
-    "read": (os.O_RDWR, lambda fd: len(os.read(fd, 100))),
-    "read, appending": (os.O_RDWR | os.O_APPEND, lambda fd: len(os.read(fd, 100))),
-    "fstat": (os.O_RDWR, lambda fd: os.fstat(fd).st_size),
-    "lseek": (os.O_WRONLY, lambda fd: os.lseek(fd, 0, os.SEEK_END)),
-    "ftruncate": (os.O_WRONLY, lambda fd: os.ftruncate(fd, 6) or 6),
-    "knows it": (os.O_WRONLY, lambda fd: len(b"theirs")),
+    "read": (os.O_RDWR, lambda fd: write_at(fd, len(os.read(fd, 100)))),
+    "read, appending": (os.O_RDWR | os.O_APPEND, lambda fd: os.write(fd, os.read(fd, 100).upper())),
+    "fstat": (os.O_RDWR, lambda fd: write_at(fd, os.fstat(fd).st_size)),
+    "lseek": (os.O_WRONLY, lambda fd: write_at(fd, os.lseek(fd, 0, os.SEEK_END))),
+    "cut": (os.O_WRONLY, lambda fd: os.ftruncate(fd, 3)),
+    "empty": (os.O_WRONLY, lambda fd: os.ftruncate(fd, 0)),
+    "behind the start": (os.O_WRONLY, lambda fd: write_at(fd, 6)),
+    "two places": (os.O_WRONLY, write_twice),
+    "write and cut": (os.O_WRONLY, write_and_cut),
 }
 
 
-@pytest.mark.parametrize("flags, find_end", EDITS.values(), ids=EDITS.keys())
-def test_who_edits_a_new_file_keeps_what_another_host_has_just_put_there(tap, new_mount, zk, flags, find_end):
+@pytest.mark.parametrize("flags, edit", EDITS.values(), ids=EDITS.keys())
+def test_who_edits_a_new_file_builds_on_what_another_host_has_just_put_there(bench, tap, new_mount, zk, flags, edit):
+    """The same is done to a local file, which is the measure."""
+    local = bench.path("local")
+    local.write_bytes(b"theirs")
     mount = new_mount(hosts=tap.hosts)
     os.listdir(mount.path)
     assert not (mount / "f").exists()
     tap.hold()
     zk.create("/f", b"theirs")
     threading.Timer(0.2, tap.release).start()
-    fd = os.open(mount / "f", os.O_CREAT | flags)
-    end = find_end(fd)
-    os.pwrite(fd, b" and ours", end)
-    os.close(fd)
-    assert (end, zk.get("/f")[0], mount.read("f")) == (6, b"theirs and ours", b"theirs and ours")
+    for path in (mount / "f", local):
+        fd = os.open(path, os.O_CREAT | flags)
+        edit(fd)
+        os.close(fd)
+    assert zk.get("/f")[0] == local.read_bytes() == mount.read("f")
+
+
+def test_who_has_not_emptied_a_new_file_replaces_nothing_unseen(folder, zk):
+    fd = os.open(folder / "f", os.O_WRONLY | os.O_CREAT)
+    os.write(fd, b"ours")
+    os.listdir(folder)
+    zk.set("/d/f", b"of another host")
+    fails_with(errno.ESTALE, os.close, fd)
+    assert zk.get("/d/f")[0] == b"of another host"
 
 
 def test_what_another_host_has_written_first_is_replaced(folder, zk):

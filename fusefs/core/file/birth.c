@@ -48,7 +48,7 @@ struct birth {
     int flags;             /* of a new file: those of its open(2) */
     bool is_opener_idle;   /* of a new file: no bytes are to be expected */
     char *path;            /* owned; where the znode is being made */
-    struct value *value;   /* counted; what it gets */
+    struct value *value;   /* counted; what it gets, or has been found with */
     uint64_t changes;      /* scratch.changes of that */
     struct ACL_vector acl; /* owned; what it gets; empty: that of new znodes */
     bool has_acl;          /* it is known what it gets */
@@ -74,12 +74,25 @@ static bool is_writing(const struct handle *h)
     return h->is_writable && !h->is_flushed;
 }
 
-/* Gives what is in the file to its writer, to be stored with what he writes next. False: there is none, or no memory. */
-static bool hand_to_writer(struct inode *inode)
+/* Gives the writer what the file's bytes are written over. That is nothing, unless he has left a new file's length to the znode,
+ * which has this Stat. False without memory. */
+static bool prepare_writer(const struct birth *b, struct handle *h, const struct Stat *stat)
 {
-    const struct scratch *s = inode->scratch;
-    struct handle *h = handle_find(inode, is_writing);
-    bool has_it = h && (h->is_append || handle_truncate(h, 0) == 0) &&
+    if (!b->is_new || !stat || b->inode->scratch->has_own_length) {
+        return handle_truncate(h, 0) == 0;
+    }
+    struct value *there = value_new(b->value->bytes, b->value->len, stat->mzxid, stat->version);
+    handle_start_new(h, there);
+    value_unref(there);
+    return handle_make_private(h) == 0;
+}
+
+/* Gives what is in the file to its writer, to be stored with what he writes next. False: there is none, or no memory. */
+static bool hand_to_writer(const struct birth *b, const struct Stat *stat)
+{
+    const struct scratch *s = b->inode->scratch;
+    struct handle *h = handle_find(b->inode, is_writing);
+    bool has_it = h && (h->is_append || prepare_writer(b, h, stat)) &&
                   (s->len == 0 || handle_write(h, s->data, s->len, 0) == 0);
     if (has_it) {
         added_note(h);
@@ -89,10 +102,10 @@ static bool hand_to_writer(struct inode *inode)
 
 /* Takes out of the file what the znode has not got: bytes that were written since (*newer; else NULL), and an ACL. False without
  * memory. */
-static bool take_rest(struct birth *b, struct value **newer)
+static bool take_rest(struct birth *b, const struct Stat *stat, struct value **newer)
 {
     struct scratch *s = b->inode->scratch;
-    if (s->changes != b->changes && !hand_to_writer(b->inode)) {
+    if (s->changes != b->changes && !hand_to_writer(b, stat)) {
         *newer = scratch_value(b->inode);
         if (!*newer) {
             return false;
@@ -180,7 +193,7 @@ static void on_newer_stored(void *arg, int rc)
 static void end_born(struct birth *b, const struct Stat *stat)
 {
     struct value *newer = NULL;
-    if (b->inode->scratch && !take_rest(b, &newer)) {
+    if (b->inode->scratch && !take_rest(b, stat, &newer)) {
         chores_wake(b->core, LOOK_MS); /* it stays in memory, and finds its znode at the next try */
         birth_free(b, ZKC_NO_MEMORY);
         return;
@@ -247,9 +260,22 @@ static void birth_end(struct birth *b, int rc, const struct Stat *stat)
 
 static void birth_send(struct birth *b);
 
-/* Goes on with a znode that has the name. is_ours: it has the bytes that were sent. */
-static void take_found(struct birth *b, const struct zkc_result *found, bool is_ours)
+/* Ends the birth of a new file that another host has made first. Who has it open writes it as one that was there, if he has changed
+ * anything. */
+static void end_overtaken(struct birth *b, const struct zkc_result *found)
 {
+    const struct scratch *s = b->inode->scratch;
+    b->changes -= s && (s->has_own_length || birth_is_written(b->inode));
+    value_unref(b->value);
+    b->value = value_new(found->value, (size_t)found->value_len, 0, 0);
+    birth_end(b, b->value ? ZOK : ZKC_NO_MEMORY, found->stat);
+}
+
+/* Goes on with a znode that has the name. has_ours: it has the bytes that were sent. */
+static void take_found(struct birth *b, const struct zkc_result *found, bool has_ours)
+{
+    /* Two hosts may add the same line: a create that was refused has not stored it. */
+    bool is_ours = has_ours && (b->change.was_lost || !b->is_new);
     if (!found->value || found->stat->numChildren > 0) {
         birth_end(b, ZNODEEXISTS, NULL);
     } else if (is_ours) {
@@ -261,9 +287,7 @@ static void take_found(struct birth *b, const struct zkc_result *found, bool is_
         /* Its bytes may have been there, and must not be stored twice. */
         birth_end(b, ZSYSTEMERROR, NULL);
     } else {
-        /* Who has it open writes it as one that was there, if he has changed anything. */
-        b->changes -= (b->flags & O_TRUNC) || (b->inode->scratch && birth_is_written(b->inode));
-        birth_end(b, ZOK, found->stat);
+        end_overtaken(b, found);
     }
 }
 
@@ -411,30 +435,32 @@ bool birth_may_wait(const struct core *core, const struct inode *dir, int flags)
 void birth_expect(struct core *core, struct inode *inode, int flags)
 {
     inode->scratch->is_new = true;
+    inode->scratch->has_own_length = flags & O_TRUNC;
     birth_new(core, inode)->flags = flags;
 }
 
-/* Whether the operation depends on where the file ends. */
-static bool needs_end(const struct op *op, int flags)
+/* Whether the operation asks where the file ends, or moves that. */
+static bool is_about_end(const struct op *op, int flags)
 {
-    switch (op->kind) {
-    case OP_GETATTR:
-        /* The kernel names the descriptor for lseek(2). Many who only write call fstat(2), and not for the size. */
-        return op->has_file || (flags & O_ACCMODE) == O_RDWR;
-    case OP_SETATTR:
+    if (op->kind == OP_SETATTR) {
         return (op->flags & FUSE_SET_ATTR_SIZE) && op->attr.st_size > 0;
-    default:
-        return op->kind == OP_WRITE && op->offset > 0;
     }
+    /* The kernel names the descriptor for lseek(2). Many who only write call fstat(2), and not for the size. */
+    return op->kind == OP_GETATTR && (op->has_file || (flags & O_ACCMODE) == O_RDWR);
 }
 
 bool birth_is_asked_for(const struct inode *inode, const struct op *op)
 {
-    const struct birth *b = inode->scratch->birth;
-    if (!b->is_new || (b->flags & O_TRUNC) || birth_is_written(inode)) {
+    const struct scratch *s = inode->scratch;
+    bool appends = s->birth->flags & O_APPEND;
+    if (!s->is_new || s->has_own_length) {
         return false;
     }
-    return op->kind == OP_READ || (!(b->flags & O_APPEND) && needs_end(op, b->flags));
+    if (op->kind == OP_WRITE) {
+        return !appends && (size_t)op->offset > s->len; /* it leaves a gap */
+    }
+    return !birth_is_written(inode) &&
+           (op->kind == OP_READ || (!appends && is_about_end(op, s->birth->flags)));
 }
 
 bool birth_is_written(const struct inode *inode)

@@ -126,6 +126,7 @@ int scratch_setattr(struct core *core, struct inode *inode, const struct stat *a
     int err = 0;
     if (to_set & FUSE_SET_ATTR_SIZE) {
         err = resize(core, inode, (size_t)attr->st_size);
+        inode->scratch->has_own_length |= err == 0;
     }
     if (!err && (to_set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW))) {
         note_change(core, inode);

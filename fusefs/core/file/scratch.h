@@ -44,6 +44,7 @@ struct scratch {
     struct birth *birth;   /* owned until it is sent; NULL: no znode is on its way */
     bool is_new;           /* an ordinary file, which is born with its first value: birth_expect */
     bool is_complete;      /* ... and has been closed, or synced */
+    bool has_own_length;   /* O_TRUNC or truncate(2) has said where it ends */
     pid_t maker;           /* process that made it; 0: not to be seen from here */
     bool has_maker;        /* that was still running when it was last looked at */
     int64_t made_ms;       /* monotonic */
