@@ -115,6 +115,23 @@ static void test_nobody_reads_the_names_of_a_directory_that_was_left(void **stat
     expect_silence();
 }
 
+/* The kernel has forgotten the file while it was read again, and the answer is of another life of the znode. */
+static void test_the_successor_of_what_nobody_needs_is_not_kept(void **state)
+{
+    (void)state;
+    const struct Stat anew = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 2 };
+    struct inode *file = inode_add(&core->cache.table, add_dir("/a"), "/a/x", INODE_FILE);
+    file->nlookup = 1;
+    cache_learn_stat(&core->cache, file, &file_stat, now_ms);
+    refetch_on_watch(core, ZOO_CHANGED_EVENT, "/a/x");
+    struct inode *dir = inode_ref(file->parent);
+    inode_forget(&core->cache.table, file, 1);
+    inode_forget(&core->cache.table, dir, 1);
+    answer_data("data /a/x", &anew, "ab");
+    assert_null(core_find_path(core, "/a/x"));
+    core_unref(core, dir);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, world_begin, world_end)
@@ -124,6 +141,7 @@ int main(void)
         TEST(test_a_directory_that_could_not_be_armed_is_once_there_is_a_connection),
         TEST(test_what_cannot_be_read_any_more_is_let_go),
         TEST(test_nobody_reads_the_names_of_a_directory_that_was_left),
+        TEST(test_the_successor_of_what_nobody_needs_is_not_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
