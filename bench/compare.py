@@ -112,6 +112,7 @@ def mount_figures(kind: str, build: Build) -> Figures:
     with build.mount(server) as mount:
         for title, op, name, count, _ in mounts.CASES:
             yield from latency_figures(title, run("fsload", op, mount / name, count))
+        mounts.warm_up_events(server, mount)
         for rate, seconds in mounts.RATES:
             told = run("rawload", server.port, "events", "/ev", mount / "ev", rate, seconds)
             assert told["inotify_lost"] == 0

@@ -117,9 +117,17 @@ def bench_lists(bench, passthrough, servers):
     return rows
 
 
+def warm_up_events(server, mount):
+    """Lets the JVM compile the way of this mount's watches. The few events at one a second would never do that."""
+    if server.kind == "apache":
+        run("rawload", server.port, "events", "/cold", mount / "cold", 1000, 3)
+
+
 def bench_events(mounts, servers):
     """{title: {kind: figures of rawload}}"""
     rows = {}
+    for kind, server in servers.items():
+        warm_up_events(server, mounts[kind])
     for rate, seconds in RATES:
         say(f"events at {rate} changes a second")
         rows[f"events at {rate}/s"] = {
