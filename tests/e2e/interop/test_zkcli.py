@@ -16,6 +16,8 @@ SCRIPT = Path(__file__).with_name("zkcli.txt")
 
 EVENT = re.compile("WatchedEvent .* path:/")
 LAST_EVENT = "type:DataWatchRemoved"
+# Any word but "on" silences the shell's thread for events, also for those that it has yet to print.
+SILENCER = "printwatches perhaps\n"
 NOT_COMPARED = ("WatchedEvent ", "WATCHER::", "SLF4J:")
 # What is different each time, and the order of what comes out of a hash table.
 IN_ONE_FORM = (
@@ -35,10 +37,12 @@ def session(server):
     os.mkfifo(commands)
     argv = ["sh", "-c", f"{shlex.join(ZKCLI)} -server {server.hosts} <{commands}"]
     shell = server.bench.spawn(argv, f"{server.name}-shell")
+    with_events, rest = SCRIPT.read_text().replace("HOSTS", server.hosts).split(SILENCER)
     with open(commands, "w", encoding="ascii") as script:
-        script.write(SCRIPT.read_text().replace("HOSTS", server.hosts))
+        script.write(with_events)
         script.flush()
         wait_for("all events are printed", lambda: LAST_EVENT in shell.log(), seconds=120)
+        script.write(SILENCER + rest)
     shell.wait(60)
     text = shell.log().replace(str(server.port), "PORT")
     for pattern, form in IN_ONE_FORM:
