@@ -286,7 +286,8 @@ def test_writer_sees_the_size_that_it_has_made(mount, zk, flags):
     os.ftruncate(fd, 2)
     assert (os.fstat(fd).st_size, os.lseek(fd, -1, os.SEEK_END)) == (2, 1)
     os.write(fd, b"at the end")
-    assert not zk.exists("/f") or zk.get("/f")[0] == b""  # nobody else sees it before the close
+    if flags & os.O_EXCL or zk.exists("/f"):
+        assert zk.get("/f")[0] == b""  # nobody else sees it before the close
     os.close(fd)
     assert zk.get("/f")[0] == b"hat the end"
     fd = os.open(mount / "f", os.O_WRONLY | os.O_APPEND)
