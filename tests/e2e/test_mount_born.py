@@ -152,6 +152,16 @@ def test_file_that_is_held_open_is_there_soon(folder, mount, zk):
     assert (mount.read("d/f"), mount.read("d/g")) == (b"late", b"one two")
 
 
+def overtaken_mount(tap, new_mount, zk, value):
+    """A mount that has found no f, and hears only at tap.release() that another host has made one."""
+    mount = new_mount(hosts=tap.hosts)
+    os.listdir(mount.path)
+    assert not (mount / "f").exists()
+    tap.hold()
+    zk.create("/f", value)
+    return mount
+
+
 @pytest.mark.parametrize(
     "flags, written, left",
     [
@@ -163,11 +173,7 @@ def test_file_that_is_held_open_is_there_soon(folder, mount, zk):
     ],
 )
 def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flags, written, left):
-    mount = new_mount(hosts=tap.hosts)
-    os.listdir(mount.path)
-    assert not (mount / "f").exists()
-    tap.hold()
-    zk.create("/f", b"of another host")
+    mount = overtaken_mount(tap, new_mount, zk, b"of another host")
     fd = os.open(mount / "f", os.O_WRONLY | os.O_CREAT | flags)
     os.write(fd, written)
     tap.release()
@@ -207,11 +213,7 @@ def test_who_edits_a_new_file_builds_on_what_another_host_has_just_put_there(ben
     """The same is done to a local file, which is the measure."""
     local = bench.path("local")
     local.write_bytes(b"theirs")
-    mount = new_mount(hosts=tap.hosts)
-    os.listdir(mount.path)
-    assert not (mount / "f").exists()
-    tap.hold()
-    zk.create("/f", b"theirs")
+    mount = overtaken_mount(tap, new_mount, zk, b"theirs")
     threading.Timer(0.2, tap.release).start()
     for path in (mount / "f", local):
         fd = os.open(path, os.O_CREAT | flags)

@@ -3,7 +3,6 @@
 import os
 import subprocess
 import sys
-from pathlib import Path
 
 from harness.waiting import wait_for
 
@@ -13,7 +12,7 @@ OPENS = 5000
 
 def writes_by_thread(mount):
     """Each answer to the kernel is one."""
-    threads = Path(f"/proc/{mount.process.pid}/task").iterdir()
+    threads = mount.process.threads()
     return {t.name: int((t / "io").read_text().partition("syscw:")[2].split()[0]) for t in threads}
 
 
@@ -36,7 +35,7 @@ def test_one_serves_one_caller_and_more_serve_many(new_mount):
 
 
 def is_opening_a_pipe(mount):
-    threads = Path(f"/proc/{mount.process.pid}/task").iterdir()
+    threads = mount.process.threads()
     return any((thread / "wchan").read_text() in ("wait_for_partner", "fifo_open") for thread in threads)
 
 

@@ -98,9 +98,13 @@ class Process:
     def signal(self, number):
         self.popen.send_signal(number)
 
+    def threads(self):
+        """Their folders in /proc."""
+        return Path(f"/proc/{self.pid}/task").glob("*")
+
     def stands_still(self):
         """After a SIGSTOP: all its threads do."""
-        threads = Path(f"/proc/{self.pid}/task").glob("*/stat")
+        threads = (thread / "stat" for thread in self.threads())
         return all(t.read_text().rpartition(") ")[2].startswith("T") for t in threads)
 
     def terminate(self, seconds=15):
