@@ -6,7 +6,6 @@ What Apache's servers log is held against what three of Apache's log in the same
 ERROR may be of a kind that they do not print among themselves."""
 import re
 import signal
-import time
 
 import pytest
 
@@ -210,30 +209,31 @@ def the_old_leader_comes_back(ensemble, path, way, writes=0):
     assert path not in ensemble.assert_equal_trees()
 
 
-@pytest.mark.timeout(90)
+@pytest.mark.timeout(120)
 def test_an_apache_follower_that_has_what_is_outstanding(new_ensemble, bench, nothing_new):
     """It has logged a write that no quorum has, and comes back in the middle of that: our leader has
     it cut off and proposes it again. Kept, it would be committed without having been proposed to
     that follower, for which Apache's ends its process."""
     bench.expect_log(r" WARN +log a sync of the transaction log took")
-    ensemble = new_ensemble(("apache", "zkserver", "zkserver"), tickTime=1000)
+    # Neither the quorum nor the session ends while the disks hang, however long a JVM takes to start.
+    ensemble = new_ensemble(("apache", "zkserver", "zkserver"), tickTime=1000, syncLimit=90,
+                            maxSessionTimeout=90000)
     follower, other, leader = ensemble.servers
     disks = [give_orders(bench, server).order for server in (other, leader)]
     ensemble.start_led_by_the_last()
-    client = leader.client()
-    client.create("/a")
+    conn, reader = leader.raw(timeout=90000), leader.raw(timeout=90000)
+    conn.ok(z.CREATE, z.create_body("/a"))
     for disk in disks:
-        disk.write_text("4000")
-    outstanding = client.create_async("/outstanding", b"")
+        disk.write_text("hang")
+    conn.request(z.CREATE, z.create_body("/outstanding"))
     wait_for("the follower logs it", lambda: b"/outstanding" in log_bytes(follower))
     follower.kill9()
-    begun = time.monotonic()
     follower.start(wait=False)
     wait_for("it is cut", lambda: "Truncating log to get in sync" in follower.process.log())
-    assert not outstanding.ready(), f"it took {time.monotonic() - begun:.1f} s: too slow a machine"
+    assert reader.err(z.EXISTS, z.watched("/outstanding")) == -101, "no quorum has it yet"
     for disk in disks:
         disk.unlink()
-    outstanding.get(timeout=20)
+    assert conn.answer().err == 0
     wait_for("it serves", follower.is_serving)
     write(follower, "/more", 10)
     assert "/outstanding" in ensemble.assert_equal_trees()

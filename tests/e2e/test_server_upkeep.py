@@ -206,7 +206,7 @@ def test_a_snapshot_that_takes_its_time_says_how_far_it_is(ours, bench):
     bench.expect_log("a sync of the transaction log took")
     give_orders(bench, ours).start()
     put(ours, "/a")
-    ours.order.write_text("2000")
+    ours.order.write_text("hang")
     terminal = Terminal(bench, [ZKSERVER, "snapshot", ours.config])
     terminal.wait_to_see("writing: 0 MiB")
     ours.order.unlink()
