@@ -12,6 +12,8 @@ from harness import rawzk as z
 from harness.waiting import wait_for
 from test_mount_scratch import metric
 
+REFUSED = "zkfs_head_starts_refused_total"
+
 
 def fence(zk, watcher, directory=""):
     """Everything that was announced before has arrived: a change of our own, made now, has."""
@@ -189,7 +191,36 @@ def test_an_event_takes_three_calls(zk, new_mount):
     for number in range(10):
         zk.set("/f", b"%d" % number)
         watcher.wait("f", "CLOSE_WRITE", count=number + 1)
-    assert metric(mount, calls) <= 3 * 10 + 2
+    assert metric(mount, calls) <= 3 * 10 + 2 + metric(mount, REFUSED)
+
+
+def test_the_helper_sets_out_while_the_change_is_read(tap, zk, new_mount):
+    """Whether it is in time for that is up to the scheduler; each change is told once, with its bytes."""
+    zk.create("/f", b"0")
+    mount = new_mount(hosts=tap.hosts)
+    watcher = mount.watch("", events=["modify"])
+    for number in range(1, 500):
+        zk.set("/f", b"x" * number)
+        watcher.wait("f", "MODIFY", count=number)
+        assert mount.read("f") == b"x" * number
+        if metric(mount, "zkfs_head_starts_total") - metric(mount, REFUSED) >= 10:
+            break
+    else:
+        pytest.fail("it has not had ten head starts")
+    fence(zk, watcher)
+    assert len(watcher.of("f", "MODIFY")) == number
+
+
+def test_a_helper_that_is_too_early_raises_nothing(tap, zk, new_mount):
+    zk.create("/f", b"old")
+    mount = new_mount(hosts=tap.hosts)
+    watcher = mount.watch("")
+    tap.delay = 0.5
+    zk.set("/f", b"new")
+    wait_for("it is refused", lambda: metric(mount, REFUSED) == 1)
+    tap.delay = 0
+    fence(zk, watcher)
+    assert watcher.kinds("f") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
 
 
 def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount, measure):

@@ -171,7 +171,7 @@ unsigned notify_count(const struct core *core, uint64_t ino)
 
 /* ---- taking them out --------------------------------------------------------------------------------------------------- */
 
-static struct notice *oldest(const struct core *core)
+struct notice *notice_oldest(const struct core *core)
 {
     const struct list *queue = &core->notices.queue;
     return list_is_empty(queue) ? NULL : list_entry(queue->next, struct notice, link);
@@ -196,13 +196,13 @@ void notice_finish(struct core *core, struct notice *n)
 
 int64_t notify_due_ms(const struct core *core)
 {
-    const struct notice *n = oldest(core);
+    const struct notice *n = notice_oldest(core);
     return n ? renames_wait_ms(core, &n->end) : INT64_MAX;
 }
 
 void notify_tell_next(struct core *core)
 {
-    struct notice *n = oldest(core);
+    struct notice *n = notice_oldest(core);
     if (!n || core->now.ms < notify_due_ms(core)) {
         return;
     }
@@ -215,9 +215,9 @@ void notify_tell_next(struct core *core)
 
 void notify_tell_quick(struct core *core)
 {
-    struct notice *n = oldest(core);
+    struct notice *n = notice_oldest(core);
     while (n && tell_at_once(core, n)) {
-        n = oldest(core);
+        n = notice_oldest(core);
     }
 }
 

@@ -20,6 +20,7 @@
 #include "fusefs/core/moves.h"
 #include "fusefs/core/notice/helper_view.h"
 #include "fusefs/core/notice/notice.h"
+#include "fusefs/core/notice/notify.h"
 #include "fusefs/core/notice/poll.h"
 #include "fusefs/core/notice/renames.h"
 #include "fusefs/core/ops/rename.h"
@@ -102,16 +103,20 @@ static void drop_name(struct core *core, const struct notice *n)
     }
 }
 
-static void on_told(struct core *core, const struct move *m, int err)
+static void finish(struct core *core, struct notice *n)
 {
-    struct notice *n = m->arg;
-    (void)err;
     if (n->source) {
         poll_wake(core, n->source->inode);
     }
     poll_wake(core, n->inode);
-    struct notice *oldest = list_entry(core->notices.queue.next, struct notice, link);
-    notice_finish(core, oldest); /* the other end of a rename leaves when its turn comes */
+    /* The other end of a rename leaves when its turn comes. */
+    notice_finish(core, notice_oldest(core));
+}
+
+static void on_told(struct core *core, const struct move *m, int err)
+{
+    (void)err;
+    finish(core, m->arg);
 }
 
 /* ---- the event --------------------------------------------------------------------------------------------------------- */
@@ -139,7 +144,7 @@ static void end_rename(struct core *core, struct notice *now, bool is_told)
     struct notice *gone = now->source;
     if (!is_told) {
         now->source = NULL;
-        tell_alone(core, list_entry(core->notices.queue.next, struct notice, link));
+        tell_alone(core, notice_oldest(core));
         return;
     }
     /* The kernel has moved the old inode to the new name, where the znode's own is to be found. Whoever watches the old one
@@ -153,9 +158,8 @@ static void end_rename(struct core *core, struct notice *now, bool is_told)
     then(core, now, on_told);
 }
 
-static void on_raised(struct core *core, const struct move *m, int err)
+void tell_after_event(struct core *core, struct notice *n, int err)
 {
-    struct notice *n = m->arg;
     enum event_kind kind = event_of(n);
     if (err != -ETIMEDOUT) {
         helper_view_clear(core); /* nobody is kept for its sake */
@@ -174,14 +178,19 @@ static void on_raised(struct core *core, const struct move *m, int err)
         drop_name(core, n); /* as the event would have done */
         then(core, n, on_told);
     } else {
-        on_told(core, m, 0);
+        finish(core, n);
     }
+}
+
+static void on_raised(struct core *core, const struct move *m, int err)
+{
+    tell_after_event(core, m->arg, err);
 }
 
 static void on_too_deep(struct core *core, const struct move *m, int err)
 {
     (void)err;
-    on_raised(core, m, -ENAMETOOLONG);
+    tell_after_event(core, m->arg, -ENAMETOOLONG);
 }
 
 static void raise_event(struct core *core, struct notice *n)
@@ -209,12 +218,11 @@ static void raise_event(struct core *core, struct notice *n)
                                    .arg = n });
 }
 
-/* The kernel has nothing of the old version any more: new readers may use its pages. */
 static void on_data_dropped(struct core *core, const struct move *m, int err)
 {
     struct notice *n = m->arg;
     (void)err;
-    n->inode->telling -= n->inode->telling > 0;
+    notice_note_dropped(n->inode);
     if (n->task.is_move) {
         /* Nothing is replaced for the kernel: it would end the watches of the file itself. */
         drop_name(core, n);
@@ -298,5 +306,16 @@ bool tell_at_once(struct core *core, struct notice *n)
     }
     poll_wake(core, n->inode);
     notice_finish(core, n);
+    return true;
+}
+
+bool tell_begin_as_change(struct core *core, struct notice *n)
+{
+    bool is_plain = n->type == NOTICE_DATA && !n->inode->dead && list_is_empty(&n->inode->handles);
+    if (!is_plain || is_told_as_move(core, n) || renames_find_other(core, &n->end) ||
+        core->now.ms < notify_due_ms(core)) {
+        return false;
+    }
+    take_task(core, n);
     return true;
 }

@@ -65,21 +65,13 @@ struct fetch_read *fetch_read_new(struct core *core, struct inode *inode, struct
     return r;
 }
 
-/* Frees the inode that a read has put in the place of its own, if nobody needs it. Who waits for the old one may go on with it. */
-static void reap_successor(const struct fetch_read *r)
-{
-    bool is_last = !r->batch && r->inode->dead && r->inode->refs == 1;
-    struct inode *successor = is_last ? core_find_path(r->core, r->inode->path) : NULL;
-    if (successor) {
-        inode_reap(&r->core->cache.table, successor);
-    }
-}
-
 static void end_read(struct fetch_read *r)
 {
     struct fetch_batch *batch = r->batch;
     r->core->renames.reads -= r->is_of_names;
-    reap_successor(r);
+    if (!batch) { /* whose waiter may go on with the successor */
+        inode_reap_successor(&r->core->cache.table, r->inode);
+    }
     core_unref(r->core, r->inode);
     free(r->path);
     free(r);

@@ -413,6 +413,14 @@ void inode_reap(struct inode_table *t, struct inode *inode)
     }
 }
 
+void inode_reap_successor(struct inode_table *t, const struct inode *held)
+{
+    struct inode *successor = held->dead && held->refs == 1 ? inode_find_path(t, held->path) : NULL;
+    if (successor) {
+        inode_reap(t, successor);
+    }
+}
+
 bool inode_is_znode(const struct inode *inode)
 {
     return inode->kind < INODE_SCRATCH;

@@ -233,6 +233,8 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count);
 /* Frees the inode, and ancestors that waited for it, if nobody needs them. A directory that no program has loses its listing, so
  * that the mount does not follow what comes and goes in it. */
 void inode_reap(struct inode_table *t, struct inode *inode);
+/* Reaps the inode that a read has put in the place of this one, if the caller is the last who holds it and might go on with that. */
+void inode_reap_successor(struct inode_table *t, const struct inode *held);
 /* Frees the children of a directory that nobody needs. */
 void inode_reap_kids(struct inode_table *t, struct inode *dir);
 
