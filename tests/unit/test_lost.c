@@ -162,6 +162,19 @@ static void test_a_name_that_a_forerunner_may_have_taken(void **state)
     assert_int_equal(lost_step(&sent, ZNOAUTH, NULL, NULL, -1), ZNOAUTH);
 }
 
+static void test_a_rival_with_the_same_bytes_is_ours_only_if_an_answer_was_lost(void **state)
+{
+    (void)state;
+    struct lost_change sent = {
+        .kind = LOST_CREATE, .bytes = "new", .len = 3, .reads_rival = true
+    };
+    const struct Stat now = NOW(7, 0);
+    assert_int_equal(lost_step(&sent, ZNODEEXISTS, NULL, NULL, -1), LOST_LOOK);
+    assert_int_equal(lost_step(&sent, ZOK, &now, "new", 3), ZNODEEXISTS);
+    assert_int_equal(lost_step(&sent, ZCONNECTIONLOSS, NULL, NULL, -1), LOST_LOOK);
+    assert_int_equal(lost_step(&sent, ZOK, &now, "new", 3), ZOK);
+}
+
 /* Of a change that has been sent once, and again: all that does not leave it open is its end. */
 static void test_each_answer_to_a_change(void **state)
 {
@@ -218,6 +231,7 @@ int main(void)
         cmocka_unit_test(test_delete),
         cmocka_unit_test(test_sending_again),
         cmocka_unit_test(test_a_name_that_a_forerunner_may_have_taken),
+        cmocka_unit_test(test_a_rival_with_the_same_bytes_is_ours_only_if_an_answer_was_lost),
         cmocka_unit_test(test_each_answer_to_a_change),
         cmocka_unit_test(test_from_the_first_answer_to_the_end),
         cmocka_unit_test(test_who_looks_first_looks_again),

@@ -104,7 +104,8 @@ static bool needs_look(const struct lost_change *c, int rc)
     int refusal = c->kind == LOST_SET      ? ZBADVERSION
                   : c->kind == LOST_DELETE ? ZNONODE
                                            : ZNODEEXISTS;
-    return rc == ZCONNECTIONLOSS || (rc == refusal && (c->resent > 0 || c->has_forerunner));
+    bool is_read = c->resent > 0 || c->has_forerunner || c->reads_rival;
+    return rc == ZCONNECTIONLOSS || (rc == refusal && is_read);
 }
 
 static int step_after_look(struct lost_change *c, int rc)
@@ -125,6 +126,9 @@ int lost_step(struct lost_change *c, int rc, const struct Stat *stat, const void
     c->is_looking = !was_looking && needs_look(c, rc);
     if (c->is_looking) {
         return LOST_LOOK;
+    }
+    if (was_looking && rc == ZOK && c->reads_rival && !c->was_lost) {
+        return ZNODEEXISTS; /* whatever its bytes are: two hosts may add the same line */
     }
     if (was_looking && (c->was_lost || rc == ZOK || rc == ZNONODE)) {
         return lost_settle(c, rc, stat, bytes, len);

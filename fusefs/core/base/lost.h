@@ -34,6 +34,7 @@ struct lost_change {
     const void *bytes;   /* create, set; not owned */
     int len;             /* of them; -1: null data */
     bool has_forerunner; /* create: an earlier one of ours may have taken the name */
+    bool reads_rival;    /* create: a znode that has the name is read, whoever has made it */
     int resent;          /* how often it was sent again */
     bool was_lost;       /* one of its sendings has had no answer */
     bool is_looking;     /* lost_step's: the next answer is what was read of its znode */

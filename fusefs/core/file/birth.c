@@ -271,11 +271,9 @@ static void end_overtaken(struct birth *b, const struct zkc_result *found)
     birth_end(b, b->value ? ZOK : ZKC_NO_MEMORY, found->stat);
 }
 
-/* Goes on with a znode that has the name. has_ours: it has the bytes that were sent. */
-static void take_found(struct birth *b, const struct zkc_result *found, bool has_ours)
+/* Goes on with a znode that has the name. is_ours: it is the one that was to be made. */
+static void take_found(struct birth *b, const struct zkc_result *found, bool is_ours)
 {
-    /* Two hosts may add the same line: a create that was refused has not stored it. */
-    bool is_ours = has_ours && (b->change.was_lost || !b->is_new);
     if (!found->value || found->stat->numChildren > 0) {
         birth_end(b, ZNODEEXISTS, NULL);
     } else if (is_ours) {
@@ -416,7 +414,9 @@ static struct birth *birth_new(struct core *core, struct inode *inode)
     b->core = core;
     b->inode = inode;
     b->is_new = b->has_acl = s->is_new;
-    b->change = (struct lost_change){ .kind = LOST_CREATE, .has_forerunner = true };
+    b->change = (struct lost_change){ .kind = LOST_CREATE,
+                                      .has_forerunner = !b->is_new,
+                                      .reads_rival = b->is_new };
     list_init(&b->waiters);
     s->birth = b;
     core->births.count++;
