@@ -283,6 +283,8 @@ def test_scratch_files_die_with_their_directory(config, zk):
         wait_for("it is gone", lambda: not config.folder.exists())
         held.seek(0)
         assert held.read() == b"held"
+    said = "not stored, since its directory has gone path=/etc/y~"
+    wait_for("the log says so", lambda: said in config.mount.process.log())
     wait_for("their memory is free", lambda: metric(config.mount, "zkfs_scratch_files") == 0)
     assert metric(config.mount, "zkfs_scratch_bytes") == 0
 

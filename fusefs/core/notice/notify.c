@@ -8,6 +8,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/moves.h"
 #include "fusefs/core/notice/helper_view.h"
 #include "fusefs/core/notice/notice.h"
 #include "fusefs/core/notice/renames.h"
@@ -91,6 +92,11 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
     struct core *core = owner;
     if (change == CHANGE_LISTED) {
         refetch_listed(core, inode);
+        return;
+    }
+    if (change == CHANGE_DROPPED) {
+        move_log(core, LOG_INFO, "scratch", "not stored, since its directory has gone path=%s",
+                 inode->path);
         return;
     }
     if (!notice_is_known(inode) && !notice_is_known(inode->parent)) {

@@ -104,6 +104,8 @@ static void kill_and_report(struct cache *c, struct inode *top)
         bool is_last = i->sibling.next == &i->parent->kids;
         if (!i->dead && !i->announce && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
             report(c, CHANGE_DELETED, i);
+        } else if (!i->dead && i->kind == INODE_SCRATCH) {
+            report(c, CHANGE_DROPPED, i);
         }
         i = is_last ? i->parent : first_below(list_entry(i->sibling.next, struct inode, sibling));
     }

@@ -28,6 +28,7 @@ enum change {
     CHANGE_ACL,     /* another ACL */
     CHANGE_ATTR,    /* attributes differ, nothing to announce */
     CHANGE_LISTED,  /* a new name; its inode has to be read */
+    CHANGE_DROPPED, /* a file that is in memory only is about to end with its directory */
 };
 
 struct cache {
