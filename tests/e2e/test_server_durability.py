@@ -185,17 +185,18 @@ def test_no_answer_before_the_write_is_on_the_disk(disk):
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])  # Apache's readers queue behind the sync
-def test_slow_disk_holds_up_no_reader_and_commits_in_groups(disk):
+def test_slow_disk_holds_up_no_reader_and_commits_in_groups(disk, bench):
+    bench.expect_log("a sync of the transaction log took")
     writer, reader = disk.raw(), disk.raw()
     writer.ok(z.CREATE, z.create_body("/x", b"old"))
-    disk.order.write_text("500")
-    begin = time.monotonic()
+    disk.order.write_text("hang")
     for number in range(100):
         writer.request(z.SET_DATA, z.set_body("/x", b"%d" % number))
     for _ in range(20):
         assert reader.ok(z.GET_DATA, z.watched("/x"))[0] == b"old", "nobody sees what may be lost"
         reader.ping()
-    assert time.monotonic() - begin < allowed(0.5)
+    disk.order.write_text("500")
+    begin = time.monotonic()
     for _ in range(100):
         assert writer.answer().err == 0
     assert time.monotonic() - begin < allowed(3), "a hundred writes share a few syncs"

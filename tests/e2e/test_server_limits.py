@@ -9,6 +9,7 @@ import pytest
 from harness import rawzk as z
 from harness.bench import BIN
 from harness.disks import give_orders
+from harness.ensemble import log_bytes
 from harness.waiting import allowed, wait_for
 
 MB = 1 << 20
@@ -121,19 +122,24 @@ def test_requests_in_process_have_limits(new_server, bench):
     with pytest.raises((ConnectionError, AssertionError)):
         server.raw()
 
-    server.order.write_text("600")
-    small, large = z.set_body("/x", b"1"), z.set_body("/x", bytes(30000))
-    one.request(z.SET_DATA, small)
-    time.sleep(0.1)
-    other.request(z.SET_DATA, small)
+    def keep_in_process(value):
+        server.order.write_text("hang")
+        one.request(z.SET_DATA, z.set_body("/x", value))
+        wait_for("it waits for its sync", lambda: value in log_bytes(server))
+
+    keep_in_process(b"small")
+    other.request(z.SET_DATA, z.set_body("/x", b"1"))
+    time.sleep(allowed(0.5))  # for longer than throttled_op_wait_time
+    server.order.unlink()
     assert (one.answer().err, other.answer().err) == (0, THROTTLED)
 
-    one.request(z.SET_DATA, large)
-    time.sleep(0.1)
-    other.request(z.SET_DATA, large)
+    large = b"L" * 30000
+    keep_in_process(large)
+    other.request(z.SET_DATA, z.set_body("/x", large))
     assert other.is_closed()
+    server.order.unlink()
     assert one.answer().err == 0
-    assert third.ok(z.GET_DATA, z.watched("/x"))[0] == bytes(30000)
+    assert third.ok(z.GET_DATA, z.watched("/x"))[0] == large
 
 
 def test_tables_have_limits_and_quotas_are_told(new_server, bench):
