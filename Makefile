@@ -298,7 +298,7 @@ sim-mutants: ## plant each of the bugs MUTANTS="E1 E2 ..." and MOUNT_MUTANTS="LO
 SIMFS_O := $(call objs_of,$(wildcard tests/simfs/*.c))
 SIMFS_WRAPPED := $(addprefix pthread_,create join mutex_lock mutex_unlock cond_wait cond_timedwait cond_signal \
 	cond_broadcast) $(addprefix fuse_lowlevel_notify_,inval_inode inval_entry delete poll) \
-	fuse_req_interrupt_func getrandom read write
+	fuse_req_interrupt_func geteuid getrandom read write
 $(SIMFS_O): CPPFLAGS_ALL += $(FUSE_CFLAGS)
 
 $(B)/bin/simfs: $(SIMFS_O) $(MOUNT_A)

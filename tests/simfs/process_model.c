@@ -115,3 +115,11 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
     }
     return p;
 }
+
+uid_t __wrap_geteuid(void);
+
+/* Returns root, so that a seed takes the same steps whoever runs it. */
+uid_t __wrap_geteuid(void)
+{
+    return 0;
+}

@@ -287,8 +287,11 @@ static inline int world_begin(void **state)
     (void)state;
     fusefs_options_init(&options);
     assert_int_equal(fusefs_options_set_hosts(&options, "world", NULL), 0);
-    core = mount_new(&(struct mount_setup){
-        .options = &options, .new_acl = &ZOO_OPEN_ACL_UNSAFE, .host = "here", .seed = 7 });
+    core = mount_new(&(struct mount_setup){ .options = &options,
+                                            .new_acl = &ZOO_OPEN_ACL_UNSAFE,
+                                            .host = "here",
+                                            .is_privileged = true,
+                                            .seed = 7 });
     session = (struct zkc_state){ .is_connected = true, .id = 1 };
     now_ms = 10000;
     memset(peeked, 0, sizeof(peeked));

@@ -335,6 +335,18 @@ static void test_and_for_one_that_was_opened_meanwhile(void **state)
     expect_refusal(1);
 }
 
+static void test_an_ordinary_users_helper_has_no_head_start(void **state)
+{
+    (void)state;
+    tell_all();
+    core->is_privileged = false;
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
+    tell((struct mount_event){ .kind = MOUNT_ON_TELL });
+    answer_change();
+    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
+    assert_int_equal(core->stats.head_starts, 0);
+}
+
 /* The kernel has refused the open by itself, and the helper goes for MODIFY alone. */
 static void test_a_head_start_sets_no_time(void **state)
 {
@@ -970,6 +982,7 @@ int main(void)
         TEST(test_a_head_start_does_not_wait_for_a_slow_ensemble),
         TEST(test_a_head_start_is_refused_for_a_file_that_has_gone),
         TEST(test_and_for_one_that_was_opened_meanwhile),
+        TEST(test_an_ordinary_users_helper_has_no_head_start),
         TEST(test_a_head_start_sets_no_time),
         TEST(test_a_file_that_has_just_become_readable_is_read_directly),
         TEST(test_a_scratch_file_is_not_stored_right_behind_a_look),

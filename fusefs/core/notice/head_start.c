@@ -16,7 +16,7 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
-/* The longest that an open is held. It counts as a writer of the mount meanwhile, for umount(8) and remount,ro. */
+/* The longest that an open is held. The file system has a writer meanwhile. */
 enum { HOLD_MS = 5 };
 
 /* Whether new bytes of the file would be told next, as a change, and concern no open file. */
@@ -45,7 +45,8 @@ static void end(struct core *core)
 void head_start_offer(struct core *core, struct inode *inode)
 {
     struct head_start *h = &core->head_start;
-    if (h->state == HEAD_START_NONE && is_of_use(core, inode)) {
+    /* An ordinary user's helper has no copy of the mount, and would keep it from being unmounted. */
+    if (core->is_privileged && h->state == HEAD_START_NONE && is_of_use(core, inode)) {
         h->state = HEAD_START_DUE;
         h->inode = inode_ref(inode);
     }
