@@ -28,7 +28,7 @@ void buf_reset(struct buf *b)
     b->len = 0;
 }
 
-uint8_t *buf_reserve(struct buf *b, size_t extra)
+void buf_make_room(struct buf *b, size_t extra)
 {
     /* A queue that is mostly consumed moves down instead of growing. */
     if (b->cap - b->len < extra && b->head > 0 && b->head >= b->len / 2) {
@@ -46,7 +46,6 @@ uint8_t *buf_reserve(struct buf *b, size_t extra)
         b->data = xrealloc(b->data, cap);
         b->cap = cap;
     }
-    return b->data + b->len;
 }
 
 bool buf_try_reserve(struct buf *b, size_t extra)
@@ -60,14 +59,6 @@ bool buf_try_reserve(struct buf *b, size_t extra)
         b->cap = b->len + extra;
     }
     return data != NULL;
-}
-
-void buf_append(struct buf *b, const void *src, size_t len)
-{
-    if (len > 0) {
-        memcpy(buf_reserve(b, len), src, len);
-        b->len += len;
-    }
 }
 
 void buf_append_str(struct buf *b, const char *s)
