@@ -192,12 +192,14 @@ static bool parse_one_address(const char *at, size_t len, char **host, int *port
     }
     size_t host_len = (size_t)(colon - at);
     bool has_brackets = at[0] == '[' && colon[-1] == ']';
-    *port = atoi(colon + 1);
-    *host = has_brackets ? xstrndup(at + 1, host_len - 2) : xstrndup(at, host_len);
-    if (*port <= 0 || *port > 65535 || is_wildcard(*host)) {
-        free(*host);
+    long number = strtol(colon + 1, NULL, 10);
+    char *name = has_brackets ? xstrndup(at + 1, host_len - 2) : xstrndup(at, host_len);
+    if (number <= 0 || number > 65535 || name[0] == '\0' || is_wildcard(name)) {
+        free(name);
         return false;
     }
+    *host = name;
+    *port = (int)number;
     return true;
 }
 

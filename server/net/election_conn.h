@@ -97,7 +97,7 @@ void election_conn_close(struct election_conn *conn);
 void election_conn_free(struct election_conn *conn);
 
 /* The first of the addresses in a handshake, without brackets; the caller frees *host. False: there is
- * none, or it names no single host. */
+ * none, or it names no single host; the outputs are then unchanged. */
 bool election_address_parse(struct slice addresses, char **host, int *port);
 
 /* What the initiator self sends first. */

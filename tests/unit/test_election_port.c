@@ -365,6 +365,29 @@ static void test_a_handshake_may_come_byte_by_byte(void **state)
     buf_fini(&b);
 }
 
+/* A member with server.N=0.0.0.0:... sends the wildcard as its address. */
+static void test_a_vote_counts_although_its_address_is_unusable(void **state)
+{
+    static const struct {
+        const char *host;
+        int port;
+    } addresses[] = { { "0.0.0.0", 3888 }, { "::", 3888 }, { "127.0.0.1", 0 }, { "::1", 65536 } };
+    struct fixture *f = *state;
+    open_server(f, 1);
+    turn(f);
+    for (size_t i = 0; i < sizeof(addresses) / sizeof(*addresses); i++) {
+        struct buf b = BUF_EMPTY;
+        put_handshake(&b, 3, addresses[i].host, addresses[i].port);
+        put_slice(&b, slice_of_str(addresses[i].host));
+        int fd = dial(f, 1);
+        assert_int_equal(send(fd, b.data, b.len, 0), b.len);
+        wait_for(f, 1, (int)i + 1);
+        assert_string_equal(f->servers[1].heard, addresses[i].host);
+        close(fd);
+        buf_fini(&b);
+    }
+}
+
 static int listen_at(int port)
 {
     struct sockaddr_in in4 = { .sin_family = AF_INET,
@@ -461,6 +484,7 @@ int main(void)
         TEST(test_a_new_connection_repeats_the_last_message),
         TEST(test_what_is_no_handshake_is_refused),
         TEST(test_a_handshake_may_come_byte_by_byte),
+        TEST(test_a_vote_counts_although_its_address_is_unusable),
         TEST(test_the_oldest_handshake_is_understood),
         TEST(test_who_dials_us_is_missing_until_its_name_resolves),
     };
