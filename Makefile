@@ -42,6 +42,8 @@ CFLAGS      ?= -O2 -g -fstack-protector-strong -D_FORTIFY_SOURCE=2
 LDFLAGS     ?= -Wl,-z,relro,-z,now
 CFLAGS_rel  := $(CPPFLAGS) $(CFLAGS)
 LDFLAGS_rel := $(LDFLAGS)
+# With the shared runtimes, UBSan ignores log_path, by which the end-to-end tests collect reports.
+LDFLAGS_asan := -static-libasan -static-libubsan
 CFLAGS_dev  := -O0 -g3
 CFLAGS_asan := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer
 CFLAGS_mutants := -O2 -g -DZAB_MUTANTS -DMOUNT_MUTANTS
@@ -217,7 +219,7 @@ check-arm64: ## build for arm64 in a fresh Debian system, and run the unit tests
 	$(Q)tests/packages/arm64
 
 # ---- unit tests and fuzz regression -------------------------------------------------------------
-UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/unit/%,$(wildcard tests/unit/test_*.c))
+UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/unit/%,$(sort $(shell find tests/unit -name "*.c" 2>/dev/null)))
 ifeq ($(VARIANT),tsan)
 # These damage each byte in turn, which is slow there, and have one thread.
 UNIT_TESTS := $(filter-out %/test_txnlog_reader %/test_snapshot,$(UNIT_TESTS))
@@ -338,10 +340,10 @@ check-interop: all ## clients that others wrote: Curator, kazoo, Patroni, browse
 check-programs: all ## programs that people use, in a local directory and on two mounts; T= selects some
 	@scripts/deps build run test programs
 	+@$(PYTEST) -q --progress -m 'long or not long' -n 4 --dist loadgroup $(if $(T),-k '$(T)') \
-		tests/e2e/test_mount_as_local.py
+		tests/e2e/mount/test_as_local.py
 
 check-members: all $(B)/bin/zkworker ## members that change by their files, in all orders, with Apache's servers; T= selects some
-	+@$(PYTEST) -m 'long or not long' $(if $(T),-k '$(T)') tests/e2e/test_members_by_files.py
+	+@$(PYTEST) -m 'long or not long' $(if $(T),-k '$(T)') tests/e2e/ensemble/test_members_by_files.py
 
 # A client of the fault tests.
 $(B)/bin/zkworker: $(B)/obj/tests/e2e/clients/zkworker.o

@@ -231,7 +231,7 @@ def said_among_themselves(request):
     module, to which REWRITE=1 adds."""
     folder = REPO / "tests/data/apache-complaints"
     known = set((folder / "any.txt").read_text().splitlines())
-    file = folder / f"{request.module.__name__}.txt"
+    file = folder / f"{request.path.stem}.txt"
     said = known | set(file.read_text().splitlines() if file.exists() else [])
     yield said
     if os.environ.get("REWRITE") and said > known:

@@ -28,7 +28,7 @@ def test_processes_are_given_different_ports():
     """Nobody listens on them yet, as when a server is still starting."""
     take = "from harness.ports import free_port; print(*(free_port() for _ in range(100)))"
     takers = [
-        subprocess.Popen([sys.executable, "-c", take], cwd=Path(__file__).parent, stdout=subprocess.PIPE)
+        subprocess.Popen([sys.executable, "-c", take], cwd=Path(__file__).parents[1], stdout=subprocess.PIPE)
         for _ in range(8)
     ]
     ports = [port for taker in takers for port in taker.communicate()[0].split()]
@@ -134,7 +134,7 @@ def test_hangs(bench):
 
 def run_alone(folder, test, *options):
     """A run of pytest with that test only."""
-    here = Path(__file__).parent
+    here = Path(__file__).parents[1]
     for name in ("conftest.py", "pytest.ini"):
         shutil.copy(here / name, folder)
     (folder / "harness").symlink_to(here / "harness")

@@ -10,8 +10,8 @@ from harness import workload as w
 from harness.members import everybody_has
 from harness.name_server import NameServer
 from harness.scene import check, make_registers
-from test_members_by_files import APACHE, FIVE, OURS, OURS5, THREE, expect_other_file, ours
-from test_names import Names, until_serving
+from .test_members_by_files import APACHE, FIVE, OURS, OURS5, THREE, expect_other_file, ours
+from .test_names import Names, until_serving
 
 # How long nobody knows where a new pod is.
 LATE_S = 1.5

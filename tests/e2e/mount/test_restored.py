@@ -13,7 +13,7 @@ import pytest
 
 from harness.bench import BROKEN_LINE
 from harness.waiting import wait_for
-from test_mount_files import fails_with
+from .test_files import fails_with
 
 pytestmark = [pytest.mark.own_server(), pytest.mark.timeout(90)]
 WENT_BACK = r"ERROR zkc the ensemble went back"

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Copies and big directories: what people do to files, and the value it must leave behind.
-test_mount_scratch.py has the editors."""
+mount/test_scratch.py has the editors."""
 import os
 import threading
 
 import pytest
 
 from harness.waiting import wait_for
-from test_mount_events import create_children
+from .test_events import create_children
 
 
 @pytest.fixture

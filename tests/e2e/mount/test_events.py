@@ -10,7 +10,7 @@ from kazoo.security import make_acl
 
 from harness import rawzk as z
 from harness.waiting import wait_for
-from test_mount_scratch import metric
+from .test_scratch import metric
 
 REFUSED = "zkfs_head_starts_refused_total"
 

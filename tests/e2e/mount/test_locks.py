@@ -14,10 +14,10 @@ import pytest
 
 from harness.curator import Curator, compile_curator
 from harness.waiting import allowed, holds_for, wait_for
-from test_mount_files import LIMIT, fails_with
-from test_mount_scratch import metric
+from .test_files import LIMIT, fails_with
+from .test_scratch import metric
 
-CONTEND = Path(__file__).parent / "harness" / "contend.py"
+CONTEND = Path(__file__).parents[1] / "harness" / "contend.py"
 
 
 @pytest.fixture

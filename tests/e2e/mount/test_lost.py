@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
-from test_mount_files import fails_with, rename2
+from .test_files import fails_with, rename2
 
 CREATES = (z.CREATE, z.CREATE2)
 

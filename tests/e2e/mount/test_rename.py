@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Renames of directories, of what has an ACL, of what belongs to somebody, and what is refused.
-test_mount_files.py has the plain ones, test_mount_lost.py those whose answer is lost."""
+mount/test_files.py has the plain ones, mount/test_lost.py those whose answer is lost."""
 import errno
 import fcntl
 import os
@@ -9,8 +9,8 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from harness.txnlog import read_changes
 from harness.waiting import wait_for
-from test_mount_files import LIMIT, fails_with, rename2
-from test_mount_scratch import metric
+from .test_files import LIMIT, fails_with, rename2
+from .test_scratch import metric
 
 RENAME_EXCHANGE = 2
 

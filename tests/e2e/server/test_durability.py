@@ -17,7 +17,7 @@ from harness.load import Writer
 from harness.tree import differences, read_tree
 from harness.waiting import allowed, holds_for, wait_for
 
-DATADIR = Path(__file__).resolve().parents[1] / "data" / "datadir-standalone"
+DATADIR = Path(__file__).resolve().parents[2] / "data" / "datadir-standalone"
 
 
 @pytest.mark.timeout(240)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The local directory as the judge. Each story of everyday/ runs once in a local directory, and once
 on two mounts of one tree, where its $THERE is the second one: it must print the same and leave the
-same files in both mounts and in ZooKeeper. test_mount_everyday.py has what is not the same."""
+same files in both mounts and in ZooKeeper. mount/test_everyday.py has what is not the same."""
 import fcntl
 import re
 from pathlib import Path
@@ -12,8 +12,8 @@ from harness.bench import REPO
 from harness.servers import KINDS
 from harness.waiting import wait_for
 
-TELL = Path(__file__).parent / "harness" / "story.sh"
-STORIES = Path(__file__).parent / "everyday"
+TELL = Path(__file__).parents[1] / "harness" / "story.sh"
+STORIES = Path(__file__).parents[1] / "everyday"
 # Where npm installs what the stories of npm/ are about.
 PACKAGES = "chokidar express nodemon prettier proper-lockfile rollup typescript write-file-atomic"
 MODULES = REPO / "build" / "programs" / "node_modules"

@@ -9,7 +9,7 @@ import pytest
 
 from harness.waiting import wait_for
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "posix"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "posix"))
 import fsx  # noqa: E402
 
 SEED = int(os.environ.get("FSX_SEED", "1"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The conversations of test_server_dialogue.py with two ensembles: a leader, a follower and an observer, whom
+"""The conversations of server/test_dialogue.py with two ensembles: a leader, a follower and an observer, whom
 each session asks in turn whenever it comes back."""
 import os
 

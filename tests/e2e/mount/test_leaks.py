@@ -14,8 +14,8 @@ from harness.bench import ZKFS
 from harness.mounts import Mount
 from harness.servers import Host
 from harness.waiting import wait_for
-from test_mount_scratch import metric
-from test_mount_watchers import resident_kib
+from .test_scratch import metric
+from .test_watchers import resident_kib
 
 ROUNDS = int(os.environ.get("LEAK_ROUNDS", "100"))
 AT_ONCE = 4
@@ -145,7 +145,7 @@ MEMCHECK += ["--errors-for-leak-kinds=definite,indirect,possible"]
 def memcheck(bench):
     """What to write before zkfs. Events are not raised: valgrind does not know openat2."""
     shim = bench.path("shim.so")
-    bench.run(["cc", "-shared", "-fPIC", "-o", shim, Path(__file__).parent / "clients/memcheck.c"])
+    bench.run(["cc", "-shared", "-fPIC", "-o", shim, Path(__file__).parents[1] / "clients/memcheck.c"])
     return ["env", f"ZKFS_SELF={ZKFS}", f"LD_PRELOAD={shim}", *MEMCHECK]
 
 

@@ -313,7 +313,7 @@ def helper_of(mount):
 
 
 def test_killed_event_helper_is_replaced_and_nothing_missed(bench, new_mount, zk):
-    """Three times: of what dies more often within ten seconds test_pauses.py tells."""
+    """Three times: of what dies more often within ten seconds faults/test_backoff.py tells."""
     bench.expect_log(r" WARN +notify the event helper has ended")
     zk.create("/d", None)
     zk.create("/d/f", b"0")

@@ -7,7 +7,7 @@ from kazoo.security import make_acl
 
 from harness import rawzk as z
 from harness.waiting import holds_for, wait_for
-from test_mount_leaks import forget_everything, watches
+from .test_leaks import forget_everything, watches
 
 FILES = 1000
 FEW = 10

@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""TLS, SASL, Kerberos, ACLs and the audit log, in all three programs."""
