@@ -36,7 +36,7 @@ def failover_ms(ensemble):
     write_somewhere(followers)
     took = (time.monotonic() - begin) * 1000
     leader.start()
-    ensemble.wait_until_serving(60)
+    ensemble.wait_until_serving()
     return took
 
 
@@ -50,7 +50,7 @@ def restart_ms(ensemble):
     follower.kill9()
     begin = time.monotonic()
     follower.start()
-    ensemble.wait_until_serving(120)
+    ensemble.wait_until_serving()
     return (time.monotonic() - begin) * 1000
 
 

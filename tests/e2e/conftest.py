@@ -15,7 +15,7 @@ import pytest
 
 pytest.register_assert_rewrite("harness")  # so that its assertions, too, say what they compared
 
-from harness import reaper
+from harness import namespaces, reaper, selection
 from harness.bench import REPO, RUN, Bench, run_token
 from harness.certificates import Authority
 from harness.complaints import complaints
@@ -26,7 +26,13 @@ from harness.realm import Realm
 from harness.scene import Scene
 from harness.servers import KINDS, Server
 from harness.tap import Tap
-from harness.waiting import PATIENCE
+from harness.waiting import TIMEOUT
+
+
+@pytest.fixture(scope="session", autouse=True)
+def private_network():
+    """Each worker has its own ports, and no test can reach another host."""
+    namespaces.isolate()
 
 
 @pytest.fixture(scope="session")
@@ -47,12 +53,8 @@ def pytest_runtest_makereport(item, call):
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     for item in items:
-        if item.path.parent.name == "interop":
-            item.add_marker("interop")
         if "nothing_new" in item.fixturenames:  # the stories of a file, in their order
             item.add_marker(pytest.mark.xdist_group(item.module.__name__))
-        if limit := item.get_closest_marker("timeout"):
-            item.add_marker(pytest.mark.timeout(PATIENCE * limit.args[0]), append=False)
 
 
 def name_of(nodeid):
@@ -114,7 +116,8 @@ class Progress:
         )
 
 
-def pytest_addoption(parser):
+def pytest_addoption(parser, pluginmanager):
+    pluginmanager.register(selection)
     parser.addoption("--progress", action="store_true", help="a line for each test that has ended")
 
 
@@ -140,13 +143,14 @@ def bench(request, scratch):
     """The test's directory and processes. Leftovers fail the test."""
     number = sum(1 for _ in scratch.iterdir())
     bench = Bench(name_of(request.node.nodeid), scratch / f"{number:03}")
+    bench.may_start_apache = bool(request.node.get_closest_marker("apache"))
     # pytest-timeout interrupts the test; a system call that hangs in a mount hears that only once
     # the mount is aborted.
     guard = threading.Timer(_time_limit(request.node) + 1, bench.emergency)
     guard.start()
     yield bench
     guard.cancel()
-    complaints = bench.close()
+    complaints = bench.close(grace=0 if _has_failed(request.node) else TIMEOUT)
     if complaints or _has_failed(request.node):
         print(f"logs and repro.sh: {bench.keep()}")
     shutil.rmtree(bench.folder, ignore_errors=True)
@@ -375,7 +379,7 @@ class Measures:
     def run(self, what, bench, script):
         """Runs a line of shell, measures it, returns its output."""
         begin = time.monotonic()
-        output = bench.sh(script, seconds=60)
+        output = bench.sh(script)
         self(what, time.monotonic() - begin)
         return output
 

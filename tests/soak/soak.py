@@ -148,7 +148,7 @@ def soak(ensemble, minutes, rate, seed):
     assert time.monotonic() >= end
     load.end()
     wait_for("all sessions are over", lambda: not ensemble.servers[0].raw().ok(
-        z.GET_CHILDREN, z.watched("/soak/members")), seconds=30, pause=0.5)
+        z.GET_CHILDREN, z.watched("/soak/members")), pause=0.5)
     ensemble.assert_equal_trees()
     return record.growth()
 

@@ -132,7 +132,7 @@ class Year:
         for client in self.clients:
             client.rest()
         for client in self.clients:
-            wait_for(f"{client.name} rests", client.owns, seconds=30)
+            wait_for(f"{client.name} rests", client.owns)
         tree = self.ensemble.assert_equal_trees()
         end = {p: h.State(tree[p][0].decode(), tree[p][1].version) for p in w.REGISTERS}
         wait_for("the mount shows the end", lambda: all(
@@ -162,7 +162,7 @@ class Year:
         return self.random.sample(self.members, len(self.members))
 
     def serves(self, server):
-        wait_for(server._why_not, server.is_serving, seconds=30)
+        wait_for(server._why_not, server.is_serving)
 
     def change_members(self, new):
         """New files on all that stay, one after the other; then those that are too many are stopped."""
@@ -292,8 +292,8 @@ class Year:
             begin = time.monotonic()
             print(f"{begin - self.begin:6.0f} s  the operator {step.__doc__}", end="", flush=True)
             step(self)
-            wait_for("one server leads", self.ensemble.leader, seconds=30)
-            w.wait_for_writes(self.clients, time.monotonic(), seconds=60)
+            wait_for("one server leads", self.ensemble.leader)
+            w.wait_for_writes(self.clients, time.monotonic())
             gap = w.longest_gap(self.clients, begin, time.monotonic())
             print(f": members {self.members}, no write for {gap:.1f} s", flush=True)
 

@@ -5,7 +5,6 @@ lists is not in the script, or is taken out below."""
 import re
 import shlex
 
-import pytest
 from harness import apaches_shell
 from harness.bench import ZKCLI
 from harness.servers import APACHE_IS_39
@@ -207,7 +206,7 @@ BLANKED = [
 def said(bench, server, program):
     """(lines, events of znodes)"""
     command = f"{shlex.join(map(str, program))} -server {server.hosts} 2>&1"
-    text = bench.run(command, stdin=SCRIPT + "\n", shell=True, seconds=80).stdout
+    text = bench.run(command, stdin=SCRIPT + "\n", shell=True).stdout
     events = [e for e in re.findall(EVENT, text, re.M) if "path:null" not in e]
     events = [re.sub(r"zxid: \d+", "zxid: N", e) for e in events]  # zkcli may have a second session, with txns of its own
     for pattern, replacement in BLANKED:
@@ -215,7 +214,6 @@ def said(bench, server, program):
     return text.splitlines(), events
 
 
-@pytest.mark.timeout(180)  # Java has to start, and machines are busy
 def test_one_script_two_shells(bench, new_server):
     apache, ours = (
         said(bench, new_server("zkserver").start(), program) for program in (apaches_shell.ZKCLI, [ZKCLI])

@@ -19,7 +19,7 @@ ON_SEVERAL_SERVERS = ["three-servers", "rolling-replacement"]
 def run_example(bench, example, **env):
     folder = REPO / "examples" / example
     ports = str(free_ports(9))
-    run = bench.run([folder / "run.sh"], seconds=50, env={"BIN": str(BIN), "PORT": ports, **env})
+    run = bench.run([folder / "run.sh"], env={"BIN": str(BIN), "PORT": ports, **env})
     assert run.stdout == (folder / "expected").read_text()
 
 

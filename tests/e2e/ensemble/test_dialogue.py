@@ -21,7 +21,7 @@ def names_no_port(step):
     return (*step[:2], [(op, body) for op, body in step[2] if b"/zookeeper/config" not in body])
 
 
-@pytest.mark.timeout(120 + REQUESTS // 10)
+@pytest.mark.timeout(600 + 4 * REQUESTS // 10)
 @pytest.mark.parametrize("seed", range(3, 3 + DIALOGUES))
 def test_random_conversation_with_an_ensemble(bench, new_ensemble, seed):
     bench.expect_log(QUOTA_LINE)

@@ -5,8 +5,6 @@ import signal
 import statistics
 import time
 
-import pytest
-
 from harness import history as h
 from harness.disks import give_orders
 from harness.ensemble import Writer, log_bytes
@@ -45,7 +43,6 @@ def epoch(server):
     return int(server.srvr()["Zxid"], 16) >> 32
 
 
-@pytest.mark.timeout(60)
 def test_yield_costs_no_write_and_no_connection(bench, new_scene):
     scene = new_scene(servers=3, clients=4).start()
     stalls = []
@@ -64,7 +61,6 @@ def test_yield_costs_no_write_and_no_connection(bench, new_scene):
     scene.finish()
 
 
-@pytest.mark.timeout(60)
 def test_sigterm_of_a_leader_hands_over_first(new_scene):
     """Clients of the others notice nothing; its own get their answers and go on elsewhere."""
     scene = new_scene(servers=3, clients=6).start()
@@ -87,12 +83,11 @@ def test_sigterm_of_a_leader_hands_over_first(new_scene):
     scene.finish()
 
 
-@pytest.mark.timeout(60)
 def test_the_zxids_of_an_epoch_are_used_up(new_scene):
     scene = new_scene(servers=3, clients=4, testingonly__zxidCounterMax=150).start()
     leader = scene.leader_among(scene.servers)
     first, begin = epoch(leader), time.monotonic()
-    wait_for("five epochs begin", lambda: epoch(leader) >= first + 5, seconds=30)
+    wait_for("five epochs begin", lambda: epoch(leader) >= first + 5)
     gap = scene.gap(begin)
     assert scene.leader_among(scene.servers) is leader
     assert failed(scene.clients) == []
@@ -143,7 +138,6 @@ def start_near_the_end(servers):
         server.start(wait=False)
 
 
-@pytest.mark.timeout(90)
 def test_apaches_among_themselves(new_ensemble, nothing_new):
     """The measure of what they may complain of in the stories below: an epoch ends, a leader is
     stopped, and another server."""
@@ -154,18 +148,17 @@ def test_apaches_among_themselves(new_ensemble, nothing_new):
     client = ensemble.client()
     client.retry(client.ensure_path, "/w")
     writer = Writer(ensemble, "/w").start()
-    wait_for("their epoch ends", lambda: epoch(ensemble.leader()) > first, seconds=30)
+    wait_for("their epoch ends", lambda: epoch(ensemble.leader()) > first)
     for server in (ensemble.leader(), ensemble.followers()[0]):
         server.stop()
         begin = time.monotonic()
-        wait_for("writes go on", lambda b=begin: writer.next_after(b) is not None, seconds=30)
+        wait_for("writes go on", lambda b=begin: writer.next_after(b) is not None)
         server.start()
     writer.stop()
     ensemble.assert_equal_trees()
     nothing_new(ensemble)
 
 
-@pytest.mark.timeout(90)
 def test_with_one_of_apaches_ours_are_enough(bench, new_scene, measure, nothing_new):
     """New epochs, and hand-overs, are made out between the two of ours: their clients lose nothing. The
     one of Apache's looks for its leader each time, and a server that ends waits for that."""
@@ -196,7 +189,6 @@ def test_with_one_of_apaches_ours_are_enough(bench, new_scene, measure, nothing_
     nothing_new(scene.ensemble)
 
 
-@pytest.mark.timeout(120)
 def test_a_leader_that_ends_waits_for_the_slow_disk_of_apaches(bench, new_ensemble):
     """Apache's 3.8.0 drops what is not in its log when its leader goes, and lacks it after its next start."""
     ensemble = new_ensemble(("zkserver", "apache", "zkserver"))
@@ -218,7 +210,6 @@ def test_a_leader_that_ends_waits_for_the_slow_disk_of_apaches(bench, new_ensemb
     assert set(writer.acknowledged) <= set(ensemble.assert_equal_trees())
 
 
-@pytest.mark.timeout(90)
 def test_where_apaches_are_needed_there_is_an_election(new_ensemble, measure, nothing_new):
     """At the end of the zxids, whoever leads, and when ours is asked to yield. Apache's leaders begin
     near the end; ours, which allows no gap, comes when they have written there."""
@@ -233,12 +224,12 @@ def test_where_apaches_are_needed_there_is_an_election(new_ensemble, measure, no
     assert ensemble.leader() in theirs and ours.zxid() > 0x1FFFFFF00
     first = epoch(ours)
     writer = Writer(ensemble, "/w").start()
-    wait_for("their epoch ends", lambda: epoch(ours) > first, seconds=30)
-    wait_for("so does ours", lambda: USED_UP in ours.process.log(), seconds=30)
-    wait_for("ours leads again", lambda: ensemble.mode(ours) == "leader", seconds=30)
+    wait_for("their epoch ends", lambda: epoch(ours) > first)
+    wait_for("so does ours", lambda: USED_UP in ours.process.log())
+    wait_for("ours leads again", lambda: ensemble.mode(ours) == "leader")
     begin = time.monotonic()
     ours.process.signal(signal.SIGUSR1)
-    wait_for("another one leads", lambda: ensemble.mode(ours) == "follower", seconds=30)
+    wait_for("another one leads", lambda: ensemble.mode(ours) == "follower")
     wait_for("writes go on", lambda: writer.next_after(begin) is not None)
     measure("yield among Apache's, until the next write", writer.next_after(begin))
     assert "asked to let another server lead" in ours.process.log()

@@ -38,7 +38,6 @@ def resumed(server, session):
     return conn, bool(answer and answer.session == session.session)
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("kinds", MIXES, ids="-".join)
 def test_a_local_session_and_its_upgrade(new_ensemble, kinds):
     ensemble = started(new_ensemble(kinds, observers=[4], tickTime=500, **UPGRADING))
@@ -72,7 +71,6 @@ def test_a_local_session_and_its_upgrade(new_ensemble, kinds):
     digests_agree(ensemble)
 
 
-@pytest.mark.timeout(90)
 def test_no_ephemeral_without_upgrading(new_ensemble):
     """The same answers from Apache's follower and ours, and from a leader and an observer of ours; but
     that in a multi Apache's follower lets the leader refuse it, which does not know the session."""

@@ -50,7 +50,7 @@ def ours(ensemble):
 def all_is_there(ensemble, writer, in_c):
     """What was acknowledged, on each server, and nothing that contradicts it."""
     seen = len(writer.times)
-    wait_for("writes go on", lambda: len(writer.times) > seen + 5, seconds=20)
+    wait_for("writes go on", lambda: len(writer.times) > seen + 5)
     writer.stop()
     w.wait_for_writes([in_c], time.monotonic())
     in_c.rest()
@@ -84,7 +84,6 @@ def with_kinds(stories, short):
     ]
 
 
-@pytest.mark.timeout(150)
 @pytest.mark.parametrize("kinds, order", with_kinds([(order,) for order in ORDERS], 3))
 def test_three_become_five(bench, at_work, kinds, order):
     expect_other_file(bench, kinds)
@@ -100,7 +99,6 @@ def test_three_become_five(bench, at_work, kinds, order):
     ensemble.close()
 
 
-@pytest.mark.timeout(150)
 @pytest.mark.parametrize("kinds, order", with_kinds([(order,) for order in ORDERS], 4))
 def test_five_become_three(bench, at_work, kinds, order):
     expect_other_file(bench, kinds)
@@ -118,7 +116,6 @@ def test_five_become_three(bench, at_work, kinds, order):
     ensemble.close()
 
 
-@pytest.mark.timeout(150)
 @pytest.mark.parametrize("kinds, gone, order", with_kinds(REPLACEMENTS, 0))
 def test_a_member_is_replaced_by_a_new_one(bench, at_work, kinds, gone, order):
     expect_other_file(bench, kinds)
@@ -134,7 +131,6 @@ def test_a_member_is_replaced_by_a_new_one(bench, at_work, kinds, gone, order):
     ensemble.close()
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("moved", THREE)
 def test_a_member_moves_to_another_address(bench, at_work, moved):
     """Its own file is changed first."""
@@ -161,7 +157,6 @@ def test_an_observer_that_no_other_file_names_is_let_in(bench):
 # ---- Apache's servers, which count by their own files ------------------------------------------------
 
 
-@pytest.mark.timeout(150)
 def test_three_become_five_with_more_of_apaches(bench, at_work):
     kinds = (APACHE, OURS, APACHE, OURS, APACHE)
     expect_other_file(bench, kinds)
@@ -173,7 +168,6 @@ def test_three_become_five_with_more_of_apaches(bench, at_work):
     ensemble.close()
 
 
-@pytest.mark.timeout(150)
 def test_apaches_with_a_new_file_do_not_elect_a_second_leader(bench, at_work):
     """Three of five by that file, and started at once; two of three by the old one go on."""
     kinds = (OURS, OURS, APACHE, APACHE, APACHE)
@@ -192,7 +186,6 @@ def test_apaches_with_a_new_file_do_not_elect_a_second_leader(bench, at_work):
     ensemble.close()
 
 
-@pytest.mark.timeout(120)
 def test_two_leaders_are_told_of(bench, new_network):
     """The network has failed while Apache's servers got a new file: nothing helps, but the log says so."""
     bench.expect_log(r" ERROR zab there are two leaders")
@@ -207,11 +200,10 @@ def test_two_leaders_are_told_of(bench, new_network):
     ensemble.start_some((3, 4, 5), FIVE)
     network.heal()
     told = r"there are two leaders: server.3 has server.\d in epoch 2, and this server leads in epoch 1;"
-    wait_for("the log tells", lambda: re.search(told, leader.process.log()), seconds=40)
+    wait_for("the log tells", lambda: re.search(told, leader.process.log()))
     ensemble.close()
 
 
-@pytest.mark.timeout(90)
 def test_with_reconfig_the_files_say_nothing(bench, at_work):
     """To whoever has been a member: as with Apache's servers, only the command changes them."""
     bench.expect_log(r" WARN +config zoo.cfg names other members than the ensemble has")
@@ -231,7 +223,6 @@ def lines_of(server):
     return len(server.process.log().splitlines())
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("story", ["a txn too large for it", "two with one myid"])
 def test_a_member_that_can_never_join(bench, story):
     """It pauses between its tries, and both sides say what is wrong, with names and numbers."""
@@ -252,7 +243,7 @@ def test_a_member_that_can_never_join(bench, story):
         ensemble.write_file(twin, THREE)
         twin.start(wait=False)
     told = "server.3 has connected"
-    wait_for("the leader tells", lambda: told in leader.process.log(), seconds=40)
+    wait_for("the leader tells", lambda: told in leader.process.log())
     assert max(lines_of(server) for server in ensemble.running()) < 400
     assert ensemble.client([one, leader]).exists("/zookeeper")
     ensemble.close()

@@ -32,7 +32,6 @@ def name_of(kinds):
 # ---- stories -------------------------------------------------------------------------------------
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("kinds", [ONLY_APACHE, *MIXES["operations"]], ids=name_of)
 def test_every_operation_through_every_server(new_ensemble, nothing_new, kinds):
     ensemble = new_ensemble(kinds).start_led_by_the_last()
@@ -44,7 +43,6 @@ def test_every_operation_through_every_server(new_ensemble, nothing_new, kinds):
     nothing_new(ensemble)
 
 
-@pytest.mark.timeout(90)
 def test_requests_that_cannot_be_read_harm_nobody(new_ensemble):
     """Through ours, to a leader of Apache's: one of 3.9 would propose each failure under the last zxid
     again, which ends Apache's followers, or all writes."""
@@ -67,7 +65,6 @@ FIVES = [
 ]
 
 
-@pytest.mark.timeout(120)
 @pytest.mark.parametrize("kinds", [("apache",) * 5, *FIVES], ids=name_of)
 def test_five_servers(new_ensemble, nothing_new, kinds):
     """Three of one kind and two of the other. The two kinds lead in turn, and each deletes the
@@ -117,7 +114,6 @@ def containers_and_ttl(ensemble, root):
     return f"{root}/kept"
 
 
-@pytest.mark.timeout(120)
 @pytest.mark.parametrize("kinds", [ONLY_APACHE, *MIXES["synchronisation"]], ids=name_of)
 def test_diff_snap_and_trunc(new_ensemble, nothing_new, kinds):
     """A follower comes back to what it missed, more than the leader has in memory, and to a tree that
@@ -135,7 +131,6 @@ def test_diff_snap_and_trunc(new_ensemble, nothing_new, kinds):
     nothing_new(ensemble)
 
 
-@pytest.mark.timeout(120)
 def test_a_tree_that_changes_while_it_is_sent(new_ensemble, bench):
     """Apache's leader goes on applying txns, so what arrives is no state that ever was. That is no
     difference between two histories, and no reason to ask for another tree again and again."""
@@ -209,7 +204,6 @@ def the_old_leader_comes_back(ensemble, path, way, writes=0):
     assert path not in ensemble.assert_equal_trees()
 
 
-@pytest.mark.timeout(120)
 def test_an_apache_follower_that_has_what_is_outstanding(new_ensemble, bench, nothing_new):
     """It has logged a write that no quorum has, and comes back in the middle of that: our leader has
     it cut off and proposes it again. Kept, it would be committed without having been proposed to

@@ -13,8 +13,6 @@ from harness.scene import EXPECTED_LOG, since
 from harness.switch import DEVICE
 from harness.waiting import allowed, wait_for
 
-pytestmark = pytest.mark.timeout(120)
-
 # From the moment when a majority of the names can be resolved.
 QUORUM_S = 2.0
 NOBODY = "10.73.0.200"
@@ -112,9 +110,9 @@ def start(servers):
         server.start(wait=False)
 
 
-def until_serving(servers, seconds=30):
+def until_serving(servers):
     for server in servers:
-        wait_for(f"server.{server.sid} serves", server.is_serving, seconds=seconds)
+        wait_for(f"server.{server.sid} serves", server.is_serving)
 
 
 MIX = ("zkserver", "apache", "zkserver")
@@ -177,7 +175,7 @@ def test_all_addresses_change_at_once(new_names, measure, third):
     start(ensemble.servers)
     time.sleep(5)
     if third == "apache":
-        wait_for("it looks, too", lambda: "New election" in last.process.log(), seconds=30)
+        wait_for("it looks, too", lambda: "New election" in last.process.log())
     begin = time.monotonic()
     names.make_known(majority)
     until_serving(majority)
@@ -224,7 +222,7 @@ def test_a_majority_that_needs_one_of_apaches(new_names, measure):
     try:
         names.set_known({"zk1": NOBODY, "zk2": NOBODY})
         start(servers)
-        wait_for("it looks", lambda: "New election" in theirs.process.log(), seconds=30)
+        wait_for("it looks", lambda: "New election" in theirs.process.log())
         time.sleep(3)
         begin = time.monotonic()
         names.make_known(servers)
@@ -249,7 +247,7 @@ def test_who_finds_no_leader_says_whom_it_misses(new_names):
         ports = {sid: server.settings[f"server.{sid}"].split(":")[2] for sid in why}
         missing = ", ".join(f"server.{sid} at zk{sid}:{ports[sid]} ({why[sid]})" for sid in why)
         told = f" s, no connection with {missing}\n"
-        wait_for("its log names them", lambda: told in server.process.log(), seconds=20)
+        wait_for("its log names them", lambda: told in server.process.log())
     finally:
         names.ensemble.close()
         name_server.close()

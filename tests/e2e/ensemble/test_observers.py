@@ -37,7 +37,6 @@ def shows(server, **figures):
 # ---- with Apache's -------------------------------------------------------------------------------
 
 
-@pytest.mark.timeout(120)
 @pytest.mark.parametrize("kinds", [ONLY_APACHE, *MIXES], ids="-".join)
 def test_observer_of_the_other_kind(new_ensemble, nothing_new, kinds):
     """It gets what it lacks in each of the three ways, serves everything that a follower serves, is
@@ -172,7 +171,6 @@ def test_the_ensemble_goes_on_without_its_observers(five, bench, measure):
     assert [p for p in writer.acknowledged if p not in tree] == []
 
 
-@pytest.mark.timeout(240)
 def test_history_through_an_observer(new_scene, measure):
     """Clients of all four servers, one of them an observer: it is cut off, then the leader is killed,
     and then it is killed itself. What all the clients were told fits one history."""
@@ -182,12 +180,12 @@ def test_history_through_an_observer(new_scene, measure):
     voters = [s for s in scene.servers if s is not observer]
     scene.network.split(scene.names([observer]), scene.names(voters) + scene.client_names)
     scene.writes_go_on(scene.clients[:3])
-    wait_for("it serves nobody", lambda: scene.ensemble.mode(observer) is None, 20)
+    wait_for("it serves nobody", lambda: scene.ensemble.mode(observer) is None)
     scene.heal(count=10)
     assert scene.ensemble.leader() is leader, "an observer costs no leader"
     measure("observer cut off, longest time without writes", scene.gap(begin))
     leader.kill9()
-    wait_for("it observes again", lambda: scene.ensemble.mode(observer) == "observer", 20)
+    wait_for("it observes again", lambda: scene.ensemble.mode(observer) == "observer")
     leader.start(wait=False)
     scene.heal(count=10)
     observer.kill9()
@@ -212,9 +210,9 @@ def test_a_mount_through_an_observer(five, bench):
     assert bench.sh("cat mnt/d/f") == "2\n"
     elsewhere.stop()
     five.leader().kill9()
-    assert bench.sh("echo 3 >mnt/d/f; cat mnt/d/f", seconds=20) == "3\n"
+    assert bench.sh("echo 3 >mnt/d/f; cat mnt/d/f") == "3\n"
     next(s for s in (fourth, fifth) if s.hosts == mount.session()["server"]).kill9()
-    assert bench.sh("echo 4 >mnt/d/g; cat mnt/d/g", seconds=20) == "4\n"
+    assert bench.sh("echo 4 >mnt/d/g; cat mnt/d/g") == "4\n"
     reader = five.client([five.leader()])
     assert reader.get("/d/g")[0] == b"4\n"
     mount.close()

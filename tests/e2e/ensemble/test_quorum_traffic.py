@@ -117,7 +117,6 @@ def record(bench, new_network):
     return live
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("role", ROLES)
 def test_what_we_send(record, role):
     talks = record(Ensemble, role, live_through_everything, commitLogCount=20, snapshotSizeFactor=0)
@@ -137,7 +136,6 @@ def test_what_we_send(record, role):
     }[role]
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("role", ROLES)
 def test_what_we_send_when_members_change(record, role):
     talks = record(Changing, role, members_change)

@@ -52,18 +52,17 @@ def leave_alone(ensemble, last):
     for server in ensemble.servers:
         if server is not last:
             server.kill9()
-    wait_for("it serves reads", lambda: ensemble.mode(last) == "read-only", 30)
+    wait_for("it serves reads", lambda: ensemble.mode(last) == "read-only")
 
 
 def start_the_others(ensemble, last):
     for server in ensemble.servers:
         if server is not last:
             server.start(wait=False)
-    wait_for("a quorum", lambda: ensemble.mode(last) in ("follower", "leader"), 30)
+    wait_for("a quorum", lambda: ensemble.mode(last) in ("follower", "leader"))
     ensemble.wait_until_serving()
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize("kind", ["apache", "zkserver"])
 def test_a_server_that_is_left_alone(new_ensemble, bench, kind):
     bench.expect_log(r" WARN ", r"ERROR")
@@ -121,7 +120,7 @@ def test_what_outlives_the_time_without_a_quorum(new_ensemble, bench):
     assert reader.ok(z.EXISTS, z.watched("/held")).owner == session.session
     wrong = last.tcp()
     assert wrong.connect(read_only=True, **{**resumed, "password": b"x" * 16}).session == 0
-    wait_for("the mount reads there", lambda: mount.session()["state"] == "read-only", 20)
+    wait_for("the mount reads there", lambda: mount.session()["state"] == "read-only")
     assert mount.read("f") == b"v" and "of-mount" in os.listdir(mount.path)
     with pytest.raises(OSError) as refused:
         mount.write("f", b"x")
@@ -138,7 +137,7 @@ def test_what_outlives_the_time_without_a_quorum(new_ensemble, bench):
         except OSError:
             return False
 
-    wait_for("the mount writes again", writes, 20)
+    wait_for("the mount writes again", writes)
     assert mount.session()["state"] == "connected" and mount.session_id() == of_mount
     assert "of-mount" in os.listdir(mount.path)
     os.close(descriptor)
@@ -236,7 +235,7 @@ def test_reads_under_way_are_answered_by_the_better_server(moving, appears):
 def test_read_only_server_that_falls_silent_is_left(moving):
     moving.first.hold()
     moving.second.mend()
-    wait_for("it has moved", lambda: moving.state() == "connected", 15)
+    wait_for("it has moved", lambda: moving.state() == "connected")
     assert moving.mount.read("f1") == b"1"
 
 

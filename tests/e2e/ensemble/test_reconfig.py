@@ -47,7 +47,7 @@ def led_by_the_last(ensemble):
     first, *rest, last = ensemble.servers
     for server in (first, last):
         server.start(wait=False)
-    assert ensemble.leader(40) is last  # once its JVM has started
+    assert ensemble.leader() is last  # once its JVM has started
     for server in rest:
         server.start(wait=False)
     return ensemble.wait_until_serving()
@@ -92,7 +92,6 @@ def longest_stall(writer):
 # ---- joining, leaving, roles, the leader -----------------------------------------------------------
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.parametrize(
     "kinds, newcomer", MIXES, ids=lambda k: k if k in (OURS, APACHE) else "-".join(k)
 )
@@ -112,24 +111,24 @@ def test_members_come_and_go_while_clients_write(
     config, stat = join(admin, four)
     assert members(config) == [1, 2, 3, 4] and stat.version == -1
     assert config.endswith(b"version=%x" % stat.mzxid)
-    wait_for("the watch fires", lambda: heard, seconds=5)
+    wait_for("the watch fires", lambda: heard)
     assert everybody_has(ensemble, [1, 2, 3, 4]) == config
     join(admin, four, "observer")
-    wait_for("it observes", lambda: ensemble.mode(four) == "observer", seconds=10)
+    wait_for("it observes", lambda: ensemble.mode(four) == "observer")
     join(admin, four)
-    wait_for("it follows", lambda: ensemble.mode(four) == "follower", seconds=10)
+    wait_for("it follows", lambda: ensemble.mode(four) == "follower")
     told = ask_to_leave(bench, admin, four, two, in_shell=APACHE not in kinds)
     assert told == everybody_has(ensemble, [1, 3, 4])
     try:
         leave(admin, leader)
     except ConnectionLoss:  # Apache's servers may let their clients go before the answer
         assert APACHE in kinds
-    wait_for("another one leads", lambda: ensemble.mode(leader) != "leader", seconds=10)
+    wait_for("another one leads", lambda: ensemble.mode(leader) != "leader")
     everybody_has(ensemble, [1, 4], [one, four])
     leader.kill9()
     two.kill9()
     seen = len(writer.times)
-    wait_for("the two are enough", lambda: len(writer.times) > seen + 5, seconds=10)
+    wait_for("the two are enough", lambda: len(writer.times) > seen + 5)
     writer.stop()
     w.wait_for_writes([in_c], time.monotonic())
     in_c.rest()
@@ -146,7 +145,6 @@ def test_members_come_and_go_while_clients_write(
     ensemble.close()
 
 
-@pytest.mark.timeout(90)
 def test_a_member_with_a_large_id(bench):
     """Apache takes any; ours must not lose its role by it, nor cost the others theirs."""
     ensemble = led_by_the_last(Changing(bench, (OURS, APACHE, APACHE)))
@@ -316,15 +314,15 @@ def test_a_member_moves_to_other_ports(bench, writing):
     admin = ensemble.admin([one])
     admin.create("/w")
     writer = writing(ensemble)
-    wait_for("writes", lambda: len(writer.times) > 5, seconds=10)
+    wait_for("writes", lambda: len(writer.times) > 5)
     for server in (two, leader):
         server.port = free_port()
         server.line = f"127.0.0.1:{free_port()}:{free_port()}:participant;{server.hosts}"
         join(admin, server)
-        wait_for("clients find it", lambda s=server: ensemble.mode(s) == "follower", seconds=10)
+        wait_for("clients find it", lambda s=server: ensemble.mode(s) == "follower")
     everybody_has(ensemble, [1, 2, 3])
     seen = len(writer.times)
-    wait_for("writes go on", lambda: len(writer.times) > seen + 5, seconds=10)
+    wait_for("writes go on", lambda: len(writer.times) > seen + 5)
     writer.stop()
     assert longest_stall(writer) < allowed(STALL_MAX)
     one.kill9()  # so that the two must find each other
@@ -389,14 +387,13 @@ def test_groups_and_weights_decide(bench, nothing_new):
     for server in (two, three, five):  # 1 has most votes of its group, 4 all of the other
         server.kill9()
     wait_for("two of five serve", lambda: {ensemble.mode(one), ensemble.mode(four)}
-             == {"leader", "follower"}, seconds=15)
+             == {"leader", "follower"})
     ensemble.client([one]).create("/with-two-of-five")
     for server in (two, three, five):
         server.start()
     one.kill9()  # and now four are not enough
     bench.expect_log(r"looking")
-    wait_for("nobody leads", lambda: {ensemble.mode(s) for s in ensemble.running()} == {None},
-             seconds=15)
+    wait_for("nobody leads", lambda: {ensemble.mode(s) for s in ensemble.running()} == {None})
     one.start()
     ensemble.wait_until_serving()
     everybody_has(ensemble, [1, 2, 3, 4, 5])

@@ -4,15 +4,12 @@ directories, ports and ids, while clients work: docs/ensemble.md tells users how
 import itertools
 import time
 
-import pytest
-
 from harness.bench import ZKSERVER
 from harness.waiting import wait_for
 
 EQUAL, DIFFERENT = 0, 1
 
 
-@pytest.mark.timeout(150)
 def test_from_apache_to_ours_and_back(new_scene, measure):
     """Clients of both libraries write, hold ephemerals and watch all the time. None loses its
     session."""
@@ -36,7 +33,7 @@ def replace(three, server, kind):
     server.stop()
     server.kind = kind
     server.start(wait=False)
-    wait_for(f"server.{server.sid} serves", server.is_serving, seconds=30)
+    wait_for(f"server.{server.sid} serves", server.is_serving)
     three.writes_go_on(count=10)
     other = three.servers[server.sid % 3]
     run = verify(three, server, other)

@@ -86,7 +86,6 @@ def new_set(bench, new_network):
         stateful_set.close()
 
 
-@pytest.mark.timeout(150)
 @pytest.mark.parametrize("kinds", [OURS5, WITH_APACHES], ids=["ours", "with one of Apache's"])
 def test_a_stateful_set_grows_and_shrinks(bench, new_set, kinds):
     """When it shrinks, the pods that are too many go before the others hear of it."""

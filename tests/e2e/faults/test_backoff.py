@@ -6,8 +6,6 @@ import signal
 import time
 from pathlib import Path
 
-import pytest
-
 from harness.certificates import Authority
 from harness.mounts import Mount
 from harness.waiting import wait_for
@@ -23,7 +21,6 @@ def told_within(process, pattern, seconds=SECONDS):
     return len(lines), sum(1 for line in lines if re.search(pattern, line))
 
 
-@pytest.mark.timeout(90)
 def test_a_member_without_room_for_the_tree(small_disk, new_ensemble, bench):
     """Its disk takes what it tries, so it joins, and the leader sends the whole tree, which does not fit."""
     bench.expect_log(r" ERROR .*No space left", r" WARN +server cannot write snapshot")
@@ -38,15 +35,14 @@ def test_a_member_without_room_for_the_tree(small_disk, new_ensemble, bench):
         client.create(f"/large{number}", bytes(900_000))
     late.start(wait=False)
     why = "cannot save the leader's snapshot, leaving the quorum until the disk works: No space left on device"
-    wait_for("it says why", lambda: f"{why}; trying it in 1 s" in late.process.log(), seconds=20)
+    wait_for("it says why", lambda: f"{why}; trying it in 1 s" in late.process.log())
     lines, tries = told_within(late.process, re.escape(why))
     assert 1 <= tries <= 4 and lines < 50
     for number in range(8):
         client.delete(f"/large{number}")
-    wait_for("it is back when there is room", late.is_serving, seconds=40)
+    wait_for("it is back when there is room", late.is_serving)
 
 
-@pytest.mark.timeout(90)
 def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
     """Each handshake fails, with those that it dials and with those that dial it."""
     bench.expect_log(r" WARN +net (election connection|dropping quorum link)")
@@ -58,7 +54,7 @@ def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
     for server in ensemble.servers:
         server.start(wait=False)
     for server in ensemble.servers[:2]:
-        wait_for(server._why_not, server.is_serving, seconds=30)
+        wait_for(server._why_not, server.is_serving)
     told = [len(server.process.log().splitlines()) for server in ensemble.servers]
     time.sleep(SECONDS)
     told = [len(s.process.log().splitlines()) - before for s, before in zip(ensemble.servers, told)]
@@ -70,7 +66,6 @@ def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
         assert ours_fails in server.process.log() or theirs_fails in server.process.log()
 
 
-@pytest.mark.timeout(90)
 def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
     bench.expect_log(r" (WARN|ERROR) +notify the event helper has ended")
     server = new_server("zkserver").start()
@@ -95,7 +90,6 @@ def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
     mount.close()
 
 
-@pytest.mark.timeout(150)
 def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
     """The mount sets its watches again after a lost connection, in one packet, which Apache's server does not take."""
     bench.expect_log(r" WARN +zkc ")
@@ -107,11 +101,11 @@ def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
         made.get(timeout=30)
     mount = Mount(bench, server.hosts, "mnt").start()
     try:
-        bench.run(["ls", "-l", mount.path], seconds=30)
+        bench.run(["ls", "-l", mount.path])
         server.close_clients()
         server.restart()
         server.client().create("/new", b"new")
-        wait_for("it shows what is new", lambda: mount.read("new") == b"new", seconds=30)
+        wait_for("it shows what is new", lambda: mount.read("new") == b"new")
         lines, _ = told_within(mount.process, "connected", 5)
         assert lines == 0
         told = "the server has ended 3 connections at once, as it does if max_data=1048575 is more"

@@ -16,7 +16,6 @@ from harness.waiting import wait_for
 SEEDS = range(int(os.environ.get("FAULT_SEEDS", 1)))
 
 
-@pytest.mark.timeout(240)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_faults_in_mixed_ensembles(small_disk, new_scene, bench, measure, seed):
     bench.expect_log(r"No space left on device", r" WARN .*cutting it off")
@@ -133,7 +132,7 @@ def full_disk(scene, dice):
     server = dice.choice(of_ours(scene))
     before = server.process.log().count(LEFT)
     ballast = fill(server.data)
-    wait_for("it leaves", lambda: server.process.log().count(LEFT) > before, 40, pause=0.1)
+    wait_for("it leaves", lambda: server.process.log().count(LEFT) > before, pause=0.1)
     scene.writes_go_on(count=5)
     ballast.unlink()
 

@@ -12,8 +12,6 @@ from harness.mounts import Mount
 from harness.scene import EXPECTED_LOG
 from harness.waiting import wait_for
 
-pytestmark = pytest.mark.timeout(120)
-
 # One line for each round that is done.
 SCRIPT = """
 n=0
@@ -55,10 +53,10 @@ class Story:
         self.theirs = Writer(self.ensemble, "/theirs").start()
         self.wait_for_rounds(5)
 
-    def wait_for_rounds(self, count, seconds=40):
+    def wait_for_rounds(self, count):
         """So many more, each begun from now on."""
         aim = self.script.count() + 1 + count
-        wait_for("the script goes on", lambda: self.script.count() >= aim, seconds, pause=0.02)
+        wait_for("the script goes on", lambda: self.script.count() >= aim, pause=0.02)
 
     def server_of_mount(self):
         """Tells by the connection that the mount's host has."""
@@ -73,11 +71,11 @@ class Story:
         self.wait_for_rounds(1)
         self.measure(f"{what}, the script's longest stall", time.monotonic() - begin)
         heard, begin = len(self.heard.of_kind("CREATE")), time.monotonic()
-        wait_for("others' changes are heard", lambda: len(self.heard.of_kind("CREATE")) > heard, 30)
+        wait_for("others' changes are heard", lambda: len(self.heard.of_kind("CREATE")) > heard)
         self.wait_for_rounds(5)
 
     def finish(self, what):
-        self.ensemble.wait_until_serving(seconds=40)
+        self.ensemble.wait_until_serving()
         rounds = self.script.stop()
         self.theirs.stop()
         for path in self.theirs.acknowledged:

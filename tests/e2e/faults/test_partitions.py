@@ -12,8 +12,6 @@ from harness.ensemble import TICK
 from harness.scene import since
 from harness.waiting import holds_for, wait_for
 
-pytestmark = pytest.mark.timeout(150)
-
 TICK_S = TICK["tickTime"] / 1000
 SYNC_LIMIT_S, INIT_LIMIT_S = TICK["syncLimit"] * TICK_S, TICK["initLimit"] * TICK_S
 
@@ -112,7 +110,7 @@ def test_follower_that_does_not_hear_its_leader(new_scene, measure):
     begin = time.monotonic()
     three.network.drop([(leader.host.name, follower.host.name)])
     wait_for(
-        "it notices", lambda: three.ensemble.mode(follower) != "follower", seconds=30, pause=0.1
+        "it notices", lambda: three.ensemble.mode(follower) != "follower", pause=0.1
     )
     three.writes_go_on()
     measure("deaf follower, longest time without writes", three.gap(begin))
@@ -192,7 +190,7 @@ def test_no_start_of_an_epoch_takes_an_init_limit(three, measure):
         worst[who] = max(worst[who], three.gap(begin))
         for server in killed if who != "all" else []:
             server.start(wait=False)
-        three.ensemble.wait_until_serving(seconds=40)
+        three.ensemble.wait_until_serving()
     for who, seconds in worst.items():
         measure(f"kill -9 of {who}, worst time without writes", seconds)
         assert seconds < INIT_LIMIT_S
@@ -215,13 +213,13 @@ def test_full_disk(small_disk, new_scene, bench, measure, role):
     others = [s for s in three.servers if s is not full]
     begin = time.monotonic()
     ballast = fill(full.data)
-    wait_for("it leaves", lambda: LEFT in full.process.log(), seconds=40, pause=0.1)
+    wait_for("it leaves", lambda: LEFT in full.process.log(), pause=0.1)
     three.leader_among(others)
     three.writes_go_on()
     measure(f"full disk of the {role}, longest time without writes", three.gap(begin))
     ballast.unlink()
     begin = time.monotonic()
-    three.ensemble.wait_until_serving(seconds=40)
+    three.ensemble.wait_until_serving()
     measure(f"space on the disk of the {role} again, it is back", since(begin))
     three.heal()
     assert full.process.is_running()

@@ -54,8 +54,7 @@ def test_one_disk_of_three(new_ensemble, bench):
     wait_for("it leaves", lambda: LEFT in follower.process.log())
     conns[leader].ok(z.SET_DATA, z.set_body("/x", b"3"))
     follower.order.unlink()
-    wait_for("it is back", lambda: follower.is_serving() and ensemble.mode(follower) == "follower",
-             seconds=20)
+    wait_for("it is back", lambda: follower.is_serving() and ensemble.mode(follower) == "follower")
     assert follower.raw().ok(z.GET_DATA, z.watched("/x"))[0] == b"3"
     ensemble.assert_equal_trees()
 
@@ -81,10 +80,10 @@ def test_a_disk_that_hangs(new_ensemble, bench, role):
     answer = ports[hung.sid].get("/ready")
     assert (answer.status, answer.text) == (503, "not ready: the disk fails or hangs\n")
     assert left in hung.process.log()
-    wait_for("the others serve", lambda: all(ensemble.mode(server) for server in others), seconds=20)
+    wait_for("the others serve", lambda: all(ensemble.mode(server) for server in others))
     moved, session = others[0].tcp(), reader.session
     assert moved.connect(session=session.session, password=session.password).session
     moved.ok(z.SET_DATA, z.set_body("/x", b"newer"))
     hung.order.unlink()
-    wait_for("it is back", lambda: ports[hung.sid].get("/ready").status == 200, seconds=20)
+    wait_for("it is back", lambda: ports[hung.sid].get("/ready").status == 200)
     ensemble.assert_equal_trees()

@@ -10,8 +10,6 @@ from harness.scene import since
 from harness.switch import Weather
 from harness.waiting import holds_for
 
-pytestmark = pytest.mark.timeout(150)
-
 
 def between(names, weather):
     """The same weather in every direction between these hosts."""

@@ -11,5 +11,5 @@ if OTHER_APACHE:
 def zkcli(bench, server, *commands):
     """What it prints for these commands."""
     script = "\n".join(commands) + "\nquit\n"
-    done = bench.run([*ZKCLI, "-server", server.hosts], stdin=script, seconds=30, check=False)
+    done = bench.run([*ZKCLI, "-server", server.hosts], stdin=script, check=False)
     return done.stdout + done.stderr

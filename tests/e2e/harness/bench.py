@@ -13,7 +13,8 @@ import time
 from pathlib import Path
 
 from . import reaper
-from .waiting import PATIENCE, wait_for
+from .sanitizers import SanitizerReports
+from .waiting import TIMEOUT, wait_for
 
 REPO = Path(__file__).resolve().parents[3]
 # The programs under test; another build is chosen with ZKFS_BIN=build/asan/bin.
@@ -88,12 +89,12 @@ class Process:
     def log(self):
         return self.log_path.read_text(errors="replace")
 
-    def wait(self, seconds=15):
+    def wait(self):
         """Its exit status; fails if it does not end."""
         try:
-            return self.popen.wait(PATIENCE * seconds)
+            return self.popen.wait(TIMEOUT)
         except subprocess.TimeoutExpired:
-            raise AssertionError(f"{self.name} did not end within {PATIENCE * seconds} s") from None
+            raise AssertionError(f"{self.name} did not end within {TIMEOUT} s") from None
 
     def signal(self, number):
         self.popen.send_signal(number)
@@ -107,13 +108,13 @@ class Process:
         threads = (thread / "stat" for thread in self.threads())
         return all(t.read_text().rpartition(") ")[2].startswith("T") for t in threads)
 
-    def terminate(self, seconds=15):
+    def terminate(self):
         """Asks it to stop and returns its exit status."""
         self.killed_by_test = True
         if self.is_running():
             self.signal(signal.SIGCONT)
             self.signal(signal.SIGTERM)
-        return self.wait(seconds)
+        return self.wait()
 
     def kill9(self):
         self.killed_by_test = True
@@ -135,6 +136,8 @@ class Bench:
         self.kept = KEPT / re.sub(r"[^\w.-]+", "_", name).strip("_")
         shutil.rmtree(self.kept, ignore_errors=True)  # of an earlier run
         self.token = secrets.token_hex(8)
+        self.reports = SanitizerReports()
+        self.may_start_apache = True
         self.processes = []
         self.commands = []
         self.expected = []
@@ -154,10 +157,7 @@ class Bench:
                 RUN: run_token,
                 "LC_ALL": "C.UTF-8",
                 "TZ": "UTC",
-                # A library that asks for too much is to be told so, as malloc would.
-                "ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0"
-                ":allocator_may_return_null=1",
-                "UBSAN_OPTIONS": "print_stacktrace=1",
+                **self.reports.environment(),
             }
         )
         env.update(extra or {})
@@ -185,7 +185,7 @@ class Bench:
         self.processes.append(process)
         return process
 
-    def run(self, argv, seconds=20, stdin="", env=None, cwd=None, check=True, shell=False):
+    def run(self, argv, stdin="", env=None, cwd=None, check=True, shell=False, timeout=TIMEOUT):
         """Runs a program to its end. With check, a bad exit status fails the test with its
         output."""
         shown = argv if shell else [str(a) for a in argv]
@@ -206,7 +206,7 @@ class Bench:
         )
         begun = time.monotonic()
         try:
-            out, err = popen.communicate(stdin, timeout=PATIENCE * seconds)
+            out, err = popen.communicate(stdin, timeout=timeout)
         except subprocess.TimeoutExpired:
             os.killpg(popen.pid, signal.SIGKILL)
             out, err = popen.communicate()
@@ -269,15 +269,16 @@ class Bench:
             except ProcessLookupError:
                 pass
 
-    def close(self):
-        """Removes everything. Returns what the test should not have left, a sentence each."""
-        complaints = self._leftover_mounts() + self._leftover_processes()
+    def close(self, grace=TIMEOUT):
+        """Removes everything. Returns what the test should not have left, a sentence each. grace: seconds
+        to wait for processes that are still exiting."""
+        complaints = self._leftover_mounts() + self._leftover_processes(grace)
         complaints += [
             f"{p.name} died of signal {-p.popen.poll()}" for p in self.processes if p.crashed()
         ]
         complaints += [f"core file {c}" for c in self.folder.rglob("core*") if _is_core(c)]
         complaints += self._bad_log_lines()
-        return complaints
+        return complaints + self.reports.close()
 
     def _leftover_mounts(self):
         complaints = []
@@ -289,9 +290,9 @@ class Bench:
                 subprocess.run(["umount", "-l", point], check=False)
         return complaints
 
-    def _leftover_processes(self):
+    def _leftover_processes(self, grace):
         # A helper may be a moment behind the program it belongs to.
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + grace
         while self.tagged_pids() and time.monotonic() < deadline:
             time.sleep(0.01)
         complaints = []
@@ -337,7 +338,7 @@ class Bench:
         script.write_text(
             "#!/bin/sh\n# Runs this test again. It started:\n"
             f"{started}\ncd {shlex.quote(str(REPO))} || exit 1\n"
-            "exec /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini "
+            f"ZKFS_BIN={shlex.quote(str(BIN))} exec /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini "
             f"{shlex.quote('tests/e2e/' + self.name)}\n"
         )
         script.chmod(0o755)

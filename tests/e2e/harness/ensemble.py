@@ -69,9 +69,9 @@ class Ensemble:
         assert self.leader() is last
         return self
 
-    def wait_until_serving(self, seconds=40):
+    def wait_until_serving(self):
         for server in self.running():
-            wait_for(server._why_not, server.is_serving, seconds=seconds)
+            wait_for(server._why_not, server.is_serving)
         return self
 
     def running(self):
@@ -83,7 +83,7 @@ class Ensemble:
         except OSError:
             return None
 
-    def leader(self, seconds=15):
+    def leader(self):
         """The one that leads, once there is one."""
         found = []
 
@@ -91,7 +91,7 @@ class Ensemble:
             found[:] = [s for s in self.running() if self.mode(s) == "leader"]
             return len(found) == 1
 
-        wait_for("one server leads", look, seconds=seconds)
+        wait_for("one server leads", look)
         return found[0]
 
     def followers(self):
@@ -125,7 +125,7 @@ class Ensemble:
             client = self.client([server])
             client.sync("/")
             client.stop()
-            tree = wait_for(f"the tree of {server.name}", lambda s=server: read_tree(s), seconds=30)
+            tree = wait_for(f"the tree of {server.name}", lambda s=server: read_tree(s))
             trees.append({p: n for p, n in tree.items() if not p.startswith(f"{OWN}/")})
         return trees
 

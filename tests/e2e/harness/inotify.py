@@ -6,7 +6,7 @@ import threading
 import time
 from collections import namedtuple
 
-from .waiting import PATIENCE, wait_for
+from .waiting import TIMEOUT, wait_for
 
 # path: relative to the mount, with the name of the child; flags: such as {"CREATE", "ISDIR"}
 Seen = namedtuple("Seen", "path flags at")
@@ -41,7 +41,7 @@ class Inotify:
         ]
         for thread in self._threads:
             thread.start()
-        assert self._established.wait(20 * PATIENCE), f"no watch on {paths}: {self._messages}"
+        assert self._established.wait(TIMEOUT), f"no watch on {paths}: {self._messages}"
 
     def _read_messages(self):
         for line in self._process.stderr:
@@ -61,9 +61,9 @@ class Inotify:
 
     def stop(self):
         self._process.terminate()
-        self._process.wait(10 * PATIENCE)
+        self._process.wait(TIMEOUT)
         for thread in self._threads:
-            thread.join(10 * PATIENCE)
+            thread.join(TIMEOUT)
 
     # ---- questions ---------------------------------------------------------------------------
 
@@ -79,12 +79,11 @@ class Inotify:
         """The flags of one path's events in order, one text an event: "CREATE", "OPEN", ..."""
         return [",".join(sorted(e.flags)) for e in list(self.events) if e.path == path]
 
-    def wait(self, path, *flags, count=1, seconds=10):
+    def wait(self, path, *flags, count=1):
         """Waits for the count-th such event and returns it."""
         wait_for(
             lambda: f"{count} x {flags} on '{path}'; seen: {self.story()}",
             lambda: len(self.of(path, *flags)) >= count,
-            seconds,
         )
         return self.of(path, *flags)[count - 1]
 

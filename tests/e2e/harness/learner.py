@@ -6,14 +6,14 @@ import struct
 import time
 
 from .quorum import END_OF_SNAPSHOT, TYPES, Packet
-from .waiting import PATIENCE
+from .waiting import TIMEOUT
 
 NUMBERS = {name: number for number, name in TYPES.items()}
 
 
 class Learner:
     def __init__(self, address, sid, last_zxid=0):
-        self.socket = socket.create_connection(address, timeout=10 * PATIENCE)
+        self.socket = socket.create_connection(address, timeout=TIMEOUT)
         self.sid, self.last_zxid = sid, last_zxid
         self._read = b""
 
@@ -65,9 +65,9 @@ class Learner:
         self.send("ACKEPOCH", self.last_zxid, struct.pack(">i", self.last_zxid >> 32))
         return epoch
 
-    def receive_until(self, kind, seconds=10):
+    def receive_until(self, kind):
         """The packets before the one of this kind, and that one."""
-        packets, deadline = [], time.monotonic() + PATIENCE * seconds
+        packets, deadline = [], time.monotonic() + TIMEOUT
         while time.monotonic() < deadline:
             packet = self.receive()
             if packet.kind == kind:

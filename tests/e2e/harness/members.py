@@ -40,7 +40,7 @@ class Filed(Ensemble):
                 self.let_one_lead_of(members)
             self.write_file(server, members)
             server.start(wait=False)
-            wait_for(server._why_not, server.is_serving, seconds=30)
+            wait_for(server._why_not, server.is_serving)
 
 
     def let_one_lead_of(self, members):
@@ -52,7 +52,7 @@ class Filed(Ensemble):
                 self.bench.run([ZKSERVER, "yield", leader.config], check=False)
             return leader.sid in members
 
-        wait_for(f"one of {members} leads", look, seconds=30, pause=0.5)
+        wait_for(f"one of {members} leads", look, pause=0.5)
 
 
 class Changing(Ensemble):
@@ -106,7 +106,7 @@ def everybody_has(ensemble, sids, among=None):
             client.close()
         return len(seen) == 1 and members(next(iter(seen))) == sids
 
-    wait_for(lambda: f"{sids} everywhere, not {seen}", look, seconds=10)
+    wait_for(lambda: f"{sids} everywhere, not {seen}", look)
     return next(iter(seen))
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from .bench import ZKFS, mount_table
 from .inotify import Inotify
 from .servers import LOOPBACK
-from .waiting import PATIENCE, NotComing, wait_for
+from .waiting import TIMEOUT, NotComing, wait_for
 
 # What tests/run-all wants all directories to be watched by; a test's own options come behind it, and win.
 WATCHES = [option for option in [os.environ.get("ZKFS_WATCHES")] if option]
@@ -47,7 +47,7 @@ class Mount:
         self.process = self.bench.spawn(
             self.command(), f"zkfs-{self.name}", ours=True, env=self.env
         )
-        wait_for(self._why_not, self.answers, seconds=20)
+        wait_for(self._why_not, self.answers)
         return self
 
     def _why_not(self):
@@ -96,7 +96,7 @@ class Mount:
         if not (self.process and self.process.is_running()):
             return
         is_ending = not self.is_mounted() and " mounted on " in self.process.log()
-        if is_ending or (self.is_mounted() and self._is_unmounted_within(10 * PATIENCE)):
+        if is_ending or (self.is_mounted() and self._is_unmounted_within(TIMEOUT)):
             self.process.killed_by_test = True
             self.process.wait()
 
@@ -113,7 +113,7 @@ class Mount:
     def shows(self, *names):
         """Waits until names that another client has just created are there."""
         for name in names:
-            wait_for(f"{self.name} shows {name}", lambda n=name: os.path.lexists(self.path / n), 5)
+            wait_for(f"{self.name} shows {name}", lambda n=name: os.path.lexists(self.path / n))
 
     def announces(self, *names):
         """Waits until they are there and their events have been raised. While that of a directory is, getcwd fails in it."""

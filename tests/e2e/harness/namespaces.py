@@ -2,6 +2,7 @@
 """Network namespaces by their names, as `ip netns` makes them."""
 import ctypes
 import os
+import subprocess
 from pathlib import Path
 
 NAMESPACES = Path("/run/netns")
@@ -10,6 +11,9 @@ CLONE_NEWNET = 0x40000000
 # Begins a script for `unshare --mount`. A copy of the mount table keeps every file system in it alive, also
 # those that other tests unmount meanwhile, whose daemons would then not end.
 LET_GO_OF_MOUNTS = "umount -a -c -l -t fuse.zkfs 2>/dev/null; "
+
+# Prefix for a command that downloads packages after isolate().
+ON_HOST_NETWORK = []
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -20,6 +24,17 @@ def enter(namespace):
     if _libc.setns(namespace.fileno(), CLONE_NEWNET) != 0:
         error = ctypes.get_errno()
         raise OSError(error, os.strerror(error), namespace.name)
+
+
+def isolate():
+    """Moves this process into a new network namespace with only a loopback interface, so that its
+    ports are its own. Call it before starting threads."""
+    host = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+    if _libc.unshare(CLONE_NEWNET) != 0:
+        error = ctypes.get_errno()
+        raise OSError(error, f"cannot create a network namespace: {os.strerror(error)}; run the tests as root")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    ON_HOST_NETWORK[:] = ["nsenter", f"--net=/proc/{os.getpid()}/fd/{host}"]
 
 
 # Before a path for a device and a script, which an ordinary user runs. /dev/fuse is open to all there, as Debian has it.

@@ -3,6 +3,7 @@
 import pytest
 
 from .bench import REPO
+from .namespaces import ON_HOST_NETWORK
 
 
 def modules(bench, name, *libraries):
@@ -12,8 +13,8 @@ def modules(bench, name, *libraries):
     wanted = "\n".join(libraries)
     if not (done.exists() and done.read_text() == wanted):
         place.mkdir(parents=True, exist_ok=True)
-        argv = ["npm", "install", "--prefix", place, "--no-audit", "--no-fund", *libraries]
-        answer = bench.run(argv, seconds=150, check=False)
+        argv = [*ON_HOST_NETWORK, "npm", "install", "--prefix", place, "--no-audit", "--no-fund", *libraries]
+        answer = bench.run(argv, check=False)
         if answer.returncode != 0:
             problem = f"npm cannot install {' '.join(libraries)}; is its registry reached?\n{answer.stderr}"
             pytest.fail(problem, pytrace=False)

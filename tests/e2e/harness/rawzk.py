@@ -5,7 +5,7 @@ import socket
 import struct
 from collections import namedtuple
 
-from .waiting import PATIENCE
+from .waiting import TIMEOUT
 
 CREATE, DELETE, EXISTS, GET_DATA, SET_DATA, GET_ACL, SET_ACL, GET_CHILDREN, SYNC = range(1, 10)
 PING, GET_CHILDREN2, CHECK, MULTI, CREATE2, RECONFIG = 11, 12, 13, 14, 15, 16
@@ -219,7 +219,7 @@ class RawConn:
     """One TCP connection. Notifications that arrive before an answer are gathered in `events`."""
 
     def __init__(self, port, host="127.0.0.1", seconds=10):
-        self.sock = socket.create_connection((host, port), timeout=PATIENCE * seconds)
+        self.sock = socket.create_connection((host, port), timeout=TIMEOUT)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.events = []
         self.event_zxids = []  # of their headers

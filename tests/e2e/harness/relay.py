@@ -7,7 +7,7 @@ import time
 
 from .namespaces import NAMESPACES, enter
 from .ports import free_port
-from .waiting import PATIENCE
+from .waiting import TIMEOUT
 
 # What comes from other hosts; the relay is on the server's own.
 REDIRECT = """
@@ -79,7 +79,7 @@ class Relays:
     def _reach(target):
         """A server listens on its quorum port a moment after it was elected. Until then it would
         refuse, and the learner try again; here the learner is accepted and waits."""
-        deadline = time.monotonic() + 3 * PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while time.monotonic() < deadline:
             try:
                 return socket.create_connection(target)

@@ -55,7 +55,7 @@ def java_shell(bench, server, jaas, *command, jvm=()):
     jars = f"{APACHE_CLASSPATH}:/usr/share/java/commons-cli.jar"
     main = ["org.apache.zookeeper.ZooKeeperMain", "-server", f"localhost:{server.port}"]
     argv = ["java", *QUICK_JVM, *login, "-cp", jars, *main, *command]
-    done = bench.run(argv, seconds=50, check=False)
+    done = bench.run(argv, check=False)
     return done.stdout + done.stderr
 
 

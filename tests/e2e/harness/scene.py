@@ -54,30 +54,29 @@ class Scene:
     def names(self, servers):
         return [s.host.name for s in servers]
 
-    def leader_among(self, servers, seconds=30):
+    def leader_among(self, servers):
         """The one of these that leads, once there is one."""
 
         def look():
             return [s for s in servers if self.ensemble.mode(s) == "leader"]
 
-        return wait_for("one of the majority leads", look, seconds=seconds)[0]
+        return wait_for("one of the majority leads", look)[0]
 
-    def gives_way(self, server, seconds=30):
+    def gives_way(self, server):
         """It does not lead any more."""
         wait_for(
             f"server.{server.sid} gives up leading",
             lambda: self.ensemble.mode(server) != "leader",
-            seconds=seconds,
             pause=0.01,
         )
 
-    def writes_go_on(self, clients=None, count=50, seconds=40):
+    def writes_go_on(self, clients=None, count=50):
         """Each client gets writes acknowledged that it asks for from now on."""
-        w.wait_for_writes(clients or self.clients, time.monotonic(), count, seconds)
+        w.wait_for_writes(clients or self.clients, time.monotonic(), count)
 
     def heal(self, count=50):
         self.network.heal()
-        self.ensemble.wait_until_serving(seconds=40)
+        self.ensemble.wait_until_serving()
         self.writes_go_on(count=count)
 
     def finish(self):
@@ -118,7 +117,7 @@ class Scene:
             owners = [answer.get() for answer in [reader.exists_async(path) for path in there]]
             return not lost and all(stat.ephemeralOwner in owned for stat in owners)
 
-        wait_for("the ephemerals are those of the living sessions", settled, seconds=30, pause=0.1)
+        wait_for("the ephemerals are those of the living sessions", settled, pause=0.1)
         reader.stop()
 
     def saws(self):

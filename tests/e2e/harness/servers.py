@@ -100,11 +100,12 @@ class Server:
 
     def start(self, wait=True):
         ours = self.kind == "zkserver"
+        assert ours or self.bench.may_start_apache, "the test needs @pytest.mark.apache"
         self.process = self.bench.spawn(
             self.command(), self.name, ours=ours, cwd=self.folder, env=self.environment
         )
         if wait:
-            wait_for(self._why_not, self.is_serving, seconds=30)
+            wait_for(self._why_not, self.is_serving)
         return self
 
     def is_serving(self):

@@ -7,7 +7,7 @@ import re
 import subprocess
 import threading
 
-from .waiting import PATIENCE, wait_for
+from .waiting import TIMEOUT, wait_for
 
 ESCAPES = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\x1b[=>]|[\r\x07]")
 CTRL_C, CTRL_D, TAB = "\x03", "\x04", "\t"
@@ -54,12 +54,12 @@ class Terminal:
             self.seen = at + len(text)
             return True
 
-        wait_for(lambda: f"{text!r} is not shown:\n{self.shown[-2000:]}", find, seconds=20)
+        wait_for(lambda: f"{text!r} is not shown:\n{self.shown[-2000:]}", find)
 
-    def end(self, seconds=20):
+    def end(self):
         """Waits for the program's exit status."""
-        status = self.popen.wait(PATIENCE * seconds)
-        self.reader.join(PATIENCE * seconds)
+        status = self.popen.wait(TIMEOUT)
+        self.reader.join(TIMEOUT)
         os.close(self.master)
         assert "Sanitizer" not in self.shown, self.shown
         return status

@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 from .pages import END, read_steps
-from .waiting import PATIENCE, wait_for
+from .waiting import TIMEOUT, wait_for
 
 JOB_ENDED = re.compile(r"\[\d+\][-+ ]  ?[A-Z].*\n")  # the shell tells of it whenever it comes to it
 DATE_WORD = r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b"
@@ -85,7 +85,6 @@ class Shell:
         wait_for(
             lambda: f"\n$ {command}\n{told or self._told()}\ninstead of\n{expected}",
             is_done,
-            seconds=20,
             pause=0.05,
         )
 
@@ -93,7 +92,7 @@ class Shell:
         """Ends it with what it has in the background."""
         self._type("kill $(jobs -p) 2>/dev/null; wait\nexit 0")
         self._process.stdin.close()
-        assert self._process.wait(20 * PATIENCE) == 0
+        assert self._process.wait(TIMEOUT) == 0
 
     def kill(self):
         """If it has not ended: with all that it has begun; each job is a group of its own."""

@@ -4,9 +4,8 @@ missing."""
 import os
 import time
 
-# Limits are written down as what a machine needs that does nothing else; a busy one gets this many times as
-# long. What has come ends the wait, so only a failure takes the time.
-PATIENCE = 4
+# Seconds after which any wait fails. Only a failing test takes this long; ZKFS_TIMEOUT shortens it for debugging.
+TIMEOUT = float(os.environ.get("ZKFS_TIMEOUT", 120))
 
 
 def allowed(seconds):
@@ -19,11 +18,11 @@ class NotComing(AssertionError):
     """Raised by a condition that can never become true: the wait ends at once."""
 
 
-def wait_for(what, condition, seconds=10.0, pause=0.01):
+def wait_for(what, condition, *, pause=0.01):
     """Returns the first true value of condition(). what: text, or a function that makes the text
     when the time is over. An exception from condition() counts as "not yet", and is shown at the
     end."""
-    deadline = time.monotonic() + PATIENCE * seconds
+    deadline = time.monotonic() + TIMEOUT
     while True:
         problem = None
         try:
@@ -36,17 +35,17 @@ def wait_for(what, condition, seconds=10.0, pause=0.01):
             return value
         if time.monotonic() > deadline:
             text = what() if callable(what) else what
-            raise AssertionError(f"waited {PATIENCE * seconds} s in vain: {text}") from problem
+            raise AssertionError(f"waited {TIMEOUT} s in vain: {text}") from problem
         time.sleep(pause)
 
 
-def start_client(client, seconds=15):
+def start_client(client):
     """Starts a kazoo client that does not give up, and waits until it has had a connection. kazoo's own start takes one
     that is lost again at once, because its server stops, for one that never came."""
-    if not client.start_async().wait(PATIENCE * seconds):
+    if not client.start_async().wait(TIMEOUT):
         client.stop()
         client.close()
-        raise AssertionError(f"no connection within {PATIENCE * seconds} s")
+        raise AssertionError(f"no connection within {TIMEOUT} s")
 
 
 def holds_for(seconds, condition, pause=0.02):

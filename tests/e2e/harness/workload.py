@@ -76,7 +76,7 @@ class Worker:
     def run(self):
         signal.signal(signal.SIGUSR1, self.rest)
         signal.signal(signal.SIGTERM, self.end)
-        start_client(self.client, 30)
+        start_client(self.client)
         while not (self.is_idle or self.is_ending):
             self.watch_what_is_not()
             self.one_operation(self.random.choice(MIX))
@@ -274,20 +274,19 @@ class Client:
         return self.update().owned
 
     def stop(self):
-        assert self.process.terminate(30) == 0, self.process.log()
+        assert self.process.terminate() == 0, self.process.log()
         self.update()
         self.ops += [self._op(o, {"outcome": h.UNKNOWN}, math.inf) for o in self._open.values()]
         self._open = {}
 
 
-def wait_for_writes(clients, since, count=10, seconds=30):
+def wait_for_writes(clients, since, count=10):
     """Each of the clients gets that many writes acknowledged that it asked for after `since`."""
     for client in clients:
         wait_for(
             lambda c=client: f"{c.name} gets {count} writes acknowledged, the last it was told: "
             f"{c.ops[-1:]}\n{c.process.log()[-1000:]}",
             lambda c=client: len(c.writes_since(since)) >= count,
-            seconds=seconds,
             pause=0.05,
         )
 

@@ -7,8 +7,6 @@ import shutil
 import stat
 import subprocess
 
-import pytest
-
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.namespaces import AS_NOBODY
 from harness.ports import free_port
@@ -68,7 +66,6 @@ FROM_A_CLONE = """
 """
 
 
-@pytest.mark.timeout(150)
 def test_an_ordinary_user_installs_a_clone_for_himself(bench):
     """What is built here already is not built again: its sources are older, whenever they were checked out."""
     home = bench.path("home")
@@ -84,7 +81,7 @@ def test_an_ordinary_user_installs_a_clone_for_himself(bench):
         chown -R 65534:65534 {home}
     """)
     script = f"cd {home}\n" + FROM_A_CLONE.format(port=free_port())
-    done = bench.run([*AS_NOBODY, bench.path("fuse"), script], seconds=120)
+    done = bench.run([*AS_NOBODY, bench.path("fuse"), script])
     assert "mnt/greeting MODIFY \nchanged" in done.stdout
     assert done.stdout.endswith("STOPPED\n"), "and no file is left"
 

@@ -3,8 +3,6 @@
 import urllib.error
 import urllib.request
 
-import pytest
-
 from harness.ports import free_port
 from harness.waiting import wait_for
 
@@ -61,7 +59,7 @@ class Replica:
         config = self.folder / "config.xml"
         argv = ["clickhouse-server", f"--config-file={config}"]
         self.process = self.bench.spawn(argv, self.name, cwd=self.folder)
-        wait_for(f"{self.name} answers", lambda: self("select 1") == "1", seconds=60)
+        wait_for(f"{self.name} answers", lambda: self("select 1") == "1")
         return self
 
     def __call__(self, query):
@@ -82,7 +80,6 @@ def is_accepted(replica, insert):
     return True
 
 
-@pytest.mark.timeout(300)
 def test_replicated_table(bench, new_ensemble):
     ensemble = new_ensemble().start()
     one, two = [Replica(bench, name, ensemble.servers).start() for name in ("one", "two")]
@@ -90,15 +87,15 @@ def test_replicated_table(bench, new_ensemble):
         engine = f"ReplicatedMergeTree('/clickhouse/visits', '{replica.name}')"
         replica(f"create table visits (day Date, id UInt32) engine = {engine} order by id")
     one("insert into visits select today(), number from numbers(1000)")
-    wait_for("two has them", lambda: two("select count() from visits") == "1000", seconds=60)
+    wait_for("two has them", lambda: two("select count() from visits") == "1000")
 
     two.process.terminate()
     ensemble.leader().kill9()
     ensemble.leader()
     more = "insert into visits select today(), 1000 + number from numbers(500)"
-    wait_for("one has written more", lambda: is_accepted(one, more), seconds=60)
+    wait_for("one has written more", lambda: is_accepted(one, more))
     two.start()
     count = "select count() from visits"
-    wait_for("two has what it missed", lambda: two(count) == "1500", seconds=60)
+    wait_for("two has what it missed", lambda: two(count) == "1500")
     one.process.terminate()
     two.process.terminate()

@@ -28,10 +28,9 @@ def classes(scratch):
 
 
 @pytest.mark.own_server(**REAPS_OFTEN)
-@pytest.mark.timeout(300)
 def test_curators_recipes(bench, server, classes):
     """Each in two sessions, one of which is lost now and then."""
-    done = bench.run(java(classes, "Recipes", server.hosts), seconds=240)
+    done = bench.run(java(classes, "Recipes", server.hosts))
     expected = [f"{' '.join(name.split())}: ok" for name in RECIPES.split(",")]
     assert done.stdout.splitlines() == expected, done.stderr
 
@@ -39,17 +38,16 @@ def test_curators_recipes(bench, server, classes):
 # Its session outlives the server's restart. Apache's server may forget a client that comes while it starts: that one tries
 # again after two thirds of the session, which must leave time enough.
 @pytest.mark.own_server(minSessionTimeout=30000, maxSessionTimeout=30000)
-@pytest.mark.timeout(200)
 def test_configuration_centre(bench, server, zk, classes):
     """It hears every change, also those behind the server's loss."""
     zk.create("/username", b"rodert")
     program = bench.spawn(java(classes, "ConfigCenter", server.hosts, "/username"), "centre")
-    wait_for("the first value", lambda: program.log() == "value: rodert\n", seconds=60)
+    wait_for("the first value", lambda: program.log() == "value: rodert\n")
     zk.set("/username", b"javapub")
-    wait_for("it", lambda: program.log().endswith("changed: javapub, version 1\n"), seconds=30)
+    wait_for("it", lambda: program.log().endswith("changed: javapub, version 1\n"))
     server.kill9()
     server.start()
-    wait_for("kazoo is back", lambda: zk.connected, seconds=30)
+    wait_for("kazoo is back", lambda: zk.connected)
     zk.set("/username", b"JavaPub")
-    wait_for("it", lambda: program.log().endswith("changed: JavaPub, version 2\n"), seconds=30)
+    wait_for("it", lambda: program.log().endswith("changed: JavaPub, version 2\n"))
     program.terminate()

@@ -21,14 +21,13 @@ def complaints(bench):
         argv = ["node", Path(__file__).with_name("manifests.js"), *files]
         program.write_text(bench.run(argv, env={"NODE_PATH": str(modules)}).stdout)
         compiler = modules / "typescript/bin/tsc"
-        done = bench.run(["node", compiler, "--noEmit", "--strict", program], seconds=60, check=False)
+        done = bench.run(["node", compiler, "--noEmit", "--strict", program], check=False)
         program.unlink()
         return done.stdout
 
     return compile_
 
 
-@pytest.mark.timeout(240)
 def test_manifests_are_what_the_api_knows(bench, complaints):
     assert len(MANIFESTS) == 2
     assert complaints(MANIFESTS) == ""

@@ -39,7 +39,6 @@ def on_ours(bench):
     }
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize("part", KAZOO)
 def test_kazoo(bench, on_ours, part):
     bench.path("pytest.ini").write_text("[pytest]\n")
@@ -54,7 +53,7 @@ def test_kazoo(bench, on_ours, part):
         ZOOKEEPER_CLUSTER_SIZE="3" if part == "client" else "1",
     )
     argv = [*pytest_quietly, "-k", KAZOO_LEFT_OUT, "--pyargs", *modules]
-    done = bench.run(argv, env=on_ours, seconds=280, check=False)
+    done = bench.run(argv, env=on_ours, check=False)
     assert done.returncode == 0, done.stdout
     summary = done.stdout.splitlines()[-1]
     assert re.match(r"\d+ passed", summary) and "skipped" not in summary, done.stdout
@@ -95,7 +94,6 @@ def go_zookeeper(bench):
     return str(bench.path("go"))
 
 
-@pytest.mark.timeout(300)
 def test_go_zookeeper(bench, on_ours, go_zookeeper):
     cache = REPO / "build" / "interop" / "go"
     on_ours.update(GO111MODULE="off", GOPATH=go_zookeeper, GOCACHE=str(cache))

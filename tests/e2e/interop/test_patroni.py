@@ -5,15 +5,12 @@ import time
 import urllib.request
 from glob import glob
 
-import pytest
-
 from harness.ports import free_port
 from harness.waiting import wait_for
 
 # As a user that may run PostgreSQL.
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
 
-LONG = 90  # s, on a machine that has much else to do
 
 
 class Node:
@@ -84,37 +81,36 @@ class Node:
         self.bench.run(["kill", "-9", postmaster])
 
 
-@pytest.mark.timeout(400)
 def test_failover(bench, new_ensemble):
     ensemble = new_ensemble(maxSessionTimeout=3000).start()
     bench.folder.parent.chmod(0o711)
     hosts = [server.hosts for server in ensemble.servers]
     a, b = Node(bench, "a", hosts), Node(bench, "b", hosts)
     a.start()
-    wait_for("a leads", lambda: a.runs_as("master"), seconds=LONG)
+    wait_for("a leads", lambda: a.runs_as("master"))
     b.start()
     a.sql("create table orders (id int)")
     a.sql("insert into orders select generate_series(1, 1000)")
-    wait_for("b follows", lambda: b.sql("select count(*) from orders") == "1000", seconds=LONG)
+    wait_for("b follows", lambda: b.sql("select count(*) from orders") == "1000")
 
     # ZooKeeper's leader is lost: the database does not notice.
     ensemble.leader().kill9()
     ensemble.leader()
     moment = time.time()
-    wait_for("a has been at ZooKeeper", lambda: a.status()["dcs_last_seen"] > moment, seconds=LONG)
+    wait_for("a has been at ZooKeeper", lambda: a.status()["dcs_last_seen"] > moment)
     assert a.runs_as("master") and a.status()["timeline"] == 1
 
     # What only a has when it is lost, it could not take along to the next timeline.
     caught_up = "state = 'streaming' and replay_lsn = pg_current_wal_lsn()"
     count = f"select count(*) from pg_stat_replication where {caught_up}"
-    wait_for("b has all that a has", lambda: a.sql(count) == "1", seconds=LONG)
+    wait_for("b has all that a has", lambda: a.sql(count) == "1")
 
     # The database's leader is lost: when its session has expired, the other one leads.
     a.lose_power()
-    wait_for("b leads", lambda: b.runs_as("master"), seconds=LONG)
+    wait_for("b leads", lambda: b.runs_as("master"))
     assert b.sql("select count(*) from orders") == "1000"
     b.sql("insert into orders values (1001)")
     a.start()
-    wait_for("a follows", lambda: a.sql("select count(*) from orders") == "1001", seconds=LONG)
+    wait_for("a follows", lambda: a.sql("select count(*) from orders") == "1001")
     a.process.terminate()
     b.process.terminate()

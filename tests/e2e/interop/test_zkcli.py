@@ -6,8 +6,6 @@ import shlex
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import pytest
-
 from harness.apaches_shell import ZKCLI
 from harness.servers import KINDS
 from harness.waiting import wait_for
@@ -41,9 +39,9 @@ def session(server):
     with open(commands, "w", encoding="ascii") as script:
         script.write(with_events)
         script.flush()
-        wait_for("all events are printed", lambda: LAST_EVENT in shell.log(), seconds=120)
+        wait_for("all events are printed", lambda: LAST_EVENT in shell.log())
         script.write(SILENCER + rest)
-    shell.wait(60)
+    shell.wait()
     text = shell.log().replace(str(server.port), "PORT")
     for pattern, form in IN_ONE_FORM:
         text = re.sub(pattern, form, text, flags=re.MULTILINE)
@@ -52,7 +50,6 @@ def session(server):
     return told, [line for line in lines if EVENT.match(line)]
 
 
-@pytest.mark.timeout(200)
 def test_every_command_prints_the_same(bench, new_server):
     bench.expect_log(" WARN +limits quota exceeded")
     servers = [new_server(kind, kind).start() for kind in KINDS]

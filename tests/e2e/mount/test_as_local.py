@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.bench import REPO
+from harness.namespaces import ON_HOST_NETWORK
 from harness.servers import KINDS
 from harness.waiting import wait_for
 
@@ -32,7 +33,7 @@ def stories():
         for kind in KINDS:
             marks = [pytest.mark.xdist_group(story.stem)]
             if kind != "zkserver" or story.parent.name in ("long", "npm"):
-                marks += [pytest.mark.long, pytest.mark.timeout(300)]
+                marks += [pytest.mark.long]
             elif story.parent.name != "basic":
                 marks += [pytest.mark.interop]
             yield pytest.param(kind, story, id=f"{kind}-{story.stem}", marks=marks)
@@ -43,8 +44,8 @@ def install_modules(bench):
     with open(MODULES.parent / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # others tell stories at the same time
         if not all((MODULES / package).exists() for package in PACKAGES.split()):
-            argv = ["npm", "install", "--prefix", MODULES.parent, "--no-audit", "--no-fund"]
-            bench.run(argv + PACKAGES.split(), seconds=250)
+            argv = [*ON_HOST_NETWORK, "npm", "install", "--prefix", MODULES.parent, "--no-audit", "--no-fund"]
+            bench.run(argv + PACKAGES.split())
 
 
 def told(bench, story, here, there):
@@ -54,7 +55,6 @@ def told(bench, story, here, there):
     done = bench.run(
         [TELL, story, here, there],
         cwd=private,
-        seconds=250,
         check=False,
         env={"TMPDIR": str(private), "HOME": str(private), "NODE_PATH": str(MODULES)},
     )

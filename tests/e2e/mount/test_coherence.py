@@ -71,7 +71,7 @@ def test_nothing_is_served_from_before_the_watch_was_lost(server, tap, new_mount
     wait_for("a new session", lambda: mount.session()["state"] == "connected")
     wait_for("the names", lambda: "new" in os.listdir(mount / "d"))
     for number in range(10):
-        wait_for("the value", lambda n=number: mount.read(f"d/n{n}") == b"changed", seconds=2)
+        wait_for("the value", lambda n=number: mount.read(f"d/n{n}") == b"changed")
         assert os.stat(mount / f"d/n{number}").st_size == 7
     assert not (mount / "d" / "n19").exists()
 
@@ -88,7 +88,7 @@ def test_watch_that_nobody_needs_is_not_set_again(server, new_mount, zk):
     zk.delete("/d/f")
     zk.delete("/d")
     wait_for("it has gone", lambda: not (mount / "d").exists())
-    wait_for("no watch is left", lambda: "/d/f" not in watched_paths(server), seconds=5)
+    wait_for("no watch is left", lambda: "/d/f" not in watched_paths(server))
 
 
 def test_absent_names_are_cached_under_the_directory_s_watch(tap, new_mount, zk):
@@ -102,7 +102,7 @@ def test_absent_names_are_cached_under_the_directory_s_watch(tap, new_mount, zk)
         assert not (mount / "d" / "nothing").exists()
     assert tap.asked == []
     zk.create("/d/nothing", b"now it is")
-    wait_for("it is there", lambda: mount.read("d/nothing") == b"now it is", seconds=2)
+    wait_for("it is there", lambda: mount.read("d/nothing") == b"now it is")
 
 
 def save(path, value, flags=os.O_TRUNC):
@@ -131,7 +131,7 @@ def test_changes_of_our_own_are_not_read_back(tap, new_mount, zk):
     assert kinds.count(z.SET_DATA) == 500 and z.EXISTS not in kinds
     assert kinds.count(z.GET_DATA) <= reads_allowed(begin)
     zk.set("/d/f", b"theirs")  # the event of the last change that was not ours
-    wait_for("the event", lambda: watcher.kinds("d/f").count("CLOSE,CLOSE_WRITE") == 501, seconds=5)
+    wait_for("the event", lambda: watcher.kinds("d/f").count("CLOSE,CLOSE_WRITE") == 501)
     assert mount.read("d/f") == b"theirs"
 
     def costs_nothing():
@@ -161,7 +161,7 @@ def test_new_files_are_watched_when_they_are_written(tap, new_mount, zk):
     assert [(a.op, a.path) for a in asked].count((z.GET_CHILDREN2, "/d")) <= allowed
     for number in range(200):
         path = f"d/n{number}"
-        wait_for("the event", lambda p=path: len(watcher.kinds(p)) == 2, seconds=5)
+        wait_for("the event", lambda p=path: len(watcher.kinds(p)) == 2)
         assert mount.read(path) == b"theirs"
 
 

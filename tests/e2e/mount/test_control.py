@@ -120,7 +120,7 @@ def test_copies_with_attributes_complain_of_nothing(bench, mount):
         cp -a mnt/plain mnt/copy
         cp -a kept/plain mnt/again
         cat mnt/plain/d/f mnt/copy/d/f mnt/again/d/f"""
-    done = bench.run(["bash", "-ec", story], cwd=bench.folder, seconds=40)
+    done = bench.run(["bash", "-ec", story], cwd=bench.folder)
     assert (done.stdout, done.stderr) == ("22\n" * 3, "")
 
 
@@ -427,7 +427,7 @@ def test_session_file_tells_of_each_change(tap, new_mount):
         watcher.wait(".zk/session", "MODIFY", count=2)
         seen = len(watcher.of(".zk/session", "MODIFY"))
         tap.mend()
-        wait_for("it is back", lambda: state() == "connected", 20)
+        wait_for("it is back", lambda: state() == "connected")
         wait_for("and told", lambda: len(watcher.of(".zk/session", "MODIFY")) > seen)
 
 

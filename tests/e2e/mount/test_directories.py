@@ -32,7 +32,6 @@ def names(count):
 
 
 @pytest.mark.own_server()
-@pytest.mark.timeout(120)
 def test_a_hundred_thousand_children(bench, server, new_mount, zk, measure):
     """Listed with all attributes while others go on with their files."""
     count = 100_000 if server.kind == "zkserver" else 30_000  # a JVM this small takes its time

@@ -50,8 +50,8 @@ def fails_with(number, call, *args):
     assert error.value.errno == number, os.strerror(error.value.errno)
 
 
-def gone(zk, path, seconds=10):
-    wait_for(f"{path} is gone", lambda: zk.exists(path) is None, seconds)
+def gone(zk, path):
+    wait_for(f"{path} is gone", lambda: zk.exists(path) is None)
 
 
 # ---- as long as the descriptor -------------------------------------------------------------------
@@ -197,7 +197,7 @@ def test_local_watchers_hear_of_it(mount, zk, held):
 def test_unmount_takes_it_along_at_once(bench, mount, zk, held):
     fd = held(mount / ".zk/ephemeral/e")
     assert mount.process.terminate() == 0
-    gone(zk, "/e", seconds=2)
+    gone(zk, "/e")
     fails_with(errno.ENOTCONN, os.write, fd, b"v")
 
 
@@ -221,7 +221,7 @@ def test_lost_host_takes_it_along_and_the_descriptor_says_so(tap, new_mount, zk,
     gone(zk, "/e")
     zk.create("/e", b"taken over")
     tap.mend()
-    wait_for("a new session", lambda: mount.session_id() != before, 20)
+    wait_for("a new session", lambda: mount.session_id() != before)
     for fd in (ephemeral, queued):
         fails_with(errno.ESTALE, os.read, fd, 100)
         fails_with(errno.ESTALE, os.write, fd, b"v")

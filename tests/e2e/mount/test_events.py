@@ -304,7 +304,7 @@ class Announced:
         except OSError as error:
             self.last_read[seen.path] = error
 
-    def wait_for_last_values(self, values, seconds=20):
+    def wait_for_last_values(self, values):
         def missing():
             return {
                 n: (self.last_read.get(n), v)
@@ -315,7 +315,6 @@ class Announced:
         wait_for(
             lambda: f"announced and read last (value, expected): {missing()}",
             lambda: not missing(),
-            seconds,
         )
         assert {n: self.mount.read(n) for n in values} == values
 
@@ -358,7 +357,6 @@ def test_thousand_changes_at_100_a_second(zk, hundred, mount):
 
 
 @pytest.mark.own_server()
-@pytest.mark.timeout(90)
 def test_thousand_changes_with_kill_9_and_restart_of_the_server_in_the_middle(
     server, zk, hundred, mount
 ):
@@ -478,7 +476,6 @@ def count_sessions(server):
 
 
 @pytest.mark.own_server()
-@pytest.mark.timeout(90)
 def test_server_that_is_down_for_longer_than_the_session(server, new_mount, zk, hundred):
     mount = new_mount(options=["session_timeout=1"])
     announced = Announced(mount, "d", 100)

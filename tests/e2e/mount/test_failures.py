@@ -83,7 +83,7 @@ def test_ensemble_without_a_quorum(bench, new_mount):
         assert error.value.errno in (errno.ETIMEDOUT, errno.EHOSTDOWN)
         for server in stopped:
             server.start(wait=False)
-        wait_for("it heals", lambda: mount.write("f", b"back") or True, seconds=20)
+        wait_for("it heals", lambda: mount.write("f", b"back") or True)
         assert mount.read("f") == b"back"
     finally:
         for mount in bench.own_mounts():

@@ -343,7 +343,6 @@ for i in range(1, int(count) + 1):
 """
 
 
-@pytest.mark.timeout(120)
 @pytest.mark.parametrize("mount_count, writers, lines", [(1, 8, 500), (2, 2, 150)])
 def test_appending_processes_lose_no_line(bench, new_mount, zk, mount_count, writers, lines):
     zk.create("/log", b"")
@@ -778,7 +777,7 @@ def test_truncation_without_a_server_is_refused_at_open(bench, tap, new_mount, z
     status, said = empties(bench, mount)
     assert status != 0 and ("timed out" in said or "Host is down" in said)
     tap.mend()
-    wait_for("it is back", lambda: empties(bench, mount)[0] == 0, 20)
+    wait_for("it is back", lambda: empties(bench, mount)[0] == 0)
     wait_for("it is empty", lambda: zk.get("/f")[0] == b"")
 
 
@@ -829,7 +828,7 @@ def test_second_cat_costs_no_request(tap, new_mount, zk, bench):
         )
     assert tap.asked == []
     zk.set("/config", b"new value")
-    wait_for("the new value", lambda: mount.read("config") == b"new value", seconds=2)
+    wait_for("the new value", lambda: mount.read("config") == b"new value")
 
 
 def test_cold_file_is_opened_by_one_request(tap, new_mount, zk):

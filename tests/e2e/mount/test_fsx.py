@@ -35,12 +35,12 @@ def run(seed, zk, *mounts):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.timeout(60 + COUNT)
+@pytest.mark.timeout(600 + 4 * COUNT)
 def test_one_mount(mount, zk, seed):
     run(seed, zk, mount)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.timeout(60 + COUNT)
+@pytest.mark.timeout(600 + 4 * COUNT)
 def test_two_mounts(new_mount, zk, seed):
     run(seed, zk, new_mount("one"), new_mount("two"))

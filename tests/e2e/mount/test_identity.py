@@ -248,7 +248,7 @@ def test_identity_comes_back_with_the_connection_and_with_a_session(tap, new_mou
     wait_for("expiry", lambda: mount.session()["state"] == "offline")
     time.sleep(1.2)
     tap.mend()
-    wait_for("a new session", lambda: mount.session_id() != before, 20)
+    wait_for("a new session", lambda: mount.session_id() != before)
     bob.set("/secret", b"3")
     wait_for("the newest value", lambda: mount.read("secret") == b"3")
     mount.write("secret", b"4")
@@ -299,7 +299,7 @@ def test_scheme_that_the_ensemble_refuses(bench, server, auth_file):
     point.mkdir()
     begin = time.monotonic()
     command = [ZKFS, server.hosts, point, "-o", f"auth_file={auth_file}"]
-    done = bench.run(command, check=False, seconds=40)
+    done = bench.run(command, check=False)
     assert done.returncode == 32 and time.monotonic() - begin < allowed(10)
     assert "refuses this identity" in done.stderr
 

@@ -93,7 +93,7 @@ def operations(mount):
 
 
 @pytest.mark.own_server()
-@pytest.mark.timeout(60 + 2 * ROUNDS)
+@pytest.mark.timeout(600 + 8 * ROUNDS)
 def test_many_operations(bench, server, new_mount, measure):
     mount = new_mount()
     os.listdir(mount.path)
@@ -119,7 +119,6 @@ def test_many_operations(bench, server, new_mount, measure):
     assert grown_kib < 4096
 
 
-@pytest.mark.timeout(120)
 def test_a_hundred_mounts(bench, server, zk, mounts):
     """Ten at a time, each of which does a little."""
     zk.create("/f", b"v")
@@ -128,7 +127,7 @@ def test_a_hundred_mounts(bench, server, zk, mounts):
         for mount in mounts[-10:]:
             mount.process = bench.spawn(mount.command(), f"zkfs-{mount.name}", ours=True)
         for mount in mounts[-10:]:
-            wait_for(f"{mount.name} answers", mount.answers, seconds=30)
+            wait_for(f"{mount.name} answers", mount.answers)
             assert mount.read("f") == b"v"
             mount.write(mount.name, b"1")
         for mount in mounts[-10:]:
@@ -150,7 +149,6 @@ def memcheck(bench):
 
 
 @pytest.mark.interop
-@pytest.mark.timeout(120)
 def test_memcheck(bench, server, zk, mounts, memcheck):
     """All that a round does, changes from elsewhere, a lock that waits, the end of the mount."""
     zk.create("/d", None)
@@ -200,16 +198,16 @@ def test_watches_of_what_is_forgotten_are_removed_at_the_server(server, zk, new_
     assert sum(entry.stat().st_size for entry in os.scandir(mount / "d")) == LOOKED_AT
     assert watches(server) > LOOKED_AT
     forget_everything(mount)
-    wait_for("they are gone", lambda: watches(server) < 20, 30)
+    wait_for("they are gone", lambda: watches(server) < 20)
     # And what is looked at again in the middle of that hears of every change.
     list(os.scandir(mount / "d"))
     forget_everything(mount)
-    wait_for("it has begun", lambda: watches(server) < LOOKED_AT * 0.9, 30, pause=0.001)
+    wait_for("it has begun", lambda: watches(server) < LOOKED_AT * 0.9, pause=0.001)
     names = [f"d/f{number}" for number in range(0, LOOKED_AT, 20)]
     assert all(mount.read(name) == b"x" for name in names)
     changed = [zk.set_async(f"/{name}", b"new") for name in names]
     assert all(one.get(20) for one in changed)
-    wait_for("news", lambda: all(mount.read(name) == b"new" for name in names), 20)
+    wait_for("news", lambda: all(mount.read(name) == b"new" for name in names))
 
 
 @pytest.mark.own_server()
@@ -227,7 +225,7 @@ def test_walk_through_a_large_tree_leaves_few_watches(server, zk, new_mount):
     found = subprocess.run(command, capture_output=True, check=True)
     assert len(found.stdout.splitlines()) == folders * 1000
     assert metric(mount, 'zkfs_zookeeper_requests_total{op="exists"}') > folders * 1000
-    wait_for("most are gone", lambda: watches(server) < most, 40)
+    wait_for("most are gone", lambda: watches(server) < most)
     zk.set("/3/f3", b"new")
     watcher.wait("3/f3", "CLOSE_WRITE")
     assert mount.read("3/f3") == b"new"

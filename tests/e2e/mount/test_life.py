@@ -227,7 +227,7 @@ def test_lines_of_fstab_are_mounted_once_and_remounted(bench, server, zk):
         umount mnt private
         change remount,rw
         true"""
-    told = bench.run(["unshare", "-m", "bash", "-c", story], seconds=40).stdout.splitlines()
+    told = bench.run(["unshare", "-m", "bash", "-c", story]).stdout.splitlines()
     assert told == [
         "2",
         "remount,rw 0: remount,rw",
@@ -262,7 +262,7 @@ def test_ensemble_that_is_not_there(bench):
     point = bench.path("mnt")
     point.mkdir()
     begin = time.monotonic()
-    done = bench.run([ZKFS, "127.0.0.1:1", point, "-o", "mount_timeout=2"], check=False, seconds=20)
+    done = bench.run([ZKFS, "127.0.0.1:1", point, "-o", "mount_timeout=2"], check=False)
     assert done.returncode != 0 and time.monotonic() - begin < allowed(15)
     assert "127.0.0.1:1" in done.stderr
     assert not is_mounted(point)
@@ -352,7 +352,6 @@ def paste_what_it_prints(bench, told, checkout):
     assert b"<html" in urllib.request.urlopen(page, timeout=20).read()
 
 
-@pytest.mark.timeout(180)
 def test_make_run_and_make_stop(bench):
     """In a copy of the checkout: the six lines that it prints work, and stop leaves nothing."""
     copy = bench.path("checkout")
@@ -366,7 +365,7 @@ def test_make_run_and_make_stop(bench):
     env = {"XDG_STATE_HOME": str(bench.path("state"))}
     point = copy / "mnt"
     try:
-        told = bench.run(["make", "run"], cwd=copy, env=env, seconds=120).stdout
+        told = bench.run(["make", "run"], cwd=copy, env=env).stdout
         assert is_mounted(point), told
         assert str(point) in told
         paste_what_it_prints(bench, told, copy)
@@ -384,20 +383,19 @@ def test_make_run_and_make_stop(bench):
 def test_make_install(bench):
     """What a package would contain."""
     root = bench.path("root")
-    bench.run(["make", "-C", REPO, "install", f"DESTDIR={root}", "PREFIX=/usr"], seconds=120)
+    bench.run(["make", "-C", REPO, "install", f"DESTDIR={root}", "PREFIX=/usr"])
     for program in ("zkfs", "zkserver"):
         assert os.access(root / "usr/bin" / program, os.X_OK)
     assert list((root / "usr/share/man").rglob("zkfs.8"))
     bench.run([root / "usr/bin/zkfs", "--version"])
 
 
-@pytest.mark.timeout(180)
 def test_make_run_on_an_existing_ensemble(bench, server, zk):
     zk.create("/f", b"v")
     point = bench.path("elsewhere")
     call = ["make", "-C", REPO, f"ZK={server.hosts}", f"MNT={point}"]
     try:
-        bench.run(call + ["run"], seconds=120)
+        bench.run(call + ["run"])
         assert (point / "f").read_bytes() == b"v"
     finally:
         bench.run(call + ["stop"])

@@ -137,8 +137,8 @@ def test_addresses_that_swallow_packets(bench, new_network, new_names, start_mou
             alive = network[names_of_hosts[0]]
             mute = [s.host.name for s in servers.servers if s.host is not alive]
             network.drop(way for name in mute for way in [("c", name), (name, "c")])
-            wait_for("another server", lambda h=here: h not in mount.session()["server"], 20)
-            wait_for("it is connected", lambda: is_connected(mount), 20)
+            wait_for("another server", lambda h=here: h not in mount.session()["server"])
+            wait_for("it is connected", lambda: is_connected(mount))
             assert mount.session_id() == number
             mount.write("f", b"2")
             network.join()
@@ -162,7 +162,7 @@ def test_server_that_accepts_and_falls_silent(bench, new_network, new_names, sta
         stopped = next(s for s in servers.servers if s.hosts == here)
         stopped.process.signal(signal.SIGSTOP)
         try:
-            wait_for("another server", lambda: mount.session()["server"] not in ("-", here), 20)
+            wait_for("another server", lambda: mount.session()["server"] not in ("-", here))
             assert mount.session_id() == number
         finally:
             stopped.process.signal(signal.SIGCONT)
@@ -172,7 +172,6 @@ def test_server_that_accepts_and_falls_silent(bench, new_network, new_names, sta
         servers.close()
 
 
-@pytest.mark.timeout(90)
 def test_new_addresses_are_used_at_the_next_connect(bench, new_names, start_mount):
     """As of a Kubernetes service: one name, and other servers behind it by now."""
     names = new_names()
@@ -293,7 +292,6 @@ def test_connection_that_is_reset_behind_an_event(tap, new_mount, zk):
     assert mount.session_id() == number
 
 
-@pytest.mark.timeout(90)
 def test_server_with_a_quorum_is_found_under_readers(bench, new_network, new_names, start_mount):
     """Readers of a read-only server get what they ask for while the mount moves, and no probe of a server
     that is away leaves a descriptor."""
@@ -308,7 +306,7 @@ def test_server_with_a_quorum_is_found_under_readers(bench, new_network, new_nam
         others = [s.host.name for s in servers.servers if s is not alone]
         mount = start_mount(servers.hosts, new_names(network["c"]), ["ro_ok", "session_timeout=8"])
         network.split([alone.host.name, "c"], others)
-        wait_for("it reads only", lambda: mount.session()["state"] == "read-only", 20)
+        wait_for("it reads only", lambda: mount.session()["state"] == "read-only")
         descriptors = Path(f"/proc/{mount.process.pid}/fd")
         before = len(list(descriptors.iterdir()))
         over = threading.Event()
@@ -324,7 +322,7 @@ def test_server_with_a_quorum_is_found_under_readers(bench, new_network, new_nam
                 assert holds_for(3, lambda: mount.session()["state"] == "read-only")
                 wait_for("no probe", lambda: len(list(descriptors.iterdir())) <= before)
                 network.split([alone.host.name], others)
-                wait_for("it writes", lambda: is_connected(mount), 30)
+                wait_for("it writes", lambda: is_connected(mount))
                 assert mount.session()["server"] != alone.hosts
             finally:
                 over.set()
@@ -349,7 +347,7 @@ def stopped_until_its_session_ends(mount, zk):
     mount.process.signal(signal.SIGSTOP)
     wait_for("all its threads stand still", mount.process.stands_still)
     try:
-        wait_for("its session has ended", lambda: zk.exists("/of-session") is None, 20)
+        wait_for("its session has ended", lambda: zk.exists("/of-session") is None)
         yield
     finally:
         mount.process.signal(signal.SIGCONT)

@@ -14,8 +14,6 @@ import pytest
 from harness.bench import BIN
 from harness.waiting import wait_for
 
-pytestmark = pytest.mark.timeout(180)
-
 ALLOCATIONS_MAX = 2000
 LARGE = 100_000
 

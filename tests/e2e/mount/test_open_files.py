@@ -146,12 +146,12 @@ def test_lines_of_a_log_are_there_while_it_is_open(new_mount, zk, is_new):
     before = b"" if is_new else b"zero\n"
     file = os.open(here / "log", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
     os.write(file, b"one\ntwo\nth")
-    wait_for("two lines are there", lambda: there.read("log") == before + b"one\ntwo\n", seconds=5)
+    wait_for("two lines are there", lambda: there.read("log") == before + b"one\ntwo\n")
     with open(there / "log", "ab") as other:
         other.write(b"other\n")
     os.write(file, b"ree\nfour")
     whole = before + b"one\ntwo\nother\nthree\n"
-    wait_for("the third one", lambda: there.read("log") == whole, seconds=5)
+    wait_for("the third one", lambda: there.read("log") == whole)
     os.close(file)
     assert zk.get("/log")[0] == whole + b"four"
 
@@ -190,7 +190,7 @@ def test_a_log_that_was_full_goes_on_when_it_is_emptied(new_mount, zk):
     os.truncate(there / "log", 0)
     wait_for("it is empty", lambda: os.stat(here / "log").st_size == 0)
     os.write(file, b"one\n")
-    wait_for("the next line", lambda: there.read("log") == b"one\n", seconds=5)
+    wait_for("the next line", lambda: there.read("log") == b"one\n")
     os.close(file)
     assert zk.get("/log")[0] == b"one\n"
 

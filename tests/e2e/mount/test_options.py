@@ -158,11 +158,10 @@ def test_offline(tap, offline_mount, zk):
     fails_with(errno.EHOSTDOWN, os.open, mount / ".zk/ephemeral/e", os.O_CREAT | os.O_RDWR)
     assert mount.session()["state"] == "offline" and mount.read(".zk/stats")
     tap.mend()
-    wait_for("it is back", lambda: mount.write("f", b"w") or True, 20)
+    wait_for("it is back", lambda: mount.write("f", b"w") or True)
     assert zk.get("/f")[0] == b"w" and mount.read("f") == b"w" and mount.read("g") == b"v"
 
 
-@pytest.mark.timeout(90)
 def test_read_only_server(bench):
     """ro_ok: one of three servers is left, Apache's; ours in test_read_only."""
     ensemble = Ensemble(bench, ["apache"] * 3, localSessionsEnabled="true")
@@ -182,7 +181,7 @@ def test_read_only_server(bench):
     for server in others:
         server.close_clients()
         server.kill9()
-    wait_for("it serves reads", lambda: ensemble.mode(last) == "read-only", 30)
+    wait_for("it serves reads", lambda: ensemble.mode(last) == "read-only")
     mount = Mount(bench, last.hosts, options=["ro_ok"]).start()
     try:
         assert mount.session()["state"] == "read-only"
@@ -191,7 +190,7 @@ def test_read_only_server(bench):
         fails_with(errno.EROFS, os.mkdir, mount / "d")
         for server in others:
             server.start(wait=False)
-        wait_for("writes work again", lambda: mount.write("f", b"w") or True, 30)
+        wait_for("writes work again", lambda: mount.write("f", b"w") or True)
     finally:
         mount.close()
         ensemble.close()

@@ -15,7 +15,7 @@ from harness.bench import BROKEN_LINE
 from harness.waiting import wait_for
 from .test_files import fails_with
 
-pytestmark = [pytest.mark.own_server(), pytest.mark.timeout(90)]
+pytestmark = pytest.mark.own_server()
 WENT_BACK = r"ERROR zkc the ensemble went back"
 
 
@@ -52,7 +52,7 @@ def paused(mount):
 
 
 def shows(mount, name, value):
-    wait_for(f"{name} is {value}", lambda: mount.read(name) == value, 30)
+    wait_for(f"{name} is {value}", lambda: mount.read(name) == value)
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def test_older_copy(bench, server, mount, zk, who_is_ahead):
             for _ in range(60):
                 zk.set("/same", b"old")
             if who_is_ahead != "server":
-                wait_for("the session ends", lambda: zk.exists("/of-session") is None, 20)
+                wait_for("the session ends", lambda: zk.exists("/of-session") is None)
             server.close_clients()
     shows(mount, "changed", b"old")
     watcher.wait("changed", "MODIFY")

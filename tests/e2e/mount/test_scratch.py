@@ -248,7 +248,7 @@ def test_file_renamed_away_and_changed_elsewhere_is_shown_again(config, zk):
         zk.set("/etc/app.conf", b"by another")
         assert not (config.folder / "app.conf").exists()
         editor.communicate(b"\n")
-    wait_for("it is back", lambda: (config.folder / "app.conf").exists(), 15)
+    wait_for("it is back", lambda: (config.folder / "app.conf").exists())
     assert (config.folder / "app.conf").read_bytes() == b"by another"
     assert (config.folder / "app.conf~").read_bytes() == OLD
     wait_for("the copy is stored", lambda: zk.get("/etc/app.conf~")[0] == OLD)
@@ -348,7 +348,7 @@ def test_file_that_is_changed_while_it_is_replaced(config, replacer, zk):
     """The change came after the deletion, as a new file of the name."""
     zk.set("/etc/app.conf", b"by another")
     replacer.communicate(b"pass\n")
-    wait_for("it is shown", lambda: (config.folder / "app.conf").exists(), 15)
+    wait_for("it is shown", lambda: (config.folder / "app.conf").exists())
     assert (config.folder / "app.conf").read_bytes() == b"by another"
 
 
@@ -357,7 +357,7 @@ def test_file_that_is_made_anew_elsewhere_while_it_is_replaced(config, replacer,
     zk.delete("/etc/app.conf")
     zk.create("/etc/app.conf", b"by another")
     replacer.communicate(b"pass\n")
-    wait_for("it is shown", lambda: (config.folder / "app.conf").exists(), 15)
+    wait_for("it is shown", lambda: (config.folder / "app.conf").exists())
     assert zk.get("/etc/app.conf")[0] == b"by another"
 
 

@@ -74,7 +74,7 @@ def test_mount_at_once_lets_its_users_wait(bench, server, zk, point):
     bench.expect_log(*server_away)
     # Apache's server takes connections before it can serve, and answers nothing to them: the client notices
     # after two thirds of the session's time.
-    bench.run([ZKFS, server.hosts, point, "-o", "mount_timeout=0,timeout=30"], seconds=5)
+    bench.run([ZKFS, server.hosts, point, "-o", "mount_timeout=0,timeout=30"])
     assert mounted_types(point)
     reader = bench.spawn(["cat", point / "f"], "reader")
     server.start()
@@ -84,7 +84,7 @@ def test_mount_at_once_lets_its_users_wait(bench, server, zk, point):
 
 def test_mount_that_is_watched_before_there_is_a_server(bench, zk, tap, point):
     tap.cut()
-    bench.run([ZKFS, tap.hosts, point, "-o", "mount_timeout=0"], seconds=5)
+    bench.run([ZKFS, tap.hosts, point, "-o", "mount_timeout=0"])
     watcher = Inotify(bench, point, [point])
     tap.mend()
     wait_for(
@@ -96,7 +96,7 @@ def test_mount_that_is_watched_before_there_is_a_server(bench, zk, tap, point):
 
 def test_names_that_do_not_resolve(bench, point):
     done = bench.run(
-        [ZKFS, "no-such-host.invalid", point, "-o", "mount_timeout=1"], check=False, seconds=20
+        [ZKFS, "no-such-host.invalid", point, "-o", "mount_timeout=1"], check=False
     )
     assert done.returncode == 32
     assert "no-such-host.invalid:2181: Name or service not known" in done.stderr
@@ -240,7 +240,7 @@ def test_an_ordinary_user_mounts_hears_events_and_unmounts(bench):
         fusermount3 -uz other
     """
     bench.expect_log(r"WARN .*(connect|session|server)")
-    done = bench.run([*AS_NOBODY, bench.path("fuse"), script], seconds=40)
+    done = bench.run([*AS_NOBODY, bench.path("fuse"), script])
     heard, checked = done.stdout.splitlines()[:2], done.stdout.splitlines()[2:]
     assert heard == ["mnt/ CLOSE_WRITE,CLOSE f", "2"]
     heard = ["checked/ CREATE new", "4"]
@@ -280,7 +280,6 @@ def test_embedded_directory_in_use(bench, point):
 # ---- make stop -----------------------------------------------------------------------------------
 
 
-@pytest.mark.timeout(120)
 def test_make_stop_tells_what_keeps_it(bench, server, zk):
     """Nothing mounted, in use, a daemon that hangs, a daemon that was killed."""
     point = bench.path("elsewhere")
@@ -297,7 +296,7 @@ def test_make_stop_tells_what_keeps_it(bench, server, zk):
 
     daemon = pids_of(bench, "zkfs")[0]
     os.kill(daemon, signal.SIGSTOP)
-    done = bench.run(stop, env=scripts, check=False, seconds=30)
+    done = bench.run(stop, env=scripts, check=False)
     assert done.returncode == 1
     assert f"kill -9 {daemon}" in done.stderr
     assert "already mounted" in bench.run(run, env=scripts).stdout

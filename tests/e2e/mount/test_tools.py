@@ -62,12 +62,10 @@ def test_copy_of_a_tree_there_and_back(bench, mount, zk):
     assert set(zk.get_children("/")) == {"zookeeper"}
 
 
-@pytest.mark.timeout(120)
 def test_reader_during_10000_remote_overwrites(mount, zk):
     overwrite_and_read(mount, zk, 10_000, lambda number: zk.set_async("/f", value_of(number)).get)
 
 
-@pytest.mark.timeout(120)
 def test_reader_during_3000_local_overwrites(mount, zk):
     def write(number):
         mount.write("f", value_of(number))
@@ -113,7 +111,6 @@ def overwrite_and_read(mount, zk, count, write):
     assert reads[0] > 100, f"only {reads[0]} reads"
 
 
-@pytest.mark.timeout(120)
 def test_10000_children(bench, server, mount, measure):
     create_children(server, "/big", 10_000)
     assert (

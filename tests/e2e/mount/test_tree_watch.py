@@ -22,7 +22,7 @@ def large(zk):
 
 
 def has_few(server):
-    wait_for(lambda: f"few watches are left: {watches(server)}", lambda: 0 < watches(server) < FEW, 20)
+    wait_for(lambda: f"few watches are left: {watches(server)}", lambda: 0 < watches(server) < FEW)
 
 
 def hears_of_changes(zk, watcher, name):
@@ -277,7 +277,7 @@ def test_the_watch_goes_with_the_directory(server, new_mount):
     assert mount.read("top/d/f7") == b"old"
     has_few(server)
     forget_everything(mount)
-    wait_for("it is gone", lambda: watches(server) <= base, 30)
+    wait_for("it is gone", lambda: watches(server) <= base)
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])

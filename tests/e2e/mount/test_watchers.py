@@ -478,7 +478,7 @@ def test_flood_of_changes_loses_no_last_state_and_blocks_nobody(server, new_moun
         assert mount.read("hot") == b"hot"
         longest = max(longest, time.monotonic() - started)
     values = {f"d/n{n % 50}": b"%d" % n for n in range(19_950, 20_000)}
-    wait_for("the last states", lambda: all(last.get(n) == v for n, v in values.items()), 20)
+    wait_for("the last states", lambda: all(last.get(n) == v for n, v in values.items()))
     assert sorted(os.listdir(mount / "d")) == sorted(f"n{n}" for n in range(50))
     assert longest < allowed(2)
     assert resident_kib(mount.process.pid) - before < 64 * 1024

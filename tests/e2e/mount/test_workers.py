@@ -51,7 +51,7 @@ def test_others_are_served_while_one_waits_for_a_process(bench, new_mount):
     with subprocess.Popen(["sh", "-c", story, "sh", pipe, mount / "d/.f.swp"]) as maker:
         try:
             wait_for("the daemon waits", lambda: is_opening_a_pipe(mount))
-            assert bench.run(["cat", mount / "f"], seconds=20).stdout == "value"
+            assert bench.run(["cat", mount / "f"]).stdout == "value"
             assert maker.poll() is None
         finally:
             bench.run(["umount", "-l", f"/proc/{maker.pid}/status"], check=False)

@@ -128,8 +128,7 @@ def test_client_configuration_of_zkcli_sh(bench, zkcli, authority, pkcs12, close
     assert zkcli("-client-configuration", str(path), "create", "/ours", "1")[0] == OK
     jars = f"{APACHE_CLASSPATH}:/usr/share/java/commons-cli.jar"
     java = bench.run(["java", *QUICK_JVM, "-cp", jars, "org.apache.zookeeper.ZooKeeperMain",
-                      "-server", closed_server.secure_hosts, "-client-configuration", path, "get", "/ours"],
-                     seconds=60)
+                      "-server", closed_server.secure_hosts, "-client-configuration", path, "get", "/ours"])
     assert "\n1\n" in java.stdout
     elsewhere = closed_server.secure_hosts.replace("localhost", "127.0.0.2")
     assert zkcli("-client-configuration", str(path), "ls", "/", hosts=elsewhere)[0] == NO_SERVER

@@ -184,7 +184,7 @@ def test_new_password_and_an_ensemble_that_went_back(bench, new_server, jaas, lo
     jaas.write_text(section("Server", DIGEST, user_bob="new-secret"))
     login_of("bob", "new-secret")
     server.start()
-    wait_for("it is empty", lambda: os.listdir(mount.path) == ["zookeeper"], 10)
+    wait_for("it is empty", lambda: os.listdir(mount.path) == ["zookeeper"])
     mount.close()
 
 
@@ -292,14 +292,14 @@ def test_outage_and_change_of_leader(bench, secure_ensemble, authority, login_of
     works("first")
     leader = secure_ensemble.leader()
     leader.stop()
-    assert secure_ensemble.leader(30) is not leader
+    assert secure_ensemble.leader() is not leader
     works("second")
     for server in secure_ensemble.running():
         server.stop()
     wait_for("the outage", lambda: one.session()["state"] != "connected")
     secure_ensemble.start()
     for mount in mounts:
-        wait_for("the line", lambda: mount.session()["state"] == "connected", 30)
+        wait_for("the line", lambda: mount.session()["state"] == "connected")
     works("third")
     for mount in mounts:
         mount.close()

@@ -99,7 +99,7 @@ def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     closed_server.data.mkdir()
     closed_server.start()
     closed_server.client().create("/f", b"of another history")
-    wait_for("what there is now", lambda: closed_mount.read("f") == b"of another history", 30)
+    wait_for("what there is now", lambda: closed_mount.read("f") == b"of another history")
 
 
 def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount, closed_server, authority):

@@ -30,7 +30,6 @@ def is_logged_in(server):
     return "Successfully completed the authentication using SASL" in server.process.log()
 
 
-@pytest.mark.timeout(120)
 @pytest.mark.parametrize("kinds", [
     ["zkserver"] * 3, ["apache", "zkserver", "zkserver"], ["zkserver", "apache", "apache"],
     ["apache", "apache", "zkserver"],
@@ -51,7 +50,6 @@ def test_an_ensemble(bench, new_ensemble, kinds):
         assert server.kind == "zkserver" or is_logged_in(server)
 
 
-@pytest.mark.timeout(120)
 def test_who_does_not_know_the_password_stays_outside(bench, new_ensemble):
     """Neither his votes count, nor does he get the tree."""
     bench.expect_log("sasl a server has failed to log in", "sasl cannot log in at another server",
@@ -82,7 +80,6 @@ def test_who_does_not_know_the_password_stays_outside(bench, new_ensemble):
     assert "/x" in ensemble.assert_equal_trees()
 
 
-@pytest.mark.timeout(240)
 @pytest.mark.parametrize("kinds", [["zkserver"] * 3, ["zkserver", "apache", "zkserver"]], ids="-".join)
 def test_it_is_turned_on_without_an_outage(bench, new_ensemble, kinds):
     """One switch in each round, and off again in the other direction."""
@@ -116,7 +113,6 @@ def configure_kerberos(bench, realm, ensemble):
         server.environment = {**realm.environment}
 
 
-@pytest.mark.timeout(120)
 @pytest.mark.parametrize("kinds", [["zkserver"] * 3, ["apache", "zkserver", "apache"]], ids="-".join)
 def test_by_kerberos(bench, new_ensemble, realm, kinds):
     ensemble = new_ensemble(kinds, hosts=[Host("localhost", ())] * 3)
@@ -126,7 +122,6 @@ def test_by_kerberos(bench, new_ensemble, realm, kinds):
     assert "/x" in ensemble.assert_equal_trees()
 
 
-@pytest.mark.timeout(120)
 def test_members_find_one_another_once_the_kdc_is_back(bench, new_ensemble, realm):
     bench.expect_log("sasl cannot log in at another server: no Kerberos ticket", "net election connection")
     ensemble = new_ensemble(hosts=[Host("localhost", ())] * 3)

@@ -55,7 +55,7 @@ def ask_by_java(authority, bench, port, command):
     jars = f"{APACHE_CLASSPATH}:/usr/share/java/commons-cli.jar"
     main = "org.apache.zookeeper.ZooKeeperMain"
     server = ["-server", f"localhost:{port}"]
-    return bench.run(["java", *jvm, "-cp", jars, main, *server, *command.split()], seconds=50).stdout
+    return bench.run(["java", *jvm, "-cp", jars, main, *server, *command.split()]).stdout
 
 
 def test_clients(authority, new_server, bench):

@@ -43,7 +43,7 @@ class Commands:
     def __call__(self, word):
         """(exit status, words on standard output)"""
         done = self.bench.run(
-            self.program + [word, self.config], env=self.env, check=False, seconds=30
+            self.program + [word, self.config], env=self.env, check=False
         )
         words = done.stdout.replace(str(self.data), "DATA").replace(str(self.config), "CONFIG")
         words = re.sub(r"\b\d+\b", "N", words)
@@ -167,7 +167,7 @@ def test_four_letter_words_have_apaches_shape(both):
             answers[:] = (shape(server.four_letter(word)) for server in both)
             return answers[0] == answers[1]
 
-        wait_for(lambda w=word, a=answers: f"{w} is answered alike: {a}", are_alike, seconds=5)
+        wait_for(lambda w=word, a=answers: f"{w} is answered alike: {a}", are_alike)
     assert "263" == both[0].four_letter("gtmk") == both[1].four_letter("gtmk")
 
 
@@ -182,7 +182,7 @@ def test_dump(both):
         connections = re.sub(r"(?m)^\d+ expire at .*\n", "", connections)
         return shape(re.sub(r"Sets \(\d+\)/", "Sets ", sessions + connections))
 
-    wait_for("both tell the same", lambda: facts(both[0]) == facts(both[1]), seconds=5)
+    wait_for("both tell the same", lambda: facts(both[0]) == facts(both[1]))
 
 
 def test_hash_has_the_digest_of_every_128th_txn(both):

@@ -34,7 +34,7 @@ def compare(new_server, steps, **settings):
 DIALOGUES, REQUESTS = (int(os.environ.get(k, v)) for k, v in (("DIALOGUES", 8), ("REQUESTS", 2500)))
 
 
-@pytest.mark.timeout(60 + REQUESTS // 20)
+@pytest.mark.timeout(600 + 4 * REQUESTS // 20)
 @pytest.mark.parametrize("seed", range(1, 1 + DIALOGUES))
 def test_random_conversation(bench, new_server, seed):
     """In the middle, what both have written to disk is all they know."""

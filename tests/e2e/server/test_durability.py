@@ -20,7 +20,6 @@ from harness.waiting import allowed, holds_for, wait_for
 DATADIR = Path(__file__).resolve().parents[2] / "data" / "datadir-standalone"
 
 
-@pytest.mark.timeout(240)
 @pytest.mark.own_server()
 def test_kill_9_under_load_again_and_again(server):
     rng = random.Random(7)
@@ -28,7 +27,7 @@ def test_kill_9_under_load_again_and_again(server):
     for round_number in range(rounds):
         writers = [Writer(server, f"r{round_number}-{i}").start() for i in range(4)]
         enough = rng.randint(50, 1500)
-        wait_for("some writes", lambda: sum(w.acknowledged() for w in writers) > enough, seconds=30)
+        wait_for("some writes", lambda: sum(w.acknowledged() for w in writers) > enough)
         server.kill9()
         for writer in writers:
             writer.join()
@@ -311,7 +310,7 @@ def test_logs_without_a_snapshot_are_not_trusted(server, bench):
 @pytest.mark.own_server(snapCount=200)
 def test_snapshots_are_taken_while_writes_go_on(server):
     writer = Writer(server, "w").start()
-    wait_for("many writes", lambda: writer.acknowledged() > 3000, seconds=40)
+    wait_for("many writes", lambda: writer.acknowledged() > 3000)
     wait_for("a snapshot", lambda: newest(server, "snapshot").name != "snapshot.0")
     server.kill9()
     writer.join()
@@ -331,7 +330,7 @@ def test_old_files_are_purged_by_default(new_server):
             (server.data / "version-2").glob("snapshot.*"), key=lambda f: int(f.suffix[1:], 16)
         )
 
-    wait_for("many writes", lambda: writer.acknowledged() > 4000, seconds=40)
+    wait_for("many writes", lambda: writer.acknowledged() > 4000)
     wait_for(lambda: f"{snapshots()}", lambda: 2 <= len(snapshots()) <= 4)
     server.kill9()
     writer.join()

@@ -176,7 +176,7 @@ def test_stop_tells_who_may_not(bench, ours):
 
 def test_server_in_the_background_keeps_no_descriptor_of_the_caller(bench, ours):
     """The shell's descriptor 3 is the pipe that run() reads to its end."""
-    bench.run(f"{ZKSERVER} start {ours.config} 3>&1", shell=True, seconds=10)
+    bench.run(f"{ZKSERVER} start {ours.config} 3>&1", shell=True)
     bench.run([ZKSERVER, "stop", ours.config])
 
 

@@ -16,8 +16,6 @@ from harness.bench import REPO, ZKSERVER, Bench
 from harness.servers import APACHE_CLASSPATH, QUICK_JVM, Server
 
 # The first test waits for a JVM that compiles and runs all of Apache's tools.
-pytestmark = pytest.mark.timeout(120)
-
 APACHE = REPO / "tests/data/apache"
 STANDALONE = APACHE / "standalone/version-2"
 LOG, SNAPSHOT, EMPTY = STANDALONE / "log.1", STANDALONE / "snapshot.36", STANDALONE / "snapshot.0"

@@ -14,9 +14,9 @@ EQUAL, DIFFERENT, TROUBLE = 0, 1, 2
 SECRET_ACL = [(31, "digest", "super:lK75jTNcA+U9vtVEw5vB51mj/w4=")]
 
 
-def verify(bench, one, other, *options, seconds=30):
+def verify(bench, one, other, *options):
     argv = [ZKSERVER, "verify", *options, one.hosts, other.hosts]
-    return bench.run(argv, check=False, seconds=seconds)
+    return bench.run(argv, check=False)
 
 
 def fill(conn):
@@ -124,7 +124,6 @@ def test_what_may_not_be_read_is_not_called_equal(bench, twins):
     assert run.stdout.endswith("equal: 114 znodes\n")
 
 
-@pytest.mark.timeout(120)
 def test_while_the_trees_change(bench, new_ensemble):
     """Members of one ensemble are never called different, however busy it is."""
     bench.expect_log(r" WARN +zab ")

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The pytest plugin for --suite. It refuses tests that no suite would run."""
+import re
+
+import pytest
+
+from .suites import MARKED_DIRECTORIES, NEED_A_REASON, SUITES, suites_of
+
+
+def pytest_addoption(parser):
+    parser.addoption("--suite", choices=SUITES, help="run only this suite (harness/suites.py)")
+
+
+def pytest_ignore_collect(collection_path, config):
+    """interop/ imports modules that only its own suite installs."""
+    if collection_path.name == "interop" and config.getoption("--suite") != "interop":
+        return True
+    return None
+
+
+def has_apache(value):
+    """Whether a test parameter is the server kind "apache", or a sequence that contains it."""
+    if isinstance(value, (list, tuple)):
+        return any(map(has_apache, value))
+    return isinstance(value, str) and value == "apache"
+
+
+def pytest_itemcollected(item):
+    if item.path.parent.name in MARKED_DIRECTORIES:
+        item.add_marker(item.path.parent.name)
+    if hasattr(item, "callspec") and has_apache(list(item.callspec.params.values())):
+        item.add_marker("apache")
+
+
+def suites_with(item):
+    return suites_of(mark.name for mark in item.iter_markers())
+
+
+def marker_errors(item):
+    for mark in item.iter_markers():
+        if mark.name in NEED_A_REASON and not any(mark.args):
+            yield f"the marker {mark.name} needs a reason"
+        if mark.name in ("skip", "skipif", "xfail"):
+            yield f"the marker {mark.name} is not allowed"
+    if not suites_with(item):
+        yield "no suite runs a test with these markers"
+
+
+def pytest_collection_modifyitems(config, items):
+    """A test with marker errors stays in every suite, and fails there."""
+    if suite := config.getoption("--suite"):
+        others = {i for i in items if suite not in suites_with(i) and not any(marker_errors(i))}
+        config.hook.pytest_deselected(items=list(others))
+        items[:] = [item for item in items if item not in others]
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    for error in marker_errors(item):
+        pytest.fail(error, pytrace=False)
+
+
+def pytest_sessionstart(session):
+    for file in session.config.rootpath.rglob("*.py"):
+        if not file.name.startswith("test_") and re.search(r"^def test_", file.read_text(), re.M):
+            raise pytest.UsageError(f"{file} has tests that never run: name it test_*.py")

@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Test selection: a suite is a predicate over markers. pytest.ini describes the markers, and
+tests/run-all assigns each suite to a tier."""
+from typing import Callable, Dict, Iterable, List, Set
+
+# Tests in these directories have the marker of the same name.
+MARKED_DIRECTORIES = ("interop", "upgrade")
+# These take a test out of a check, so they must say why.
+NEED_A_REASON = ("long", "no_sanitizer", "no_tsan")
+
+RELEASE_ONLY = {"interop", "upgrade", "long"}
+
+
+def is_own(marks: Set[str]) -> bool:
+    """Whether CI runs the test, with no server but zkserver."""
+    return not marks & (RELEASE_ONLY | {"apache"})
+
+
+def is_quick(marks: Set[str]) -> bool:
+    return is_own(marks) and not marks & {"slow", "programs"}
+
+
+def is_apache(marks: Set[str]) -> bool:
+    return "apache" in marks and not marks & RELEASE_ONLY
+
+
+SUITES: Dict[str, Callable[[Set[str]], bool]] = {
+    "quick": is_quick,
+    "asan": lambda m: is_own(m) and "no_sanitizer" not in m,
+    "tsan": lambda m: is_own(m) and "threads" in m and not m & {"no_sanitizer", "no_tsan"},
+    "apache-ci": lambda m: is_apache(m) and "apache_ci" in m and "no_sanitizer" not in m,
+    "apache": is_apache,
+    "apache-versions": lambda m: "apache_versions" in m and not m & RELEASE_ONLY,
+    "tree-watch": lambda m: is_own(m) and "watches" in m,
+    "interop": lambda m: "interop" in m,
+    "upgrade": lambda m: "upgrade" in m,
+    "long": lambda m: "long" in m,
+}
+
+
+def suites_of(marks: Iterable[str]) -> List[str]:
+    names = set(marks)
+    return [suite for suite, selects in SUITES.items() if selects(names)]
