@@ -251,6 +251,7 @@ $(B)/fuzz/%: $(B)/obj/tests/fuzz/%.o $(FUZZ_MAIN) $(TESTLIB_O) $(ALL_A)
 .PHONY: fuzz-replay fuzz
 fuzz-replay: $(FUZZERS) ## replay the fuzzers' corpora in this VARIANT
 	$(Q)set -e; for f in $(FUZZERS); do $$f tests/fuzz/corpus/$${f##*/fuzz_}/*; done
+	@echo "corpora: $(words $(FUZZERS)) passed, 0 failed"
 
 FUZZ         ?= $(FUZZERS:$(B)/fuzz/fuzz_%=%)
 FUZZ_SECONDS ?= 60
@@ -276,10 +277,12 @@ $(B)/bin/sim: $(SIM_O) $(TESTLIB_O) $(SERVER_A)
 	$(Q)$(CC) $(LDFLAGS_ALL) -o $@ $(SIM_O) $(TESTLIB_O) -Wl,--start-group $(SERVER_A) -Wl,--end-group \
 		$(SERVER_LIBS)
 
-.PHONY: sim sim-check sim-mutants sim-builds
+.PHONY: sim sim-checkers sim-check sim-mutants sim-builds
 sim sim-check: export SIM_COMMIT = $(shell git describe --always --dirty 2>/dev/null)
-sim-check: $(B)/bin/sim
+sim-checkers: $(B)/bin/sim
 	@$< -c
+
+sim-check: $(B)/bin/sim sim-checkers
 	@$< -j $(JOBS) 1 200
 
 sim: $(B)/bin/sim ## simulate ensembles: SEEDS=1000 runs from seed FIRST=1 on; V=1 shows every step
@@ -324,26 +327,21 @@ check: all unit sim-check sim-mount-check fuzz-replay lint-arrows ## fast tests,
 # back what a long run prints.
 PYTEST := /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini
 
-.PHONY: e2e check-interop check-programs check-members check-more test bench soak
-e2e: all $(B)/bin/zkworker build/bin/zkfs-faults $(if $(STALLS),build/stalls.so) ## end-to-end tests; T=expression runs a selection (pytest -k), F=file one file
-	+@$(if $(STALLS),LD_PRELOAD='$(CURDIR)/build/stalls.so') $(PYTEST) $(if $(T),-k '$(T)') tests/e2e$(if $(F),/$(F))
+.PHONY: e2e-programs e2e test check-ci check-release bench soak
+e2e-programs: all $(B)/bin/zkfs-faults $(B)/bin/zkworker
+ifeq ($(VARIANT),rel)
+e2e-programs: build/bin/zkfs-faults
+endif
+
+SUITE ?= $(if $(F)$(T),,quick)
+e2e: export ZKFS_BIN ?= $(B)/bin
+e2e: e2e-programs $(if $(STALLS),build/stalls.so) ## end-to-end tests of this VARIANT: SUITE=quick, F=file or directory, T=pytest -k expression
+	@$(if $(filter rel,$(VARIANT)),,IS_INNER=yes $(MAKE) --no-print-directory -s VARIANT=rel e2e-programs)
+	+@$(if $(STALLS),LD_PRELOAD='$(CURDIR)/build/stalls.so') $(PYTEST) $(SUITE:%=--suite=%) $(if $(T),-k '$(T)') tests/e2e/$(F)
 
 build/stalls.so: tests/e2e/faults/stalls.c common/prng.h
 	$(call say,CC)
 	$(Q)$(CC) -D_GNU_SOURCE -I. -O2 -shared -fPIC -o $@ $<
-
-check-interop: all ## clients that others wrote: Curator, kazoo, Patroni, browsers, editors ...; T= and F= as for e2e
-	@scripts/deps interop programs
-	+@$(PYTEST) -m interop -n 4 --dist loadgroup $(if $(T),-k '$(T)') \
-		$(if $(F),$(wildcard tests/e2e/$(F) tests/e2e/interop/$(F)),tests/e2e tests/e2e/interop)
-
-check-programs: all ## programs that people use, in a local directory and on two mounts; T= selects some
-	@scripts/deps build run test programs
-	+@$(PYTEST) -q --progress -m 'long or not long' -n 4 --dist loadgroup $(if $(T),-k '$(T)') \
-		tests/e2e/mount/test_as_local.py
-
-check-members: all $(B)/bin/zkworker ## members that change by their files, in all orders, with Apache's servers; T= selects some
-	+@$(PYTEST) -m 'long or not long' $(if $(T),-k '$(T)') tests/e2e/ensemble/test_members_by_files.py
 
 # A client of the fault tests.
 $(B)/bin/zkworker: $(B)/obj/tests/e2e/clients/zkworker.o
@@ -360,11 +358,15 @@ $(B)/bin/zkfs-faults: $(B)/obj/mountd/main.o $(B)/obj/tests/lib/alloc_fault.o $(
 
 test: ## install what is missing, build, run the tests that a person waits for
 	@scripts/deps build run test
-	+@tests/run-all test
+	+@tests/run-all test $(STEPS)
 
-check-more: ## what make test leaves to .ci/run: lint, packages, sanitizers, planted bugs, other people's programs
+check-ci: ## what .ci/run adds to make test: sanitizers, linters, a set of tests with Apache's server
+	@scripts/deps build run test lint programs
+	+@tests/run-all ci $(STEPS)
+
+check-release: ## upgrades, the full Apache matrix, other clients, packages, mutants, long seed runs; STEPS='upgrade packages' selects
 	@scripts/deps
-	+@tests/run-all check-more
+	+@tests/run-all release $(STEPS)
 
 SOAK_MINUTES ?= 60
 YEAR_STEPS ?= 26

@@ -114,7 +114,6 @@ def bench_return(fleet: Fleet) -> dict[str, float]:
     wait_for(
         "all are back",
         lambda: int(fleet.server.four_letter("mntr").partition(alive)[2].split()[0]) >= count,
-        SETTLE_SECONDS,
     )
     back = time.monotonic() - begin
     time.sleep(3)  # the watches of single files are removed later, over some minutes

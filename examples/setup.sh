@@ -55,9 +55,9 @@ background() {
     jobs="$jobs $!"
 }
 
-# Waits, at most half a minute, until a command succeeds.
+# Waits, at most two minutes, until a command succeeds.
 await() {
-    tries=300
+    tries=1200
     until "$@"; do
         tries=$((tries - 1))
         [ "$tries" -gt 0 ] || { echo "waited in vain for: $*" >&2; exit 1; }

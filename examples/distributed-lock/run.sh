@@ -11,8 +11,11 @@ await test -d "$dir/host2/locks/nightly"
 await test -e "$dir/host2/locks/number"
 
 echo '$ two hosts start the nightly job at the same time'
+# The job runs until the other host has given up.
+mkfifo "$dir/done"
 nightly() {
-    flock -n "$dir/$1/locks/nightly/.zk/lock" sh -c 'echo ran; sleep 1' || echo skipped
+    flock -n "$dir/$1/locks/nightly/.zk/lock" sh -c "echo ran; cat '$dir/done'" ||
+        { echo skipped; : >"$dir/done"; }
 }
 nightly host1 >"$dir/1.log" &
 first=$!

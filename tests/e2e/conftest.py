@@ -62,8 +62,11 @@ def name_of(nodeid):
     return re.sub(r"@[\w.-]+$", "", nodeid)
 
 
-def pytest_sessionfinish(session, exitstatus):
-    session.config.exit_status = int(exitstatus)
+def pytest_sessionfinish(session):
+    terminal = session.config.pluginmanager.get_plugin("terminalreporter")
+    if terminal and terminal.stats.get("skipped"):
+        session.exitstatus = pytest.ExitCode.TESTS_FAILED
+    session.config.exit_status = int(session.exitstatus)
 
 
 @pytest.hookimpl(trylast=True)
@@ -77,55 +80,8 @@ def pytest_unconfigure(config):
         os._exit(getattr(config, "exit_status", 1))
 
 
-class Progress:
-    """A line for each test that has ended, and how long the rest may take."""
-
-    def __init__(self, terminal):
-        self._terminal = terminal
-        self._begin = time.monotonic()
-        self._total = self._done = 0
-        self._seconds = {}  # nodeid -> so far
-        self._failed = set()
-
-    def pytest_collection_finish(self, session):
-        self._total = len(session.items)
-
-    @pytest.hookimpl(optionalhook=True)
-    def pytest_xdist_node_collection_finished(self, ids):
-        self._total = len(ids)
-
-    def pytest_report_teststatus(self, report):
-        if report.skipped or (report.passed and report.when != "call"):
-            return None
-        return "passed" if report.passed else "failed" if report.when == "call" else "error", "", ""
-
-    def pytest_runtest_logreport(self, report):
-        name = report.nodeid
-        self._seconds[name] = self._seconds.get(name, 0) + report.duration
-        if not report.passed:
-            self._failed.add(name)
-        if report.when != "teardown":
-            return
-        self._done += 1
-        left = (time.monotonic() - self._begin) / self._done * (self._total - self._done)
-        verdict = "FAILED" if name in self._failed else "passed"
-        story = name.rpartition("[")[2].partition("]")[0] or name
-        self._terminal.write_line(
-            f"{self._done:3} of {self._total}, {left / 60:3.0f} min left: "
-            f"{verdict} {self._seconds[name]:5.1f} s  {story}"
-        )
-
-
-def pytest_addoption(parser, pluginmanager):
+def pytest_addoption(pluginmanager):
     pluginmanager.register(selection)
-    parser.addoption("--progress", action="store_true", help="a line for each test that has ended")
-
-
-@pytest.hookimpl(trylast=True)
-def pytest_configure(config):
-    if config.getoption("--progress") and not hasattr(config, "workerinput"):
-        terminal = config.pluginmanager.get_plugin("terminalreporter")
-        config.pluginmanager.register(Progress(terminal))
 
 
 def _has_failed(item):

@@ -30,9 +30,14 @@ def test_on_a_server_that_is_there(bench, server, zk, example):
     assert zk.get_children("/") == before
 
 
-@pytest.mark.parametrize("example", [*ON_ANY_SERVER, *ON_SEVERAL_SERVERS])
+@pytest.mark.parametrize("example", [*ON_ANY_SERVER, "three-servers"])
 def test_on_servers_of_its_own(bench, example):
     run_example(bench, example)
+
+
+@pytest.mark.apache
+def test_rolling_replacement(bench):
+    run_example(bench, "rolling-replacement")
 
 
 def test_all_are_run():

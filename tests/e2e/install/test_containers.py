@@ -28,7 +28,7 @@ def container(bench):
 
     def run(*argv, **variables):
         env = {"ZOO_CONF_DIR": folders["conf"], "ZOO_DATA_DIR": folders["data"], **variables}
-        words = [f"{name}={value}" for name, value in env.items()]
+        words = [f"{name}={value}" for name, value in {**env, **bench.reports.environment()}.items()]
         path = f"PATH={BIN}:/usr/bin:/bin"
         return bench.run(["env", "-i", path, *words, ENTRYPOINT, *argv], check=False)
 
@@ -202,4 +202,4 @@ def test_pods_of_the_example_are_an_ensemble(bench, new_network):
     for pid in bench.tagged_pids():
         if Path(f"/proc/{pid}/comm").read_text() == "zkserver\n":
             os.kill(pid, signal.SIGTERM)
-    assert [pod.wait(10) for pod in pods] == [0, 0, 0]
+    assert [pod.wait() for pod in pods] == [0, 0, 0]

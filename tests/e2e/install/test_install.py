@@ -7,9 +7,13 @@ import shutil
 import stat
 import subprocess
 
-from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
+import pytest
+
+from harness.bench import BIN, REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.namespaces import AS_NOBODY
 from harness.ports import free_port
+
+INSTALLS = pytest.mark.no_sanitizer("make install installs the release build")
 
 
 def make(*words):
@@ -27,6 +31,7 @@ def content(folder):
     }
 
 
+@INSTALLS
 def test_uninstall_leaves_what_was_there_before(bench):
     root = bench.path("root")
     for folder in ("bin", "sbin", "share/man"):  # as /usr/local is
@@ -54,7 +59,7 @@ FROM_A_CLONE = """
     zkserver start
     zkfs 127.0.0.1:{port} mnt
     echo hello >mnt/greeting
-    inotifywait -q -t 10 -e modify mnt/greeting >heard &
+    inotifywait -q -e modify mnt/greeting >heard &
     until grep -q inotify /proc/$!/fdinfo/*; do sleep 0.02; done
     zkcli -server 127.0.0.1:{port} set /greeting changed
     wait $!
@@ -66,6 +71,7 @@ FROM_A_CLONE = """
 """
 
 
+@INSTALLS
 def test_an_ordinary_user_installs_a_clone_for_himself(bench):
     """What is built here already is not built again: its sources are older, whenever they were checked out."""
     home = bench.path("home")
@@ -76,7 +82,7 @@ def test_an_ordinary_user_installs_a_clone_for_himself(bench):
         git clone -q file://{REPO} {home}/clone
         find {home}/clone -type f -exec touch -d 2001-01-01 {{}} +
         mkdir -p {home}/clone/build
-        tar -C {REPO}/build -c --exclude=rel/unit --exclude=rel/fuzz --exclude=rel/obj/tests rel |
+        tar -C {REPO}/build -c --exclude=rel/obj/tests rel/lib $(cd {REPO}/build; echo rel/obj/*) |
             tar -C {home}/clone/build -x
         chown -R 65534:65534 {home}
     """)
@@ -111,7 +117,7 @@ printf '%s\\n' "${{COMPREPLY[@]}}"
 
 def test_bash_completes_what_help_lists(bench):
     script = bench.path("complete")
-    script.write_text(COMPLETE.format(bin=REPO / "build/bin", repo=REPO))
+    script.write_text(COMPLETE.format(bin=BIN, repo=REPO))
 
     def complete(*words):
         return bench.run(["bash", script, *words]).stdout.split()
@@ -130,7 +136,7 @@ def test_bash_completes_znodes_of_the_server_that_is_named(bench, new_server, au
         server.client().create(path)
     host, port = server.hosts.split(":")
     script = bench.path("complete")
-    script.write_text(COMPLETE.format(bin=REPO / "build/bin", repo=REPO))
+    script.write_text(COMPLETE.format(bin=BIN, repo=REPO))
 
     def complete(*words, port=port):  # as bash takes host:port and name=value apart
         words = ["zkcli", "-server", host, ":", port, *words]

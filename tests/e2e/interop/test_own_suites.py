@@ -53,7 +53,7 @@ def test_kazoo(bench, on_ours, part):
         ZOOKEEPER_CLUSTER_SIZE="3" if part == "client" else "1",
     )
     argv = [*pytest_quietly, "-k", KAZOO_LEFT_OUT, "--pyargs", *modules]
-    done = bench.run(argv, env=on_ours, check=False)
+    done = bench.run(argv, env=on_ours, timeout=SUITE_TIMEOUT, check=False)
     assert done.returncode == 0, done.stdout
     summary = done.stdout.splitlines()[-1]
     assert re.match(r"\d+ passed", summary) and "skipped" not in summary, done.stdout
@@ -98,6 +98,6 @@ def test_go_zookeeper(bench, on_ours, go_zookeeper):
     cache = REPO / "build" / "interop" / "go"
     on_ours.update(GO111MODULE="off", GOPATH=go_zookeeper, GOCACHE=str(cache))
     argv = ["go", "test", "-vet=off", "-v", "-run", f"^Test({'|'.join(GO_TESTS)})$"]
-    done = bench.run([*argv, "github.com/samuel/go-zookeeper/zk"], 280, env=on_ours, check=False)
+    done = bench.run([*argv, "github.com/samuel/go-zookeeper/zk"], env=on_ours, timeout=SUITE_TIMEOUT, check=False)
     assert done.returncode == 0, done.stdout
     assert done.stdout.count("--- PASS") > len(GO_TESTS) and "--- SKIP" not in done.stdout

@@ -12,7 +12,7 @@ import pytest
 from harness import rawzk as z
 from harness.bench import Bench, mount_table
 from harness.complaints import complaints_in
-from harness.waiting import NotComing, wait_for
+from harness.waiting import TIMEOUT, NotComing, wait_for
 
 
 @pytest.fixture
@@ -42,8 +42,8 @@ def test_clean_bench_has_no_complaints(spoilt):
 
 def test_daemon_that_left_its_parent_is_found_and_killed(spoilt):
     spoilt.sh("setsid sleep 1000 >/dev/null 2>&1 &")
-    wait_for("it runs", spoilt.tagged_pids)
-    complaints = spoilt.close()
+    wait_for("it runs", lambda: [Path(f"/proc/{pid}/comm").read_text() for pid in spoilt.tagged_pids()] == ["sleep\n"])
+    complaints = spoilt.close(grace=0)
     assert (
         len(complaints) == 1 and "left running" in complaints[0] and "sleep 1000" in complaints[0]
     )
@@ -113,21 +113,26 @@ def test_failed_test_keeps_its_logs_and_says_how_to_repeat_it(spoilt):
     shutil.rmtree(kept)
 
 
-def test_waiting_in_vain_says_for_what():
+def test_waiting_in_vain_says_for_what(monkeypatch):
+    monkeypatch.setattr("harness.waiting.TIMEOUT", 0.05)
     with pytest.raises(AssertionError, match="in vain: a miracle"):
-        wait_for("a miracle", lambda: False, seconds=0.05)
+        wait_for("a miracle", lambda: False)
 
     def never():
         raise NotComing("dead")
 
     with pytest.raises(NotComing):
-        wait_for("x", never, seconds=100)
+        wait_for("x", never)
 
 
+# The timer starts with the test's body, after the fixture has started the daemon.
 HANGING = """
-import time
-def test_hangs(bench):
-    bench.sh("setsid sleep 1000 >/dev/null 2>&1 &")
+import time, pytest
+@pytest.fixture
+def daemon(bench):
+    bench.spawn(["sleep", "1000"], "daemon")
+@pytest.mark.timeout(timeout=1, func_only=True)
+def test_hangs(daemon):
     time.sleep(1000)
 """
 
@@ -142,11 +147,11 @@ def run_alone(folder, test, *options):
     argv = [sys.executable, "-m", "pytest", *options, str(folder)]
     env = {k: v for k, v in os.environ.items() if not k.startswith("PYTEST")}
     env["ZKFS_E2E_KEEP"] = str(folder / "kept")
-    return subprocess.run(argv, capture_output=True, text=True, timeout=160, env=env, cwd=folder)
+    return subprocess.run(argv, capture_output=True, text=True, timeout=TIMEOUT, env=env, cwd=folder)
 
 
 def test_hanging_test_is_ended_and_cleaned_up(tmp_path):
-    done = run_alone(tmp_path, HANGING, "--timeout=1")
+    done = run_alone(tmp_path, HANGING)
     assert done.returncode == 1
     assert "Timeout >1.0s" in done.stdout
     assert done.stdout.count("left running") >= 1
@@ -180,7 +185,7 @@ def test_tap_sees_requests_and_cuts_the_line(server, tap):
     conn.request(z.GET_DATA, z.watched("/x"))
     with pytest.raises(TimeoutError):
         conn.answer()
-    conn.sock.settimeout(5)
+    conn.sock.settimeout(TIMEOUT)
     tap.release()
     assert conn.answer().err == 0
     tap.cut()

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A sanitizer's report fails the test, whatever becomes of stderr and the exit status."""
+import pytest
+
+from harness.bench import REPO, Bench
+
+pytestmark = pytest.mark.slow
+
+PROGRAM = """
+#include <pthread.h>
+#include <stdlib.h>
+char *volatile p;
+volatile int n = 2147483647;
+int main(void) { %s; return 0; }
+"""
+BUGS = {
+    "heap-use-after-free": ("asan", "p = malloc(1); free(p); n = *p"),
+    "detected memory leaks": ("asan", "for (int i = 0; i < 100; i++) p = malloc(1)"),
+    "signed integer overflow": ("asan", "n = n + 1"),
+    "unlock of an unlocked mutex": ("tsan", "static pthread_mutex_t m; pthread_mutex_unlock(&m)"),
+}
+
+
+@pytest.mark.parametrize("report", BUGS)
+def test_report_of_a_silent_process_is_found(bench, report):
+    variant, bug = BUGS[report]
+    program = bench.path("bug")
+    bench.path("bug.c").write_text(PROGRAM % bug)
+    rule = f"bug: ; $(CC) $(LDFLAGS_ALL) -o {program} {program}.c"
+    bench.run(["make", "-C", REPO, f"VARIANT={variant}", f"--eval={rule}", "bug"])
+    inner = Bench("inner", bench.path("inner"))
+    inner.sh(f"{program} 2>/dev/null; true")
+    assert report in "".join(inner.close())

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+"""No test is left out silently."""
+import pytest
+
+from harness.suites import suites_of
+
+from .test_harness import run_alone
+
+MARKED = """
+import pytest
+def test_with_apache_in_its_name(): pass
+@pytest.mark.parametrize("kinds", [["zkserver"], ["zkserver", "apache"]], ids=["ours", "mixed"])
+def test_kinds(kinds): assert "apache" not in kinds
+@pytest.mark.slow
+@pytest.mark.no_sanitizer("a reason")
+def test_in_no_suite(): pass
+@pytest.mark.no_sanitizer
+def test_without_a_reason(): pass
+def test_without_its_marker(new_server): new_server("apache").start()
+"""
+
+
+def test_unmarked_test_runs_in_make_test_and_under_asan():
+    assert suites_of([]) == ["quick", "asan"]
+
+
+def test_markers_select_and_wrong_markers_fail(tmp_path):
+    done = run_alone(tmp_path, MARKED, "--suite=asan")
+    assert done.returncode == 1
+    assert "e2e: 2 passed, 3 failed" in done.stdout and "1 deselected" in done.stdout
+    for cause in ("no suite runs", "no_sanitizer needs a reason", "needs @pytest.mark.apache"):
+        assert cause in done.stdout
+
+
+def test_empty_selection_fails(tmp_path):
+    done = run_alone(tmp_path, "def test_x(): pass", "--suite=tsan", "-n1")
+    assert done.returncode == pytest.ExitCode.NO_TESTS_COLLECTED
+
+
+def test_skip_fails(tmp_path):
+    done = run_alone(tmp_path, "from pytest import skip\ndef test_x(): skip('no')")
+    assert done.returncode == 1 and "e2e: 0 passed, 1 failed" in done.stdout
+
+
+def test_file_that_is_not_collected_fails(tmp_path):
+    (tmp_path / "tests_y.py").write_text("def test_y(): pass")
+    done = run_alone(tmp_path, "def test_x(): pass")
+    assert done.returncode != 0 and "tests_y.py has tests that never run" in done.stderr
