@@ -2,6 +2,8 @@
 """What README and docs show of a terminal is what one sees."""
 import re
 
+import pytest
+
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.machines import Machines
 from harness.pages import ELSEWHERE, PAGES, is_played, read_blocks, set_up_ensemble
@@ -46,6 +48,7 @@ def test_the_shell(bench, new_server):
     assert terminal.end() == 0
 
 
+@pytest.mark.slow
 def test_from_nothing_to_an_ensemble_with_mounts(bench, new_network):
     """By the pages that a new operator reads."""
     servers = ["zk1", "zk2", "zk3", "edge1"]
@@ -53,6 +56,7 @@ def test_from_nothing_to_an_ensemble_with_mounts(bench, new_network):
     play_on(bench, Machines(bench, new_network(names), names, servers), ENSEMBLE)
 
 
+@pytest.mark.slow
 def test_operating_servers(bench, new_network):
     """One that is alone, and an ensemble through all that may happen to it."""
     members = ["zk1", "zk2", "zk3"]

@@ -30,6 +30,7 @@ def test_on_a_server_that_is_there(bench, server, zk, example):
     assert zk.get_children("/") == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("example", [*ON_ANY_SERVER, "three-servers"])
 def test_on_servers_of_its_own(bench, example):
     run_example(bench, example)

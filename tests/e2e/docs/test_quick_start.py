@@ -7,6 +7,8 @@ from kazoo.exceptions import NoNodeError
 from harness.apaches_shell import zkcli
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.apache_versions
+
 C_CLI = "/usr/lib/zookeeper/bin/cli_mt"
 
 

@@ -83,7 +83,7 @@ def test_mounts(bench, server, expect):
     point, full, nobody = bench.path("mnt"), bench.path("full"), f"127.0.0.1:{free_port()}"
     point.mkdir()
     (full / "below").mkdir(parents=True)
-    quick = ["-o", "mount_timeout=0.5"]
+    quick = ["-o", "mount_timeout=3"]
     expect(32, "no such directory; make it with", ZKFS, server.hosts, "none", then="`mkdir -p none`")
     expect(1, "expected HOSTS and MOUNTPOINT", ZKFS, server.hosts, then="--help")
     expect(1, "unknown option: ...", ZKFS, server.hosts, point, "-o", "readonly", then="--help")

@@ -11,6 +11,8 @@ import pytest
 from harness.bench import REPO, ZKSERVER
 from harness.ports import free_ports
 
+SUITE_TIMEOUT = 550  # seconds for a whole suite
+
 KAZOO = {
     "caches": "cache barrier counter election",
     "locks": "lock lease party queue",

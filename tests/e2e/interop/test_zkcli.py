@@ -6,6 +6,8 @@ import shlex
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 from harness.apaches_shell import ZKCLI
 from harness.servers import KINDS
 from harness.waiting import wait_for
@@ -50,6 +52,7 @@ def session(server):
     return told, [line for line in lines if EVENT.match(line)]
 
 
+@pytest.mark.apache
 def test_every_command_prints_the_same(bench, new_server):
     bench.expect_log(" WARN +limits quota exceeded")
     servers = [new_server(kind, kind).start() for kind in KINDS]
