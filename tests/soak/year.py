@@ -25,7 +25,7 @@ from harness.mounts import Mount
 from harness.ports import free_port
 from harness.scene import EXPECTED_LOG, check, make_registers
 from harness.servers import LOOPBACK
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 SPARE = 7  # members that there may be in turn
 EXPECTED = (
@@ -78,7 +78,7 @@ class Reader:
 
     def stop(self):
         self._stop.set()
-        self._thread.join(60)
+        self._thread.join(TIMEOUT)
         assert not self._thread.is_alive(), "a call on the mount does not come back"
 
 
@@ -95,6 +95,8 @@ class Year:
             ["zkserver"] * SPARE,
             sslQuorum="true",
             sslQuorumReloadCertFiles="true",
+            syncLimit=25,
+            maxSessionTimeout=10000,
             snapCount=2000,
             preAllocSize=64,
             **stores,
@@ -257,7 +259,7 @@ class Year:
         for sid in range(1, SPARE + 1):
             self.server(sid).settings.update({
                 "jute.maxbuffer": self.random.choice([1048575, 4194304]),
-                "syncLimit": self.random.choice([5, 10]),
+                "syncLimit": self.random.choice([25, 30]),
                 "commitLogCount": self.random.choice([50, 10000]),
                 "maxClientCnxns": self.random.choice([0, 100]),
             })
@@ -267,7 +269,7 @@ class Year:
         """suspends the host of a server, and then that of the mount"""
         for process in (self.any_member().process, self.mount.process):
             process.signal(19)
-            time.sleep(3)
+            time.sleep(7)  # longer than syncLimit, and than a client waits for a reply
             process.signal(18)
 
     def crash_all(self):
@@ -292,7 +294,7 @@ class Year:
             begin = time.monotonic()
             print(f"{begin - self.begin:6.0f} s  the operator {step.__doc__}", end="", flush=True)
             step(self)
-            wait_for("one server leads", self.ensemble.leader)
+            self.ensemble.wait_until_applied()
             w.wait_for_writes(self.clients, time.monotonic())
             gap = w.longest_gap(self.clients, begin, time.monotonic())
             print(f": members {self.members}, no write for {gap:.1f} s", flush=True)

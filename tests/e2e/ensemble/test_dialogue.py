@@ -22,11 +22,12 @@ def names_no_port(step):
 
 
 @pytest.mark.timeout(600 + 4 * REQUESTS // 10)
-@pytest.mark.parametrize("seed", range(3, 3 + DIALOGUES))
+@pytest.mark.parametrize("seed", [pytest.param(3, marks=pytest.mark.apache_ci), *range(4, 3 + DIALOGUES)])
+@pytest.mark.apache
 def test_random_conversation_with_an_ensemble(bench, new_ensemble, seed):
     bench.expect_log(QUOTA_LINE)
     steps = [names_no_port(step) for step in random_steps(seed, REQUESTS)]
-    settings = {**settings_of(seed), "tickTime": 500, "znode.container.checkIntervalMs": 3600000}
+    settings = {**settings_of(seed), "znode.container.checkIntervalMs": 3600000}
     answers = []
     for kind in ("zkserver", "apache"):
         ensemble = new_ensemble((kind,) * 3, observers=(3,), name=kind, jvm=JVM, **settings).start()

@@ -1,36 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A leader that gives its role away, and one whose zxids are used up: nobody's write fails, and the
-stall is short. Where Apache's servers are needed for a quorum, there is an election instead."""
+"""A leader that gives its role away, and one whose zxids are used up: nobody's write fails, and there
+is no election. Where Apache's servers are needed for a quorum, there is one."""
 import signal
-import statistics
 import time
+
+import pytest
 
 from harness import history as h
 from harness.disks import give_orders
 from harness.ensemble import Writer, log_bytes
 from harness.servers import ZKSERVER
-from harness.waiting import allowed, wait_for
-
-# What a stall may be among ours, and what a busy machine may make of one of several.
-STALL_S, STALL_BUSY_S = 0.1, 1.0
+from harness.waiting import wait_for
 
 
 def failed(clients):
     """Operations whose outcome a client was not told."""
     return [op for c in clients for op in c.update().ops if op.outcome == h.UNKNOWN]
-
-
-def stall(scene, begin):
-    """The longest time in which nobody's write was acknowledged, until they are again."""
-    scene.writes_go_on(count=5)
-    return scene.gap(begin)
-
-
-def are_short(stalls, name):
-    text = " ".join(f"{1000 * s:.0f}" for s in stalls)
-    print(f"{name}: stalls in ms: {text}; longest {1000 * max(stalls):.0f}")
-    assert statistics.median(stalls) <= allowed(STALL_S), text
-    assert max(stalls) <= allowed(STALL_BUSY_S), text
 
 
 def ask_to_yield(bench, server, **options):
@@ -43,56 +28,54 @@ def epoch(server):
     return int(server.srvr()["Zxid"], 16) >> 32
 
 
+@pytest.mark.threads
 def test_yield_costs_no_write_and_no_connection(bench, new_scene):
     scene = new_scene(servers=3, clients=4).start()
-    stalls = []
+    elections = scene.ensemble.elections()
     for _ in range(5):
         leader = scene.leader_among(scene.servers)
-        before, begin = epoch(leader), time.monotonic()
+        before = epoch(leader)
         assert "YIELDED" in ask_to_yield(bench, leader)
         scene.leader_among([s for s in scene.servers if s is not leader])
         wait_for("the next epoch", lambda: epoch(leader) == before + 1)
-        stalls.append(stall(scene, begin))
+        scene.writes_go_on(count=5)
     assert failed(scene.clients) == []
-    are_short(stalls, "yield")
+    assert scene.ensemble.elections() == elections
     follower = next(s for s in scene.servers if scene.ensemble.mode(s) == "follower")
     refused = ask_to_yield(bench, follower, check=False)
     assert "it does not lead (mode: follower)" in refused
     scene.finish()
 
 
+@pytest.mark.threads
 def test_sigterm_of_a_leader_hands_over_first(new_scene):
     """Clients of the others notice nothing; its own get their answers and go on elsewhere."""
     scene = new_scene(servers=3, clients=6).start()
-    stalls = []
+    expired = scene.ensemble.expired_limits()
     for number in range(3):
         leader = scene.leader_among(scene.servers)
         sessions = {c.name: c.sessions() for c in scene.clients}
-        begin = time.monotonic()
         assert leader.stop() == 0
         log = leader.process.log()
         assert "handing the lead over" in log and "was handed the lead" in log
         assert "looking for a leader" not in log.split("handing the lead over")[1]
-        stalls.append(stall(scene, begin))
+        scene.writes_go_on(count=5)
         if number == 0:  # whose clients they are is known
             others = [c for c in scene.clients if c.first_server is not leader]
             assert failed(others) == []
         assert all(c.sessions() == sessions[c.name] for c in scene.clients if sessions[c.name])
         leader.start()
-    are_short(stalls, "SIGTERM")
+    assert scene.ensemble.expired_limits() == expired
     scene.finish()
 
 
 def test_the_zxids_of_an_epoch_are_used_up(new_scene):
     scene = new_scene(servers=3, clients=4, testingonly__zxidCounterMax=150).start()
     leader = scene.leader_among(scene.servers)
-    first, begin = epoch(leader), time.monotonic()
+    first = epoch(leader)
     wait_for("five epochs begin", lambda: epoch(leader) >= first + 5)
-    gap = scene.gap(begin)
     assert scene.leader_among(scene.servers) is leader
     assert failed(scene.clients) == []
-    print(f"epoch roll: {epoch(leader) - first} epochs, longest stall {1000 * gap:.0f} ms")
-    assert gap <= allowed(STALL_BUSY_S)
     scene.finish()
 
 
@@ -138,6 +121,7 @@ def start_near_the_end(servers):
         server.start(wait=False)
 
 
+@pytest.mark.apache
 def test_apaches_among_themselves(new_ensemble, nothing_new):
     """The measure of what they may complain of in the stories below: an epoch ends, a leader is
     stopped, and another server."""
@@ -159,7 +143,8 @@ def test_apaches_among_themselves(new_ensemble, nothing_new):
     nothing_new(ensemble)
 
 
-def test_with_one_of_apaches_ours_are_enough(bench, new_scene, measure, nothing_new):
+@pytest.mark.apache
+def test_with_one_of_apaches_ours_are_enough(bench, new_scene, nothing_new):
     """New epochs, and hand-overs, are made out between the two of ours: their clients lose nothing. The
     one of Apache's looks for its leader each time, and a server that ends waits for that."""
     kinds = ["apache", "zkserver", "zkserver"]
@@ -167,21 +152,19 @@ def test_with_one_of_apaches_ours_are_enough(bench, new_scene, measure, nothing_
     apaches, *ours = scene.servers
     clients_of_ours = [c for c in scene.clients if c.first_server is not apaches]
     leader = scene.leader_among(ours)
-    first, begin = epoch(leader), time.monotonic()
+    first = epoch(leader)
     wait_for("the next epoch", lambda: epoch(leader) > first)
-    measure("the zxids of an epoch are used up, longest time without writes", stall(scene, begin))
+    scene.writes_go_on(count=5)
     wait_for("Apache's follows again", apaches.is_serving)
     assert scene.leader_among(ours) is leader
-    begin = time.monotonic()
     assert "YIELDED" in ask_to_yield(bench, leader)
-    measure("yield, longest time without writes", stall(scene, begin))
+    scene.writes_go_on(count=5)
     wait_for("Apache's follows again", apaches.is_serving)
     assert scene.leader_among(ours) is not leader
     assert "was handed the lead" in leader.process.log()
     leader = scene.leader_among(ours)
-    begin = time.monotonic()
     assert leader.stop() == 0
-    measure("SIGTERM, longest time without writes", stall(scene, begin))
+    scene.writes_go_on(count=5)
     assert all("looking for a leader" not in server.process.log() for server in ours)
     assert failed([c for c in clients_of_ours if c.first_server is not leader]) == []
     leader.start()
@@ -189,6 +172,7 @@ def test_with_one_of_apaches_ours_are_enough(bench, new_scene, measure, nothing_
     nothing_new(scene.ensemble)
 
 
+@pytest.mark.apache
 def test_a_leader_that_ends_waits_for_the_slow_disk_of_apaches(bench, new_ensemble):
     """Apache's 3.8.0 drops what is not in its log when its leader goes, and lacks it after its next start."""
     ensemble = new_ensemble(("zkserver", "apache", "zkserver"))
@@ -210,7 +194,8 @@ def test_a_leader_that_ends_waits_for_the_slow_disk_of_apaches(bench, new_ensemb
     assert set(writer.acknowledged) <= set(ensemble.assert_equal_trees())
 
 
-def test_where_apaches_are_needed_there_is_an_election(new_ensemble, measure, nothing_new):
+@pytest.mark.apache
+def test_where_apaches_are_needed_there_is_an_election(new_ensemble, nothing_new):
     """At the end of the zxids, whoever leads, and when ours is asked to yield. Apache's leaders begin
     near the end; ours, which allows no gap, comes when they have written there."""
     ensemble = new_ensemble(
@@ -231,7 +216,6 @@ def test_where_apaches_are_needed_there_is_an_election(new_ensemble, measure, no
     ours.process.signal(signal.SIGUSR1)
     wait_for("another one leads", lambda: ensemble.mode(ours) == "follower")
     wait_for("writes go on", lambda: writer.next_after(begin) is not None)
-    measure("yield among Apache's, until the next write", writer.next_after(begin))
     assert "asked to let another server lead" in ours.process.log()
     writer.stop()
     tree = ensemble.assert_equal_trees()

@@ -4,7 +4,7 @@ one ensemble, and what becomes of one that makes an ephemeral."""
 import pytest
 
 from harness import rawzk as z
-from harness.ensemble import log_bytes
+from harness.ensemble import SESSION_MS, log_bytes
 from harness.operations import digests_agree
 from harness.waiting import wait_for
 
@@ -12,7 +12,7 @@ ON = {"localSessionsEnabled": "true"}
 UPGRADING = {**ON, "localSessionsUpgradingEnabled": "true"}
 
 # The third leads, the fourth observes.
-MIXES = [("zkserver", "apache", "zkserver", "zkserver"), ("apache", "zkserver", "apache")]
+MIXES = [("zkserver",) * 4, ("zkserver", "apache", "zkserver", "zkserver"), ("apache", "zkserver", "apache")]
 
 
 def started(ensemble):
@@ -34,21 +34,21 @@ def local_count(server):
 
 def resumed(server, session):
     conn = server.tcp()
-    answer = conn.connect(session=session.session, password=session.password, timeout=8000)
+    answer = conn.connect(session=session.session, password=session.password, timeout=SESSION_MS)
     return conn, bool(answer and answer.session == session.session)
 
 
 @pytest.mark.parametrize("kinds", MIXES, ids="-".join)
 def test_a_local_session_and_its_upgrade(new_ensemble, kinds):
-    ensemble = started(new_ensemble(kinds, observers=[4], tickTime=500, **UPGRADING))
+    ensemble = started(new_ensemble(kinds, observers=[4], **UPGRADING))
     servers = ensemble.servers
     for server, elsewhere in zip(servers, servers[1:] + servers[:1]):
-        conn = server.raw(timeout=8000)
+        conn = server.raw(timeout=SESSION_MS)
         path = f"/by{server.sid}"
         conn.ok(z.CREATE, z.create_body(path))
         conn.ok(z.SET_DATA, z.set_body(path, b"x"))
         assert local_count(server) == (1, 0)
-        lost = server.raw(timeout=8000)
+        lost = server.raw(timeout=SESSION_MS)
         _, goes_on = resumed(elsewhere, lost.session)
         assert not goes_on, "another server knows nothing of it"
         assert lost.call(z.CLOSE).err == 0
@@ -71,10 +71,10 @@ def test_a_local_session_and_its_upgrade(new_ensemble, kinds):
     digests_agree(ensemble)
 
 
-def test_no_ephemeral_without_upgrading(new_ensemble):
+def test_no_ephemeral_without_upgrading(new_ensemble, server_kind):
     """The same answers from Apache's follower and ours, and from a leader and an observer of ours; but
     that in a multi Apache's follower lets the leader refuse it, which does not know the session."""
-    kinds = ("zkserver", "apache", "zkserver", "zkserver")
+    kinds = ("zkserver", server_kind, "zkserver", "zkserver")
     ensemble = started(new_ensemble(kinds, observers=[4], **ON))
     for server in ensemble.servers:
         conn = server.raw()
@@ -95,11 +95,11 @@ def test_a_local_session_ends_where_it_lives(new_ensemble):
     """It outlives a change of leader and not its server, expires, and leaves nothing in any log."""
     ensemble = started(new_ensemble(("zkserver",) * 3, **ON))
     follower, other, leader = ensemble.servers
-    conn = follower.raw(timeout=1500)
+    conn = follower.raw(timeout=SESSION_MS)
     session = conn.session
     silent = follower.raw(timeout=400)
-    wait_for("the silent one expires", lambda: local_count(follower) == (1, 0) or conn.ping())
     assert silent.is_closed()
+    wait_for("the silent one expires", lambda: local_count(follower) == (1, 0))
     leader.kill9()
     assert conn.is_closed()
     wait_for("there is a leader", lambda: ensemble.mode(other) == "leader")

@@ -32,7 +32,7 @@ def at_work(bench, request):
         writer = Writer(ensemble, "/w").start()
         request.addfinalizer(writer.stop)
         host = SimpleNamespace(name="c", prefix=())
-        return writer, w.Client(bench, host, servers, "files", "libzookeeper", session_s=8.0)
+        return writer, w.Client(bench, host, servers, "files", "libzookeeper")
 
     return start
 
@@ -70,17 +70,16 @@ ORDERS = list(itertools.permutations(THREE))
 REPLACEMENTS = [(order[0], order[1:]) for order in ORDERS]
 
 
-def with_kinds(stories, short):
-    """Each story with servers of ours alone, and with one of Apache's; of these only the one of that number is short."""
-    ours = [pytest.param(OURS5, *story, id=f"{story}-ours") for story in stories]
-    return ours + [
-        pytest.param(
-            WITH_APACHES,
-            *story,
-            id=f"{story}-with one of Apache's",
-            marks=[] if number == short else [pytest.mark.long],
-        )
-        for number, story in enumerate(stories)
+def with_kinds(scenarios, chosen):
+    """Each scenario without and with an Apache server. chosen: the index of the one that stands for the rest."""
+    variants = (
+        ("ours", OURS5, pytest.mark.slow),
+        ("with one of Apache's", WITH_APACHES, pytest.mark.long("a further order of restarts")),
+    )
+    return [
+        pytest.param(kinds, *scenario, id=f"{scenario}-{name}", marks=[] if number == chosen else [mark])
+        for name, kinds, mark in variants
+        for number, scenario in enumerate(scenarios)
     ]
 
 
@@ -157,6 +156,7 @@ def test_an_observer_that_no_other_file_names_is_let_in(bench):
 # ---- Apache's servers, which count by their own files ------------------------------------------------
 
 
+@pytest.mark.apache
 def test_three_become_five_with_more_of_apaches(bench, at_work):
     kinds = (APACHE, OURS, APACHE, OURS, APACHE)
     expect_other_file(bench, kinds)
@@ -168,6 +168,7 @@ def test_three_become_five_with_more_of_apaches(bench, at_work):
     ensemble.close()
 
 
+@pytest.mark.apache
 def test_apaches_with_a_new_file_do_not_elect_a_second_leader(bench, at_work):
     """Three of five by that file, and started at once; two of three by the old one go on."""
     kinds = (OURS, OURS, APACHE, APACHE, APACHE)
@@ -186,6 +187,7 @@ def test_apaches_with_a_new_file_do_not_elect_a_second_leader(bench, at_work):
     ensemble.close()
 
 
+@pytest.mark.apache
 def test_two_leaders_are_told_of(bench, new_network):
     """The network has failed while Apache's servers got a new file: nothing helps, but the log says so."""
     bench.expect_log(r" ERROR zab there are two leaders")

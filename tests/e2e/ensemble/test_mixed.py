@@ -5,17 +5,18 @@ the three ways, and neither side finds anything to complain about in what the ot
 What Apache's servers log is held against what three of Apache's log in the same stories: no WARN or
 ERROR may be of a kind that they do not print among themselves."""
 import re
-import signal
 
 import pytest
 
 from harness import rawzk as z
 from harness.disks import give_orders
-from harness.ensemble import log_bytes
+from harness.ensemble import NEVER, freeze, log_bytes
 from harness.load import Writer
 from harness.operations import a_session_moves, digests_agree, everything, wipe, write
 from harness.servers import QUICK_JVM
 from harness.waiting import wait_for
+
+pytestmark = [pytest.mark.apache, pytest.mark.apache_versions]
 
 # The last one leads first. Each mix lives through one story; the fault tests run on more.
 ONLY_APACHE = ("apache",) * 3
@@ -43,6 +44,7 @@ def test_every_operation_through_every_server(new_ensemble, nothing_new, kinds):
     nothing_new(ensemble)
 
 
+@pytest.mark.apache_ci
 def test_requests_that_cannot_be_read_harm_nobody(new_ensemble):
     """Through ours, to a leader of Apache's: one of 3.9 would propose each failure under the last zxid
     again, which ends Apache's followers, or all writes."""
@@ -69,7 +71,7 @@ FIVES = [
 def test_five_servers(new_ensemble, nothing_new, kinds):
     """Three of one kind and two of the other. The two kinds lead in turn, and each deletes the
     containers and TTL nodes that were made under the other."""
-    ensemble = new_ensemble(kinds, tickTime=500)  # JVMs that are not run for a second are no news
+    ensemble = new_ensemble(kinds)
     for server in ensemble.servers:  # Apache takes it from the command line, ours from zoo.cfg
         server.jvm = [*QUICK_JVM, "-Dznode.container.checkIntervalMs=300"]
         server.settings["znode.container.checkIntervalMs"] = 300
@@ -120,7 +122,7 @@ def test_diff_snap_and_trunc(new_ensemble, nothing_new, kinds):
     it never had; and the old leader with a write that nobody else has, before the new one has
     written anything and after."""
     settings = {"commitLogCount": 20, "snapshotSizeFactor": 0}
-    ensemble = new_ensemble(kinds, tickTime=500, **settings).start_led_by_the_last()
+    ensemble = new_ensemble(kinds, **settings).start_led_by_the_last()
     follower = ensemble.servers[0]
     write(follower, "/before", 5)
     comes_back(ensemble, follower, "diff")
@@ -187,9 +189,7 @@ def comes_back(ensemble, follower, way):
 def the_old_leader_comes_back(ensemble, path, way, writes=0):
     leader, followers = ensemble.leader(), ensemble.followers()
     lonely = leader.raw()
-    for follower in followers:
-        follower.process.signal(signal.SIGSTOP)
-        wait_for("all its threads stand still", follower.process.stands_still)
+    freeze(*followers)
     lonely.request(z.CREATE, z.create_body(path))
     wait_for("the write reaches its log", lambda: path.encode() in log_bytes(leader))
     for server in [*followers, leader]:
@@ -210,8 +210,7 @@ def test_an_apache_follower_that_has_what_is_outstanding(new_ensemble, bench, no
     that follower, for which Apache's ends its process."""
     bench.expect_log(r" WARN +log a sync of the transaction log took")
     # Neither the quorum nor the session ends while the disks hang, however long a JVM takes to start.
-    ensemble = new_ensemble(("apache", "zkserver", "zkserver"), tickTime=1000, syncLimit=90,
-                            maxSessionTimeout=90000)
+    ensemble = new_ensemble(("apache", "zkserver", "zkserver"), syncLimit=NEVER, maxSessionTimeout=90000)
     follower, other, leader = ensemble.servers
     disks = [give_orders(bench, server).order for server in (other, leader)]
     ensemble.start_led_by_the_last()

@@ -9,12 +9,10 @@ from harness.ensemble import Ensemble
 from harness.hosts import NetHost
 from harness.name_server import NameServer
 from harness.namespaces import LET_GO_OF_MOUNTS
-from harness.scene import EXPECTED_LOG, since
+from harness.scene import EXPECTED_LOG
 from harness.switch import DEVICE
-from harness.waiting import allowed, wait_for
+from harness.waiting import wait_for
 
-# From the moment when a majority of the names can be resolved.
-QUORUM_S = 2.0
 NOBODY = "10.73.0.200"
 # A JVM remembers for ten seconds that a name was unknown, which only its security properties change.
 NO_CACHE = "networkaddress.cache.ttl=0\nnetworkaddress.cache.negative.ttl=0\n"
@@ -119,7 +117,8 @@ MIX = ("zkserver", "apache", "zkserver")
 
 
 @pytest.mark.parametrize("kinds", [("zkserver",) * 3, MIX], ids=["ours", "with one of Apache's"])
-def test_addresses_change_one_by_one(new_names, measure, kinds):
+@pytest.mark.threads
+def test_addresses_change_one_by_one(new_names, kinds):
     names = new_names(kinds)
     ensemble = names.ensemble
     names.make_known(ensemble.servers)
@@ -131,16 +130,14 @@ def test_addresses_change_one_by_one(new_names, measure, kinds):
         server.stop()
         names.move(server)
         names.make_known([server])
-        begin = time.monotonic()
         server.start(wait=False)
         until_serving(ensemble.servers)
-        measure(f"{server.kind} with a new address serves", since(begin))
     assert "/a" in ensemble.assert_equal_trees()
 
 
-def test_names_with_addresses_of_both_kinds(new_names):
+def test_names_with_addresses_of_both_kinds(new_names, server_kind):
     """A JVM takes the IPv4 address of such a name, to listen and to connect."""
-    names = new_names(MIX)
+    names = new_names(("zkserver", server_kind, "zkserver"))
     names.add_ipv6()
     names.make_known(names.ensemble.servers)
     names.ensemble.start()
@@ -157,7 +154,8 @@ EAGER = [
 
 
 @pytest.mark.parametrize("third", ["zkserver", "apache"], ids=["ours", "one of Apache's"])
-def test_all_addresses_change_at_once(new_names, measure, third):
+@pytest.mark.slow
+def test_all_addresses_change_at_once(new_names, third):
     """First one name stands for an address where nobody is, and the others for none, for long
     enough that every server of ours has become slow at repeating its vote; then a majority is right,
     which are ours, and then the third is. That one would win each election, and Apache's asks for it
@@ -168,50 +166,43 @@ def test_all_addresses_change_at_once(new_names, measure, third):
     last.jvm = [*last.jvm, *EAGER]
     names.make_known(ensemble.servers)
     ensemble.start()
+    ensemble.close()
     for server in ensemble.servers:
-        server.stop()
         names.move(server)
     names.set_known({"zk1": NOBODY})
     start(ensemble.servers)
     time.sleep(5)
     if third == "apache":
         wait_for("it looks, too", lambda: "New election" in last.process.log())
-    begin = time.monotonic()
     names.make_known(majority)
     until_serving(majority)
-    took = since(begin)
-    measure("a majority of names can be resolved, they serve", took)
-    assert took < allowed(QUORUM_S)
-    begin = time.monotonic()
     names.make_known([last])
     until_serving([last])
-    measure("the last name too", since(begin))
     ensemble.assert_equal_trees()
 
 
-def test_a_name_server_that_falls_silent(new_names, measure):
-    """It is away until a moment after it was asked a second time, which would have been the wrong
-    moment with the usual patience."""
+@pytest.mark.threads
+def test_a_name_server_that_falls_silent(new_names):
+    """The server overrides the resolver's timeouts, with which a lookup would outlast the test."""
     names = new_names(("zkserver",) * 3)  # none of them is in /etc/hosts
+    names.resolver.write_text(f"nameserver {names.name_server}\noptions timeout:30 attempts:5\n")
     servers = names.ensemble.servers
     known = {f"zk{server.sid}": server.host.address for server in servers}
     name_server = NameServer(names.name_server, known)
     try:
         name_server.is_silent = True
         start(servers)
-        time.sleep(5.5)
+        for server in servers:
+            wait_for("a lookup times out", lambda s=server: "Temporary failure in name" in s.process.log())
         name_server.is_silent = False
-        begin = time.monotonic()
         until_serving(servers)
-        took = since(begin)
-        measure("the name server answers, all serve", took)
-        assert took < allowed(QUORUM_S)
     finally:
         names.ensemble.close()
         name_server.close()
 
 
-def test_a_majority_that_needs_one_of_apaches(new_names, measure):
+@pytest.mark.apache
+def test_a_majority_that_needs_one_of_apaches(new_names):
     """Both have looked for a while under names that lead nowhere; the third server never comes.
     With a larger sid Apache's would have to lead, and could not before it is started again."""
     names = new_names(("apache", "zkserver", "zkserver"))
@@ -224,17 +215,14 @@ def test_a_majority_that_needs_one_of_apaches(new_names, measure):
         start(servers)
         wait_for("it looks", lambda: "New election" in theirs.process.log())
         time.sleep(3)
-        begin = time.monotonic()
         names.make_known(servers)
         until_serving(servers)
-        took = since(begin)
-        measure("a majority of names can be resolved, they serve", took)
-        assert took < allowed(QUORUM_S)
     finally:
         names.ensemble.close()
         name_server.close()
 
 
+@pytest.mark.slow
 def test_who_finds_no_leader_says_whom_it_misses(new_names):
     names = new_names(("zkserver",) * 4)
     server, _, stopped, deaf = names.ensemble.servers

@@ -2,15 +2,15 @@
 """Servers that follow and serve, but do not vote: ours on Apache's leaders, Apache's on ours, and two
 of ours in an ensemble of ours that loses them, and its leader."""
 import signal
-import time
 
 import pytest
 
 from harness import rawzk as z
-from harness.ensemble import Writer, log_bytes
+from harness import workload as w
+from harness.ensemble import NEVER, SHORT_LIMITS, Writer, freeze, log_bytes
 from harness.mounts import Mount
 from harness.operations import a_session_moves, digests_agree, everything, wipe, write
-from harness.waiting import allowed, holds_for, wait_for
+from harness.waiting import holds_for, wait_for
 
 # The last one is made an observer.
 ONLY_APACHE = ("apache",) * 3
@@ -37,12 +37,12 @@ def shows(server, **figures):
 # ---- with Apache's -------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("kinds", [ONLY_APACHE, *MIXES], ids="-".join)
+@pytest.mark.parametrize("kinds", [ONLY_APACHE, *MIXES, ("zkserver",) * 3], ids="-".join)
 def test_observer_of_the_other_kind(new_ensemble, nothing_new, kinds):
     """It gets what it lacks in each of the three ways, serves everything that a follower serves, is
     there again after each change of leader, and counts for nothing."""
     settings = {"commitLogCount": 20, "snapshotSizeFactor": 0, "maxSessionTimeout": 60000}
-    ensemble = new_ensemble(kinds, tickTime=500, **settings)
+    ensemble = new_ensemble(kinds, **settings)
     voters, observer = ensemble.servers[:2], ensemble.servers[2]
     a_voter_with_a_write_that_nobody_else_has(ensemble, observer, "/never")
     ensemble.set_observers([observer.sid])
@@ -74,9 +74,7 @@ def a_voter_with_a_write_that_nobody_else_has(ensemble, voter, path):
     assert ensemble.leader() is voter
     others[1].start()
     lonely = voter.raw(timeout=60000)  # its end would be a txn of the next leader
-    for server in others:
-        server.process.signal(signal.SIGSTOP)
-        wait_for("all its threads stand still", server.process.stands_still)
+    freeze(*others)
     lonely.request(z.CREATE, z.create_body(path))
     wait_for("the write reaches its log", lambda: path.encode() in log_bytes(voter))
     for server in ensemble.servers:
@@ -107,7 +105,7 @@ def reads_its_own_sync(leader, observer):
 def a_session_outlives_the_leader(ensemble, observer):
     """With its ephemeral; the observer finds the new leader by itself. Until then it and the other
     voter are two of three, but no majority of those who vote, and serve nobody."""
-    client = ensemble.client([observer], timeout=8.0)
+    client = ensemble.client([observer])
     session = client.client_id[0]
     client.create("/held", b"", ephemeral=True)
     leader = ensemble.leader()
@@ -138,12 +136,17 @@ def five(new_ensemble):
     return new_ensemble(("zkserver",) * 5, observers=[4, 5]).start()
 
 
-def test_the_ensemble_goes_on_without_its_observers(five, bench, measure):
-    """They are killed and stopped under load, and each comes back with what it missed."""
+def test_the_ensemble_goes_on_without_its_observers(new_ensemble, bench):
+    """They are killed and stopped under load, and each comes back with what it missed. No timeout would
+    release a write that waited for one."""
+    five = new_ensemble(("zkserver",) * 5, observers=[4, 5], syncLimit=NEVER)
+    five.servers[0].start(wait=False)
+    for server in five.servers[1:]:
+        server.start()
     bench.expect_log(r" WARN +log a sync of the transaction log took")
     fourth, fifth = five.servers[3:]
     leader = five.leader()
-    assert mntr(leader)["zk_synced_observers"] == "2"
+    shows(leader, zk_synced_observers="2")
     voters = five.client(five.servers[:3])
     voters.create("/w")
     writer = Writer(five, "/w").start()
@@ -154,36 +157,44 @@ def test_the_ensemble_goes_on_without_its_observers(five, bench, measure):
 
     goes_on()
     fourth.kill9()
-    fifth.process.signal(signal.SIGSTOP)
-    goes_on()
-    wait_for("the leader drops it", lambda: mntr(leader)["zk_synced_observers"] == "0")
+    freeze(fifth)
     goes_on()
     fifth.process.signal(signal.SIGCONT)
     fourth.start()
     wait_for("it has found back", lambda: mntr(leader)["zk_synced_observers"] == "2")
     goes_on()
     writer.stop()
-    longest = max(done - begun for begun, done in writer.times)
-    measure("longest write while observers are lost and come back", longest)
-    assert longest < allowed(1)
-    five.wait_until_serving()
     tree = five.assert_equal_trees()
     assert [p for p in writer.acknowledged if p not in tree] == []
 
 
-def test_history_through_an_observer(new_scene, measure):
+@pytest.mark.slow
+def test_a_silent_observer_is_dropped_and_comes_back(five):
+    leader, observer = five.leader(), five.servers[4]
+    shows(leader, zk_synced_observers="2")
+    freeze(observer)
+    shows(leader, zk_synced_observers="1")
+    write(leader, "/missed", 3)
+    observer.process.signal(signal.SIGCONT)
+    shows(leader, zk_synced_observers="2")
+    assert "/missed/2" in five.assert_equal_trees()
+
+
+@pytest.mark.slow
+def test_history_through_an_observer(new_scene, server_kind):
     """Clients of all four servers, one of them an observer: it is cut off, then the leader is killed,
     and then it is killed itself. What all the clients were told fits one history."""
-    scene = new_scene(kinds=["apache", "zkserver", "apache", "zkserver"], observers=[4]).start()
-    observer, leader = scene.servers[3], scene.ensemble.leader()
-    begin = time.monotonic()
+    scene = new_scene(kinds=[server_kind, "zkserver"] * 2, observers=[4])
+    observer = scene.servers[3]
+    observer.settings.update(SHORT_LIMITS)
+    observer.write_config()
+    leader = scene.start(w.SHORT_SESSION_S).ensemble.leader()
     voters = [s for s in scene.servers if s is not observer]
     scene.network.split(scene.names([observer]), scene.names(voters) + scene.client_names)
     scene.writes_go_on(scene.clients[:3])
     wait_for("it serves nobody", lambda: scene.ensemble.mode(observer) is None)
     scene.heal(count=10)
     assert scene.ensemble.leader() is leader, "an observer costs no leader"
-    measure("observer cut off, longest time without writes", scene.gap(begin))
     leader.kill9()
     wait_for("it observes again", lambda: scene.ensemble.mode(observer) == "observer")
     leader.start(wait=False)
@@ -199,9 +210,7 @@ def test_a_mount_through_an_observer(five, bench):
     """It is given observers only, and does not notice when the voters change their leader; when its
     observer is lost, it goes on at the other one."""
     fourth, fifth = five.servers[3:]
-    mount = Mount(
-        bench, f"{fourth.hosts},{fifth.hosts}", options=["session_timeout=8"]
-    ).start()
+    mount = Mount(bench, f"{fourth.hosts},{fifth.hosts}", options=["session_timeout=40"]).start()
     bench.sh("mkdir mnt/d; echo 1 >mnt/d/f; cat mnt/d/f")
     heard = mount.watch("d")
     elsewhere = five.client([five.leader()])

@@ -6,11 +6,9 @@ import signal
 
 import pytest
 
+from harness.ensemble import NEVER, freeze, log_bytes
 from harness.learner import Learner
-from harness.waiting import holds_for
-
-# Long enough that the leader bears with a follower that stands still.
-PATIENT = {"tickTime": 500, "syncLimit": 40, "initLimit": 40}
+from harness.waiting import TIMEOUT, holds_for, wait_for
 
 
 def log_at_once(learner, epoch_begin, synced, _):
@@ -45,18 +43,18 @@ def log_silently(learner, epoch_begin, synced, committed):
 def test_follower_acknowledges_as_its_version_does(new_ensemble, logs):
     """It joins while a write is outstanding, which needs its acknowledgement, and so does the next
     one: the other follower stands still."""
-    ensemble = new_ensemble(("zkserver",) * 3, **PATIENT)
+    ensemble = new_ensemble(initLimit=NEVER, syncLimit=NEVER)
     other, leader, third = ensemble.servers
     for server in (other, leader):
         server.start(wait=False)
     ensemble.wait_until_serving()
     assert ensemble.leader() is leader
-    client = leader.client()
+    client = ensemble.client([leader])
     for number in range(5):
         client.create(f"/committed-{number}")
-    other.process.signal(signal.SIGSTOP)
+    freeze(other)
     outstanding = client.create_async("/outstanding", b"")
-    assert holds_for(0.3, lambda: not outstanding.ready())
+    wait_for("the leader logs it", lambda: b"/outstanding" in log_bytes(leader))
 
     host, port, _ = leader.settings[f"server.{leader.sid}"].split(":", 2)
     learner = Learner((host, int(port)), third.sid)
@@ -70,14 +68,14 @@ def test_follower_acknowledges_as_its_version_does(new_ensemble, logs):
         commits, last = learner.receive_until("COMMIT")
         assert [p.kind for p in commits if p.kind != "PROPOSAL"] == []
         assert last.zxid == max(synced)
-        assert outstanding.get(timeout=30) == "/outstanding"
+        assert outstanding.get(timeout=TIMEOUT) == "/outstanding"
         later = client.create_async("/later", b"")
         proposal = learner.expect("PROPOSAL")
         assert proposal.zxid == last.zxid + 1, "no gap"
         assert holds_for(0.3, lambda: not later.ready())
         learner.ack(proposal.zxid)
         assert learner.expect("COMMIT").zxid == proposal.zxid
-        assert later.get(timeout=30) == "/later"
+        assert later.get(timeout=TIMEOUT) == "/later"
         other.process.signal(signal.SIGCONT)
         client.stop()
     finally:

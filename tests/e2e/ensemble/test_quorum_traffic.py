@@ -118,6 +118,8 @@ def record(bench, new_network):
 
 
 @pytest.mark.parametrize("role", ROLES)
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_what_we_send(record, role):
     talks = record(Ensemble, role, live_through_everything, commitLogCount=20, snapshotSizeFactor=0)
     senders, seen = all_is_right(talks)
@@ -137,6 +139,8 @@ def test_what_we_send(record, role):
 
 
 @pytest.mark.parametrize("role", ROLES)
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_what_we_send_when_members_change(record, role):
     talks = record(Changing, role, members_change)
     all_is_right(talks)

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A server without a quorum serves whoever only wants to read, and a leader that serves nobody: ours
 and Apache's in the same stories."""
+import contextlib
 import errno
 import os
+import select
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,9 +13,10 @@ import pytest
 
 from harness import rawzk as z
 from harness.bench import ZKCLI
+from harness.ensemble import SESSION_MS
 from harness.mounts import Mount
 from harness.tap import Tap
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 NOT_READ_ONLY = -119
 FAR_AHEAD = 1 << 40
@@ -42,7 +46,7 @@ def read_only_ensemble(new_ensemble, kinds):
     client = ensemble.client([ensemble.servers[1]])
     client.create("/f", b"v")
     client.stop()
-    ensemble.trees()
+    ensemble.wait_until_applied()
     return ensemble
 
 
@@ -99,21 +103,22 @@ def test_a_server_that_is_left_alone(new_ensemble, bench, kind):
     ensemble.assert_equal_trees()
 
 
+@pytest.mark.threads
 def test_what_outlives_the_time_without_a_quorum(new_ensemble, bench):
     """Ours let a session read that was begun when there was a quorum, which Apache's do not, and it
     has lost nothing when there is one again. So has a mount, with ro_ok."""
     bench.expect_log(r" WARN ", r"ERROR")
     ensemble = read_only_ensemble(new_ensemble, ["zkserver"] * 3)
     last = ensemble.servers[0]
-    mount = Mount(bench, ensemble.hosts, options=["ro_ok", "session_timeout=8"]).start()
+    mount = Mount(bench, ensemble.hosts, options=["ro_ok", "session_timeout=40"]).start()
     of_mount = mount.session_id()
     descriptor = os.open(mount / ".zk/ephemeral/of-mount", os.O_CREAT | os.O_RDWR)
-    conn = last.raw(timeout=8000)
+    conn = last.raw(timeout=SESSION_MS)
     session = conn.session
     conn.ok(z.CREATE, z.create_body("/held", b"h", flags=1))
-    wait_for("all have it", lambda: len({s.zxid() for s in ensemble.servers}) == 1)
+    ensemble.wait_until_applied()
     leave_alone(ensemble, last)
-    resumed = {"session": session.session, "password": session.password, "timeout": 8000}
+    resumed = {"session": session.session, "password": session.password, "timeout": SESSION_MS}
     reader = last.tcp()
     answer = reader.connect(read_only=True, **resumed)
     assert answer.read_only and answer.session == session.session
@@ -177,14 +182,14 @@ FILES = 20
 class Moving:
     """A mount of two servers, one of which has no quorum, and the other is not there yet."""
 
-    def __init__(self, bench, server):
+    def __init__(self, bench, server, *more_hosts):
         zk = server.client()
         for number in range(FILES):
             zk.create(f"/f{number}", b"%d" % number)
         self.first, self.second = Tap(bench, server.port), Tap(bench, server.port)
         self.first.is_read_only = True
         self.second.cut()
-        hosts = f"{self.first.hosts},{self.second.hosts}"
+        hosts = ",".join([self.first.hosts, self.second.hosts, *more_hosts])
         options = ["ro_ok", "session_timeout=10", "child_watches=0"]
         self.mount = Mount(bench, hosts, options=options).start()
         assert self.state() == "read-only"
@@ -212,6 +217,7 @@ def moving(bench, new_server):
 
 
 @pytest.mark.parametrize("appears", ["the same", "another"])
+@pytest.mark.threads
 def test_reads_under_way_are_answered_by_the_better_server(moving, appears):
     """libzookeeper, left to itself, calls them answered, without data."""
     before = moving.descriptors()
@@ -239,15 +245,24 @@ def test_read_only_server_that_falls_silent_is_left(moving):
     assert moving.mount.read("f1") == b"1"
 
 
-def test_reads_do_not_wait_for_the_search(moving):
+@pytest.mark.threads
+def test_reads_do_not_wait_for_the_search(bench, new_server):
     """libzookeeper, left to itself, stands still for a second while the server does not say whether it has a quorum."""
-    moving.first.word_delay = 3
-    slowest, began = 0, time.monotonic()
-    while time.monotonic() < began + 3:
-        asked = time.monotonic()
-        assert moving.mount.read(".zk/acl")
-        slowest = max(slowest, time.monotonic() - asked)
-    assert slowest < 0.9
+
+    def read_overtakes_probe():
+        with silent.accept()[0] as probe:
+            is_probe = probe.recv(4) == b"isro"
+            acl = moving.mount.read(".zk/acl")
+            has_given_up = select.select([probe], [], [], 0)[0]
+            return is_probe and acl and not has_given_up
+
+    server = new_server("zkserver").start()
+    with socket.socket() as silent:
+        silent.bind(("127.0.0.1", 0))
+        silent.settimeout(TIMEOUT)
+        with contextlib.closing(Moving(bench, server, "%s:%d" % silent.getsockname())) as moving:
+            silent.listen()
+            wait_for("a read completes while a probe is unanswered", read_overtakes_probe)
 
 
 def test_search_for_a_better_server_leaves_nothing_open(moving):

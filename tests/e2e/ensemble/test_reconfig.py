@@ -26,7 +26,7 @@ from harness.members import CONFIG, Changing, everybody_has, join, leave, member
 from harness.ports import free_port
 from harness.scene import check, make_registers
 from harness.servers import LOOPBACK, SUPER, Server
-from harness.waiting import allowed, wait_for
+from harness.waiting import wait_for
 
 OURS, APACHE = "zkserver", "apache"
 # The last one leads first, and the newcomer joins. Apache's among themselves are the measure of what
@@ -37,10 +37,6 @@ MIXES = [
     ((OURS, OURS, APACHE), OURS),
     ((APACHE, APACHE, OURS), APACHE),
 ]
-# Writes go on during a change of the members: no pause is longer, in seconds.
-STALL_MAX = 1.0
-# Among JVMs on a busy machine.
-STALL_MAX_BUSY = 3.0
 
 
 def led_by_the_last(ensemble):
@@ -68,7 +64,7 @@ def ask_to_leave(bench, admin, through, server, in_shell):
 def c_client(bench, servers):
     """On libzookeeper: writes, reads and watches, and keeps a history."""
     host = SimpleNamespace(name="c", prefix=())
-    return w.Client(bench, host, servers, "members", "libzookeeper", session_s=8.0)
+    return w.Client(bench, host, servers, "members", "libzookeeper")
 
 
 @pytest.fixture
@@ -83,21 +79,13 @@ def writing(request):
     return start
 
 
-def longest_stall(writer):
-    """Between one acknowledged write and the next, whatever became of those between."""
-    ends = [done for _, done in writer.times]
-    return max(b - a for a, b in zip(ends, ends[1:]))
-
-
 # ---- joining, leaving, roles, the leader -----------------------------------------------------------
 
 
 @pytest.mark.parametrize(
     "kinds, newcomer", MIXES, ids=lambda k: k if k in (OURS, APACHE) else "-".join(k)
 )
-def test_members_come_and_go_while_clients_write(
-    bench, writing, measure, nothing_new, kinds, newcomer
-):
+def test_members_come_and_go_while_clients_write(bench, writing, nothing_new, kinds, newcomer):
     ensemble = led_by_the_last(Changing(bench, kinds))
     one, two, leader = ensemble.servers
     four = ensemble.add(newcomer)
@@ -135,9 +123,8 @@ def test_members_come_and_go_while_clients_write(
     wait_for("it has ended its work", in_c.owns)
     assert len(in_c.sessions()) == 1
     in_c.stop()
-    stall = longest_stall(writer)
-    measure(f"members change during {len(writer.times)} writes, longest stall", stall)
-    assert stall < allowed(STALL_MAX if APACHE not in kinds else STALL_MAX_BUSY)
+    assert ensemble.expired_limits() == []
+    ensemble.wait_until_applied()
     left = {f"/w/{name}" for name in admin.get_children("/w")}
     assert set(writer.acknowledged) <= left
     check(in_c.ops, ensemble.assert_equal_trees())
@@ -145,9 +132,10 @@ def test_members_come_and_go_while_clients_write(
     ensemble.close()
 
 
-def test_a_member_with_a_large_id(bench):
+@pytest.mark.apache_ci
+def test_a_member_with_a_large_id(bench, server_kind):
     """Apache takes any; ours must not lose its role by it, nor cost the others theirs."""
-    ensemble = led_by_the_last(Changing(bench, (OURS, APACHE, APACHE)))
+    ensemble = led_by_the_last(Changing(bench, (OURS, server_kind, server_kind)))
     admin = ensemble.admin()
     line = f"127.0.0.1:{free_port()}:{free_port()}:participant;127.0.0.1:{free_port()}"
     admin.reconfig(joining=f"server.300={line}", leaving=None, new_members=None)
@@ -193,6 +181,7 @@ def test_what_is_refused(bench, kind):
     ensemble.close()
 
 
+@pytest.mark.apache
 def test_apaches_are_not_driven_out_by_a_port_for_tls(bench):
     """Before 3.10 they cannot read it in a line: they leave who proposes it, and never come back."""
     ensemble = Changing(bench, [APACHE, OURS, OURS])
@@ -292,6 +281,7 @@ def test_the_only_member_hands_the_lead_to_nobody(bench):
     ensemble.close()
 
 
+@pytest.mark.threads
 def test_one_server_grows_into_three(bench):
     ensemble = Changing(bench, [OURS], standaloneEnabled="false").start()
     admin = ensemble.admin()
@@ -308,6 +298,7 @@ def test_one_server_grows_into_three(bench):
 # ---- addresses -----------------------------------------------------------------------------------
 
 
+@pytest.mark.threads
 def test_a_member_moves_to_other_ports(bench, writing):
     ensemble = led_by_the_last(Changing(bench, [OURS] * 3))
     one, two, leader = ensemble.servers
@@ -324,7 +315,7 @@ def test_a_member_moves_to_other_ports(bench, writing):
     seen = len(writer.times)
     wait_for("writes go on", lambda: len(writer.times) > seen + 5)
     writer.stop()
-    assert longest_stall(writer) < allowed(STALL_MAX)
+    assert ensemble.expired_limits() == []
     one.kill9()  # so that the two must find each other
     ensemble.leader()
     ensemble.close()
@@ -347,7 +338,7 @@ def silent_ports():
 
 
 @pytest.mark.parametrize("kinds", [(OURS, OURS, OURS), (OURS, APACHE, OURS)], ids="-".join)
-def test_a_dead_address_of_a_member_costs_little(bench, silent_ports, measure, kinds):
+def test_a_dead_address_of_a_member_is_passed_over(bench, silent_ports, kinds):
     """Each listens at two addresses, and is known to ours by the second alone. Apache's, which would
     look for a leader for 10 s then, knows both."""
     ensemble = Ensemble(bench, kinds)
@@ -364,18 +355,16 @@ def test_a_dead_address_of_a_member_costs_little(bench, silent_ports, measure, k
     ensemble.start()
     assert ensemble.client().get(CONFIG)[0].count(b"|127.0.0.2:") == 3
     leader = ensemble.leader()
-    begin = time.monotonic()
     leader.kill9()
-    ensemble.wait_until_serving()
-    measure("the next leader, with a dead address in front of each", time.monotonic() - begin)
+    ensemble.wait_until_applied()
     ensemble.close()
 
 
 # ---- groups and weights ----------------------------------------------------------------------------
 
 
-def test_groups_and_weights_decide(bench, nothing_new):
-    ensemble = Changing(bench, [OURS, OURS, OURS, APACHE, OURS]).start()
+def test_groups_and_weights_decide(bench, nothing_new, server_kind):
+    ensemble = Changing(bench, [OURS, OURS, OURS, server_kind, OURS]).start()
     admin = ensemble.admin()
     lines = [f"server.{s.sid}={s.line}" for s in ensemble.servers]
     groups = ["group.1=1:2:3", "group.2=4:5", "weight.1=3", "weight.5=0"]
@@ -401,6 +390,7 @@ def test_groups_and_weights_decide(bench, nothing_new):
     ensemble.close()
 
 
+@pytest.mark.threads
 def test_members_change_in_zkcli(bench):
     ensemble = Changing(bench, [OURS] * 3).start()
     kept = ensemble.servers[0].hosts

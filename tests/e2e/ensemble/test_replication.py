@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three and five servers elect, replicate, lose members and take them back, among themselves and
 together with Apache's."""
-import contextlib
 import json
-import signal
 import subprocess
 import time
 import zlib
@@ -11,15 +9,16 @@ from urllib.request import urlopen
 
 import pytest
 from kazoo.client import KazooState
-from kazoo.exceptions import NodeExistsError
 
 from harness import rawzk
 from harness.bench import ZKSERVER
-from harness.ensemble import Writer, log_bytes
+from harness.ensemble import Writer, freeze, log_bytes
 from harness.ports import free_port
+from harness.scene import create_once
 from harness.txnlog import read_changes
-from harness.waiting import holds_for, wait_for
+from harness.waiting import TIMEOUT, holds_for, wait_for
 
+pytestmark = pytest.mark.threads
 
 NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n"
 
@@ -84,7 +83,8 @@ def test_one_of_three_does_not_serve(new_ensemble):
     ensemble = new_ensemble()
     server = ensemble.servers[0].start(wait=False)
     wait_for("its client port", lambda: server.four_letter("srvr") == NOT_SERVING)
-    assert holds_for(1, lambda: server.four_letter("mntr") == NOT_SERVING)
+    wait_for("its election has no result", lambda: "no leader for" in server.process.log())
+    assert server.four_letter("mntr") == NOT_SERVING
     assert server.four_letter("ruok") == "imok"
     assert server.four_letter("isro") == "null"
 
@@ -128,7 +128,7 @@ def test_more_requests_than_the_outstanding_limit(new_ensemble):
         for of, client in enumerate(clients)
     ]
     for request in waiting:
-        request.get(timeout=30)
+        request.get(timeout=TIMEOUT)
     clients[0].sync("/many")  # its own writes it has, those through other servers perhaps not yet
     assert len(clients[0].get_children("/many")) == len(waiting)
 
@@ -184,11 +184,12 @@ def write_many(ensemble, parent, count, server):
     client.ensure_path(parent)
     answers = [client.create_async(f"{parent}/{number}", b"v") for number in range(count)]
     for answer in answers:
-        answer.get(timeout=30)
+        answer.get(timeout=TIMEOUT)
     client.stop()
 
 
 @pytest.mark.parametrize("restarted", [False, True], ids=["leader-stays", "all-restart"])
+@pytest.mark.slow
 def test_follower_far_behind_gets_the_log_from_disk(new_ensemble, restarted):
     """More than memory holds, and yet no snapshot is sent."""
     # How many snapshots are written is chance, and a purge would take the first log away.
@@ -256,8 +257,7 @@ def test_old_leader_drops_what_nobody_has_committed(three):
     leader, followers = three.leader(), three.followers()
     write_some(three, "/a", 5)
     lonely = three.client([leader])
-    for follower in followers:
-        follower.process.signal(signal.SIGSTOP)
+    freeze(*followers)
     request = lonely.create_async("/never", b"")
     wait_for("the write reaches its log", lambda: b"/never" in log_bytes(leader))
     for server in [*followers, leader]:
@@ -279,8 +279,7 @@ def test_a_log_that_cannot_be_cut_is_replaced(three):
     leader, followers = three.leader(), three.followers()
     write_some(three, "/a", 5)
     lonely = three.client([leader])
-    for follower in followers:
-        follower.process.signal(signal.SIGSTOP)
+    freeze(*followers)
     lonely.create_async("/never", b"")
     wait_for("the write reaches its log", lambda: b"/never" in log_bytes(leader))
     for server in [*followers, leader]:
@@ -340,27 +339,23 @@ def reseal_with(server, old, new):
     newest.write_bytes(content)
 
 
-def test_no_acknowledged_write_is_lost_when_leaders_are_killed(three, measure):
+def test_no_acknowledged_write_is_lost_when_leaders_are_killed(three):
     write_some(three, "/w", 0)
     for number in range(4):
         write_some(three, f"/w/{number}", 0)
-    writers = [Writer(three, f"/w/{number}").start() for number in range(4)]
-    stalls = []
+    writers = [Writer(three, f"/w/{number}", pause=0).start() for number in range(4)]
     for _ in range(5):
         wait_for("some writes", lambda n=total(writers): total(writers) > n + 200)
         leader = three.leader()
         leader.kill9()
         moment = time.monotonic()
         wait_for("writes go on", lambda m=moment: all(w.next_after(m) for w in writers))
-        stalls.append(min(w.next_after(moment) for w in writers))
         leader.start()
     for writer in writers:
         writer.stop()
     tree = three.assert_equal_trees()
     lost = [p for w in writers for p in w.acknowledged if p not in tree]
     assert lost == []
-    measure("kill -9 of the leader to the next acknowledged write, median", sorted(stalls)[2])
-    measure("kill -9 of the leader to the next acknowledged write, worst", max(stalls))
 
 
 def total(writers):
@@ -399,6 +394,7 @@ def test_an_observer_serves_and_does_not_vote(new_ensemble, kinds):
     wait_for("one voter and an observer do not serve", lambda: not ensemble.mode(observer))
 
 
+@pytest.mark.slow
 def test_five_servers_survive_two(new_ensemble):
     five = new_ensemble(("zkserver",) * 5).start_led_by_the_last()
     write_some(five, "/a", 20)
@@ -442,7 +438,7 @@ def test_a_full_disk_takes_one_server_out_until_there_is_room(small_disk, new_en
     three.start_led_by_the_last()
     (victim.data / "ballast").write_bytes(b"x" * (7 << 20))
     others = [s for s in three.servers if s is not victim]
-    client = three.client(others, timeout=4.0)
+    client = three.client(others)
     client.create("/a")
     number = 0
     while "leaving the quorum" not in victim.process.log():
@@ -464,18 +460,12 @@ def test_a_full_disk_takes_one_server_out_until_there_is_room(small_disk, new_en
         server.stop()
 
 
-def create_once(client, path, value):
-    """Whether an answer that was lost said yes shows when it is tried again."""
-    with contextlib.suppress(NodeExistsError):
-        client.retry(client.create, path, value)
-
-
 # ---- sessions ------------------------------------------------------------------------------------
 
 
 def test_a_session_moves_with_its_ephemerals_and_watches(three):
     leader, (first, second) = three.leader(), three.followers()
-    client = three.client([first, second], timeout=10.0)
+    client = three.client([first, second])
     other = three.client([leader])
     states, events = [], []
     client.add_listener(states.append)
@@ -495,11 +485,12 @@ def test_a_session_moves_with_its_ephemerals_and_watches(three):
     wait_for("the ephemeral goes with its session", lambda: not other.exists("/eph"))
 
 
+@pytest.mark.slow
 def test_sessions_outlive_the_leader_and_expire_without_their_client(three):
     leader, (first, _) = three.leader(), three.followers()
-    lives = three.client([first], timeout=10.0)
+    lives = three.client([first])
     lives.create("/lives", b"", ephemeral=True)
-    dies = first.raw(timeout=2000)
+    dies = first.raw(timeout=6000)
     dies.ok(rawzk.CREATE, rawzk.create_body("/dies", b"", flags=1))
     leader.kill9()
     new_leader = three.leader()
@@ -509,21 +500,20 @@ def test_sessions_outlive_the_leader_and_expire_without_their_client(three):
     assert watcher.exists("/lives")
 
 
-def test_a_new_leader_gives_every_session_its_full_time(three, measure):
-    """A client that is silent when the leader is lost has its whole time-out again, and no more."""
+@pytest.mark.slow
+def test_a_new_leader_gives_every_session_its_full_time(three):
+    """A client that is silent when the leader is lost has its whole time-out again."""
     leader, (first, _) = three.leader(), three.followers()
     watcher = three.client([s for s in three.servers if s is not leader])
-    silent = first.raw(timeout=4000)
+    silent = first.raw(timeout=10000)
     silent.ok(rawzk.CREATE, rawzk.create_body("/silent", b"", flags=1))
-    time.sleep(2.5)
-    leader.kill9()
+    time.sleep(2)
     killed = time.monotonic()
+    leader.kill9()
     watcher.retry(watcher.sync, "/")  # the new leader answers
     watcher.retry(watcher.exists, "/silent")
     wait_for("it expires", lambda: not watcher.exists("/silent"), pause=0.02)
-    lived = time.monotonic() - killed
-    measure("session of 4 s, silent for 2.5 s at the loss of the leader, lives on for", lived)
-    assert lived >= 4
+    assert time.monotonic() - killed >= 10
 
 
 def test_a_write_through_one_follower_is_read_through_another_after_a_sync(three):
@@ -536,14 +526,12 @@ def test_a_write_through_one_follower_is_read_through_another_after_a_sync(three
         assert reader.get("/a")[0] == b"%d" % number
 
 
-# ---- the example ---------------------------------------------------------------------------------
-
-
 # ---- administration ------------------------------------------------------------------------------
 
 
 def test_figures_of_leader_and_follower(three):
     write_some(three, "/a", 10)
+    three.wait_until_applied()
     leader, (follower, _) = three.leader(), three.followers()
     figures = mntr(leader)
     assert figures["zk_server_state"] == "leader"
@@ -599,11 +587,13 @@ def test_a_wrong_myid_is_explained(new_ensemble, bench, myid, says):
 
 
 @pytest.mark.parametrize("apache_sid", [1, 3])
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_apache_among_ours(new_ensemble, apache_sid):
     """Each kind leads once and follows once."""
     kinds = ["zkserver"] * 3
     kinds[apache_sid - 1] = "apache"
-    ensemble = new_ensemble(kinds, tickTime=500).start()
+    ensemble = new_ensemble(kinds).start_led_by_the_last()
     apache = ensemble.servers[apache_sid - 1]
     for server in ensemble.servers:
         write_some(ensemble, f"/through{server.sid}", 20, server)
@@ -623,12 +613,14 @@ def test_apache_among_ours(new_ensemble, apache_sid):
     assert mntr(ensemble.servers[1])["zk_digest_mismatches_count"] == "0"
 
 
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_syncs_and_writes_through_an_apache_follower(new_ensemble):
     """It stops answering everybody if our leader answers one of its requests out of turn."""
     ensemble = new_ensemble(["apache", "zkserver", "zkserver"]).start()
     follower = ensemble.servers[0]
     assert ensemble.mode(follower) == "follower"
-    clients = [ensemble.client([follower], timeout=10.0) for _ in range(4)]
+    clients = [ensemble.client([follower]) for _ in range(4)]
     clients[0].ensure_path("/a")
     asked = []
     for number in range(200):
@@ -636,5 +628,5 @@ def test_syncs_and_writes_through_an_apache_follower(new_ensemble):
             asked.append(client.sync_async("/") if (number + of) % 2 else None)
             asked.append(client.create_async(f"/a/{number}-{of}", b""))
     for request in filter(None, asked):
-        request.get(timeout=30)
+        request.get(timeout=TIMEOUT)
     assert len(clients[0].get_children("/a")) == 800

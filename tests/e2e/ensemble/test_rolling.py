@@ -2,25 +2,25 @@
 """The servers of an ensemble are replaced by the other kind, one at a time, on the same data
 directories, ports and ids, while clients work: docs/ensemble.md tells users how."""
 import itertools
-import time
+
+import pytest
 
 from harness.bench import ZKSERVER
 from harness.waiting import wait_for
 
+pytestmark = [pytest.mark.apache, pytest.mark.apache_ci, pytest.mark.apache_versions]
+
 EQUAL, DIFFERENT = 0, 1
 
 
-def test_from_apache_to_ours_and_back(new_scene, measure):
+def test_from_apache_to_ours_and_back(new_scene):
     """Clients of both libraries write, hold ephemerals and watch all the time. None loses its
     session."""
-    three = new_scene(kinds=["apache"] * 3, clients=2, tickTime=500, initLimit=10)
-    three.start(session_s=8.0)
+    three = new_scene(kinds=["apache"] * 3, clients=2).start()
     for kind in ("zkserver", "apache"):
-        begin = time.monotonic()
         # The leader last: one election instead of up to three.
         for server in [*three.ensemble.followers(), three.ensemble.leader()]:
             replace(three, server, kind)
-        measure(f"all replaced by {kind}, longest time without writes", three.gap(begin))
     three.finish()
     for client in three.clients:
         assert len(client.sessions()) == 1, f"{client.name} has lost its session"

@@ -87,6 +87,7 @@ def new_set(bench, new_network):
 
 
 @pytest.mark.parametrize("kinds", [OURS5, WITH_APACHES], ids=["ours", "with one of Apache's"])
+@pytest.mark.slow
 def test_a_stateful_set_grows_and_shrinks(bench, new_set, kinds):
     """When it shrinks, the pods that are too many go before the others hear of it."""
     expect_other_file(bench, kinds)

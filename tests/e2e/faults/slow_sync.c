@@ -4,12 +4,14 @@
  * Preloaded into a server by harness/disks.py: a disk that is slow or broken. While the file named by
  * ZKFS_SYNC_FILE exists, its first word is obeyed: after a number each fdatasync and fsync takes so many
  * milliseconds; after `hang` they end when the word is gone; after `readonly` nothing can be written; after anything
- * else they fail with EIO.
+ * else they fail with EIO. A sync that hangs creates the file ZKFS_SYNC_FILE.held.
  */
 #include <ctype.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -30,12 +32,26 @@ static void read_order(char order[ORDER_BYTES])
     }
 }
 
+static void report_held(void)
+{
+    const char *order_path = getenv("ZKFS_SYNC_FILE");
+    char path[PATH_MAX];
+    if (!order_path || snprintf(path, sizeof(path), "%s.held", order_path) >= PATH_MAX) {
+        return;
+    }
+    int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (file >= 0) {
+        close(file);
+    }
+}
+
 static int sync_as_told(const char *name, int fd)
 {
     char order[ORDER_BYTES];
     read_order(order);
     while (strcmp(order, "hang") == 0) {
         const struct timespec pause = { 0, 20 * 1000000 };
+        report_held();
         nanosleep(&pause, NULL);
         read_order(order);
     }

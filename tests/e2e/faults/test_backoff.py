@@ -1,24 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whoever tries again what cannot work pauses between two tries, and its log says why, but not all the time."""
+import contextlib
 import os
 import re
 import signal
 import time
 from pathlib import Path
 
+import pytest
+
 from harness.certificates import Authority
 from harness.mounts import Mount
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, holds_for, wait_for
 
-SECONDS = 15
-
-
-def told_within(process, pattern, seconds=SECONDS):
-    """How many lines it logs, and how many of them match."""
-    before = len(process.log())
-    time.sleep(seconds)
-    lines = process.log()[before:].splitlines()
-    return len(lines), sum(1 for line in lines if re.search(pattern, line))
+pytestmark = pytest.mark.slow
 
 
 def test_a_member_without_room_for_the_tree(small_disk, new_ensemble, bench):
@@ -33,11 +28,14 @@ def test_a_member_without_room_for_the_tree(small_disk, new_ensemble, bench):
     client = ensemble.client(ensemble.servers[:2])
     for number in range(8):
         client.create(f"/large{number}", bytes(900_000))
+    begin = time.monotonic()
     late.start(wait=False)
     why = "cannot save the leader's snapshot, leaving the quorum until the disk works: No space left on device"
-    wait_for("it says why", lambda: f"{why}; trying it in 1 s" in late.process.log())
-    lines, tries = told_within(late.process, re.escape(why))
-    assert 1 <= tries <= 4 and lines < 50
+    wait_for("the third attempt fails", lambda: late.process.log().count(why) >= 3)
+    assert time.monotonic() - begin >= 1 + 2
+    log = late.process.log()
+    assert re.findall(rf"{why}; trying it in (\d+) s", log)[:3] == ["1", "2", "4"]
+    assert all(between.count("\n") < 12 for between in log.split(why)[1:3])
     for number in range(8):
         client.delete(f"/large{number}")
     wait_for("it is back when there is room", late.is_serving)
@@ -55,10 +53,11 @@ def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
         server.start(wait=False)
     for server in ensemble.servers[:2]:
         wait_for(server._why_not, server.is_serving)
+    begin = time.monotonic()
     told = [len(server.process.log().splitlines()) for server in ensemble.servers]
-    time.sleep(SECONDS)
+    time.sleep(15)
     told = [len(s.process.log().splitlines()) - before for s, before in zip(ensemble.servers, told)]
-    assert max(told) <= 8, told
+    assert max(told) <= 8 * (time.monotonic() - begin) / 15, told
     # Both sides dial, and of what comes again and again the log has the first.
     ours_fails = "election connection of ours: TLS: certificate verify failed"
     theirs_fails = "election connection of a stranger: TLS: tlsv1 alert unknown ca"
@@ -66,6 +65,7 @@ def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
         assert ours_fails in server.process.log() or theirs_fails in server.process.log()
 
 
+@pytest.mark.threads
 def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
     bench.expect_log(r" (WARN|ERROR) +notify the event helper has ended")
     server = new_server("zkserver").start()
@@ -73,16 +73,21 @@ def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
     client.create("/watched", b"0")
     mount = Mount(bench, server.hosts, "mnt").start()
     watch = mount.watch("watched")
-    end = time.monotonic() + SECONDS
-    while time.monotonic() < end:
+
+    def change_and_kill():
         client.set("/watched", b"x")
         for pid in bench.tagged_pids():
-            name = Path(f"/proc/{pid}/comm")
-            if name.exists() and name.read_text() == "zkfs-events\n":
-                os.kill(int(pid), signal.SIGKILL)
-    log = mount.process.log()
-    assert log.count("has ended, starting another one") <= 6
-    assert "the event helper has ended 4 times within 10 s" in log
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if Path(f"/proc/{pid}/comm").read_text() == "zkfs-events\n":
+                    os.kill(int(pid), signal.SIGKILL)
+        return "the event helper has ended 4 times within 10 s" in mount.process.log()
+
+    begin = time.monotonic()
+    wait_for("the mount stops restarting the helper", change_and_kill)
+    for _ in range(20):
+        change_and_kill()
+    restarts = mount.process.log().count("has ended, starting another one")
+    assert restarts <= 3 * (1 + (time.monotonic() - begin) // 10)
     time.sleep(10)
     seen = len(watch.events)
     client.set("/watched", b"last")
@@ -90,6 +95,7 @@ def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
     mount.close()
 
 
+@pytest.mark.apache
 def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
     """The mount sets its watches again after a lost connection, in one packet, which Apache's server does not take."""
     bench.expect_log(r" WARN +zkc ")
@@ -98,7 +104,7 @@ def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
     server.start()
     client = server.client()
     for made in [client.create_async(f"/{'x' * 150}{number}") for number in range(1000)]:
-        made.get(timeout=30)
+        made.get(timeout=TIMEOUT)
     mount = Mount(bench, server.hosts, "mnt").start()
     try:
         bench.run(["ls", "-l", mount.path])
@@ -106,8 +112,8 @@ def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
         server.restart()
         server.client().create("/new", b"new")
         wait_for("it shows what is new", lambda: mount.read("new") == b"new")
-        lines, _ = told_within(mount.process, "connected", 5)
-        assert lines == 0
+        log = mount.process.log()
+        assert holds_for(5, lambda: mount.process.log() == log), "it keeps reconnecting"
         told = "the server has ended 3 connections at once, as it does if max_data=1048575 is more"
         assert told in mount.process.log()
     finally:

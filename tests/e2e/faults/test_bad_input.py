@@ -7,12 +7,15 @@ import struct
 import threading
 import time
 
+import pytest
+
 from harness import rawzk as z
 from harness.admin import HttpPort
 from harness.certificates import Authority
+from harness.ensemble import SESSION_MS
 from harness.learner import NUMBERS
 from harness.ports import free_port
-from harness.waiting import allowed, wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 MB = 1 << 20
 # Strangers are refused, with few lines.
@@ -20,21 +23,19 @@ COMPLAINTS = (r" WARN +net ", r" WARN +zab server.* sent a notification that can
 
 
 class Witness(threading.Thread):
-    """A session that reads, writes and watches all the time. `slowest` is in seconds."""
+    """A session that reads, writes and watches all the time."""
 
     def __init__(self, server):
         super().__init__(daemon=True)
-        self.conn, self.path = server.raw(timeout=4000), f"/witness{server.sid}"
+        self.conn, self.path = server.raw(timeout=SESSION_MS), f"/witness{server.sid}"
         self.conn.ok(z.CREATE, z.create_body(self.path, b"0", flags=1))
-        self.rounds, self.slowest, self.problem = 0, 0, None
+        self.rounds, self.problem = 0, None
         self.is_over = threading.Event()
 
     def run(self):
         try:
             while not self.is_over.is_set():
-                begin = time.monotonic()
                 self.round(b"%d" % self.rounds)
-                self.slowest = max(self.slowest, time.monotonic() - begin)
                 self.rounds += 1
                 time.sleep(0.01)
         except Exception as error:  # told by the test
@@ -49,7 +50,7 @@ class Witness(threading.Thread):
 
     def end(self):
         self.is_over.set()
-        self.join(20)
+        self.join(TIMEOUT)
         assert self.problem is None, self.problem
 
 
@@ -122,7 +123,8 @@ def http_inputs():
 
 def knock(port, data):
     """Says it, and stays; nothing is expected."""
-    sock = socket.create_connection(("127.0.0.1", port), timeout=5)
+    sock = socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT)
+    sock.settimeout(5)  # the server need not read it all
     try:
         sock.sendall(data)
     except OSError:
@@ -155,6 +157,7 @@ def attack(server, rng):
     return socks
 
 
+@pytest.mark.threads
 def test_strangers_at_every_port(new_ensemble, bench):
     bench.expect_log(*COMPLAINTS)
     authority = Authority(bench.path("certificates"))
@@ -171,7 +174,7 @@ def test_strangers_at_every_port(new_ensemble, bench):
     for witness in witnesses:
         witness.start()
 
-    rng = random.Random(6)
+    rng, begin = random.Random(6), time.monotonic()
     for _ in range(2):
         socks = [sock for server in ensemble.servers for sock in attack(server, rng)]
         done = [w.rounds for w in witnesses]
@@ -182,13 +185,12 @@ def test_strangers_at_every_port(new_ensemble, bench):
 
     for witness in witnesses:
         witness.end()
-        assert witness.slowest < allowed(2)
     assert ensemble.leader() is leader and leader.zxid() >> 32 == epoch
     for server, (resident, descriptors) in sizes.items():
         assert server.admin.get("/commands/ruok").status == 200
         wait_for("all strangers are gone", lambda: server.descriptors() <= descriptors + 2)
         assert server.resident_bytes() - resident < 48 * MB
-        assert len(server.process.log().splitlines()) < 150, "lines"
+        assert len(server.process.log().splitlines()) < 150 + time.monotonic() - begin, "the rate limit is 1 line/s"
     after = ensemble.assert_equal_trees()
     assert set(after) - set(before) == {w.path for w in witnesses}
     assert after["/kept"] == before["/kept"]

@@ -5,33 +5,32 @@ FAULT_SEEDS=20 runs twenty. harness/scene.py says what must hold afterwards."""
 import os
 import random
 import signal
-import time
 
 import pytest
 
 from harness.disks import LEFT, fill, newest_log, tear
+from harness.ensemble import SHORT_LIMITS
 from harness.switch import Weather
 from harness.waiting import wait_for
+from harness.workload import SHORT_SESSION_S
 
 SEEDS = range(int(os.environ.get("FAULT_SEEDS", 1)))
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_faults_in_mixed_ensembles(small_disk, new_scene, bench, measure, seed):
+@pytest.mark.apache
+def test_faults_in_mixed_ensembles(small_disk, new_scene, bench, seed):
     bench.expect_log(r"No space left on device", r" WARN .*cutting it off")
     dice = random.Random(seed // 2)
     faults = dice.sample(FAULTS, len(FAULTS))[seed % 2 :: 2]
     kinds = some_mix(dice, 5 if seed % 4 == 1 else 3)
-    scene = new_scene(kinds=kinds, clients=3, weather=True)
+    scene = new_scene(kinds=kinds, clients=3, weather=True, **SHORT_LIMITS)
     for server in of_ours(scene):
         small_disk(server)
-    scene.start()
+    scene.start(SHORT_SESSION_S)
     for fault in faults:
-        begin = time.monotonic()
         fault(scene, dice)
         scene.heal(count=5)
-        name = fault.__name__.replace("_", " ")
-        measure(f"{'-'.join(kinds)}: {name}, longest time without writes", scene.gap(begin))
     scene.finish()
 
 

@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A mount that knows three servers: one of them is lost while a script writes and inotifywait
-listens. No write fails, nothing written and no change of others is lost, and the longest stall is
-printed."""
+listens. No write fails, and nothing written and no change of others is lost."""
 import signal
-import time
 
 import pytest
 
-from harness.ensemble import Ensemble, Writer
+from harness.ensemble import SHORT_LIMITS, Ensemble, Writer
 from harness.mounts import Mount
 from harness.scene import EXPECTED_LOG
 from harness.waiting import wait_for
@@ -35,16 +33,16 @@ class Lines:
 
     def stop(self):
         self.bench.path("stop").touch()
-        assert self.process.wait(30) == 0, self.process.log()[-500:]
+        assert self.process.wait() == 0, self.process.log()[-500:]
         return self.count()
 
 
 class Story:
-    def __init__(self, bench, network, measure):
-        self.bench, self.network, self.measure = bench, network, measure
+    def __init__(self, bench, network, **settings):
+        self.bench, self.network = bench, network
         servers = [network[name] for name in ("s1", "s2", "s3")]
-        self.ensemble = Ensemble(bench, ["zkserver"] * 3, servers).start()
-        options = ["session_timeout=4"]
+        self.ensemble = Ensemble(bench, ["zkserver"] * 3, servers, **settings).start()
+        options = ["session_timeout=12"]
         hosts = self.ensemble.hosts
         self.mount = Mount(bench, hosts, options=options, host=network["m"]).start()
         bench.sh("mkdir mnt/d mnt/theirs; echo 0 >mnt/d/value; echo 0 >mnt/d/lines")
@@ -59,32 +57,22 @@ class Story:
         wait_for("the script goes on", lambda: self.script.count() >= aim, pause=0.02)
 
     def server_of_mount(self):
-        """Tells by the connection that the mount's host has."""
-        shown = self.bench.run([*self.network["m"].prefix, "ss", "-Htn", "state", "established"])
-        found = [s for s in self.ensemble.servers if f" {s.hosts}" in shown.stdout]
-        assert len(found) == 1, shown.stdout
-        return found[0]
+        servers = {server.hosts: server for server in self.ensemble.servers}
+        return wait_for("the mount is connected", lambda: servers.get(self.mount.session()["server"]))
 
-    def stall(self, what):
+    def recover(self):
         """Until the script writes, and a change of others is heard, again."""
-        begin = time.monotonic()
         self.wait_for_rounds(1)
-        self.measure(f"{what}, the script's longest stall", time.monotonic() - begin)
-        heard, begin = len(self.heard.of_kind("CREATE")), time.monotonic()
+        heard = len(self.heard.of_kind("CREATE"))
         wait_for("others' changes are heard", lambda: len(self.heard.of_kind("CREATE")) > heard)
         self.wait_for_rounds(5)
 
-    def finish(self, what):
+    def finish(self):
         self.ensemble.wait_until_serving()
         rounds = self.script.stop()
         self.theirs.stop()
         for path in self.theirs.acknowledged:
             self.heard.wait(path.strip("/"), "CREATE")
-        late = [
-            self.heard.wait(path.strip("/"), "CREATE").at - done
-            for path, (_, done) in zip(self.theirs.acknowledged, self.theirs.times)
-        ]
-        self.measure(f"{what}, the latest event of another client's change", max(late))
         numbers = [str(n) for n in range(1, rounds + 1)]
         assert self.bench.sh("cat mnt/d/lines").split() == ["0", *numbers]
         assert self.bench.sh("cat mnt/d/value").split() == [str(rounds)]
@@ -96,35 +84,41 @@ class Story:
 
 
 @pytest.fixture
-def story(bench, new_network, measure):
+def new_story(bench, new_network):
     bench.expect_log(*EXPECTED_LOG, r" WARN +zkc ")
-    return Story(bench, new_network(["s1", "s2", "s3", "m"]), measure)
+    return lambda **settings: Story(bench, new_network(["s1", "s2", "s3", "m"]), **settings)
 
 
-def test_leader_is_killed(story):
+@pytest.mark.threads
+def test_leader_is_killed(new_story):
+    story = new_story()
     for _ in range(3):
         leader = story.ensemble.leader()
         leader.kill9()
-        story.stall("kill -9 of the leader")
+        story.recover()
         leader.start()
-    story.finish("kill -9 of the leader")
+    story.finish()
 
 
 @pytest.mark.parametrize("who", ["leader", "server of the mount"])
-def test_server_stands_still(story, who):
+@pytest.mark.slow
+def test_server_stands_still(new_story, who):
+    story = new_story(**SHORT_LIMITS)
     server = story.ensemble.leader() if who == "leader" else story.server_of_mount()
     server.process.signal(signal.SIGSTOP)
-    story.stall(f"SIGSTOP of the {who}")
+    story.recover()
     server.process.signal(signal.SIGCONT)
-    story.finish(f"SIGSTOP of the {who}")
+    story.finish()
 
 
 @pytest.mark.parametrize("whom", ["the mount", "the other servers", "both"])
-def test_server_of_the_mount_is_cut_off(story, whom):
+@pytest.mark.slow
+def test_server_of_the_mount_is_cut_off(new_story, whom):
+    story = new_story(**SHORT_LIMITS)
     name = story.server_of_mount().host.name
     others = [s.host.name for s in story.ensemble.servers if s.host.name != name]
     away = {"the mount": ["m"], "the other servers": others, "both": ["m", *others]}[whom]
     story.network.split([name], away)
-    story.stall(f"the mount's server cut off from {whom}")
+    story.recover()
     story.network.heal()
-    story.finish(f"the mount's server cut off from {whom}")
+    story.finish()

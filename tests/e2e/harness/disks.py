@@ -10,26 +10,26 @@ FAULTS = Path(__file__).resolve().parents[1] / "faults"
 LEFT = "leaving the quorum until the disk works"
 
 
-def _build(bench, name):
-    """The library from faults/, for LD_PRELOAD."""
+def _preload(bench, name):
+    """Builds a library from faults/, and returns the environment that preloads it."""
     library = bench.path(f"{name}.so")
     if not library.exists():
         flags = ["-D_GNU_SOURCE", "-O1", "-shared", "-fPIC"]
         bench.run(["gcc", *flags, "-o", library, FAULTS / f"{name}.c", "-ldl"])
-    return str(library)
+    asan_options = bench.environment()["ASAN_OPTIONS"] + ":verify_asan_link_order=0"
+    return {"LD_PRELOAD": str(library), "ASAN_OPTIONS": asan_options}
 
 
 def in_a_shared_folder(bench):
     """The environment of a program whose files are on another host, by NFS or the like."""
-    return {"LD_PRELOAD": _build(bench, "shared_folder")}
+    return _preload(bench, "shared_folder")
 
 
 def give_orders(bench, server):
     """Before its start: its disk does what is written to server.order, while that is there. A number is how
     many ms each sync takes, "hang" and "readonly" say themselves, "fail" is an EIO."""
-    library = _build(bench, "slow_sync")
     server.order = bench.path(f"{server.name}-order")
-    server.environment = {"LD_PRELOAD": library, "ZKFS_SYNC_FILE": str(server.order)}
+    server.environment = {**_preload(bench, "slow_sync"), "ZKFS_SYNC_FILE": str(server.order)}
     return server
 
 

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Several servers that know one another: ours, Apache's, or both in one ensemble."""
+import contextlib
 import logging
+import re
+import signal
 import threading
 import time
 
@@ -8,16 +11,25 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 from kazoo.retry import KazooRetry
 
+from . import rawzk as z
 from .ports import free_port
 from .servers import LOOPBACK, Server
-from .tree import OWN, differences, read_tree
-from .waiting import start_client, wait_for
+from .tree import OWN, differences, read_tree_with
+from .waiting import TIMEOUT, NotComing, start_client, wait_for
 
 # A server that loses its leader says so, and again when it finds none for a while.
 ROLE_LINE = r" WARN +zab (looking for a|no) leader"
 
-# Short ticks, so that what is waited out does not take a test's whole time.
-TICK = {"tickTime": 200, "initLimit": 20, "syncLimit": 5}
+# The timeouts of the usual zoo.cfg (20 s, 10 s and 40 s), in short ticks.
+SESSION_MS = 40000
+TICK = {"tickTime": 200, "initLimit": 100, "syncLimit": 50, "maxSessionTimeout": SESSION_MS}
+# For a test that waits for these limits to expire. It must tolerate an election at any moment.
+SHORT_LIMITS = {"initLimit": 20, "syncLimit": 5}
+# A limit, in ticks, that expires only after every wait has failed.
+NEVER = int(10 * TIMEOUT * 1000 / TICK["tickTime"])
+
+# The causes of an election that mean that initLimit or syncLimit has expired.
+LIMIT_EXPIRED = re.compile(r"within initLimit|leader is silent|leader cannot be reached|log does not settle")
 
 
 class Ensemble:
@@ -107,8 +119,9 @@ class Ensemble:
         servers = servers or self.servers
         options = {
             "hosts": ",".join(s.hosts for s in servers),
-            "timeout": 4.0,
+            "timeout": SESSION_MS / 1000,
             "connection_retry": KazooRetry(max_tries=-1, delay=0.02, max_delay=0.1),
+            "command_retry": KazooRetry(max_tries=-1, delay=0.02, max_delay=0.1, deadline=TIMEOUT),
             "randomize_hosts": False,
             **options,
         }
@@ -117,33 +130,92 @@ class Ensemble:
         start_client(client)
         return client
 
+    def elections(self):
+        """The logged cause of each election that a zkserver has begun, except those at its start."""
+        names = {server.name for server in self.servers}
+        logs = [p.log() for p in self.bench.processes if p.name in names]
+        return [cause for log in logs for cause in re.findall(r"looking for a leader: (.*)", log)]
+
+    def expired_limits(self):
+        return list(filter(LIMIT_EXPIRED.search, self.elections()))
+
+    def wait_until_applied(self, zxid=None, servers=None):
+        """Barrier: the servers (default: all that run) serve and have applied zxid, which is returned.
+        Without a zxid it commits a transaction, and so covers all that the leader has proposed."""
+        servers = servers or self.running()
+        if zxid is None:
+
+            def commit():
+                with _session(servers[0]) as conn:
+                    return _commit_no_op(conn)
+
+            zxid = wait_for(f"{servers[0].name} commits a transaction", commit)
+        for server in servers:
+            wait_for(f"{server.name} applies {zxid:#x}", lambda s=server: s.zxid() >= zxid)
+        return zxid
+
     def trees(self):
-        """Every running server's tree, after a sync, without what each keeps for itself. One that is
-        not run for a second loses its leader, and lets its clients go: then it is read again."""
-        trees = []
-        for server in self.running():
-            client = self.client([server])
-            client.sync("/")
-            client.stop()
-            tree = wait_for(f"the tree of {server.name}", lambda s=server: read_tree(s))
-            trees.append({p: n for p, n in tree.items() if not p.startswith(f"{OWN}/")})
-        return trees
+        """Every running server's tree at one and the same zxid, without what each keeps for itself."""
+        return wait_for("all trees are read with no transaction in between", self._trees_at_one_zxid)
+
+    def _trees_at_one_zxid(self):
+        """None if a transaction, such as a session expiry, or an election came in between."""
+        servers = self.wait_until_serving().running()
+        with contextlib.ExitStack() as stack:
+            conns = [stack.enter_context(_session(server)) for server in servers]
+            zxid = self.wait_until_applied(_commit_no_op(conns[0]), servers)
+
+            def is_undisturbed():
+                return not any(c.is_over for c in conns) and all(s.zxid() == zxid for s in servers)
+
+            try:
+                trees = [read_tree_with(conn) for conn in conns]
+            except AssertionError as error:
+                if is_undisturbed():
+                    raise NotComing(f"inconsistent tree at {zxid:#x}") from error
+                return None
+            if not is_undisturbed():
+                return None
+        return [{p: n for p, n in tree.items() if not p.startswith(f"{OWN}/")} for tree in trees]
 
     def assert_equal_trees(self):
-        """They are read one after the other: what was still on its way may come in between once."""
-        for is_last in (False, False, True):
-            trees = self.trees()
-            found = [line for tree in trees[1:] for line in differences(trees[0], tree)]
-            if not found or is_last:
-                break
-        assert found == []
-        return trees[0]
+        first, *others = self.trees()
+        assert [line for tree in others for line in differences(first, tree)] == []
+        return first
 
     def close(self):
+        """Stops a leading zkserver last: it would wait up to syncLimit for a quorum without it."""
+        for server in self.running():
+            server.process.signal(signal.SIGCONT)
         for server in self.servers:
             server.close_clients()
-        for server in self.running():
+        for server in sorted(self.running(), key=lambda s: s.kind == "zkserver" and self.mode(s) == "leader"):
             server.stop()
+
+
+@contextlib.contextmanager
+def _session(server):
+    with server.raw(timeout=SESSION_MS) as conn:
+        try:
+            yield conn
+        finally:
+            with contextlib.suppress(OSError):
+                conn.call(z.CLOSE)
+
+
+def _commit_no_op(conn):
+    """Returns a zxid that is at least that of a failed write, which is a transaction too. A sync would not
+    do: Apache's leader answers it before it has applied all that is committed."""
+    reply = conn.call(z.SET_DATA, z.set_body("/no-such-znode", b""))
+    assert reply and reply.err == -101, reply
+    return reply.zxid
+
+
+def freeze(*servers):
+    """Sends SIGSTOP, and waits until it has taken effect."""
+    for server in servers:
+        server.process.signal(signal.SIGSTOP)
+        wait_for(f"all threads of {server.name} are stopped", server.process.stands_still)
 
 
 def log_bytes(server):
@@ -155,9 +227,9 @@ class Writer:
     """Creates nodes below a parent for as long as it is told to, through whatever fails, and
     remembers what was acknowledged and when."""
 
-    def __init__(self, ensemble, parent, value=b"x"):
+    def __init__(self, ensemble, parent, value=b"x", pause=0.005):
         logging.getLogger("kazoo").setLevel(logging.CRITICAL)
-        self.ensemble, self.parent, self.value = ensemble, parent, value
+        self.ensemble, self.parent, self.value, self.pause = ensemble, parent, value, pause
         self.acknowledged = []
         self.times = []  # (begun, acknowledged)
         self._stop = threading.Event()
@@ -168,9 +240,9 @@ class Writer:
         return self
 
     def _run(self):
-        client = self.ensemble.client()
+        client = self.ensemble.client(timeout=4.0)  # leaves a silent server soon; an expiry does no harm
         number = 0
-        while not self._stop.is_set():
+        while not self._stop.wait(self.pause):
             path = f"{self.parent}/{number:06}"
             begun = time.monotonic()
             try:
@@ -188,7 +260,7 @@ class Writer:
 
     def stop(self):
         self._stop.set()
-        self._thread.join(30)
+        self._thread.join(TIMEOUT)
         assert not self._thread.is_alive()
 
     def next_after(self, moment):

@@ -6,7 +6,6 @@ one moment between its begin and its end, in one order for all clients (lineariz
 Wing 1990). The search is Wing and Gong's with Lowe's memory of configurations already seen."""
 import heapq
 import math
-import time
 from collections import namedtuple
 
 SET, GET, CREATE, SEQUENCE, EPHEMERAL = "set", "get", "create", "sequence", "ephemeral"
@@ -30,7 +29,7 @@ Saw = namedtuple("Saw", "client session path value version")
 
 
 class Undecided(AssertionError):
-    """The search took too long to say whether the history is good."""
+    """The search reached its limit before it could say whether the history is good."""
 
 
 # ---- one register --------------------------------------------------------------------------------
@@ -74,14 +73,14 @@ _Point = namedtuple("_Point", "first done late state")
 
 
 class _Search:
-    def __init__(self, ops, initial, seconds):
+    def __init__(self, ops, initial, max_points):
         self.register = _Register(ops, initial)
         self.answered = sorted((o for o in ops if o.outcome != UNKNOWN), key=lambda o: o.begin)
         self.late = sorted(
             (o for o in ops if o.outcome == UNKNOWN and o.kind == SET), key=lambda o: o.begin
         )
         self.start = _Point(0, 0, 0, initial)
-        self.deadline = time.monotonic() + seconds
+        self.max_points = max_points
         self.best = self.start
 
     def candidates(self, point):
@@ -127,8 +126,8 @@ class _Search:
                 return True
             if point.first > self.best.first:
                 self.best = point
-            if time.monotonic() > self.deadline:
-                raise Undecided(f"not decided in time: {self.explain()}")
+            if len(seen) > self.max_points:
+                raise Undecided(f"not decided within {self.max_points} points: {self.explain()}")
             for successor in self.successors(point):
                 if successor not in seen:
                     seen.add(successor)
@@ -144,9 +143,9 @@ class _Search:
         )
 
 
-def check_register(ops, initial, seconds=20):
+def check_register(ops, initial, max_points=2_000_000):
     """The complaints about one register's operations, none if they are linearizable."""
-    search = _Search(ops, initial, seconds)
+    search = _Search(ops, initial, max_points)
     return [] if search.run() else [f"not linearizable: {search.explain()}"]
 
 

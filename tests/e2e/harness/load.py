@@ -4,6 +4,7 @@ acknowledged."""
 import threading
 
 from . import rawzk as z
+from .waiting import TIMEOUT
 
 
 class Writer:
@@ -29,7 +30,7 @@ class Writer:
         return len(self.created) + self.last_set + 1
 
     def join(self):
-        self._thread.join(20)
+        self._thread.join(TIMEOUT)
         assert not self._thread.is_alive()
 
     def _run(self):

@@ -72,8 +72,7 @@ class Changing(Ensemble):
     def add(self, kind, role="participant"):
         """One more server that knows the others and itself; it is started, and no member yet."""
         sid = max(s.sid for s in self.servers) + 1
-        server = Server(self.bench, kind, f"server{sid}", reconfigEnabled="true", **TICK,
-                        **self.settings)
+        server = Server(self.bench, kind, f"server{sid}", reconfigEnabled="true", **{**TICK, **self.settings})
         server.sid = sid
         server.line = f"{LOOPBACK.address}:{free_port()}:{free_port()}:{role};{server.hosts}"
         for other in self.servers:

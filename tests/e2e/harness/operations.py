@@ -4,6 +4,7 @@ import pytest
 from kazoo.exceptions import BadVersionError, NoNodeError, NotEmptyError
 
 from . import rawzk as z
+from .ensemble import SESSION_MS
 
 
 def write(server, parent, count):
@@ -55,13 +56,13 @@ def everything(server, root):
 def a_session_moves(ensemble):
     """From each server to the next, and its ephemeral with it; then it is closed."""
     first, *others = ensemble.servers
-    conn = first.raw(timeout=8000)
+    conn = first.raw(timeout=SESSION_MS)
     session = conn.session
     conn.ok(z.CREATE, z.create_body("/moving", b"", flags=1))
     conn.ok(z.CREATE, z.create_body("/watched"))
     for server in others:
         old, conn = conn, server.tcp()
-        back = conn.connect(session=session.session, password=session.password, timeout=8000)
+        back = conn.connect(session=session.session, password=session.password, timeout=SESSION_MS)
         assert back and back.session == session.session
         assert conn.call(z.SYNC, z.jstr("/")).err == 0
         # The session may write from here. Only behind that has a leader of Apache's surely applied /watched.

@@ -2,15 +2,16 @@
 """Servers and clients on hosts of their own. While things go wrong between and below them, clients
 write and read; afterwards their history must be one that a single correct server could have given
 them, nothing acknowledged may be lost, and all servers must have the same tree."""
+import contextlib
 import time
 
-from kazoo.exceptions import ConnectionLoss, SessionExpiredError
+from kazoo.exceptions import ConnectionLoss, NodeExistsError, SessionExpiredError
 
 from . import history as h
 from . import workload as w
 from .ensemble import Ensemble
 from .tree import OWN
-from .waiting import wait_for
+from .waiting import TIMEOUT, wait_for
 
 # What servers say about lines that break and peers that are gone, and about a disk that is shared
 # with everybody else on this machine.
@@ -84,8 +85,7 @@ class Scene:
         for client in self.clients:
             client.rest()
         self.ephemerals_go_with_their_sessions()
-        registers = self.watchers_know_the_end()
-        self.ensemble.assert_equal_trees()
+        registers = self.watchers_know_the_end(self.ensemble.assert_equal_trees())
         for client in self.clients:
             client.stop()
         reader = self.ensemble.client()
@@ -98,7 +98,7 @@ class Scene:
     def note_read(self, path, begin, got):
         """Takes the answer of a kazoo client's get, if there is one, into the history."""
         try:
-            value, stat = got.get(timeout=30)
+            value, stat = got.get(timeout=TIMEOUT)
         except (ConnectionLoss, SessionExpiredError):
             return
         end = time.monotonic()
@@ -123,15 +123,9 @@ class Scene:
     def saws(self):
         return [saw for client in self.clients for saw in client.update().saw]
 
-    def watchers_know_the_end(self):
+    def watchers_know_the_end(self, tree):
         """Every client has been told of each register's last change. Returns path -> State."""
-        reader = self.ensemble.client()
-        reader.sync("/")
-        values = {path: reader.get(path) for path in w.REGISTERS}
-        reader.stop()
-        end = {
-            path: h.State(value.decode(), stat.version) for path, (value, stat) in values.items()
-        }
+        end = {path: h.State(tree[path][0].decode(), tree[path][1].version) for path in w.REGISTERS}
         wait_for(
             lambda: f"watches tell of the end: {h.check_watches(self.saws(), end)}",
             lambda: {(s.client, s.path) for s in self.saws() if s[3:] == end[s.path]}
@@ -139,11 +133,6 @@ class Scene:
             pause=0.1,
         )
         return end
-
-    def gap(self, begin):
-        """How long since then nobody was able to write; a client's search for another server is part
-        of it."""
-        return w.longest_gap(self.clients, begin, time.monotonic())
 
     def close(self):
         for client in self.clients:
@@ -154,9 +143,15 @@ class Scene:
 def make_registers(client):
     """And all else that the clients of a workload need."""
     for path in w.PARENTS:
-        client.create(path)
+        create_once(client, path)
     for path in w.REGISTERS:
-        client.create(path, w.INITIAL.value.encode())
+        create_once(client, path, w.INITIAL.value.encode())
+
+
+def create_once(client, path, value=b""):
+    """Creates the znode even if an election interrupts the request."""
+    with contextlib.suppress(NodeExistsError):
+        client.retry(client.create, path, value)
 
 
 def check(ops, tree):
@@ -171,7 +166,3 @@ def check(ops, tree):
         )
         complaints += [f"{path}: {c}" for c in h.check_register(of_register, w.INITIAL)]
     assert complaints == []
-
-
-def since(begin):
-    return time.monotonic() - begin

@@ -19,6 +19,7 @@ from collections import namedtuple
 from pathlib import Path
 
 from .namespaces import NAMESPACES, enter
+from .waiting import TIMEOUT
 
 DEVICE = "eth0"
 TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454CA, 0x0002, 0x1000
@@ -60,7 +61,7 @@ class Switch:
     def close(self):
         self._process.stdin.close()
         self._process.stdout.close()
-        self._process.wait(10)
+        self._process.wait(TIMEOUT)
 
 
 # ---- the switch's process ------------------------------------------------------------------------

@@ -12,6 +12,13 @@ BATCH = 100
 def read_tree(server, path="/"):
     """path -> (data, stat, acl) of every node, read with super rights."""
     conn = server.raw()
+    tree = read_tree_with(conn, path)
+    conn.call(z.CLOSE)
+    return tree
+
+
+def read_tree_with(conn, path="/"):
+    """As read_tree, in an open session, so that reading causes no transaction."""
     assert conn.auth("digest", b"super:secret").err == 0
     tree, todo = {}, [path]
     while todo:
@@ -27,7 +34,6 @@ def read_tree(server, path="/"):
             children, same = conn.result(z.GET_CHILDREN2)
             assert same == stat, f"getData and getChildren2 disagree about {path}"
             todo += [f"{path.rstrip('/')}/{child}" for child in children]
-    conn.call(z.CLOSE)
     return tree
 
 

@@ -32,8 +32,9 @@ PARENTS = ("/reg", PLAIN_PARENT, SEQUENCE_PARENT, EPHEMERAL_PARENT)
 # Out of 20 operations. More reads and writes of few registers find more than many new nodes.
 MIX = [h.SET] * 8 + [h.GET] * 6 + [h.CREATE] * 2 + [h.SEQUENCE] * 2 + [h.EPHEMERAL] * 2
 PAUSE_S = 0.005  # between two operations: two cores carry servers and clients
-# Also how long kazoo waits for a server that does not answer before it tries another one.
-SESSION_S = 2.0
+SESSION_S = 20.0
+# For tests in which clients must leave a silent server, and may lose their sessions.
+SHORT_SESSION_S = 2.0
 
 
 def ask_ahead_of_a_read(client, way):

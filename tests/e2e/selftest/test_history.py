@@ -96,27 +96,27 @@ def test_bad_history_is_found(name):
     assert len(h.check_register(BAD[name], START)) == 1
 
 
-def test_search_ends_in_time():
+def test_search_ends_at_its_limit():
     """Thirty lost answers that nobody saw can be put in any order: too many for any search."""
     ops = [lost(0, f"v{n}") for n in range(30)] + [op("get", 1, 2, "x", 29)]
     with pytest.raises(h.Undecided):
-        h.check_register(ops, START, seconds=0.2)
+        h.check_register(ops, START, max_points=1000)
 
 
 def test_lost_answers_at_the_end_do_not_hide_what_comes_first():
     """A get that must come before a set, and thirty sets after the last version anybody saw."""
     ops = [op("set", 0, 5, "a", 1), op("get", 1, 6, "0", 0)]
-    assert h.check_register(ops + [lost(1, f"v{n}") for n in range(30)], START, seconds=1) == []
+    assert h.check_register(ops + [lost(1, f"v{n}") for n in range(30)], START, max_points=100) == []
 
 
-def test_long_history_is_searched_in_time():
+def test_long_history_is_searched_in_linear_steps():
     """Three clients beside one another, and some answers lost."""
     ops = []
     for n in range(1, 3001):
         ops.append(op("set", n, n + 2.5, f"v{n}", n) if n % 50 else lost(n, f"v{n}"))
-    assert h.check_register(ops, START) == []
+    assert h.check_register(ops, START, max_points=2 * len(ops)) == []
     ops.append(op("get", 4000, 4001, "v2998", 2998))
-    assert len(h.check_register(ops, START)) == 1
+    assert len(h.check_register(ops, START, max_points=2 * len(ops))) == 1
 
 
 def node(kind, begin, end, path, value="v", outcome=h.OK):
