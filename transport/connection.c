@@ -146,8 +146,10 @@ static bool has_room(const struct connection *c, size_t len)
 
 static void gather(struct connection *c, const void *data, size_t len)
 {
-    memcpy(c->out + c->out_len, data, len);
-    c->out_len += len;
+    if (len > 0) { /* an empty buffer's data may be NULL */
+        memcpy(c->out + c->out_len, data, len);
+        c->out_len += len;
+    }
 }
 
 bool connection_insert(struct connection *c, const void *frame, size_t len)
