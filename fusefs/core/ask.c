@@ -14,6 +14,12 @@
 #include "fusefs/core/moves.h"
 #include "fusefs/core/request.h"
 
+static void count_as_pending(struct core *core, struct ask *a)
+{
+    a->is_pending_request = true;
+    core->pending_requests++;
+}
+
 static struct ask *add(struct core *core, enum ask_kind kind, const char *path, zkc_done_fn done,
                        void *arg)
 {
@@ -21,6 +27,9 @@ static struct ask *add(struct core *core, enum ask_kind kind, const char *path, 
     struct ask *a = xmalloc(sizeof(*a) + path_bytes);
     *a = (struct ask){ .kind = kind, .done = done, .arg = arg };
     memcpy(a->path, path, path_bytes);
+    if (kind != ASK_WAKE) {
+        count_as_pending(core, a);
+    }
     if (list_is_empty(&core->moves->asks)) {
         move_add(core, &(struct move){ .kind = MOVE_ASK });
     }
@@ -28,8 +37,9 @@ static struct ask *add(struct core *core, enum ask_kind kind, const char *path, 
     return a;
 }
 
-void ask_on_answer(struct ask *take, const struct zkc_result *result)
+void ask_on_answer(struct core *core, struct ask *take, const struct zkc_result *result)
 {
+    core->pending_requests -= take->is_pending_request;
     if (take->asker) {
         request_end_change(take->asker, result->rc);
     }
@@ -179,9 +189,20 @@ void ask_thin_watches(struct core *core, const char *path, const char *const *na
     a->count = (int)count;
 }
 
-void ask_wake(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
+static struct ask *add_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
 {
     struct ask *a = add(core, ASK_WAKE, "", NULL, arg);
     a->wake = fn;
     a->delay_ms = delay_ms;
+    return a;
+}
+
+void ask_wake(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
+{
+    add_timer(core, delay_ms, fn, arg);
+}
+
+void ask_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
+{
+    count_as_pending(core, add_timer(core, delay_ms, fn, arg));
 }

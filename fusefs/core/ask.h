@@ -55,8 +55,10 @@ void ask_withdraw(struct core *core, uint64_t id);
 
 /* Calls fn once delay_ms have passed; earlier, with is_due false, if the session is closed. */
 void ask_wake(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
+/* The same for a timer that defers a read, which counts as a pending request meanwhile. */
+void ask_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
 
 /* Hands the answer to whoever has asked, and frees the ask. For mount_step. */
-void ask_on_answer(struct ask *take, const struct zkc_result *result);
+void ask_on_answer(struct core *core, struct ask *take, const struct zkc_result *result);
 
 #endif

@@ -78,6 +78,8 @@ struct core {
     /* The last change that the connection before this one has told of, see missed.h. */
     int64_t told_zxid;
     unsigned tree_watch_round; /* connections so far, see tree_watch.c */
+    /* ZooKeeper requests that were issued, or deferred by a timer, and whose reply has not been handled. */
+    size_t pending_requests;
 
     struct cache cache;
     struct requests requests;

@@ -148,7 +148,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         request_on_signal(core, ev->id);
         break;
     case MOUNT_ON_ANSWER:
-        ask_on_answer(ev->ask, ev->result);
+        ask_on_answer(core, ev->ask, ev->result);
         break;
     case MOUNT_ON_WATCH:
         lock_on_watch(core, ev->path);

@@ -146,6 +146,7 @@ struct ask {
     /* The core's own, see ask.h. */
     struct request *asker;
     zkc_done_fn done;
+    bool is_pending_request; /* counted in core.pending_requests */
     zkc_after_fn wake;
     void *arg;
     char path[];

@@ -65,6 +65,7 @@ struct gauges {
     uint64_t child_watches;
     uint64_t handles;
     uint64_t notices;
+    uint64_t requests; /* see core.pending_requests */
 };
 
 struct report {

@@ -111,7 +111,8 @@ static void measure(const struct core *core, struct gauges *g)
                           .value_bytes = t->value_bytes,
                           .scratch_files = t->scratch_count,
                           .scratch_bytes = t->scratch_bytes,
-                          .notices = core->notices.count };
+                          .notices = core->notices.count,
+                          .requests = core->pending_requests };
     list_for_each (l, &t->all) {
         const struct inode *inode = list_entry(l, struct inode, all);
         g->data_watches += cover_has_data(inode->cover);

@@ -139,7 +139,8 @@ struct fetch_read *fetch_due(struct core *core, struct inode *inode, const struc
 {
     struct fetch_read *value = NULL;
     if (due->kids && due->kids_delay_ms > 0) {
-        ask_wake(core, due->kids_delay_ms, on_kids_due, due_read_new(core, inode, due, batch));
+        ask_defer_read(core, due->kids_delay_ms, on_kids_due,
+                       due_read_new(core, inode, due, batch));
     } else if (due->kids) {
         fetch_ask_kids(due_read_new(core, inode, due, batch));
     }

@@ -48,7 +48,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
     }
     free(q);
     if (--s->asked == 0) {
-        ask_wake(s->core, PAUSE_MS, ask_some, s);
+        ask_defer_read(s->core, PAUSE_MS, ask_some, s);
     }
 }
 

@@ -151,7 +151,7 @@ void refetch_own(struct core *core)
     }
     if (!r->is_timed && !list_is_empty(&r->later)) {
         r->is_timed = true;
-        ask_wake(core, DUE_RUN_MS, on_own_pause, core);
+        ask_defer_read(core, DUE_RUN_MS, on_own_pause, core);
     }
 }
 
