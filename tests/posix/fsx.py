@@ -24,7 +24,7 @@ from calls import RENAME_EXCHANGE, RENAME_NOREPLACE, rename2  # noqa: E402
 NAMES = ["a", "b", "c", "dd", "..data", "e f", "ü", "-r", "*", "a:b", "%2F", "\\", "n" * 255, "日本語", "..."]
 SCRATCH_NAMES = ["a~", "b.tmp"]
 SIZE_MAX = 40_000
-PATIENCE_SECONDS = 20
+PATIENCE_SECONDS = 120
 LAST_SHOWN = 12
 
 

@@ -4,6 +4,7 @@ import subprocess
 from pathlib import Path
 
 from .java import compile_java, java
+from .waiting import TIMEOUT
 
 SOURCE = Path(__file__).parents[1] / "clients" / "CuratorLock.java"
 
@@ -43,4 +44,4 @@ class Curator:
 
     def close(self):
         self._popen.stdin.close()
-        self._popen.wait(20)
+        self._popen.wait(TIMEOUT)

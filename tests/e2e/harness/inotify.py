@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """inotifywait -m as a list: what a user of inotify-tools would see, in the order he would see
 it."""
+import os
 import subprocess
+import tempfile
 import threading
 import time
 from collections import namedtuple
@@ -19,10 +21,15 @@ class Inotify:
         self.root = str(root)
         self.events = []
         self._on_event = on_event
+        # flush() renames this local file. MOVE_SELF is always requested for that, and filtered here.
+        fd, self._sentinel = tempfile.mkstemp(prefix="sentinel-", dir=bench.folder)
+        os.close(fd)
+        self._flushed = threading.Semaphore(0)
+        self._wants_move_self = not events or "move_self" in events
         argv = ["inotifywait", "-m", "--format", "%w%f|%e"] + (["-r"] if recursive else [])
-        for event in events:
+        for event in [*events, "move_self"] if events else []:
             argv += ["-e", event]
-        argv += [str(p) for p in paths]
+        argv += [str(p) for p in paths] + [self._sentinel]
         bench.commands.append(argv)
         self._process = subprocess.Popen(
             argv,
@@ -52,12 +59,25 @@ class Inotify:
     def _read_events(self):
         for line in self._process.stdout:
             path, _, flags = line.rstrip("\n").rpartition("|")
+            is_move_self = "MOVE_SELF" in flags
+            if path == self._sentinel:
+                if is_move_self:
+                    self._flushed.release()
+                continue
+            if is_move_self and not self._wants_move_self:
+                continue
             if path.startswith(self.root):
                 path = path[len(self.root) :].strip("/")
             seen = Seen(path, frozenset(flags.split(",")), time.monotonic())
             if self._on_event:
                 self._on_event(seen)
             self.events.append(seen)
+
+    def flush(self):
+        """Waits until `events` has all that the kernel has queued: an inotify instance has one ordered queue."""
+        names = [self._sentinel, self._sentinel + ".moved"]
+        os.rename(*(names if os.path.exists(names[0]) else reversed(names)))
+        assert self._flushed.acquire(timeout=TIMEOUT), f"inotifywait is silent: {self._messages}"
 
     def stop(self):
         self._process.terminate()

@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """A running zkfs on a mount point of its own."""
+import contextlib
+import ctypes
 import os
 import subprocess
-import time
 from pathlib import Path
 
 from .bench import ZKFS, mount_table
 from .inotify import Inotify
 from .servers import LOOPBACK
-from .waiting import TIMEOUT, NotComing, wait_for
+from .waiting import NotComing, wait_for
 
 # What tests/run-all wants all directories to be watched by; a test's own options come behind it, and win.
 WATCHES = [option for option in [os.environ.get("ZKFS_WATCHES")] if option]
+
+_LIBC = ctypes.CDLL(None)
 
 
 class Mount:
@@ -57,16 +60,10 @@ class Mount:
         return any(point == str(self.path) for point, _, _ in mount_table())
 
     def answers(self):
-        """Whether it is ready by its own word (before that no events are raised) and in deed. Asked
-        in another process: a mount that does not answer must not hold the test."""
+        """Whether it is ready by its own word (before that no events are raised) and in deed."""
         if not self.process.is_running():
             raise NotComing(f"zkfs ended:\n{self.process.log()[-2000:]}")
-        if not self.is_mounted() or " mounted on " not in self.process.log():
-            return False
-        stat = ["timeout", "-s", "KILL", "5", "stat", "-t", str(self.path)]
-        return (
-            subprocess.run(stat, capture_output=True, env=self.bench.environment()).returncode == 0
-        )
+        return " mounted on " in self.process.log() and self.is_mounted() and self.path.is_dir()
 
     def unmount(self):
         """Unmounts and waits for the daemon's own end; its exit status."""
@@ -77,6 +74,14 @@ class Mount:
             lambda: subprocess.run(["umount", self.path], capture_output=True).returncode == 0
             or not self.is_mounted(),
         )
+        return self._wait_for_exit()
+
+    def _wait_for_exit(self):
+        """A mount namespace that another test has created meanwhile has a copy of the mount, which keeps the daemon
+        running. Removing the mount point detaches all copies."""
+        with contextlib.suppress(OSError):
+            self.path.rmdir()
+            self.path.mkdir()
         return self.process.wait()
 
     def kill9(self):
@@ -95,20 +100,33 @@ class Mount:
         self.stop_watching()
         if not (self.process and self.process.is_running()):
             return
-        is_ending = not self.is_mounted() and " mounted on " in self.process.log()
-        if is_ending or (self.is_mounted() and self._is_unmounted_within(TIMEOUT)):
-            self.process.killed_by_test = True
-            self.process.wait()
+        if " mounted on " not in self.process.log() and not self.is_mounted():
+            return
+        try:
+            wait_for("it is unmounted", lambda: _LIBC.umount2(bytes(self.path), 0) == 0 or not self.is_mounted())
+        except AssertionError:
+            return  # the bench reports a mount that stays busy
+        self.process.killed_by_test = True
+        self._wait_for_exit()
 
-    def _is_unmounted_within(self, seconds):
-        """Whoever has just been using it may need a moment to let go."""
-        deadline = time.monotonic() + seconds
-        command = ["timeout", "-s", "KILL", str(seconds), "umount", self.path]
-        while subprocess.run(command, capture_output=True).returncode != 0:
-            if time.monotonic() > deadline:
-                return False
-            time.sleep(0.05)
+    def sync(self):
+        """Barrier: every transaction that the mount's server has applied is visible in the mount, and its events are in
+        the lists of watch(). In an ensemble, first wait until the members have applied the zxid. Costs one getACL."""
+        wait_for(f"{self.name} gets a reply", self._round_trip)
+        wait_for(lambda: f"{self.name} is idle: {self.stats()}", self._is_idle)
+        for watcher in self._watchers:
+            watcher.flush()
+
+    def _round_trip(self):
+        """This attribute is never cached, and the server sends all earlier watch events before its reply."""
+        with contextlib.suppress(PermissionError):  # also a reply
+            os.getxattr(self.path, "user.zk.acl")
         return True
+
+    def _is_idle(self):
+        """The daemon samples both gauges atomically, and a reply queues its events in the step that ends its request."""
+        stats = self.stats()
+        return stats["zkfs_pending_requests"] == stats["zkfs_pending_events"] == 0
 
     def shows(self, *names):
         """Waits until names that another client has just created are there."""
@@ -118,7 +136,7 @@ class Mount:
     def announces(self, *names):
         """Waits until they are there and their events have been raised. While that of a directory is, getcwd fails in it."""
         self.shows(*names)
-        wait_for(f"{self.name} has raised its events", lambda: b"zkfs_pending_events 0\n" in self.read(".zk/stats"))
+        self.sync()
 
     # ---- the file system ------------------------------------------------------------------------
 
@@ -135,6 +153,11 @@ class Mount:
         """.zk/session as a dictionary."""
         lines = (self.path / ".zk" / "session").read_text().splitlines()
         return dict(line.split(" ", 1) for line in lines)
+
+    def stats(self):
+        """.zk/stats as a dictionary."""
+        lines = self.read(".zk/stats").decode().splitlines()
+        return {name: int(value) for name, value in (line.split() for line in lines if line[0] != "#")}
 
     def session_id(self):
         return int(self.session()["session"], 16)

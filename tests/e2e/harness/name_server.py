@@ -4,6 +4,8 @@ import socket
 import struct
 import threading
 
+from .waiting import TIMEOUT
+
 A, NO_SUCH_NAME = 1, 3
 
 
@@ -42,5 +44,5 @@ class NameServer:
     def close(self):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as wake:
             wake.sendto(b"", self._socket.getsockname())
-        self._thread.join(5)
+        self._thread.join(TIMEOUT)
         self._socket.close()

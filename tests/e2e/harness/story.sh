@@ -7,6 +7,7 @@
 # on a local file system. The story fails with its first command that fails.
 set -euE
 exec 2>&1
+TIMEOUT=${TIMEOUT:-120} # seconds after which any wait fails
 trap 'echo "status $? of $BASH_COMMAND"' ERR
 
 # What a story has started in the background ends with it.
@@ -20,7 +21,7 @@ trap end_jobs EXIT
 
 # Waits until a command succeeds: for what another host has to hear, or a daemon to do.
 soon() {
-    local end=$((SECONDS + 40))
+    local end=$((SECONDS + TIMEOUT))
     until "$@" >/dev/null 2>&1; do
         [ $SECONDS -lt $end ] || { echo "waited in vain: $*" && return 1; }
         sleep 0.02

@@ -10,6 +10,7 @@ from collections import namedtuple
 
 from . import rawzk
 from .bench import BROKEN_LINE
+from .waiting import TIMEOUT
 
 Asked = namedtuple("Asked", "op path")
 
@@ -39,6 +40,9 @@ class Tap:
         self.bench, self.target_port = bench, target_port
         self.asked = []
         self.events_told = 0  # by the server, of what is watched
+        self.round_trips = 0  # requests that were sent while no other was outstanding
+        self._last_xid = None  # of the newest request, until its reply is forwarded
+        self._holds_replies = True
         self.reachable = True
         self._answers_get_lost = False
         self.is_read_only = False  # what it makes of the server: one without a quorum
@@ -77,8 +81,9 @@ class Tap:
         self.bench.expect_log(BROKEN_LINE)
         self._answers_get_lost = True
 
-    def hold(self):
-        """The line goes silent: nothing passes until release(). Requests are seen all the same."""
+    def hold(self, replies=True):
+        """Forwards nothing until release(); with replies=False only requests are held. They are seen all the same."""
+        self._holds_replies = replies
         self.bench.expect_log(BROKEN_LINE)
         self._flowing.clear()
 
@@ -141,7 +146,7 @@ class Tap:
                 return
             try:
                 assert self.reachable
-                server = socket.create_connection(("127.0.0.1", self.target_port), timeout=5)
+                server = socket.create_connection(("127.0.0.1", self.target_port), timeout=TIMEOUT)
                 server.settimeout(None)
             except (OSError, AssertionError):
                 client.close()
@@ -181,9 +186,12 @@ class Tap:
             while entry := pieces.get():
                 arrived, piece = entry
                 time.sleep(max(0.0, arrived + self.delay - time.monotonic()))
-                self._flowing.wait()
+                if is_request or self._holds_replies:
+                    self._flowing.wait()
                 if not is_request:
                     time.sleep(self.pace)
+                    if piece[4:8] == self._last_xid:
+                        self._last_xid = None
                 if is_request or not self._answers_get_lost:
                     sink.sendall(piece)
                 if self._reset and not is_request and piece[4:8] == _NOTIFICATION:
@@ -244,4 +252,6 @@ class Tap:
                 path = None if op in _WITHOUT_PATH else rawzk.Cursor(frame[8:]).str()
                 if op != rawzk.PING:
                     self.asked.append(Asked(op, path))
+                    self.round_trips += self._last_xid is None
+                    self._last_xid = frame[:4]
         return data, frames, passes

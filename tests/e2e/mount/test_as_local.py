@@ -11,7 +11,7 @@ import pytest
 from harness.bench import REPO
 from harness.namespaces import ON_HOST_NETWORK
 from harness.servers import KINDS
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 TELL = Path(__file__).parents[1] / "harness" / "story.sh"
 STORIES = Path(__file__).parents[1] / "everyday"
@@ -27,15 +27,17 @@ CHANCE = [
 
 
 def stories():
-    """make test tells those of basic/, on our server, whose programs it needs anyway; make check-interop the other short
-    ones; make check-programs all of them, on both, one after the other: what the local directory says is asked once."""
+    """The scripts of basic/ need only the programs that make test installs. The cases of one script share a worker, which
+    runs it in a local directory once."""
     for story in sorted(STORIES.rglob("*.sh")):
         for kind in KINDS:
             marks = [pytest.mark.xdist_group(story.stem)]
-            if kind != "zkserver" or story.parent.name in ("long", "npm"):
-                marks += [pytest.mark.long]
+            if kind != "zkserver":
+                marks += [pytest.mark.long("the same script runs on zkserver")]
+            elif story.parent.name in ("long", "npm"):
+                marks += [pytest.mark.long("a slower program, or one from npm, that uses files as the others do")]
             elif story.parent.name != "basic":
-                marks += [pytest.mark.interop]
+                marks += [pytest.mark.programs]
             yield pytest.param(kind, story, id=f"{kind}-{story.stem}", marks=marks)
 
 
@@ -56,7 +58,8 @@ def told(bench, story, here, there):
         [TELL, story, here, there],
         cwd=private,
         check=False,
-        env={"TMPDIR": str(private), "HOME": str(private), "NODE_PATH": str(MODULES)},
+        env={"TMPDIR": str(private), "HOME": str(private), "NODE_PATH": str(MODULES), "TIMEOUT": str(int(TIMEOUT))},
+        timeout=2 * TIMEOUT,  # so that the script can report which wait failed
     )
     output = done.stdout
     for folder, name in ((here, "HERE"), (there, "HERE"), (private, "TMP")):

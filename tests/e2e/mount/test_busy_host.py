@@ -12,6 +12,8 @@ import pytest
 from harness.bench import BIN
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.threads
+
 
 @pytest.fixture
 def mount(new_mount):

@@ -13,7 +13,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
+
+from .timeouts import expire
+
+pytestmark = [pytest.mark.threads, pytest.mark.watches]
 
 
 def watched_paths(server):
@@ -30,7 +34,7 @@ def watched_paths(server):
 # ---- watches -------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("server_kind", ["apache"])  # it can be asked for its watches
+@pytest.mark.apache_ci
 def test_all_that_is_cached_is_watched(server, new_mount, zk):
     """The server has a watch for everything that the mount answers without a request."""
     for path in ("/d", "/d/e"):
@@ -49,6 +53,7 @@ def test_all_that_is_cached_is_watched(server, new_mount, zk):
     assert expected <= {path for path, sessions in paths.items() if session in sessions}
 
 
+@pytest.mark.apache_ci
 def test_nothing_is_served_from_before_the_watch_was_lost(server, tap, new_mount, zk):
     """The session ends elsewhere, and its watches with it: what was cached is compared before it is used
     again, by stat, cat and ls alike."""
@@ -58,25 +63,21 @@ def test_nothing_is_served_from_before_the_watch_was_lost(server, tap, new_mount
     mount = new_mount(hosts=tap.hosts)
     for number in range(20):
         assert mount.read(f"d/n{number}") == b"old"
-    number = mount.session_id()
-    tap.cut()
-    conn = server.tcp()
-    assert conn.connect(session=number, password=z.password_of(number)).session == number
-    assert conn.call(z.CLOSE).err == 0
+    expire(server, tap, mount)
     for number in range(10):
         zk.set(f"/d/n{number}", b"changed")
     zk.create("/d/new", b"")
     zk.delete("/d/n19")
     tap.mend()
-    wait_for("a new session", lambda: mount.session()["state"] == "connected")
-    wait_for("the names", lambda: "new" in os.listdir(mount / "d"))
+    mount.sync()
+    assert "new" in os.listdir(mount / "d")
     for number in range(10):
-        wait_for("the value", lambda n=number: mount.read(f"d/n{n}") == b"changed")
+        assert mount.read(f"d/n{number}") == b"changed"
         assert os.stat(mount / f"d/n{number}").st_size == 7
     assert not (mount / "d" / "n19").exists()
 
 
-@pytest.mark.parametrize("server_kind", ["apache"])
+@pytest.mark.apache_ci
 def test_watch_that_nobody_needs_is_not_set_again(server, new_mount, zk):
     """What the kernel has forgotten is not read again when it changes."""
     zk.create("/d", None)
@@ -87,22 +88,26 @@ def test_watch_that_nobody_needs_is_not_set_again(server, new_mount, zk):
     assert session in watched_paths(server)["/d/f"]
     zk.delete("/d/f")
     zk.delete("/d")
-    wait_for("it has gone", lambda: not (mount / "d").exists())
+    mount.sync()
+    assert not (mount / "d").exists()
     wait_for("no watch is left", lambda: "/d/f" not in watched_paths(server))
 
 
+@pytest.mark.apache_ci
 def test_absent_names_are_cached_under_the_directory_s_watch(tap, new_mount, zk):
     zk.create("/d", None)
     zk.create("/d/f", b"")
     mount = new_mount(hosts=tap.hosts, options=["tree_watch=0"])
     assert os.listdir(mount / "d") == ["f"]
     assert not (mount / "d" / "nothing").exists()
+    mount.sync()
     tap.forget()
     for _ in range(100):
         assert not (mount / "d" / "nothing").exists()
     assert tap.asked == []
     zk.create("/d/nothing", b"now it is")
-    wait_for("it is there", lambda: mount.read("d/nothing") == b"now it is")
+    mount.sync()
+    assert mount.read("d/nothing") == b"now it is"
 
 
 def save(path, value, flags=os.O_TRUNC):
@@ -116,6 +121,7 @@ def reads_allowed(begin):
     return 4 + 2 * (time.monotonic() - begin) / 0.02
 
 
+@pytest.mark.apache_ci
 def test_changes_of_our_own_are_not_read_back(tap, new_mount, zk):
     """Their answers say what they have made; all that is left is to watch the file again."""
     zk.create("/d", None)
@@ -131,16 +137,15 @@ def test_changes_of_our_own_are_not_read_back(tap, new_mount, zk):
     assert kinds.count(z.SET_DATA) == 500 and z.EXISTS not in kinds
     assert kinds.count(z.GET_DATA) <= reads_allowed(begin)
     zk.set("/d/f", b"theirs")  # the event of the last change that was not ours
-    wait_for("the event", lambda: watcher.kinds("d/f").count("CLOSE,CLOSE_WRITE") == 501)
+    mount.sync()
+    assert watcher.kinds("d/f").count("CLOSE,CLOSE_WRITE") == 501
     assert mount.read("d/f") == b"theirs"
 
-    def costs_nothing():
-        tap.forget()
-        os.stat(mount / "d/f")
-        return tap.asked == []
-
     mount.write("d/f", b"ours")
-    wait_for("it is watched again", costs_nothing)
+    mount.sync()
+    tap.forget()
+    os.stat(mount / "d/f")
+    assert tap.asked == [], "it is watched again"
 
 
 def test_new_files_are_watched_when_they_are_written(tap, new_mount, zk):
@@ -152,16 +157,17 @@ def test_new_files_are_watched_when_they_are_written(tap, new_mount, zk):
     begin = time.monotonic()
     for number in range(200):
         save(mount / f"d/n{number}", b"ours", os.O_CREAT | os.O_EXCL)
-    asked, allowed = list(tap.asked), reads_allowed(begin)
+    asked, most = list(tap.asked), reads_allowed(begin)
     for number in range(200):
         zk.set(f"/d/n{number}", b"theirs")
     # One look for each name before it was made, and one to watch it, but of those in the middle of it two.
-    assert [a.op for a in asked].count(z.GET_DATA) <= 400 + allowed
+    assert [a.op for a in asked].count(z.GET_DATA) <= 400 + most
     # The directory has their names already.
-    assert [(a.op, a.path) for a in asked].count((z.GET_CHILDREN2, "/d")) <= allowed
+    assert [(a.op, a.path) for a in asked].count((z.GET_CHILDREN2, "/d")) <= most
+    mount.sync()
     for number in range(200):
         path = f"d/n{number}"
-        wait_for("the event", lambda p=path: len(watcher.kinds(p)) == 2)
+        assert len(watcher.kinds(path)) == 2
         assert mount.read(path) == b"theirs"
 
 
@@ -280,6 +286,7 @@ def test_readers_beside_a_local_and_a_remote_writer_never_see_a_mixture(new_moun
         thread.start()
     try:
         for number in range(1, 121):
+            wait_for("the readers keep up", lambda: reads[0] >= number)
             writer = (here, there, None)[number % 3]
             if writer:
                 writer.write("f", value_of(number))
@@ -288,8 +295,8 @@ def test_readers_beside_a_local_and_a_remote_writer_never_see_a_mixture(new_moun
     finally:
         stop.set()
         for thread in threads:
-            thread.join(20)
-    assert not torn and reads[0] > 50
+            thread.join(TIMEOUT)
+    assert not torn
     wait_for("both agree", lambda: here.read("f") == there.read("f") == zk.get("/f")[0])
 
 

@@ -10,6 +10,8 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.waiting import wait_for
 
+from .timeouts import SHORT_SESSION
+
 READ_ONLY = make_acl("world", "anyone", read=True, admin=True)
 
 
@@ -26,6 +28,7 @@ def attribute(path, name):
 # ---- extended attributes -------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_every_attribute_is_listed_and_has_a_value(mount, zk):
     zk.create("/d", b"data")
     zk.create("/d/f", b"12345")
@@ -61,6 +64,7 @@ def test_getfattr_and_setfattr(bench, mount, zk):
     assert not os.stat(mount / "f").st_mode & 0o222
 
 
+@pytest.mark.apache_ci
 def test_acl_can_be_set(mount, zk):
     zk.create("/f", b"v")
     mount.shows("f")
@@ -80,6 +84,7 @@ def test_acl_can_be_set(mount, zk):
     assert zk.get("/f")[1].aversion == version, "what it is already costs no change"
 
 
+@pytest.mark.apache_ci
 def test_acl_that_is_none(mount, zk):
     zk.create("/f", b"v")
     mount.shows("f")
@@ -224,6 +229,7 @@ def test_directory_with_data_becomes_the_file_that_it_is_elsewhere(mount, new_mo
 # ---- D/.zk/acl and D/.zk/stat --------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_acl_file(bench, mount, zk):
     zk.create("/d", None)
     mount.shows("d")
@@ -408,10 +414,11 @@ def test_session_file(zk, tap, new_mount):
     assert int(shown["timeout_ms"]) > 0 and int(shown["last_zxid"], 16) > 0
 
 
+@pytest.mark.slow
 def test_session_file_tells_of_each_change(tap, new_mount):
     """MODIFY when the state changes: lost, offline, back; a held descriptor reads the
     state of the moment."""
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=1,timeout=1"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_SESSION])
     watcher = mount.watch(".zk/session", events=["modify"])
     with open(mount / ".zk/session") as file:
 

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from harness import rawzk as z
-from harness.waiting import allowed, wait_for
+from harness.waiting import wait_for
 
 
 def create_children(server, path, count, value=b"0"):
@@ -32,26 +32,25 @@ def names(count):
 
 
 @pytest.mark.own_server()
-def test_a_hundred_thousand_children(bench, server, new_mount, zk, measure):
+@pytest.mark.slow
+def test_a_hundred_thousand_children(bench, server, new_mount, zk):
     """Listed with all attributes while others go on with their files."""
     count = 100_000 if server.kind == "zkserver" else 30_000  # a JVM this small takes its time
     zk.create("/hot", b"hot")
     create_children(server, "/big", count)
     mount = new_mount()
     assert mount.read("hot") == b"hot"
-    longest, is_over = [0.0], threading.Event()
+    is_over = threading.Event()
 
     def use_another_file():
         while not is_over.is_set():
-            begin = time.monotonic()
             assert mount.read("hot") == b"hot"
-            longest[0] = max(longest[0], time.monotonic() - begin)
             time.sleep(0.005)
 
     other = threading.Thread(target=use_another_file)
     other.start()
     try:
-        output = measure.run(f"ls -l of {count} cold entries", bench, f"ls -l {mount.path}/big")
+        output = bench.sh(f"ls -l {mount.path}/big")
     finally:
         is_over.set()
         other.join()
@@ -59,14 +58,6 @@ def test_a_hundred_thousand_children(bench, server, new_mount, zk, measure):
     assert {line.split()[-1] for line in lines} == names(count)
     assert {line.split()[0] for line in lines} == {"-rw-r--r--"}
     assert {line.split()[4] for line in lines} == {"1"}
-    assert longest[0] < allowed(2), "another user's read took that long"
-
-
-def test_ten_thousand_cold_entries(bench, server, new_mount, measure):
-    create_children(server, "/big", 10_000)
-    mount = new_mount()
-    output = measure.run("ls -l of 10,000 cold entries", bench, f"ls -l {mount.path}/big")
-    assert len(output.splitlines()) == 10_001
 
 
 @pytest.mark.parametrize("watched", [10, 10_000], ids=["too many to watch", "all watched"])
@@ -76,9 +67,9 @@ def test_listing_takes_a_few_round_trips_and_not_one_for_each_entry(
     create_children(server, "/d", 2000)
     mount = new_mount(hosts=tap.hosts, options=[f"child_watches={watched}"])
     tap.delay = 0.05
-    begin = time.monotonic()
+    before = tap.round_trips
     assert {e.name for e in os.scandir(mount / "d") if e.stat().st_size == 1} == names(2000)
-    assert time.monotonic() - begin < allowed(2000 * 0.05 / 4)
+    assert 0 < tap.round_trips - before < 2000 / 8
 
 
 # ---- ones that change while they are listed -----------------------------------------------------

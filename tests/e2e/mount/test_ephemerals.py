@@ -2,17 +2,19 @@
 """Znodes that live as long as a descriptor is open, and the other kinds that the control directory
 makes."""
 import errno
-import itertools
 import os
 import re
 import signal
 
 import pytest
-from kazoo.exceptions import NotEmptyError
 
 from harness import rawzk as z
 from harness.mounts import Mount
 from harness.waiting import wait_for
+
+from .timeouts import LONG_SESSION, SHORT_SESSION, expire, long_sessions
+
+pytestmark = pytest.mark.threads
 
 EXCLUSIVELY = os.O_WRONLY | os.O_CREAT | os.O_EXCL
 MAKERS = ("ephemeral", "service", "sequential", "ephemeral-sequential", "container", "ttl/60")
@@ -57,6 +59,7 @@ def gone(zk, path):
 # ---- as long as the descriptor -------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_registration_is_a_redirection(bench, mount, zk):
     """The line of the manual: the service's life is the znode's."""
     zk.create("/web", None)
@@ -78,7 +81,7 @@ def test_registration_is_a_redirection(bench, mount, zk):
 
 
 def test_killed_process_takes_it_along(bench, mount, zk):
-    script = "exec 9> .zk/ephemeral/e; sleep 60 & echo child $!; wait"
+    script = "exec 9> .zk/ephemeral/e; sleep infinity & echo child $!; wait"
     service = bench.spawn(["bash", "-c", script], "service", cwd=mount.path)
     wait_for("it runs", lambda: "child" in service.log())
     assert zk.exists("/e")
@@ -122,6 +125,7 @@ def test_value_that_is_too_long(mount, held, zk):
     assert len(zk.get("/e")[0]) == 1000000
 
 
+@pytest.mark.apache_ci
 def test_name_that_is_taken(mount, zk, held):
     zk.create("/taken", b"by another")
     fails_with(errno.EEXIST, os.open, mount / ".zk/ephemeral/taken", os.O_RDWR | os.O_CREAT)
@@ -133,6 +137,7 @@ def test_name_that_is_taken(mount, zk, held):
     assert zk.get("/taken")[0] == b"by another"
 
 
+@pytest.mark.apache_ci
 def test_name_is_free_as_soon_as_it_is_closed(mount, zk, held):
     """A service that is restarted: closing does not wait for the ensemble, registering again does."""
     seen = set()
@@ -155,12 +160,13 @@ def test_one_of_many_gets_the_name(bench, mount, zk):
     ) 2> /dev/null; done; true"""
     workers = [bench.spawn(["bash", "-c", script], f"worker{n}") for n in range(4)]
     for worker in workers:
-        assert worker.wait(60) == 0
+        assert worker.wait() == 0
     told = "".join(worker.log() for worker in workers)
     assert "had" in told and "both" not in told
     gone(zk, "/e")
 
 
+@pytest.mark.apache_ci
 def test_successor_of_another_session_is_left_alone(server, mount, zk, held):
     """Deleted by an operator and registered by another host: closing must not take that away."""
     fd = held(mount / ".zk/ephemeral/e")
@@ -183,7 +189,7 @@ def test_nothing_can_be_made_below_an_ephemeral(mount, held):
 def test_local_watchers_hear_of_it(mount, zk, held):
     watcher = mount.watch("", events=["create", "close_write", "delete"])
     fd = held(mount / ".zk/ephemeral/e")
-    watcher.wait("e", "CREATE")
+    mount.sync()
     os.write(fd, b"v")
     watcher.wait("e", "CLOSE_WRITE", count=2)
     held.close(fd)
@@ -194,30 +200,34 @@ def test_local_watchers_hear_of_it(mount, zk, held):
 # ---- the session ---------------------------------------------------------------------------------
 
 
-def test_unmount_takes_it_along_at_once(bench, mount, zk, held):
+@long_sessions
+def test_unmount_takes_it_along_at_once(new_mount, zk, held):
+    mount = new_mount(options=[LONG_SESSION])
     fd = held(mount / ".zk/ephemeral/e")
     assert mount.process.terminate() == 0
     gone(zk, "/e")
     fails_with(errno.ENOTCONN, os.write, fd, b"v")
 
 
+@pytest.mark.apache_ci
+@pytest.mark.slow
 def test_killed_daemon_takes_it_along_in_a_session_timeout(new_mount, zk, held):
-    mount = new_mount(options=["session_timeout=1"])
+    mount = new_mount(options=[SHORT_SESSION])
     held(mount / ".zk/ephemeral/e")
     mount.kill9()
     mount.remove_dead()
     gone(zk, "/e")
 
 
-def test_lost_host_takes_it_along_and_the_descriptor_says_so(tap, new_mount, zk, held):
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=1"])
+@pytest.mark.apache_ci
+def test_lost_host_takes_it_along_and_the_descriptor_says_so(server, tap, new_mount, zk, held):
+    mount = new_mount(hosts=tap.hosts)
     ephemeral = held(mount / ".zk/ephemeral/e")
     queued = held(mount / ".zk/ephemeral-sequential/q-")
     lasting = held(mount / ".zk/sequential/s-")
     assert [os.read(fd, 100)[:2] for fd in (queued, lasting)] == [b"q-", b"s-"]
     assert os.read(lasting, 100) == b"", "the end; then it begins again"
-    before = mount.session_id()
-    tap.cut()
+    before = expire(server, tap, mount)
     gone(zk, "/e")
     zk.create("/e", b"taken over")
     tap.mend()
@@ -232,8 +242,9 @@ def test_lost_host_takes_it_along_and_the_descriptor_says_so(tap, new_mount, zk,
     assert zk.get("/e")[0] == b"taken over"
 
 
+@long_sessions
 def test_lost_connection_of_a_living_session_costs_nothing(tap, new_mount, zk, held):
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     fd = held(mount / ".zk/ephemeral/e")
     tap.cut()
     held.close(fd)
@@ -242,6 +253,7 @@ def test_lost_connection_of_a_living_session_costs_nothing(tap, new_mount, zk, h
 
 
 @pytest.mark.parametrize("maker", ["ephemeral", "service", "ephemeral-sequential"])
+@pytest.mark.apache_ci
 def test_create_whose_answer_is_lost(tap, new_mount, zk, held, maker):
     """The znode was made; there is one in the end, and it is the descriptor's."""
     zk.create("/d", None)
@@ -283,8 +295,10 @@ def test_service_appears_with_its_address(bench, tap, new_mount, zk):
     seen = []
     zk.ChildrenWatch("/", lambda names: seen.extend(zk.get(f"/{n}")[0] for n in names if n == "s"))
     tap.forget()
-    story = "exec 9> .zk/service/s; echo here:80 >&9; cat s; echo there:80 >&9; cat s"
-    assert bench.run(["bash", "-c", story], cwd=mount.path).stdout == "here:80\nthere:80\n"
+    story = "exec 9> .zk/service/s; echo here:80 >&9; cat s; echo there:80 >&9; cat s; exec sleep infinity"
+    service = bench.spawn(["bash", "-c", story], "service", cwd=mount.path)
+    wait_for(service.log, lambda: seen and service.log() == "here:80\nthere:80\n")
+    service.terminate()
     assert [a.op for a in tap.asked if a.op in (z.CREATE2, z.SET_DATA)] == [z.CREATE2, z.SET_DATA]
     gone(zk, "/s")
     assert seen and set(seen) <= {b"here:80\n", b"there:80\n"}
@@ -311,6 +325,7 @@ def test_service_whose_name_is_taken(mount, zk, held):
 
 
 @pytest.mark.parametrize("maker", ["sequential", "ephemeral-sequential"])
+@pytest.mark.apache_ci
 def test_sequential_tells_its_name(bench, mount, zk, held, maker):
     zk.create("/q", None)
     mount.shows("q")
@@ -375,11 +390,12 @@ def test_consumer_beside_the_producer_never_sees_an_empty_item(bench, mount, zk)
     story = "for n in $(seq 300); do echo job $n > q/.zk/sequential/a-; done"
     bench.run(["bash", "-c", story], cwd=mount.path)
     mount.write("done", b"")
-    assert consumer.wait(20) == 0
+    assert consumer.wait() == 0
     assert consumer.log() == ""
     assert len(zk.get_children("/q")) == 300
 
 
+@pytest.mark.apache_ci
 def test_sequential_with_a_long_value(mount, zk):
     """It fits a setData, and not a create, which has an ACL."""
     for length in (1000000, 1044480):
@@ -389,22 +405,15 @@ def test_sequential_with_a_long_value(mount, zk):
     assert [len(zk.get(f"/{n}")[0]) for n in names[:2]] == [1000000, 1044480]
 
 
-def test_sequential_in_a_directory_that_is_gone(mount, zk):
+def test_sequential_in_a_directory_that_is_gone(tap, new_mount, zk):
     """The directory goes in the first moment, before anything is made in it."""
-
-    def open_and_delete(path):
-        zk.create(path, None)
-        mount.shows(path[1:])
-        fd = os.open(mount / path[1:] / ".zk/sequential/a-", os.O_WRONLY | os.O_CREAT)
-        try:
-            zk.delete(path)
-        except NotEmptyError:  # the moment was over
-            os.close(fd)
-            return None
-        return fd
-
-    tries = itertools.count()
-    fd = wait_for("a directory that goes in time", lambda: open_and_delete(f"/q{next(tries)}"))
+    zk.create("/q", None)
+    mount = new_mount(hosts=tap.hosts)
+    assert os.listdir(mount / "q") == os.listdir(mount / "q/.zk/sequential") == []
+    tap.hold()
+    fd = os.open(mount / "q/.zk/sequential/a-", os.O_WRONLY | os.O_CREAT)
+    zk.delete("/q")
+    tap.release()
     with pytest.raises(OSError) as error:
         os.write(fd, b"v")
     assert error.value.errno in (errno.ENOENT, errno.ESTALE)
@@ -415,6 +424,7 @@ def test_sequential_in_a_directory_that_is_gone(mount, zk):
 # ---- container, ttl ------------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_container_and_ttl(tap, new_mount, zk, held):
     mount = new_mount(hosts=tap.hosts)
     held(mount / ".zk/container/c")
@@ -434,10 +444,11 @@ def test_ensemble_ends_containers_and_ttl_nodes(bench, new_server, server_kind, 
     server.jvm = [*server.jvm, "-Dznode.container.checkIntervalMs=200"]
     server.start()
     mount = Mount(bench, server.hosts).start()
-    fd = held(mount / ".zk/ttl/1/t")
+    watcher = mount.watch("", events=["delete"])
+    fd = held(mount / ".zk/ttl/3/t")
     held(mount / ".zk/container/c")
     wait_for("a directory", lambda: (mount / "c").is_dir())
-    watcher = mount.watch("", events=["delete"])
+    mount.sync()
     mount.write("c/child", b"")
     os.unlink(mount / "c/child")
     watcher.wait("t", "DELETE")
@@ -465,6 +476,7 @@ def test_ttl_on_a_server_without_it(mount, zk):
 # ---- names ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_odd_names(mount, zk, held):
     for name in ("with space", ".hidden", "..data", "ünïcödé", "a:b%c", "-"):
         held(mount / ".zk/ephemeral" / name)

@@ -9,22 +9,19 @@ import pytest
 from kazoo.security import make_acl
 
 from harness import rawzk as z
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 from .test_scratch import metric
+from .timeouts import SHORT_SESSION, expire
+
+pytestmark = [pytest.mark.threads, pytest.mark.watches]
 
 REFUSED = "zkfs_head_starts_refused_total"
-
-
-def fence(zk, watcher, directory=""):
-    """Everything that was announced before has arrived: a change of our own, made now, has."""
-    name = f"{directory}/fence{len(watcher.events)}-{time.monotonic_ns()}".strip("/")
-    zk.create(f"/{name}", b"")
-    watcher.wait(name)
 
 
 # ---- the two stories that everybody tells --------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_configuration_centre(zk, new_mount):
     """inotifywait -m on the file; at the moment the event arrives, cat gives the new value."""
     zk.create("/username", b"javapub")
@@ -42,12 +39,13 @@ def test_configuration_centre(zk, new_mount):
     assert values == [b"javapub-rodert"] * 2
 
 
+@pytest.mark.slow
 def test_service_discovery(server, zk, new_mount):
     """Instances register as ephemerals; a crashed one disappears by itself."""
     zk.create("/services", None)
     mount = new_mount()
     watcher = mount.watch("services", events=["create", "delete"])
-    alive, crashing = server.client(), server.raw(timeout=1000)
+    alive, crashing = server.client(), server.raw(timeout=5000)
     alive.create("/services/one", b"10.0.0.1:80", ephemeral=True)
     crashing.ok(z.CREATE, z.create_body("/services/two", b"10.0.0.2:80", flags=1))
     watcher.wait("services/one", "CREATE")
@@ -65,12 +63,13 @@ def test_service_discovery(server, zk, new_mount):
 # ---- the event table -----------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_set_elsewhere(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()
     watcher = mount.watch("")
     zk.set("/f", b"2")
-    fence(zk, watcher)
+    mount.sync()
     assert watcher.kinds("f") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
 
 
@@ -83,14 +82,16 @@ def test_set_elsewhere_as_the_file_itself_sees_it(zk, new_mount):
     assert watcher.kinds("f") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
 
 
+@pytest.mark.apache_ci
 def test_file_created_elsewhere(mount, zk):
     watcher = mount.watch("")
     zk.create("/f", b"1")
-    fence(zk, watcher)
+    mount.sync()
     assert watcher.kinds("f") == ["CREATE", "OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
     assert mount.read("f") == b"1"
 
 
+@pytest.mark.apache_ci
 def test_directory_created_and_deleted_elsewhere(mount, zk):
     watcher = mount.watch("", events=["create", "delete"])
     zk.create("/d", None)
@@ -102,6 +103,7 @@ def test_directory_created_and_deleted_elsewhere(mount, zk):
     assert watcher.kinds("d") == ["CREATE,ISDIR", "DELETE,ISDIR"]
 
 
+@pytest.mark.apache_ci
 def test_file_deleted_elsewhere(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()
@@ -113,6 +115,7 @@ def test_file_deleted_elsewhere(zk, new_mount):
     assert parent.kinds("f") == ["DELETE"]
 
 
+@pytest.mark.apache_ci
 def test_acl_set_elsewhere(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()
@@ -126,6 +129,7 @@ def test_acl_set_elsewhere(zk, new_mount):
     watcher.wait("f", "MODIFY")
 
 
+@pytest.mark.apache_ci
 def test_acl_set_elsewhere_shows_when_somebody_looks_at_it(zk, new_mount):
     """By its attribute, by .zk/acl, or by a write that it refuses."""
     zk.create("/f", b"1")
@@ -140,9 +144,11 @@ def test_acl_set_elsewhere_shows_when_somebody_looks_at_it(zk, new_mount):
         zk.set_acls("/f", [make_acl("world", "anyone", read=True, admin=True)])
         look()
         watcher.wait("f", "ATTRIB", count=count)
+    mount.sync()
     assert len(watcher.of("f", "ATTRIB")) == len(looks)
 
 
+@pytest.mark.apache_ci
 def test_deleted_and_created_again_elsewhere(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()
@@ -150,13 +156,12 @@ def test_deleted_and_created_again_elsewhere(zk, new_mount):
     for number in range(5):
         zk.delete("/f")
         zk.create("/f", b"%d" % number)
-        wait_for(
-            "the new node", lambda: (mount / "f").exists() and mount.read("f") == b"%d" % number
-        )
-        fence(zk, watcher)
+        mount.sync()
+        assert mount.read("f") == b"%d" % number
     assert watcher.kinds("f") == ["DELETE", "CREATE"] * 5
 
 
+@pytest.mark.apache_ci
 def test_file_that_becomes_a_directory(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()
@@ -168,6 +173,7 @@ def test_file_that_becomes_a_directory(zk, new_mount):
     assert os.listdir(mount / "f") == ["child"]
 
 
+@pytest.mark.apache_ci
 def test_children_that_nobody_opened(zk, new_mount):
     zk.create("/d", None)
     for number in range(200):
@@ -178,7 +184,7 @@ def test_children_that_nobody_opened(zk, new_mount):
         zk.set(f"/d/n{number}", b"1")
     for number in range(200):
         watcher.wait(f"d/n{number}", "CLOSE_WRITE")
-    fence(zk, watcher, "d")
+    mount.sync()
     assert all(len(watcher.of(f"d/n{number}", "MODIFY")) == 1 for number in range(200))
 
 
@@ -194,20 +200,16 @@ def test_an_event_takes_three_calls(zk, new_mount):
     assert metric(mount, calls) <= 3 * 10 + 2 + metric(mount, REFUSED)
 
 
-def test_the_helper_sets_out_while_the_change_is_read(tap, zk, new_mount):
-    """Whether it is in time for that is up to the scheduler; each change is told once, with its bytes."""
+def test_each_change_raises_one_event_with_or_without_a_head_start(tap, zk, new_mount):
+    """The scheduler decides which; tests/unit/mount_core/test_mount_step.c has both orders."""
     zk.create("/f", b"0")
     mount = new_mount(hosts=tap.hosts)
     watcher = mount.watch("", events=["modify"])
-    for number in range(1, 500):
+    for number in range(1, 51):
         zk.set("/f", b"x" * number)
         watcher.wait("f", "MODIFY", count=number)
         assert mount.read("f") == b"x" * number
-        if metric(mount, "zkfs_head_starts_total") - metric(mount, REFUSED) >= 10:
-            break
-    else:
-        pytest.fail("it has not had ten head starts")
-    fence(zk, watcher)
+    mount.sync()
     assert len(watcher.of("f", "MODIFY")) == number
 
 
@@ -215,21 +217,20 @@ def test_a_helper_that_is_too_early_raises_nothing(tap, zk, new_mount):
     zk.create("/f", b"old")
     mount = new_mount(hosts=tap.hosts)
     watcher = mount.watch("")
-    tap.delay = 0.5
+    mount.sync()
+    tap.hold(replies=False)
     zk.set("/f", b"new")
     wait_for("it is refused", lambda: metric(mount, REFUSED) == 1)
-    tap.delay = 0
-    fence(zk, watcher)
+    tap.release()
+    mount.sync()
     assert watcher.kinds("f") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
 
 
-def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount, measure):
+def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount):
     count = 10_000
     create_children(server, "/big", count)
     mount = new_mount()
-    begin = time.monotonic()
     watcher = mount.watch("big", events=["close_write", "create", "delete"])
-    measure("inotifywait on 10,000 children established", time.monotonic() - begin)
     zk = server.client()
     for number in (0, 1, count // 2, count - 1):
         zk.set(f"/big/n{number}", b"1")
@@ -251,6 +252,7 @@ def create_children(server, path, count):
 # ---- not twice -----------------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_local_changes_are_not_announced_twice(bench, zk, new_mount):
     zk.create("/d", None)
     mount = new_mount()
@@ -258,7 +260,7 @@ def test_local_changes_are_not_announced_twice(bench, zk, new_mount):
     mount.write("d/f", b"one")
     mount.write("d/f", b"two")
     bench.sh("echo three >> f; mkdir sub; rmdir sub; mv f g; rm g", cwd=mount / "d")
-    fence(zk, watcher, "d")
+    mount.sync()
     kinds = watcher.kinds("d/f") + watcher.kinds("d/g") + watcher.kinds("d/sub")
     # A truncation and a write make two MODIFY, which the kernel merges if they wait together.
     merged = [kind for kind, before in zip(kinds, [None] + kinds) if kind != before]
@@ -272,6 +274,7 @@ def test_local_changes_are_not_announced_twice(bench, zk, new_mount):
     ]
 
 
+@pytest.mark.apache_ci
 def test_change_by_another_mount_is_announced_as_any_other(new_mount, zk):
     zk.create("/f", b"1")
     here, there = new_mount("here"), new_mount("there")
@@ -342,21 +345,23 @@ def hundred(zk):
         zk.create(f"/d/n{number}", b"first")
 
 
+@pytest.mark.slow
 def test_thousand_changes_at_100_a_second(zk, hundred, mount):
     announced = Announced(mount, "d", 100)
     values = change_100_files_1000_times(zk)
     announced.wait_for_last_values(values)
-    fence(zk, announced.watcher, "d")
+    mount.sync()
     assert all(len(announced.watcher.of(n, "CLOSE_WRITE")) <= 10 for n in announced.names)
     before = len(announced.watcher.events)
     for name in announced.names[:20]:
         mount.write(name, b"local")
-    fence(zk, announced.watcher, "d")
+    mount.sync()
     own = [e for e in announced.watcher.events[before:] if e.path in announced.names]
     assert sorted(e.path for e in own) == sorted(announced.names[:20]), "one each for local writes"
 
 
 @pytest.mark.own_server()
+@pytest.mark.slow
 def test_thousand_changes_with_kill_9_and_restart_of_the_server_in_the_middle(
     server, zk, hundred, mount
 ):
@@ -371,6 +376,7 @@ def test_thousand_changes_with_kill_9_and_restart_of_the_server_in_the_middle(
     announced.wait_for_last_values(values)
 
 
+@pytest.mark.apache_ci
 def test_changes_while_the_line_was_cut(server, tap, new_mount, zk, hundred):
     mount = new_mount(hosts=tap.hosts)
     announced = Announced(mount, "d", 100)
@@ -381,12 +387,13 @@ def test_changes_while_the_line_was_cut(server, tap, new_mount, zk, hundred):
         zk.set(f"/{name}", value)
     tap.mend()
     announced.wait_for_last_values(values)
-    fence(zk, announced.watcher, "d")
-    told = {e.path for e in announced.watcher.events if "fence" not in e.path}
+    mount.sync()
+    told = {e.path for e in announced.watcher.events}
     assert told == set(values), "only real differences are raised"
     assert mount.session_id() == number
 
 
+@pytest.mark.apache_ci
 def test_tree_that_is_deleted_while_the_line_is_cut(tap, new_mount, zk):
     """Each watched file in it, and each directory, hears of its own end."""
     files = [f"top/d{number % 4}/f{number}" for number in range(12)]
@@ -405,16 +412,7 @@ def test_tree_that_is_deleted_while_the_line_is_cut(tap, new_mount, zk):
     assert {e.path for e in directory.of_kind("DELETE")} == set(files[::4])
 
 
-def expire(server, tap, mount):
-    """Ends the mount's session at the server while the mount cannot hear of it."""
-    number = mount.session_id()
-    tap.cut()
-    conn = server.tcp()
-    assert conn.connect(session=number, password=z.password_of(number)).session == number
-    assert conn.call(z.CLOSE).err == 0
-    return number
-
-
+@pytest.mark.apache_ci
 def test_changes_over_an_expired_session(server, tap, new_mount, zk, hundred):
     mount = new_mount(hosts=tap.hosts)
     announced = Announced(mount, "d", 100)
@@ -429,8 +427,8 @@ def test_changes_over_an_expired_session(server, tap, new_mount, zk, hundred):
     announced.wait_for_last_values(values)
     everything.wait("d/new", "CREATE")
     everything.wait("d/n99", "DELETE")
-    fence(zk, everything, "d")
-    told = {e.path for e in everything.events if "fence" not in e.path}
+    mount.sync()
+    told = {e.path for e in everything.events}
     assert told == set(values) | {"d/new", "d/n99"}, "only real differences are raised"
     assert mount.session_id() != old
     zk.set("/d/n50", b"afterwards")
@@ -438,6 +436,7 @@ def test_changes_over_an_expired_session(server, tap, new_mount, zk, hundred):
 
 
 @pytest.mark.parametrize("cut", [lambda server, tap, mount: tap.cut(), expire])
+@pytest.mark.apache_ci
 def test_directory_that_is_watched_while_the_line_is_cut(server, tap, new_mount, zk, cut):
     """From a moment after the next connection on nothing is missed."""
     zk.create("/top/sub/f", b"", makepath=True)
@@ -447,17 +446,17 @@ def test_directory_that_is_watched_while_the_line_is_cut(server, tap, new_mount,
     wait_for("it knows", lambda: mount.session()["state"] == "connecting")
     watcher = mount.watch("top/sub")
     tap.mend()
-    wait_for(
-        "it is heard of",
-        lambda: zk.create("/top/sub/new", b"", sequence=True) and watcher.of_kind("CREATE"),
-    )
+    mount.sync()
+    zk.create("/top/sub/new", b"")
+    watcher.wait("top/sub/new", "CREATE")
     zk.set("/top/sub/f", b"new")
     watcher.wait("top/sub/f", "MODIFY")
 
 
 @pytest.mark.own_server()
+@pytest.mark.slow
 def test_session_that_times_out_while_the_line_is_cut(server, tap, new_mount, zk, hundred):
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=1"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_SESSION])
     announced = Announced(mount, "d", 100)
     old, sessions = mount.session_id(), count_sessions(server)
     tap.cut()
@@ -476,8 +475,9 @@ def count_sessions(server):
 
 
 @pytest.mark.own_server()
+@pytest.mark.slow
 def test_server_that_is_down_for_longer_than_the_session(server, new_mount, zk, hundred):
-    mount = new_mount(options=["session_timeout=1"])
+    mount = new_mount(options=[SHORT_SESSION])
     announced = Announced(mount, "d", 100)
     server.stop()
     wait_for("the mount is offline", lambda: mount.session()["state"] == "offline")
@@ -506,6 +506,7 @@ def test_readers_see_the_new_value_when_the_event_comes_every_time(zk, new_mount
     assert watcher.events
 
 
+@pytest.mark.apache_ci
 def test_session_file_raises_modify_when_the_state_changes(tap, new_mount):
     mount = new_mount(hosts=tap.hosts)
     mount.session_id()
@@ -543,5 +544,5 @@ def test_events_come_while_the_file_is_held_open_and_read(zk, new_mount):
     finally:
         stop.set()
         for reader in readers:
-            reader.join(10)
+            reader.join(TIMEOUT)
     assert not mixed, [(value[:1], value[-1:]) for value in mixed]

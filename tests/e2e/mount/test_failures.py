@@ -17,6 +17,8 @@ from harness import rawzk as z
 from harness.ensemble import Ensemble
 from harness.waiting import holds_for, wait_for
 
+from .timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, long_sessions
+
 
 def fails_with(number, call, *args):
     with pytest.raises(OSError) as error:
@@ -27,11 +29,13 @@ def fails_with(number, call, *args):
 # ---- the ensemble does not answer ----------------------------------------------------------------
 
 
+@long_sessions
+@pytest.mark.threads
 def test_connection_lost_and_found_again(bench, tap, new_mount, zk):
     """The cache serves on; what needs the ensemble waits, and is done when it is back."""
     zk.create("/d", None)
     zk.create("/d/hot", b"hot")
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert mount.read("d/hot") == b"hot" and os.listdir(mount / "d") == ["hot"]
     number = mount.session_id()
     tap.cut()
@@ -48,9 +52,10 @@ def test_connection_lost_and_found_again(bench, tap, new_mount, zk):
 
 @pytest.mark.own_server()
 @pytest.mark.parametrize("offline", ["stale", "error"])
+@pytest.mark.slow
 def test_no_server_for_longer_than_the_session(server, new_mount, zk, offline):
     zk.create("/f", b"cached")
-    mount = new_mount(options=["session_timeout=1", f"offline={offline}"])
+    mount = new_mount(options=[SHORT_SESSION, f"offline={offline}"])
     assert mount.read("f") == b"cached"
     server.stop()
     wait_for("it knows", lambda: mount.session()["state"] == "offline")
@@ -66,12 +71,13 @@ def test_no_server_for_longer_than_the_session(server, new_mount, zk, offline):
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])  # it has an ensemble of its own
+@pytest.mark.slow
 def test_ensemble_without_a_quorum(bench, new_mount):
     """As a connection that is lost: the one server that is left is not asked for what is cached."""
     ensemble = Ensemble(bench, ["zkserver"] * 3).start()
     try:
         ensemble.client().create("/f", b"v")
-        mount = new_mount(hosts=ensemble.hosts, options=["timeout=1"])
+        mount = new_mount(hosts=ensemble.hosts, options=[SHORT_TIMEOUT])
         assert mount.read("f") == b"v"
         stopped = ensemble.followers()[0], ensemble.leader()
         for server in stopped:
@@ -123,12 +129,13 @@ print("go", flush=True)
 """
 
 
+@long_sessions
 def test_every_operation_can_be_interrupted(bench, server, tap, new_mount, zk):
     """^C works while the ensemble is silent, whatever a process waits for."""
     zk.create("/dir", None)
     for name in ("hot", "cold", "cold2", "cold3", "dir/f"):
         zk.create(f"/{name}", b"0123456789")
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert mount.read("hot")
     waiting, is_silent = {}, bench.path("is-silent")
     for name, code in OPERATIONS.items():
@@ -140,11 +147,12 @@ def test_every_operation_can_be_interrupted(bench, server, tap, new_mount, zk):
     is_silent.touch()
     try:
         wait_for("all have begun", lambda: all("go" in p.log() for p in waiting.values()))
-        running = {n for n, p in waiting.items() if holds_for(0.1, p.is_running)}
-        for name in running:
-            waiting[name].signal(signal.SIGINT)
-        assert {n: waiting[n].wait(5) for n in running} == {n: -signal.SIGINT for n in running}
-        assert running >= set(OPERATIONS) - {"getxattr", "absent"}, "they all wait for the ensemble"
+        blocked = [p for name, p in waiting.items() if name not in ("getxattr", "absent")]
+        assert holds_for(0.5, lambda: all(p.is_running() for p in blocked)), "they wait for the ensemble"
+        for process in waiting.values():
+            process.signal(signal.SIGINT)
+        for name, process in waiting.items():
+            assert process.wait() in ([-signal.SIGINT] if process in blocked else [-signal.SIGINT, 0]), name
     finally:
         tap.release()
     wait_for("it works again", lambda: os.listdir(mount.path))
@@ -177,10 +185,11 @@ def test_slow_server(tap, new_mount, zk):
     ],
     ids=["negative", "huge", "short", "stranger", "http"],
 )
+@pytest.mark.slow
 def test_server_that_answers_with_garbage(tap, new_mount, zk, garbage):
     zk.create("/f", b"v")
     zk.create("/g", b"w")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=2", "session_timeout=2"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_SESSION])
     assert mount.read("f") == b"v"
     # libzookeeper asks for as much memory as it is told to, and is refused.
     tap.bench.expect_log(r"AddressSanitizer( failed to allocate|: requested allocation)")
@@ -194,6 +203,7 @@ def test_server_that_answers_with_garbage(tap, new_mount, zk, garbage):
     wait_for("it hears of changes", lambda: mount.read("f") == b"after")
 
 
+@pytest.mark.slow
 def test_slow_server_is_waited_for_while_it_answers(tap, new_mount, zk):
     """Everything that is asked about a large directory is asked at once, and waits for its turn. The session outlives
     that, though the server would hear nothing for longer."""
@@ -201,7 +211,7 @@ def test_slow_server_is_waited_for_while_it_answers(tap, new_mount, zk):
     for number in range(500):
         zk.create_async(f"/d/n{number}", b"v")
     zk.sync("/")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=2", "session_timeout=6"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_TIMEOUT, "session_timeout=6"])
     tap.pace = 0.018
     begin = time.monotonic()
     assert sum(entry.stat().st_size for entry in os.scandir(mount / "d")) == 500
@@ -253,7 +263,7 @@ def test_daemon_that_crashes_under_all_kinds_of_use(bench, server, new_mount, zk
     mount.process.signal(signal.SIGABRT)
     mount.process.wait()
     for user in users:
-        user.wait(10)
+        user.wait()
     fails_with(errno.ENOTCONN, os.getxattr, descriptor, "user.zk.version")
     os.close(descriptor)
     wait_for("nobody in D state", lambda: "D" not in bench.process_states().values())
@@ -261,6 +271,7 @@ def test_daemon_that_crashes_under_all_kinds_of_use(bench, server, new_mount, zk
     assert new_mount().read("f") == b"v"
 
 
+@pytest.mark.no_sanitizer("RLIMIT_AS does not limit a sanitizer's allocator as it limits malloc")
 def test_daemon_that_gets_no_memory(mount, zk):
     """The write that finds none says so; everything else goes on, and nothing half is written."""
     zk.create("/f", b"value")
@@ -312,6 +323,7 @@ def helper_of(mount):
     return helper_and_begin(mount)[0]
 
 
+@pytest.mark.threads
 def test_killed_event_helper_is_replaced_and_nothing_missed(bench, new_mount, zk):
     """Three times: of what dies more often within ten seconds faults/test_backoff.py tells."""
     bench.expect_log(r" WARN +notify the event helper has ended")
@@ -388,6 +400,7 @@ def test_who_looks_before_the_event_is_made_takes_it_from_nobody(new_mount, zk):
 def test_file_that_was_looked_up_and_ends_before_its_create_is_made(mount, zk):
     """It is not there for ever, and who watches it hears of its end."""
     zk.create("/d", None)
+    mount.sync()
     directory = mount.watch("d")
     with held_up(helper_of(mount)):
         zk.create("/d/first", b"")
@@ -405,13 +418,13 @@ def test_file_that_was_looked_up_and_ends_before_its_create_is_made(mount, zk):
 def test_file_that_is_deleted_here_before_its_create_is_made(mount, zk):
     """There is no CREATE behind the DELETE."""
     zk.create("/d", None)
+    mount.sync()
     directory = mount.watch("d", events=["create", "delete"])
     with held_up(helper_of(mount)):
         zk.create("/d/short", b"")
         wait_for("its event is being made", (mount / "d/short").exists)
         os.unlink(mount / "d/short")
-    zk.create("/d/last", b"")
-    directory.wait("d/last", "CREATE")
+    mount.sync()
     assert directory.kinds("d/short") == ["DELETE"]
 
 
@@ -421,6 +434,7 @@ def test_name_that_is_taken_here_before_its_delete_is_made(mount, zk, how):
     zk.create("/d", None)
     zk.create("/d/name", b"old")
     zk.create("/d/other", b"new")
+    mount.sync()
     directory = mount.watch("d", events=["create", "delete", "moved_to"])
     with held_up(helper_of(mount)):
         zk.create("/d/first", b"")
@@ -433,10 +447,8 @@ def test_name_that_is_taken_here_before_its_delete_is_made(mount, zk, how):
         else:
             file = mount.watch("d/other")
             os.rename(mount / "d/other", mount / "d/name")
-    zk.create("/d/last", b"")
-    directory.wait("d/last", "CREATE")
+    mount.sync()
     begins = "CREATE" if how == "created" else "MOVED_TO"
-    directory.wait("d/name", "CREATE", count=1 + (begins == "CREATE"))  # which may stand behind d/last
     assert directory.kinds("d/name") == [begins, "DELETE", "CREATE"]
     zk.set("/d/name", b"newer")
     file.wait("d/name" if how == "created" else "d/other", "MODIFY")
@@ -500,7 +512,7 @@ def test_server_is_not_asked_more_after_each_failure(tap, new_mount, zk):
         wait_for("it knows", lambda: mount.session()["state"] == "connecting")
         tap.forget()
         tap.mend()
-        wait_for("it is back", lambda: mount.session()["state"] == "connected")
+        mount.sync()
         assert mount.read("n7") == b"v"
         reads = [a for a in tap.asked if a.op in (z.GET_DATA, z.EXISTS, z.GET_CHILDREN2)]
         assert len(reads) < 5, reads

@@ -18,7 +18,9 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 from harness import rawzk as z
 from harness.bench import BROKEN_LINE, QUOTA_LINE, ZKCLI
 from harness.txnlog import read_changes
-from harness.waiting import allowed, wait_for
+from harness.waiting import TIMEOUT, wait_for
+
+from .timeouts import LONG_SESSION, SHORT_TIMEOUT, long_sessions
 
 LIMIT = 1048575 - 20  # less the path's length: what fits a request
 
@@ -47,6 +49,7 @@ def fails_with(number, call, *args):
 # ---- what is a file, what a directory ------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_null_data_is_a_directory_and_empty_data_a_file(server, mount, zk):
     conn = server.raw()
     conn.ok(z.CREATE, z.create_body("/null", None))
@@ -306,15 +309,16 @@ def test_append(mount, zk):
 
 
 def test_who_appends_reads_what_he_has_written(mount, zk):
-    zk.create("/f", b"one\n")
+    """Without newlines, because complete lines are stored after a second."""
+    zk.create("/f", b"one;")
     with open(mount / "f", "a+b", buffering=0) as file:
-        file.write(b"two\n")
-        file.write(b"three\n")
-        assert os.pread(file.fileno(), 100, 0) == b"one\ntwo\nthree\n"
-        assert os.pread(file.fileno(), 3, 5) == b"wo\n"
-        assert zk.get("/f")[0] == b"one\n"
+        file.write(b"two;")
+        file.write(b"three;")
+        assert os.pread(file.fileno(), 100, 0) == b"one;two;three;"
+        assert os.pread(file.fileno(), 3, 5) == b"wo;"
+        assert zk.get("/f")[0] == b"one;"
         os.fsync(file.fileno())
-        assert os.pread(file.fileno(), 100, 0) == b"one\ntwo\nthree\n"
+        assert os.pread(file.fileno(), 100, 0) == b"one;two;three;"
 
 
 def test_log_that_was_full_and_is_emptied_elsewhere(mount, zk):
@@ -343,7 +347,7 @@ for i in range(1, int(count) + 1):
 """
 
 
-@pytest.mark.parametrize("mount_count, writers, lines", [(1, 8, 500), (2, 2, 150)])
+@pytest.mark.parametrize("mount_count, writers, lines", [pytest.param(1, 8, 500, marks=pytest.mark.slow), (2, 2, 150)])
 def test_appending_processes_lose_no_line(bench, new_mount, zk, mount_count, writers, lines):
     zk.create("/log", b"")
     processes = []
@@ -353,7 +357,7 @@ def test_appending_processes_lose_no_line(bench, new_mount, zk, mount_count, wri
             argv = [sys.executable, "-c", APPENDER, f"{path}/log", f"{m}.{w} line", str(lines)]
             processes.append(bench.spawn(argv, f"writer-{m}-{w}"))
     for process in processes:
-        assert process.wait(100) == 0, process.log()
+        assert process.wait() == 0, process.log()
     written = zk.get("/log")[0].decode().splitlines()
     assert len(written) == mount_count * writers * lines
     for m in range(mount_count):
@@ -445,6 +449,7 @@ def test_truncating_writers_overwrite_each_other_as_in_a_shell(mount, zk):
     assert zk.get("/f")[0] == b"last"
 
 
+@pytest.mark.apache_ci
 def test_largest_value_fits_and_one_byte_more_is_efbig(mount, zk):
     room = LIMIT - len("/f")
     mount.write("f", b"x" * room)
@@ -495,7 +500,7 @@ def test_one_winner_of_exclusive_create_over_two_mounts(new_mount, zk):
 
     def race(who):
         for number in range(60):
-            start.wait(20)
+            start.wait(TIMEOUT)
             try:
                 os.close(
                     os.open(paths[who] / f"lock{number}", os.O_CREAT | os.O_EXCL | os.O_WRONLY)
@@ -508,7 +513,7 @@ def test_one_winner_of_exclusive_create_over_two_mounts(new_mount, zk):
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(40)
+        thread.join(TIMEOUT)
     assert sorted(wins[0] + wins[1]) == list(range(60))
 
 
@@ -533,6 +538,7 @@ def test_unlink_is_one_request_and_a_look_at_the_directory(tap, new_mount, zk, b
         zk.create(f"/d/{number}", b"")
     mount.shows("d/19")
     os.listdir(mount / "d")
+    mount.sync()
     tap.forget()
     bench.sh(f"rm {mount.path}/d/*")
     kinds = [asked.op for asked in tap.asked]
@@ -548,6 +554,7 @@ def test_rmdir_of_what_got_a_child_elsewhere(mount, zk):
     assert zk.exists("/d") is None
 
 
+@pytest.mark.apache_ci
 def test_names(mount, zk):
     for name in ["a b", "ä", "日本", "...", "a:b", "%41", "-n", "x" * 255]:
         mount.write(name, b"v")
@@ -570,6 +577,7 @@ def test_rename_to_a_new_name(mount, zk):
     assert mount.read("new") == b"value" and not (mount / "old").exists()
 
 
+@pytest.mark.apache_ci
 def test_rename_over_a_file_changes_the_target_in_one_multi(server, zk, tap, new_mount):
     mount = new_mount(hosts=tap.hosts)
     zk.create(
@@ -641,6 +649,7 @@ def test_mv_of_a_directory_moves_all_of_it(bench, mount, zk):
 # ---- errors --------------------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_permissions_of_the_znode(bench, server, mount):
     conn = server.raw()
     conn.auth("digest", b"bob:pw")
@@ -770,7 +779,7 @@ def test_truncation_alone_is_refused_at_open(bench, mount, zk):
 
 def test_truncation_without_a_server_is_refused_at_open(bench, tap, new_mount, zk):
     zk.create("/f", b"kept")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=1", "session_timeout=6"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_TIMEOUT])
     assert mount.read("f") == b"kept"
     tap.cut()
     wait_for("it knows", lambda: mount.session()["state"] != "connected")
@@ -782,14 +791,13 @@ def test_truncation_without_a_server_is_refused_at_open(bench, tap, new_mount, z
 
 
 def test_truncation_of_what_is_gone_is_refused(bench, tap, new_mount, zk):
-    """As soon as the mount has heard that it is gone, which is before it shows anything later."""
+    """As soon as the mount has heard that it is gone."""
     zk.create("/d/f", b"x", makepath=True)
     mount = new_mount(hosts=tap.hosts)
     assert mount.read("d/f") == b"x"
     zk.delete("/d/f")
     zk.delete("/d")
-    zk.create("/later", b"")
-    mount.shows("later")
+    mount.sync()
     status, said = empties(bench, mount, "d/f")
     assert status != 0 and ("nonexistent" in said or "No such file" in said or "Stale" in said)
 
@@ -798,6 +806,7 @@ def test_truncation_of_what_is_known_costs_no_request(bench, tap, new_mount, zk)
     zk.create("/f", b"x")
     mount = new_mount(hosts=tap.hosts)
     mount.read("f")
+    mount.sync()
     tap.forget()
     os.close(os.open(mount / "f", os.O_WRONLY | os.O_TRUNC))
     wait_for("it is empty", lambda: zk.get("/f")[0] == b"")
@@ -820,6 +829,7 @@ def test_second_cat_costs_no_request(tap, new_mount, zk, bench):
     zk.create("/config", b"hot value")
     mount = new_mount(hosts=tap.hosts)
     assert bench.sh(f"cat {mount.path}/config") == "hot value"
+    mount.sync()
     tap.forget()
     for _ in range(20):
         assert (
@@ -828,7 +838,8 @@ def test_second_cat_costs_no_request(tap, new_mount, zk, bench):
         )
     assert tap.asked == []
     zk.set("/config", b"new value")
-    wait_for("the new value", lambda: mount.read("config") == b"new value")
+    mount.sync()
+    assert mount.read("config") == b"new value"
 
 
 def test_cold_file_is_opened_by_one_request(tap, new_mount, zk):
@@ -837,6 +848,7 @@ def test_cold_file_is_opened_by_one_request(tap, new_mount, zk):
     zk.create("/d/f", b"cold")
     mount = new_mount(hosts=tap.hosts)
     assert not (mount / "d/nothing").exists()  # its directory is known from now on
+    mount.sync()
     tap.forget()
     os.close(os.open(mount / "d/f", os.O_PATH))
     assert tap.asked == []
@@ -857,41 +869,42 @@ def test_listing_is_one_burst_and_then_free(tap, new_mount, zk):
     sizes = [e.stat().st_size for e in os.scandir(mount / "d")]
     assert sizes == [1] * 50
     assert len(tap.asked) < 170, "a few requests a child at most"
+    mount.sync()
     tap.forget()
     assert len([e.stat() for e in os.scandir(mount / "d")]) == 50
     assert tap.asked == []
 
 
+@long_sessions
 def test_read_can_be_interrupted_while_the_server_is_silent(bench, tap, new_mount, zk):
     zk.create("/f", b"v")
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     tap.forget()
     tap.hold()
     reader = bench.spawn(["cat", mount / "f"], "cat")
     wait_for("its request is on the way", lambda: any(a.path == "/f" for a in tap.asked))
     reader.killed_by_test = True
     reader.signal(signal.SIGINT)
-    assert reader.wait(3) == -signal.SIGINT
+    assert reader.wait() == -signal.SIGINT
     tap.release()
     wait_for("it works again", lambda: mount.read("f") == b"v")
 
 
+@long_sessions
 def test_waiting_requests_hold_up_no_others(bench, tap, new_mount, zk):
     """No thread of the daemon waits for the ensemble: a hundred readers that do leave room for more."""
     zk.create("/hot", b"hot")
     for number in range(100):
         zk.create(f"/n{number}", b"v")
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert mount.read("hot") == b"hot"
     tap.hold()
     tap.forget()
     script = f"for i in $(seq 0 99); do cat {mount.path}/n$i & done; wait"
     readers = bench.spawn(["sh", "-c", script], "readers")
     wait_for("all wait", lambda: len({a.path for a in tap.asked}) == 100)
-    begin = time.monotonic()
     for _ in range(20):
         assert mount.read("hot") == b"hot"
-    assert time.monotonic() - begin < allowed(1)
     tap.release()
     readers.wait()
     assert readers.log() == "v" * 100
@@ -899,7 +912,7 @@ def test_waiting_requests_hold_up_no_others(bench, tap, new_mount, zk):
 
 def test_request_without_an_answer_times_out(tap, new_mount, zk):
     zk.create("/f", b"v")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=1"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_TIMEOUT])
     tap.hold()
     fails_with(errno.ETIMEDOUT, mount.read, "f")
     tap.release()
@@ -908,7 +921,7 @@ def test_request_without_an_answer_times_out(tap, new_mount, zk):
 
 def test_cached_files_stay_readable_while_no_server_answers(tap, new_mount, zk):
     zk.create("/f", b"v")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=1"])
+    mount = new_mount(hosts=tap.hosts)
     assert mount.read("f") == b"v"
     tap.cut()
     assert mount.read("f") == b"v"

@@ -12,6 +12,8 @@ from harness.waiting import wait_for
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "posix"))
 import fsx  # noqa: E402
 
+pytestmark = pytest.mark.threads
+
 SEED = int(os.environ.get("FSX_SEED", "1"))
 RUNS = int(os.environ.get("FSX_RUNS", "2"))
 COUNT = int(os.environ.get("FSX_COUNT", "150"))

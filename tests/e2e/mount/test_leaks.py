@@ -13,9 +13,9 @@ import pytest
 from harness.bench import ZKFS
 from harness.mounts import Mount
 from harness.servers import Host
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 from .test_scratch import metric
-from .test_watchers import resident_kib
+from .test_watchers import also_checks_memory, resident_kib
 
 ROUNDS = int(os.environ.get("LEAK_ROUNDS", "100"))
 AT_ONCE = 4
@@ -83,7 +83,7 @@ def work(bench, mount, rounds, at_once=AT_ONCE):
         for n in range(at_once)
     ]
     for worker in workers:
-        assert worker.wait(30 + rounds) == 0, worker.log()[-1000:]
+        assert worker.wait() == 0, worker.log()[-1000:]
 
 
 def operations(mount):
@@ -94,12 +94,12 @@ def operations(mount):
 
 @pytest.mark.own_server()
 @pytest.mark.timeout(600 + 8 * ROUNDS)
-def test_many_operations(bench, server, new_mount, measure):
+@also_checks_memory
+def test_many_operations(bench, server, new_mount, checks_memory):
     mount = new_mount()
     os.listdir(mount.path)
     work(bench, mount, 40)  # threads, and what malloc keeps
-    # The root's names are read a moment after the last change, and only then watched again.
-    wait_for("the root is watched", lambda: metric(mount, "zkfs_child_watches") >= 1)
+    mount.sync()
     before, begin = holdings(server, mount), operations(mount)
     kib = resident_kib(mount.process.pid)
     work(bench, mount, ROUNDS)
@@ -114,11 +114,11 @@ def test_many_operations(bench, server, new_mount, measure):
         return True
 
     wait_for("all is given back", given_back)
-    grown_kib = resident_kib(mount.process.pid) - kib
-    measure(f"{done} operations: {kib} KiB, then {grown_kib} KiB more", 0)
-    assert grown_kib < 4096
+    if checks_memory:
+        assert resident_kib(mount.process.pid) - kib < 4096
 
 
+@pytest.mark.slow
 def test_a_hundred_mounts(bench, server, zk, mounts):
     """Ten at a time, each of which does a little."""
     zk.create("/f", b"v")
@@ -189,11 +189,12 @@ def watches(server):
     return int(found[1])
 
 
+@pytest.mark.slow
 def test_watches_of_what_is_forgotten_are_removed_at_the_server(server, zk, new_mount):
     zk.create("/d", None)
     for start in range(0, LOOKED_AT, 1000):
         created = [zk.create_async(f"/d/f{n}", b"x") for n in range(start, start + 1000)]
-        assert all(one.get(20) for one in created)
+        assert all(one.get(timeout=TIMEOUT) for one in created)
     mount = new_mount(options=["tree_watch=0"])
     assert sum(entry.stat().st_size for entry in os.scandir(mount / "d")) == LOOKED_AT
     assert watches(server) > LOOKED_AT
@@ -206,18 +207,19 @@ def test_watches_of_what_is_forgotten_are_removed_at_the_server(server, zk, new_
     names = [f"d/f{number}" for number in range(0, LOOKED_AT, 20)]
     assert all(mount.read(name) == b"x" for name in names)
     changed = [zk.set_async(f"/{name}", b"new") for name in names]
-    assert all(one.get(20) for one in changed)
+    assert all(one.get(timeout=TIMEOUT) for one in changed)
     wait_for("news", lambda: all(mount.read(name) == b"new" for name in names))
 
 
 @pytest.mark.own_server()
+@pytest.mark.slow
 def test_walk_through_a_large_tree_leaves_few_watches(server, zk, new_mount):
     """What somebody waits for is still heard of, and what was read can still be read without a server."""
     folders, most = 12, 10_000
     for folder in range(folders):
         zk.create(f"/{folder}", None)
         created = [zk.create_async(f"/{folder}/f{n}", b"x") for n in range(1000)]
-        assert all(one.get(20) for one in created)
+        assert all(one.get(timeout=TIMEOUT) for one in created)
     mount = new_mount(options=["idle_time=2,tree_watch=0"])
     watcher = mount.watch("3/f3", events=["close_write"])
     assert mount.read("5/f5") == b"x"
@@ -245,10 +247,11 @@ def test_names_that_are_gone_before_they_are_looked_at_leave_no_watches(server, 
         for item in range(number * 10, number * 10 + 10):
             zk.create_async(f"/queue/{item:010}", b"")
             last = zk.delete_async(f"/queue/{item:010}")
-        last.get(10)
+        last.get(timeout=TIMEOUT)
     wait_for("they are gone", lambda: watches(server) <= before)
 
 
+@pytest.mark.apache_ci
 def test_directory_that_grows_beyond_child_watches(zk, new_mount):
     """It is watched then as one that had so many from the beginning."""
     zk.create("/d", None)

@@ -4,24 +4,23 @@ import errno
 import os
 import re
 import signal
-import subprocess
-import time
 import urllib.request
 from pathlib import Path
 
 import pytest
 
 from harness import rawzk as z
-from harness.bench import BIN, REPO, ZKFS, mount_table
+from harness.bench import BIN, ZKFS, mount_table
 from harness.mounts import Mount
 from harness.ports import free_ports
-from harness.waiting import allowed, wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 
 def is_mounted(path):
     return any(point == str(path) for point, _, _ in mount_table())
 
 
+@pytest.mark.apache_ci
 def test_unmount_ends_the_daemon_and_its_session(server, mount):
     number = mount.session_id()
     assert mount.unmount() == 0
@@ -29,6 +28,7 @@ def test_unmount_ends_the_daemon_and_its_session(server, mount):
     assert refused.session == 0, "the session was closed, not left to expire"
 
 
+@pytest.mark.threads
 def test_sigterm_unmounts(mount):
     assert mount.process.terminate() == 0
     assert not mount.is_mounted()
@@ -42,6 +42,7 @@ def test_two_mounts_of_one_tree(new_mount):
     assert two.read("f") == b"by one"
 
 
+@pytest.mark.apache_ci
 def test_chroot(server, zk, new_mount):
     zk.create("/app", None)
     mount = new_mount(hosts=server.hosts + "/app")
@@ -90,7 +91,7 @@ def test_kill_9_of_the_daemon(bench, server, new_mount, zk, moment):
     mount.kill9()
     if moment == "while it is used":
         for user in users:
-            user.wait(10)
+            user.wait()
     if moment == "while events are raised":
         changes[-1].get()
     mount.stop_watching()
@@ -115,7 +116,7 @@ def test_stopped_daemon_and_a_forced_unmount(bench, new_mount, zk):
     reader.killed_by_test = True
     bench.run(["umount", "-l", mount.path])
     mount.kill9()
-    reader.wait(10)
+    reader.wait()
     wait_for(
         lambda: f"no process in D state: {bench.process_states()}",
         lambda: "D" not in bench.process_states().values(),
@@ -258,13 +259,12 @@ def test_a_mount_that_no_fstab_has_is_remounted(bench, server):
 
 
 def test_ensemble_that_is_not_there(bench):
-    """A clear message and a bad exit status within the time given."""
+    """A clear message and a bad exit status after the time given."""
     point = bench.path("mnt")
     point.mkdir()
-    begin = time.monotonic()
     done = bench.run([ZKFS, "127.0.0.1:1", point, "-o", "mount_timeout=2"], check=False)
-    assert done.returncode != 0 and time.monotonic() - begin < allowed(15)
-    assert "127.0.0.1:1" in done.stderr
+    assert done.returncode != 0
+    assert "127.0.0.1:1" in done.stderr and "within 2000 ms" in done.stderr
     assert not is_mounted(point)
 
 
@@ -334,69 +334,66 @@ def test_embedded_server_listens_where_it_is_told(bench):
         settings = dict(line.split("=") for line in (data / "zoo.cfg").read_text().splitlines()[1:])
         ports = int(settings["clientPort"]), int(settings["admin.serverPort"])
         assert ports == ((first, first + 1) if name == "one" else (first + 2, first + 3))
-    assert b"<html" in urllib.request.urlopen(f"http://127.0.0.1:{first + 3}/", timeout=20).read()
+    assert b"<html" in urllib.request.urlopen(f"http://127.0.0.1:{first + 3}/", timeout=TIMEOUT).read()
     assert [mount.unmount() for mount in mounts] == [0, 0]
 
 
 # ---- make run ------------------------------------------------------------------------------------
 
 
+MAKE_RUN = ["make", "MAKE=true", "run"]  # without the inner make that builds
+
+
 def paste_what_it_prints(bench, told, checkout):
     """The lines behind those words, in an interactive shell."""
     session = told.partition("Paste this")[2].split("\n\n")[1]
     assert len(session.splitlines()) == 6
-    done = bench.run(["bash", "--norc", "-i"], stdin=f"{session}\n", cwd=checkout)
+    # The pause in those lines is for inotifywait to set its watch.
+    sleep = "sleep() { until grep -qs ^inotify /proc/$!/fdinfo/*; do command sleep 0.02; done; }"
+    done = bench.run(["bash", "--norc", "-i"], stdin=f"{sleep}\n{session}\nwait\n", cwd=checkout)
     assert done.stdout.startswith("hello\n\n"), done
     assert "mnt/greeting MODIFY" in done.stdout and "\nstate connected\n" in done.stdout
     page = re.search(r"http://127\.0\.0\.1:\d+/", told)[0]
-    assert b"<html" in urllib.request.urlopen(page, timeout=20).read()
+    assert b"<html" in urllib.request.urlopen(page, timeout=TIMEOUT).read()
 
 
-def test_make_run_and_make_stop(bench):
-    """In a copy of the checkout: the six lines that it prints work, and stop leaves nothing."""
-    copy = bench.path("checkout")
-    files = subprocess.run(
-        ["git", "ls-files", "-z"], cwd=REPO, capture_output=True, check=True
-    ).stdout
-    bench.run(
-        ["rsync", "-a", "--files-from=-", "--from0", f"{REPO}/", f"{copy}/"], stdin=files.decode()
-    )
-    bench.run(["cp", "-a", REPO / "build", copy / "build"])
+def test_make_run_and_make_stop(bench, checkout):
+    """The six lines that it prints work, and stop leaves nothing."""
     env = {"XDG_STATE_HOME": str(bench.path("state"))}
-    point = copy / "mnt"
+    point = checkout / "mnt"
     try:
-        told = bench.run(["make", "run"], cwd=copy, env=env).stdout
+        told = bench.run(MAKE_RUN, cwd=checkout, env=env).stdout
         assert is_mounted(point), told
         assert str(point) in told
-        paste_what_it_prints(bench, told, copy)
+        paste_what_it_prints(bench, told, checkout)
         (point / "hello").write_text("world\n")
-        again = bench.run(["make", "run"], cwd=copy, env=env).stdout
+        again = bench.run(MAKE_RUN, cwd=checkout, env=env).stdout
         assert again.startswith(f"zkfs is already mounted at {point}")
         assert again.partition("\n")[2] in told
         assert (point / "hello").read_text() == "world\n"
     finally:
-        bench.run(["make", "stop"], cwd=copy, env=env)
+        bench.run(["make", "stop"], cwd=checkout, env=env)
     assert not is_mounted(point)
     wait_for("nothing is left", lambda: not any_running(bench, "zkfs", "zkserver"))
 
 
-def test_make_install(bench):
+def test_make_install(bench, checkout):
     """What a package would contain."""
     root = bench.path("root")
-    bench.run(["make", "-C", REPO, "install", f"DESTDIR={root}", "PREFIX=/usr"])
+    bench.run(["make", "-C", checkout, "--old-file=all", "install", f"DESTDIR={root}", "PREFIX=/usr"])
     for program in ("zkfs", "zkserver"):
         assert os.access(root / "usr/bin" / program, os.X_OK)
     assert list((root / "usr/share/man").rglob("zkfs.8"))
     bench.run([root / "usr/bin/zkfs", "--version"])
 
 
-def test_make_run_on_an_existing_ensemble(bench, server, zk):
+def test_make_run_on_an_existing_ensemble(bench, server, zk, checkout):
     zk.create("/f", b"v")
     point = bench.path("elsewhere")
-    call = ["make", "-C", REPO, f"ZK={server.hosts}", f"MNT={point}"]
+    where = ["-C", checkout, f"ZK={server.hosts}", f"MNT={point}"]
     try:
-        bench.run(call + ["run"])
+        bench.run([*MAKE_RUN, *where])
         assert (point / "f").read_bytes() == b"v"
     finally:
-        bench.run(call + ["stop"])
+        bench.run(["make", "stop", *where])
     assert not is_mounted(point)

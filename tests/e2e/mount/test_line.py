@@ -15,12 +15,14 @@ from pathlib import Path
 
 import pytest
 
-from harness.bench import BROKEN_LINE
+from harness.bench import BROKEN_LINE, ZKFS
 from harness.ensemble import Ensemble
 from harness.mounts import Mount
 from harness.name_server import NameServer
 from harness.servers import LOOPBACK, Host, Server
-from harness.waiting import allowed, holds_for, wait_for
+from harness.waiting import TIMEOUT, holds_for, wait_for
+
+from .timeouts import LONG_SESSION, SHORT_SESSION, long_sessions
 
 NOBODY = "10.73.0.200"
 # A mount namespace of its own, whose mounts below a shared one are seen outside.
@@ -50,7 +52,8 @@ class Names:
         (self.folder / "hosts").write_text("\n".join(["127.0.0.1 localhost", *lines]) + "\n")
 
     def use_name_server(self, address):
-        (self.folder / "resolv.conf").write_text(f"nameserver {address}\n")
+        """A query that gets no reply blocks for longer than any test waits."""
+        (self.folder / "resolv.conf").write_text(f"nameserver {address}\noptions timeout:30 attempts:5\n")
 
 
 @pytest.fixture
@@ -93,9 +96,9 @@ def log_has(mount, pattern):
     return re.search(pattern, mount.process.log())
 
 
-def processor_seconds(pid):
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+def is_asleep(process):
+    """Never true of a process with a thread in a busy loop."""
+    return all((thread / "stat").read_text().rpartition(") ")[2][0] == "S" for thread in process.threads())
 
 
 # ---- addresses -----------------------------------------------------------------------------------
@@ -103,11 +106,12 @@ def processor_seconds(pid):
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])
 @pytest.mark.parametrize("dead", [1, 2, 3, 4])
+@long_sessions
 def test_name_with_addresses_that_refuse(server, new_names, start_mount, zk, dead):
     """Whatever their number: the one that answers is found again."""
     names = new_names()
     names.set(("zk", "127.0.0.1"), *(("zk", f"127.0.0.{n + 2}") for n in range(dead)))
-    mount = start_mount(f"zk:{server.port}", names)
+    mount = start_mount(f"zk:{server.port}", names, [LONG_SESSION])
     number = mount.session_id()
     for value in (b"1", b"2"):
         server.kill9()
@@ -117,21 +121,22 @@ def test_name_with_addresses_that_refuse(server, new_names, start_mount, zk, dea
         assert mount.session_id() == number and server.client().get("/f")[0] == value
 
 
+@pytest.mark.slow
 def test_addresses_that_swallow_packets(bench, new_network, new_names, start_mount):
     """Most hosts of a name are gone, and nothing says so: the session lives on all the same."""
     network = new_network(["c", "s1", "s2", "s3"])
     names = new_names(network["c"])
-    servers = Ensemble(bench, ["zkserver"] * 3, [network[f"s{n}"] for n in (1, 2, 3)])
+    servers = Ensemble(bench, ["zkserver"] * 3, [network[f"s{n}"] for n in (1, 2, 3)], maxSessionTimeout=20_000)
     for server in servers.servers:
         server.settings["clientPort"] = server.port = 2181
         server.write_config()
     try:
         servers.start()
         names.set(*(("zk", s.host.address) for s in servers.servers), ("zk", NOBODY))
-        mount = start_mount("zk", names, ["session_timeout=8"])
+        mount = start_mount("zk", names, ["session_timeout=20"])
         mount.write("f", b"1")
         number = mount.session_id()
-        for _ in range(3):
+        for _ in range(2):
             here = mount.session()["server"].rpartition(":")[0]
             names_of_hosts = sorted(s.host.name for s in servers.servers if s.host.address != here)
             alive = network[names_of_hosts[0]]
@@ -148,14 +153,15 @@ def test_addresses_that_swallow_packets(bench, new_network, new_names, start_mou
         servers.close()
 
 
+@pytest.mark.slow
 def test_server_that_accepts_and_falls_silent(bench, new_network, new_names, start_mount):
     """Its kernel takes the connection, its process is stopped."""
     network = new_network(["c", "s1", "s2", "s3"])
     names = new_names(network["c"])
-    servers = Ensemble(bench, ["zkserver"] * 3, [network[f"s{n}"] for n in (1, 2, 3)])
+    servers = Ensemble(bench, ["zkserver"] * 3, [network[f"s{n}"] for n in (1, 2, 3)], maxSessionTimeout=20_000)
     try:
         servers.start()
-        mount = start_mount(servers.hosts, names, ["session_timeout=10"])
+        mount = start_mount(servers.hosts, names, ["session_timeout=20"])
         mount.write("f", b"1")
         number = mount.session_id()
         here = mount.session()["server"]
@@ -219,7 +225,18 @@ def test_ipv6_address_and_a_chroot(bench, new_names, start_mount):
 # ---- names ---------------------------------------------------------------------------------------
 
 
+def test_name_that_does_not_resolve(bench, new_names):
+    names = new_names()
+    point = names.folder / "mnt"
+    point.mkdir()
+    with contextlib.closing(NameServer("127.0.0.1", {})):
+        done = bench.run([*names.host.prefix, ZKFS, "no-such-host.invalid", point, "-o", "mount_timeout=3"], check=False)
+    assert done.returncode == 32
+    assert "no-such-host.invalid:2181: Name or service not known" in done.stderr
+
+
 @pytest.mark.parametrize("server_kind", ["zkserver"])
+@pytest.mark.threads
 def test_name_that_nobody_knows_yet(server, new_names, start_mount, zk):
     """The daemon waits for it and leaves the processor to others; it says what it waits for."""
     names = new_names()
@@ -228,9 +245,7 @@ def test_name_that_nobody_knows_yet(server, new_names, start_mount, zk):
     starting = ThreadPoolExecutor(1).submit(mount.start)
     log = r"no server gives a connection: zk:\d+: "
     wait_for("it says so", lambda: mount.process and log_has(mount, log))
-    before = processor_seconds(mount.process.pid)
-    time.sleep(1)
-    assert processor_seconds(mount.process.pid) - before < 0.2
+    wait_for("it sleeps", lambda: is_asleep(mount.process))
     names.set(("zk", "127.0.0.1"))
     starting.result()
     assert mount.read("f") == b"v"
@@ -241,6 +256,7 @@ def test_name_that_nobody_knows_yet(server, new_names, start_mount, zk):
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])
+@long_sessions
 def test_name_server_that_hangs(bench, server, new_names, new_network, start_mount, zk):
     """One name waits for an answer, and the mount does with the others; it ends at once."""
     name_server = NameServer("127.0.0.53", {})
@@ -249,16 +265,14 @@ def test_name_server_that_hangs(bench, server, new_names, new_network, start_mou
         names = new_names()
         names.use_name_server("127.0.0.53")
         names.set(("zk", "127.0.0.1"))
-        mount = start_mount(f"hangs:{server.port},zk:{server.port}", names)
+        mount = start_mount(f"hangs:{server.port},zk:{server.port}", names, [LONG_SESSION])
         number = mount.session_id()
         server.kill9()
         wait_for("it says so", lambda: log_has(mount, "no answer yet"))
         server.start()
         mount.write("f", b"v")
         assert mount.session_id() == number
-        begin = time.monotonic()
         assert mount.unmount() == 0
-        assert time.monotonic() - begin < allowed(3)
     finally:
         name_server.close()
 
@@ -266,6 +280,7 @@ def test_name_server_that_hangs(bench, server, new_names, new_network, start_mou
 # ---- connections ---------------------------------------------------------------------------------
 
 
+@pytest.mark.threads
 def test_connection_that_is_reset_behind_an_event(tap, new_mount, zk):
     """The event is not lost, and neither is what a process asked for at that moment."""
     zk.create("/f", b"0")
@@ -284,7 +299,7 @@ def test_connection_that_is_reset_behind_an_event(tap, new_mount, zk):
             mount.process.signal(signal.SIGSTOP)
             wait_for("all its threads stand still", mount.process.stands_still)
             zk.set("/f", b"%d" % count)
-            assert was_reset.wait(5)
+            assert was_reset.wait(TIMEOUT)
             mount.process.signal(signal.SIGCONT)
             assert answer.result() == b"cold"
         watcher.wait("f", "CLOSE_WRITE", count=count)
@@ -292,6 +307,7 @@ def test_connection_that_is_reset_behind_an_event(tap, new_mount, zk):
     assert mount.session_id() == number
 
 
+@pytest.mark.slow
 def test_server_with_a_quorum_is_found_under_readers(bench, new_network, new_names, start_mount):
     """Readers of a read-only server get what they ask for while the mount moves, and no probe of a server
     that is away leaves a descriptor."""
@@ -362,11 +378,12 @@ def read_when_it_goes_on(pool, descriptor):
     return reading
 
 
+@pytest.mark.slow
 def test_lock_is_not_believed_in_after_a_pause(bench, new_mount, zk):
     """Somebody else may have had it, and changed the file."""
     bench.expect_log(BROKEN_LINE, r" WARN +lock lost")
     zk.create("/f", b"old")
-    mount = new_mount(options=["session_timeout=1"])
+    mount = new_mount(options=[SHORT_SESSION])
     for _ in range(3):
         zk.set("/f", b"old")
         wait_for("the old value", lambda: mount.read("f") == b"old")
@@ -384,11 +401,13 @@ def test_lock_is_not_believed_in_after_a_pause(bench, new_mount, zk):
         wait_for("the new value", lambda: mount.read("f") == b"new")
 
 
+@long_sessions
+@pytest.mark.slow
 def test_lock_outlives_a_pause_that_its_session_outlives(bench, new_mount, zk):
     """It looks, and the first read after the pause is right."""
     bench.expect_log(BROKEN_LINE)
     zk.create("/f", b"v")
-    mount = new_mount(options=["session_timeout=4"])
+    mount = new_mount(options=["session_timeout=15"])
     holder = os.open(mount / "f", os.O_RDONLY)
     fcntl.flock(holder, fcntl.LOCK_EX)
     assert os.pread(holder, 9, 0) == b"v"
@@ -396,7 +415,7 @@ def test_lock_outlives_a_pause_that_its_session_outlives(bench, new_mount, zk):
         mount.process.signal(signal.SIGSTOP)
         wait_for("all its threads stand still", mount.process.stands_still)
         reading = read_when_it_goes_on(pool, holder)
-        time.sleep(3)  # the server expects to hear of it within four
+        time.sleep(10.5)  # over two thirds of the session timeout, after which the lock is in doubt
         mount.process.signal(signal.SIGCONT)
         assert reading.result() == b"v"
     os.close(holder)

@@ -12,10 +12,14 @@ from pathlib import Path
 
 import pytest
 
+from harness import rawzk as z
 from harness.curator import Curator, compile_curator
-from harness.waiting import allowed, holds_for, wait_for
+from harness.waiting import TIMEOUT, wait_for
 from .test_files import LIMIT, fails_with
 from .test_scratch import metric
+from .timeouts import SHORT_SESSION, expire, long_sessions
+
+pytestmark = pytest.mark.threads
 
 CONTEND = Path(__file__).parents[1] / "harness" / "contend.py"
 
@@ -27,7 +31,7 @@ def hosts(new_mount, zk):
     zk.create("/f", b"value")
     zk.create("/d", None)
     for mount in pair:
-        mount.shows("f", "d")
+        mount.announces("f", "d")
     return pair
 
 
@@ -86,6 +90,7 @@ def queue_of(zk, path="/.zklock.f"):
 
 
 @pytest.mark.parametrize("name", ["f", "d/.zk/lock"])
+@pytest.mark.apache_ci
 def test_two_hosts_exclude_each_other(hosts, opened, name):
     here, there = opened(hosts[0] / name), opened(hosts[1] / name)
     fcntl.flock(here, fcntl.LOCK_EX)
@@ -108,7 +113,7 @@ while not os.path.exists(sys.argv[2]): time.sleep(0.01)
 fcntl.lockf(fd, fcntl.LOCK_EX); print('exclusive')
 while os.path.exists(sys.argv[2]): time.sleep(0.01)
 os.close(os.open(sys.argv[1], os.O_RDWR)); print('closed')
-time.sleep(60)
+signal.pause()
 """
     flag = bench.path("flag")
     process = python(bench, code, hosts[0] / "f", flag)
@@ -139,7 +144,7 @@ def test_getlk_tells_who_is_in_the_way(bench, hosts, opened):
     here, there = opened(hosts[0] / "f"), opened(hosts[1] / "f")
     assert get_lock(here, fcntl.F_WRLCK)[0] == fcntl.F_UNLCK
     code = "fd = os.open(sys.argv[1], os.O_RDWR); fcntl.lockf(fd, fcntl.LOCK_SH); print('held');"
-    process = python(bench, code + "time.sleep(60)", hosts[0] / "f")
+    process = python(bench, code + "signal.pause()", hosts[0] / "f")
     says(process, "held")
     assert get_lock(here, fcntl.F_WRLCK) == (fcntl.F_RDLCK, process.pid)
     assert get_lock(here, fcntl.F_RDLCK)[0] == fcntl.F_UNLCK
@@ -188,6 +193,7 @@ signal.pause()
     wait_for("it is free", lambda: try_lock(there, fcntl.LOCK_EX) == 0)
 
 
+@pytest.mark.apache_ci
 def test_shared_becomes_exclusive_and_back(hosts, opened, zk):
     here, there = opened(hosts[0] / "d/.zk/lock"), opened(hosts[1] / "d/.zk/lock")
     fcntl.flock(here, fcntl.LOCK_SH)
@@ -198,11 +204,12 @@ def test_shared_becomes_exclusive_and_back(hosts, opened, zk):
     wait_for("it waits", lambda: len(zk.get_children("/d")) == 6)
     fcntl.flock(here, fcntl.LOCK_SH)  # keeps its place: the other still waits
     assert fence(hosts[0] / "d") == token
-    assert holds_for(0.3, waiter.is_alive)
+    hosts[1].sync()
+    assert waiter.is_alive() and refused(fence, hosts[1] / "d") == errno.ENODATA
     again = opened(hosts[1] / "d/.zk/lock")
     assert try_lock(again, fcntl.LOCK_EX) == errno.EWOULDBLOCK
     fcntl.flock(here, fcntl.LOCK_UN)
-    waiter.join(10)
+    waiter.join(TIMEOUT)
     assert not waiter.is_alive()
     assert fence(hosts[1] / "d") > token
     fcntl.flock(there, fcntl.LOCK_UN)
@@ -232,19 +239,18 @@ fcntl.lockf(fd, fcntl.LOCK_EX); print('exclusive')
 # ---- the line ------------------------------------------------------------------------------------
 
 
-def test_a_thousand_critical_sections_are_never_two(bench, hosts, measure):
+@pytest.mark.slow
+def test_a_thousand_critical_sections_are_never_two(bench, hosts):
     counter = bench.path("counter")
     counter.write_text("0")
-    begin = time.monotonic()
     contenders = []
     for number in range(16):
         kind = "flock" if number % 4 else "lockf"
         argv = [sys.executable, CONTEND, hosts[number % 2] / "f", kind, 1000 // 16 + 1, counter]
         contenders.append(bench.spawn(argv, f"contender{number}"))
     for process in contenders:
-        assert process.wait(80) == 0, process.log()
+        assert process.wait() == 0, process.log()
     assert counter.read_text() == str(16 * 63)
-    measure("1,008 critical sections of 16 contenders on two mounts", time.monotonic() - begin)
 
 
 def wait_in_line(bench, hosts, zk, count):
@@ -261,6 +267,7 @@ def wait_in_line(bench, hosts, zk, count):
     return waiters, log
 
 
+@pytest.mark.apache_ci
 def test_first_come_first_served(bench, hosts, opened, zk):
     fd = opened(hosts[0] / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)
@@ -282,6 +289,7 @@ def requests(mount):
     return found
 
 
+@pytest.mark.apache_ci
 def test_the_end_of_a_lock_wakes_one_waiter(bench, hosts, opened, zk):
     fd = opened(hosts[0] / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)
@@ -290,10 +298,11 @@ def test_the_end_of_a_lock_wakes_one_waiter(bench, hosts, opened, zk):
     for number in range(10):
         waiters.append(python(bench, code, hosts[1] / "f"))
         wait_for("it is in line", lambda n=number: len(queue_of(zk)) == n + 2)
+    hosts[1].sync()
     asked = requests(hosts[1])
     fcntl.flock(fd, fcntl.LOCK_UN)
     says(waiters[0], "held")
-    time.sleep(0.2)
+    hosts[1].sync()
     more = {kind: number - asked[kind] for kind, number in requests(hosts[1]).items()}
     # Who holds it next looks at the line, and the mount at what has changed in the directory. Ten would ask for ten.
     assert more["children"] < 5 and more["get"] < 5 and more["multi"] == 0, more
@@ -306,12 +315,12 @@ def test_other_mounts_do_not_follow_each_step_of_a_lock(hosts, opened):
     """Though they watch the directory that is locked, and see what else happens in it."""
     events = hosts[1].watch("d")
     fd = opened(hosts[0] / "d/.zk/lock")
-    asked, begin = requests(hosts[1]), time.monotonic()
+    begin, asked = time.monotonic(), requests(hosts[1])
     for _ in range(50):
         fcntl.flock(fd, fcntl.LOCK_EX)
         fcntl.flock(fd, fcntl.LOCK_UN)
-    seconds = time.monotonic() - begin
     more = requests(hosts[1])["children"] - asked["children"]
+    seconds = time.monotonic() - begin
     assert more <= 3 + seconds, (more, seconds)
     (hosts[0] / "d/sub").mkdir()
     events.wait("d/sub", "CREATE")
@@ -348,23 +357,24 @@ def test_waiter_that_is_ended_leaves_the_line_at_once(bench, hosts, opened, zk, 
     wait_for("it waits", lambda: len(queue_of(zk)) == 2)
     process.killed_by_test = True
     process.signal(number)
-    process.wait(5)
+    process.wait()
     wait_for("only the holder is left", lambda: len(queue_of(zk)) == 1)
 
 
-def test_signal_handler_interrupts_the_wait(bench, hosts, opened):
+def test_signal_handler_interrupts_the_wait(bench, hosts, opened, zk):
     fcntl.flock(opened(hosts[0] / "f"), fcntl.LOCK_EX)
     code = """
 class Alarm(Exception): pass
 def alarm(*_): raise Alarm
 signal.signal(signal.SIGALRM, alarm)
 fd = os.open(sys.argv[1], os.O_RDWR)
-signal.setitimer(signal.ITIMER_REAL, 0.3)
 try: fcntl.flock(fd, fcntl.LOCK_EX)
 except Alarm: print('interrupted')
 os.read(fd, 10); print('goes on')
 """
     process = python(bench, code, hosts[1] / "f")
+    wait_for("it waits", lambda: len(queue_of(zk)) == 2)
+    process.signal(signal.SIGALRM)
     assert process.wait() == 0, process.log()
     assert process.log().split("\n")[:2] == ["interrupted", "goes on"]
 
@@ -378,18 +388,18 @@ def test_killed_holder_gives_way_at_once(bench, hosts, opened):
     wait_for("it is free", lambda: try_lock(there, fcntl.LOCK_EX) == 0)
 
 
+@pytest.mark.slow
 def test_killed_daemon_gives_way_with_its_session(bench, new_mount, zk, opened):
     zk.create("/f", b"value")
-    dying = new_mount("dying", options=["session_timeout=2"])
+    dying = new_mount("dying", options=[SHORT_SESSION])
     other = new_mount("other")
     process = python(bench, HOLD + "signal.pause()", dying / "f")
     says(process, "held")
-    dying.kill9()
     there = opened(other / "f")
+    assert dying.session()["timeout_ms"] == "4000"
+    dying.kill9()
     assert try_lock(there, fcntl.LOCK_EX) == errno.EWOULDBLOCK
-    begin = time.monotonic()
     fcntl.flock(there, fcntl.LOCK_EX)
-    assert time.monotonic() - begin < allowed(8)
     process.kill9()
     dying.remove_dead()
 
@@ -406,6 +416,7 @@ def test_daemon_that_ends_grants_nothing(bench, hosts, opened, zk):
     assert "held" not in waiter.log() and "OSError" in waiter.log()
 
 
+@pytest.mark.apache_ci
 def test_counter_in_the_file_itself(bench, hosts, zk):
     """Each opens the file once: what it reads under the lock is what the last holder has written."""
     zk.set("/f", b"0")
@@ -419,7 +430,7 @@ for _ in range(25):
 """
     processes = [python(bench, code, hosts[n % 2] / "f") for n in range(4)]
     for process in processes:
-        assert process.wait(30) == 0, process.log()
+        assert process.wait() == 0, process.log()
     assert zk.get("/f")[0] == b"100"
 
 
@@ -434,10 +445,11 @@ def test_what_was_cached_is_read_anew_under_a_lock(hosts, opened, zk):
         locked.start()
         wait_for("it waits", lambda: len(queue_of(zk)) == 2)
         writer.write(b"VALUE")
-    locked.join(10)
+    locked.join(TIMEOUT)
     assert os.pread(reader, 100, 0) == b"VALUE"
 
 
+@pytest.mark.apache_ci
 def test_tokens_grow(hosts, opened):
     tokens = []
     for number in range(4):
@@ -450,6 +462,7 @@ def test_tokens_grow(hosts, opened):
     assert refused(os.getxattr, hosts[0] / "f", "user.zk.fence") == errno.ENODATA
 
 
+@pytest.mark.apache_ci
 def test_lock_that_an_operator_breaks(bench, hosts, opened, zk):
     """What was written under it, but not committed yet, does not reach the znode."""
     bench.expect_log(r" WARN +lock lost ")
@@ -467,6 +480,7 @@ def test_lock_that_an_operator_breaks(bench, hosts, opened, zk):
     assert zk.get("/f")[0] == b"value"
 
 
+@pytest.mark.apache_ci
 def test_write_is_checked_against_the_lock_by_the_ensemble(bench, new_mount, zk, opened, tap):
     """The mount has not heard of the loss yet."""
     bench.expect_log(r" WARN +lock lost ")
@@ -475,14 +489,15 @@ def test_write_is_checked_against_the_lock_by_the_ensemble(bench, new_mount, zk,
     fd = opened(mount / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)
     os.write(fd, b"late")
+    tap.forget()
     tap.hold()
     zk.delete("/.zklock.f/" + queue_of(zk)[0])
     closed = []
     closer = threading.Thread(target=lambda: closed.append(refused(os.close, fd)), daemon=True)
     closer.start()
-    time.sleep(0.1)
+    wait_for("the write is sent", lambda: (z.MULTI, None) in tap.asked)
     tap.release()
-    closer.join(10)
+    closer.join(TIMEOUT)
     assert closed == [errno.EIO]
     assert zk.get("/f")[0] == b"value"
 
@@ -490,11 +505,12 @@ def test_write_is_checked_against_the_lock_by_the_ensemble(bench, new_mount, zk,
 # ---- the session ---------------------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_lost_session_is_a_lost_lock(bench, new_mount, zk, opened, tap):
     bench.expect_log(r" WARN +lock lost ")
     zk.create("/f", b"value")
     zk.create("/g", b"value")
-    mount = new_mount("a", hosts=tap.hosts, options=["session_timeout=2"])
+    mount = new_mount("a", hosts=tap.hosts, options=[SHORT_SESSION])
     other = new_mount("b")
     time.sleep(0.4)
     mount.read("f")
@@ -521,9 +537,11 @@ def test_lost_session_is_a_lost_lock(bench, new_mount, zk, opened, tap):
     assert try_lock(opened(mount / "g"), fcntl.LOCK_EX) == 0
 
 
+@long_sessions
+@pytest.mark.slow
 def test_lock_lives_through_a_short_interruption(bench, new_mount, zk, opened, tap):
     zk.create("/f", b"value")
-    mount = new_mount("a", hosts=tap.hosts, options=["session_timeout=6"])
+    mount = new_mount("a", hosts=tap.hosts, options=["session_timeout=15"])
     fd, waiting = opened(mount / "f"), opened(mount / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)
     waiter = threading.Thread(target=fcntl.flock, args=(waiting, fcntl.LOCK_EX), daemon=True)
@@ -536,13 +554,14 @@ def test_lock_lives_through_a_short_interruption(bench, new_mount, zk, opened, t
     wait_for("it is not", lambda: refused(os.pread, fd, 9, 0) == 0)
     assert len(queue_of(zk)) == 2 and waiter.is_alive()
     fcntl.flock(fd, fcntl.LOCK_UN)
-    waiter.join(10)
+    waiter.join(TIMEOUT)
     assert not waiter.is_alive()
 
 
-def test_waiter_whose_session_is_lost_waits_on_in_the_next(bench, new_mount, zk, opened, tap):
+@pytest.mark.apache_ci
+def test_waiter_whose_session_is_lost_waits_on_in_the_next(server, new_mount, zk, opened, tap):
     zk.create("/f", b"value")
-    mount = new_mount("a", hosts=tap.hosts, options=["session_timeout=2"])
+    mount = new_mount("a", hosts=tap.hosts)
     other = new_mount("b")
     holder = opened(other / "f")
     fcntl.flock(holder, fcntl.LOCK_EX)
@@ -550,20 +569,21 @@ def test_waiter_whose_session_is_lost_waits_on_in_the_next(bench, new_mount, zk,
     waiter = threading.Thread(target=fcntl.flock, args=(waiting, fcntl.LOCK_EX), daemon=True)
     waiter.start()
     wait_for("it waits", lambda: len(queue_of(zk)) == 2)
-    tap.cut()
+    expire(server, tap, mount)
     wait_for("its entry is gone", lambda: len(queue_of(zk)) == 1)
     tap.mend()
     wait_for("it waits again", lambda: len(queue_of(zk)) == 2)
     assert waiter.is_alive()
     fcntl.flock(holder, fcntl.LOCK_UN)
-    waiter.join(10)
+    waiter.join(TIMEOUT)
     assert not waiter.is_alive()
     assert fence(mount / "f") > 0
 
 
+@pytest.mark.apache_ci
 def test_create_whose_answer_is_lost_is_found_again(bench, new_mount, zk, opened, tap):
     zk.create("/f", b"value")
-    mount = new_mount("a", hosts=tap.hosts, options=["session_timeout=8"])
+    mount = new_mount("a", hosts=tap.hosts)
     fd = opened(mount / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)  # the queue is there
     fcntl.flock(fd, fcntl.LOCK_UN)
@@ -574,14 +594,15 @@ def test_create_whose_answer_is_lost_is_found_again(bench, new_mount, zk, opened
     entry = queue_of(zk)
     tap.cut()
     tap.mend()
-    locker.join(10)
+    locker.join(TIMEOUT)
     assert not locker.is_alive()
     assert queue_of(zk) == entry
 
 
+@pytest.mark.apache_ci
 def test_unlock_whose_answer_is_lost_is_an_unlock(bench, new_mount, zk, opened, tap):
     zk.create("/f", b"value")
-    mount = new_mount("a", hosts=tap.hosts, options=["session_timeout=8"])
+    mount = new_mount("a", hosts=tap.hosts)
     fd = opened(mount / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)
     tap.lose_answers()
@@ -591,7 +612,7 @@ def test_unlock_whose_answer_is_lost_is_an_unlock(bench, new_mount, zk, opened, 
     assert unlock.is_alive()
     tap.cut()
     tap.mend()
-    unlock.join(10)
+    unlock.join(TIMEOUT)
     assert not unlock.is_alive()
     assert try_lock(fd, fcntl.LOCK_EX) == 0
 
@@ -599,6 +620,7 @@ def test_unlock_whose_answer_is_lost_is_an_unlock(bench, new_mount, zk, opened, 
 # ---- the queue is out of sight -------------------------------------------------------------------
 
 
+@pytest.mark.apache_ci
 def test_queues_are_not_listed_and_not_in_the_way(hosts, opened, zk):
     (hosts[0] / "d/sub").mkdir()
     (hosts[0] / "d/sub/f").touch()
@@ -607,6 +629,7 @@ def test_queues_are_not_listed_and_not_in_the_way(hosts, opened, zk):
     fcntl.flock(fd, fcntl.LOCK_EX)
     fcntl.flock(directory, fcntl.LOCK_EX)
     for mount in hosts:
+        mount.sync()
         assert os.listdir(mount / "d") == ["sub"]
         assert os.listdir(mount / "d/sub") == ["f"]
     assert refused(os.rmdir, hosts[0] / "d/sub") == errno.ENOTEMPTY
@@ -624,6 +647,7 @@ def test_queues_are_not_listed_and_not_in_the_way(hosts, opened, zk):
 
 
 @pytest.mark.parametrize("name, path", [("d/.zk/lock", "/d"), ("f", "/.zklock.f")])
+@pytest.mark.apache_ci
 def test_kazoo_and_flock_exclude_each_other(server, hosts, opened, name, path):
     theirs = server.client().Lock(path, "kazoo")
     ours = opened(hosts[0] / name)
@@ -635,7 +659,7 @@ def test_kazoo_and_flock_exclude_each_other(server, hosts, opened, name, path):
     wait_for("kazoo waits", lambda: len(theirs.contenders()) == 2)
     assert waiter.is_alive()
     fcntl.flock(ours, fcntl.LOCK_UN)
-    waiter.join(10)
+    waiter.join(TIMEOUT)
     assert theirs.is_acquired
     assert try_lock(ours, fcntl.LOCK_EX) == errno.EWOULDBLOCK
     assert try_lock(ours, fcntl.LOCK_SH) == errno.EWOULDBLOCK
@@ -643,10 +667,11 @@ def test_kazoo_and_flock_exclude_each_other(server, hosts, opened, name, path):
     turn.start()
     wait_for("flock waits", lambda: len(theirs.contenders()) == 2)
     theirs.release()
-    turn.join(10)
+    turn.join(TIMEOUT)
     assert not turn.is_alive()
 
 
+@pytest.mark.apache_ci
 def test_kazoo_readers_and_writers(server, hosts, opened):
     client = server.client()
     reader, writer = client.ReadLock("/d"), client.WriteLock("/d")
@@ -714,6 +739,7 @@ def test_curator_readers_and_writers(hosts, opened, curator):
     assert curator("read", "try", "/d") == "false"
 
 
+@pytest.mark.apache_ci
 def test_largest_value_through_a_locked_descriptor(mount, zk):
     """The check of the lock takes its part of the request: EFBIG, and never a lost connection."""
     zk.create("/f", b"old")

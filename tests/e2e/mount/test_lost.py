@@ -11,7 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
+from harness.waiting import TIMEOUT
 from .test_files import fails_with, rename2
+
+pytestmark = pytest.mark.watches
 
 CREATES = (z.CREATE, z.CREATE2)
 
@@ -28,12 +31,13 @@ def lose(request, tap):
     return lambda *ops: tap.lose_answer(*ops, before=request.param == "request lost")
 
 
+@pytest.mark.apache_ci
 def test_set(mount, zk, lose):
     zk.create("/f", b"old")
     assert mount.read("f") == b"old"
     lost = lose(z.SET_DATA)
     mount.write("f", b"new")
-    assert lost.wait(10) and zk.get("/f")[0] == b"new"
+    assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"new"
     assert zk.get("/f")[1].version == 1, "written once"
     assert mount.read("f") == b"new"
 
@@ -46,17 +50,20 @@ def test_conditional_set(mount, zk, lose):
     lost = lose(z.SET_DATA)
     os.fsync(fd)
     os.close(fd)
-    assert lost.wait(10) and zk.get("/f")[0] == b"Nld" and zk.get("/f")[1].version == 1
+    assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"Nld" and zk.get("/f")[1].version == 1
 
 
+@pytest.mark.apache_ci
 def test_append(bench, mount, zk, lose):
     zk.create("/f", b"one\n")
     mount.read("f")
     lost = lose(z.SET_DATA)
     bench.sh("echo two >> f", cwd=mount.path)
-    assert lost.wait(10) and zk.get("/f")[0] == b"one\ntwo\n"
+    assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"one\ntwo\n"
 
 
+@pytest.mark.threads
+@pytest.mark.slow
 def test_appends_of_many_while_the_line_breaks(mount, zk, tap):
     """Each line that was acknowledged is there once, one whose close failed at most once."""
     zk.create("/log", b"")
@@ -101,31 +108,33 @@ def test_appends_of_many_while_the_line_breaks(mount, zk, tap):
 def test_create(mount, zk, lose):
     lost = lose(*CREATES)
     mount.write("f", b"value")
-    assert lost.wait(10) and zk.get("/f")[0] == b"value"
+    assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"value"
 
 
+@pytest.mark.apache_ci
 def test_exclusive_create(mount, zk, tap):
     """It is there, and nothing tells whose it is: EIO. Where nothing is there it is made."""
     lost = tap.lose_answer(*CREATES)
     fails_with(errno.EIO, os.open, mount / "f", os.O_CREAT | os.O_EXCL | os.O_WRONLY)
-    assert lost.wait(10) and zk.exists("/f")
+    assert lost.wait(TIMEOUT) and zk.exists("/f")
     lost = tap.lose_answer(*CREATES, before=True)
     os.close(os.open(mount / "g", os.O_CREAT | os.O_EXCL | os.O_WRONLY))
-    assert lost.wait(10) and zk.exists("/g")
+    assert lost.wait(TIMEOUT) and zk.exists("/g")
 
 
 def test_mkdir(mount, zk, tap):
     lost = tap.lose_answer(*CREATES, before=True)
     os.mkdir(mount / "d")
-    assert lost.wait(10) and (mount / "d").is_dir() and zk.exists("/d")
+    assert lost.wait(TIMEOUT) and (mount / "d").is_dir() and zk.exists("/d")
 
 
+@pytest.mark.apache_ci
 def test_unlink(mount, zk, lose):
     zk.create("/f", b"")
     mount.shows("f")
     lost = lose(z.DELETE)
     os.unlink(mount / "f")
-    assert lost.wait(10) and zk.exists("/f") is None
+    assert lost.wait(TIMEOUT) and zk.exists("/f") is None
     assert not (mount / "f").exists()
 
 
@@ -134,7 +143,7 @@ def test_rmdir(mount, zk, lose):
     mount.shows("d")
     lost = lose(z.DELETE)
     os.rmdir(mount / "d")
-    assert lost.wait(10) and zk.exists("/d") is None
+    assert lost.wait(TIMEOUT) and zk.exists("/d") is None
 
 
 @pytest.mark.parametrize("over", [False, True])
@@ -146,7 +155,7 @@ def test_rename(mount, zk, lose, over):
     mount.read("f")
     lost = lose(z.MULTI)
     os.rename(mount / "f", mount / "g")
-    assert lost.wait(10) and zk.exists("/f") is None
+    assert lost.wait(TIMEOUT) and zk.exists("/f") is None
     assert zk.get("/g")[0] == b"value" and zk.get("/g")[1].version == int(over)
     assert mount.read("g") == b"value" and not (mount / "f").exists()
 
@@ -157,24 +166,25 @@ def test_exchange(mount, zk, lose):
     mount.shows("f", "g")
     lost = lose(z.MULTI)
     rename2(mount / "f", mount / "g", 2)
-    assert lost.wait(10) and (zk.get("/f")[0], zk.get("/g")[0]) == (b"G", b"F")
+    assert lost.wait(TIMEOUT) and (zk.get("/f")[0], zk.get("/g")[0]) == (b"G", b"F")
     assert (mount.read("f"), mount.read("g")) == (b"G", b"F")
 
 
+@pytest.mark.apache_ci
 def test_rename_of_a_tree(mount, zk, lose):
     for path, data in [("/d", None), ("/d/f", b"1"), ("/d/e", None), ("/d/e/g", b"2")]:
         zk.create(path, data)
     mount.shows("d/e/g")
     lost = lose(z.MULTI)
     os.rename(mount / "d", mount / "moved")
-    assert lost.wait(10) and zk.exists("/d") is None and zk.get("/moved/e/g")[0] == b"2"
+    assert lost.wait(TIMEOUT) and zk.exists("/d") is None and zk.get("/moved/e/g")[0] == b"2"
 
 
 def test_scratch_file_gets_a_name(mount, zk, lose):
     mount.write("f~", b"value")
     lost = lose(z.MULTI)
     os.rename(mount / "f~", mount / "f")
-    assert lost.wait(10) and zk.get("/f")[0] == b"value"
+    assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"value"
 
 
 def test_set_that_somebody_else_overwrote_before_it_was_read_back(mount, zk, tap):
@@ -185,4 +195,4 @@ def test_set_that_somebody_else_overwrote_before_it_was_read_back(mount, zk, tap
     os.write(fd, b"ours")
     lost = tap.lose_answer(z.SET_DATA, then=lambda: zk.set("/f", b"theirs"))
     fails_with(errno.EIO, os.close, fd)
-    assert lost.wait(10) and zk.get("/f")[0] == b"theirs"
+    assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"theirs"

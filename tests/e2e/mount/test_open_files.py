@@ -10,7 +10,9 @@ import time
 
 import pytest
 
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
+
+from .timeouts import SHORT_TIMEOUT
 
 # ---- O_SYNC and O_DSYNC --------------------------------------------------------------------------
 
@@ -79,7 +81,7 @@ def test_synchronous_write_tells_what_became_of_it(mount, zk):
 def test_append_that_was_refused_does_not_come_later(server, tap, new_mount, zk):
     """Who is told that a write has failed writes again: then the line must not be there twice."""
     zk.create("/log", b"")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=1"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_TIMEOUT])
     mount.shows("log")
     file = os.open(mount / "log", os.O_WRONLY | os.O_APPEND | os.O_SYNC)
     os.write(file, b"one\n")
@@ -95,10 +97,11 @@ def test_append_that_was_refused_does_not_come_later(server, tap, new_mount, zk)
 
 @pytest.mark.parametrize("shell", ["bash", "dash"])
 @pytest.mark.parametrize("command", ["echo line", "date", "cat /etc/hostname"])
+@pytest.mark.slow
 def test_shell_is_told_of_an_append_that_nobody_took(bench, tap, new_mount, zk, shell, command):
     """Its own commands write by themselves, and it does not look at the close."""
     zk.create("/log", b"first\n")
-    mount = new_mount(hosts=tap.hosts, options=["timeout=1"])
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_TIMEOUT])
     mount.shows("log")
     tap.cut()
     wait_for("it is known", lambda: mount.session()["state"] != "connected")
@@ -160,18 +163,20 @@ def test_logs_that_stay_open_lose_no_line(new_mount, zk):
     """Many write the same one, and each longer than a moment."""
     zk.create("/log", b"")
     mounts = [new_mount("here"), new_mount("there")]
+    may_close = threading.Event()
 
     def append(mount, who):
         with open(mount / "log", "a", buffering=1) as log:
             for number in range(150):
                 log.write(f"{who}{number}\n")
                 time.sleep(0.02)
+            may_close.wait(2 * TIMEOUT)
 
     threads = [threading.Thread(target=append, args=x) for x in zip(mounts * 2, "abcd")]
     for thread in threads:
         thread.start()
     wait_for("some are there", lambda: set("abcd") <= set(zk.get("/log")[0].decode()))
-    assert all(thread.is_alive() for thread in threads)
+    may_close.set()
     for thread in threads:
         thread.join()
     lines = zk.get("/log")[0].decode().split()

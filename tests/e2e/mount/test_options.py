@@ -10,7 +10,9 @@ import pytest
 from harness.bench import REPO, ZKFS
 from harness.ensemble import Ensemble
 from harness.mounts import Mount
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
+
+from .timeouts import SHORT_SESSION
 
 
 def fails_with(number, call, *args):
@@ -94,7 +96,7 @@ def test_service_manager_is_told_when_the_mount_answers(bench, server, zk):
     point.mkdir()
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(str(bench.path("notify")))
-        manager.settimeout(20)
+        manager.settimeout(TIMEOUT)
         env = {"NOTIFY_SOCKET": str(bench.path("notify"))}
         daemon = bench.spawn([ZKFS, "-f", server.hosts, point], "zkfs", ours=True, env=env)
         assert manager.recv(100) == b"READY=1"
@@ -132,7 +134,7 @@ def test_log_file(bench, server):
 def offline_mount(request, tap, new_mount, zk):
     zk.create("/f", b"v")
     zk.create("/g", b"v")
-    options = ["session_timeout=1", "timeout=1", f"offline={request.param}"]
+    options = [SHORT_SESSION, f"offline={request.param}"]
     mount = new_mount(hosts=tap.hosts, options=options)
     mount.shows("f")
     assert mount.read("f") == b"v"
@@ -162,6 +164,7 @@ def test_offline(tap, offline_mount, zk):
     assert zk.get("/f")[0] == b"w" and mount.read("f") == b"w" and mount.read("g") == b"v"
 
 
+@pytest.mark.apache
 def test_read_only_server(bench):
     """ro_ok: one of three servers is left, Apache's; ours in test_read_only."""
     ensemble = Ensemble(bench, ["apache"] * 3, localSessionsEnabled="true")

@@ -3,11 +3,12 @@
 import os
 import select
 import threading
-import time
 
 import pytest
 
-from harness.waiting import allowed, wait_for
+from harness.waiting import TIMEOUT, wait_for
+
+from .timeouts import SHORT_SESSION
 
 NEWS, GONE = select.POLLPRI, select.POLLPRI | select.POLLERR
 
@@ -49,7 +50,7 @@ def file(mount, zk, opened, way):
     mount.shows("f")
     if way == "direct":
         zk.set("/f", b"0")
-        wait_for("the change", lambda: os.getxattr(mount / "f", "user.zk.version") == b"1")
+    mount.sync()
     fd = opened(mount / "f")
     assert reread(fd) == b"0"
     return fd
@@ -58,11 +59,10 @@ def file(mount, zk, opened, way):
 def test_wakes_on_each_change(file, zk):
     assert news(file) == 0
     for number in range(1, 20):
-        begin = time.monotonic()
         value = str(number).encode()
         writer = threading.Timer(0.02, zk.set, ["/f", value])
         writer.start()
-        assert news(file, 10) == NEWS and time.monotonic() - begin < allowed(5)
+        assert news(file, TIMEOUT) == NEWS
         writer.join()
         assert reread(file) == value
         wait_for("it is quiet again", lambda: news(file) == 0)
@@ -83,13 +83,13 @@ def seen(mount, zk):
 def test_epoll_and_select(mount, file, zk):
     epoll = select.epoll()
     zk.set("/f", b"1")
-    wait_for("the change", lambda: select.select([], [], [file], 1) == ([], [], [file]))
+    assert select.select([], [], [file], TIMEOUT) == ([], [], [file])
     reread(file)
     zk.set("/f", b"2")
     wait_for("another", lambda: seen(mount, zk))
     epoll.register(file, select.EPOLLPRI)
     for number in range(3, 10):
-        assert epoll.poll(10) == [(file, select.EPOLLPRI)], "what came before the register, too"
+        assert epoll.poll(TIMEOUT) == [(file, select.EPOLLPRI)], "what came before the register, too"
         reread(file)
         wait_for("it is quiet again", lambda: epoll.poll(0) == [])
         zk.set("/f", str(number).encode())
@@ -99,14 +99,15 @@ def test_epoll_and_select(mount, file, zk):
 
 def test_deleted(file, zk):
     zk.delete("/f")
-    wait_for("the end", lambda: news(file, 10) == GONE)
+    wait_for("the end", lambda: news(file, TIMEOUT) == GONE)
 
 
 def test_waiting_costs_no_time(file, mount):
     """No busy loop: what is told is told once, read or not."""
-    before = time.process_time()
+    polls = 'zkfs_fuse_requests_total{op="poll"}'
+    before = mount.stats()[polls]
     assert news(file, 0.5) == 0
-    assert time.process_time() - before < 0.2
+    assert mount.stats()[polls] - before <= 2, "one before the wait and one after it"
 
 
 def test_changes_of_this_mount(mount, zk, opened):
@@ -116,12 +117,13 @@ def test_changes_of_this_mount(mount, zk, opened):
     os.write(writer, b"1")
     os.fsync(writer)
     assert news(writer) == 0, "the writer knows"
-    assert news(reader, 10) == NEWS
+    assert news(reader, TIMEOUT) == NEWS
     assert reread(reader) == b"1"
     zk.set("/f", b"2")
-    assert news(writer, 10) == NEWS
+    assert news(writer, TIMEOUT) == NEWS
 
 
+@pytest.mark.threads
 def test_many_pollers(mount, zk, opened):
     zk.create("/f", b"0")
     mount.shows("f")
@@ -134,23 +136,23 @@ def test_many_pollers(mount, zk, opened):
     zk.set("/f", b"1")
     woken = set()
     while len(woken) < len(files):
-        told = poll.poll(10000)
+        told = poll.poll(TIMEOUT * 1000)
         assert told, f"{len(woken)} of {len(files)} were woken"
         for fd, _ in told:
             woken.add(fd)
             assert reread(fd) == b"1"
 
 
-def test_session(tap, new_mount, opened):
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=1"])
+def test_session(tap, new_mount, zk, opened):
+    mount = new_mount(hosts=tap.hosts, options=[SHORT_SESSION])
     session = opened(mount / ".zk/session")
     ephemeral = opened(mount / ".zk/ephemeral/e", os.O_RDWR | os.O_CREAT)
     assert b"connected" in reread(session)
     assert news(session) == news(ephemeral) == 0
     tap.cut()
-    assert news(session, 10) == NEWS
+    assert news(session, TIMEOUT) == NEWS
     wait_for("the state", lambda: b"state offline" in reread(session))
     assert news(ephemeral) == 0, "nobody knows yet"
-    time.sleep(1.5)  # the server expires the session
+    wait_for("the server expires the session", lambda: zk.exists("/e") is None)
     tap.mend()
-    assert news(ephemeral, 20) == GONE
+    assert news(ephemeral, TIMEOUT) == GONE

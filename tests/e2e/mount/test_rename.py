@@ -5,12 +5,15 @@ import errno
 import fcntl
 import os
 
+import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from harness.txnlog import read_changes
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 from .test_files import LIMIT, fails_with, rename2
 from .test_scratch import metric
+
+pytestmark = pytest.mark.watches
 
 RENAME_EXCHANGE = 2
 
@@ -43,6 +46,7 @@ def read_tree(zk, top):
 WHOLE = {path[2:]: data for path, data in TREE}
 
 
+@pytest.mark.apache_ci
 def test_directory_is_renamed_in_one_multi(server, mount, zk):
     make_tree(zk, mount)
     zk.set_acls("/d/f", [make_digest_acl("bob", "pw", all=True)] + OPEN_ACL_UNSAFE)
@@ -122,6 +126,7 @@ def test_new_name_keeps_the_acl(mount, zk):
     assert zk.get_acls("/g")[0] == acl and zk.get("/g")[0] == b"secret"
 
 
+@pytest.mark.apache_ci
 def test_acl_that_is_not_shown_as_it_is(server, mount, zk):
     """A server shows those who may not change an ACL no hashes: made again, it would lock all out."""
     owner = server.client(auth_data=[("digest", "bob:pw")])
@@ -179,6 +184,7 @@ def test_directory_replaces_one_that_holds_nothing_but_free_queues(mount, zk):
     assert zk.exists("/d") is None and read_tree(zk, "/e") == WHOLE
 
 
+@pytest.mark.apache_ci
 def test_value_that_does_not_fit_the_rename(mount, zk, bench):
     """A multi takes more of a request than a value alone: EXDEV, and mv copies. The server is never
     given cause to close the connection."""
@@ -215,6 +221,6 @@ def test_directory_that_changes_while_it_is_renamed(mount, zk):
     mount.shows("d/49")
     pending = [zk.set_async(f"/d/{number}", b"new") for number in range(50)]
     os.rename(mount / "d", mount / "e")
-    done = [result.exception is None for result in pending if result.ready() or result.wait(10)]
+    done = [result.exception is None for result in pending if result.ready() or result.wait(TIMEOUT)]
     assert len(done) == 50 and zk.exists("/d") is None
     assert [zk.get(f"/e/{n}")[0] == b"new" for n in range(50)] == done

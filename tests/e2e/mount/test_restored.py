@@ -14,15 +14,16 @@ import pytest
 from harness.bench import BROKEN_LINE
 from harness.waiting import wait_for
 from .test_files import fails_with
+from .timeouts import long_sessions
 
-pytestmark = pytest.mark.own_server()
+pytestmark = [long_sessions, pytest.mark.watches]
 WENT_BACK = r"ERROR zkc the ensemble went back"
 
 
 @pytest.fixture
 def session_s():
     """How long the mount's session lasts without it; a test's own parameter goes before."""
-    return 2
+    return 4
 
 
 @pytest.fixture
@@ -56,8 +57,9 @@ def shows(mount, name, value):
 
 
 @pytest.mark.parametrize(
-    ("who_is_ahead", "session_s"), [("mount", 2), ("server", 10), ("server without the session", 2)]
+    ("who_is_ahead", "session_s"), [("mount", 4), ("server", 600), ("server without the session", 4)]
 )
+@pytest.mark.slow
 def test_older_copy(bench, server, mount, zk, who_is_ahead):
     """The server turns a client away that has seen a later zxid than its own. It may be past that, too, when
     the client comes, whose session it knows from the copy, or knew."""

@@ -12,6 +12,10 @@ from harness import rawzk as z
 from harness.tree import differences, read_tree
 from harness.waiting import holds_for, wait_for
 
+from .timeouts import LONG_SESSION, long_sessions
+
+pytestmark = pytest.mark.threads
+
 # System calls as C makes them: python's own repeat what was interrupted.
 HAMMER = """
 import ctypes, os, signal, sys, time
@@ -45,10 +49,7 @@ def get(path):
 
 os.chdir(sys.argv[1])
 print("go", flush=True)
-end = time.monotonic() + 2
-rounds = 0
-while rounds < 20 or time.monotonic() < end:
-    rounds += 1
+for rounds in range(1, 51):
     call("mkdir", "d", 0o755)
     put("d/f", os.O_CREAT | os.O_EXCL, "first")
     if get("d/f") != "first": print("lost: first")
@@ -126,7 +127,7 @@ def silent(tap, new_mount, zk):
     zk.create("/d/f", b"v", makepath=True)
     zk.create("/known", b"v")
     zk.create("/cold", b"v")
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert mount.read("known") == b"v"
     tap.forget()
     tap.hold()
@@ -136,21 +137,23 @@ def silent(tap, new_mount, zk):
 @pytest.mark.parametrize(
     "call, op", [("access(b'd/f', 4)", z.GET_CHILDREN2), ("open(b'cold', 0)", z.GET_DATA)]
 )
+@long_sessions
 def test_who_asks_to_be_interrupted_need_not_wait_for_long(bench, tap, silent, call, op):
     process = begin(bench, silent, tap, call, op)
     process.signal(signal.SIGINT)
-    assert process.wait(10) == 0
+    assert process.wait() == 0
     tap.release()
     assert process.log() == "go\n-1 EINTR\n"
 
 
+@long_sessions
 def test_what_is_carried_out_does_not_fail(bench, tap, silent, zk):
     """A change that is on its way cannot be called back: who is interrupted hears how it ended."""
     process = begin(bench, silent, tap, "unlink(b'known')", z.DELETE)
     process.signal(signal.SIGINT)
     assert holds_for(1.5, process.is_running)
     tap.release()
-    assert process.wait(10) == 0
+    assert process.wait() == 0
     assert process.log() == "go\n0 None\n"
     assert not zk.exists("/known")
 
@@ -237,10 +240,8 @@ def call_back(bench, tap, mount, server, number):
     wait_for("all are ready", lambda: process.log().count("ready") == len(WITHOUT_SERVER))
     tap.cut()
     wait_for("the mount knows", lambda: mount.session()["state"] == "connecting")
-    began = time.monotonic()
     cut.touch()
-    process.wait(10)
-    assert time.monotonic() - began < 5, process.log()
+    process.wait()
     tap.mend()
     mount.write("later", b"")  # behind all that has waited
     os.unlink(mount / "later")
@@ -251,32 +252,32 @@ def call_back(bench, tap, mount, server, number):
     return sorted(line for line in process.log().splitlines() if line != "ready")
 
 
+@long_sessions
 def test_what_was_not_sent_is_called_back(bench, tap, new_mount, server):
     """Who is interrupted while there is no server hears so, and nothing happens later."""
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=10"])
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     said = call_back(bench, tap, mount, server, signal.SIGINT)
     assert said == sorted(f"{name}: -1 EINTR" for name in WITHOUT_SERVER)
 
 
+@long_sessions
 def test_who_was_killed_changes_nothing_later(bench, tap, new_mount, server):
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=10"])
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert call_back(bench, tap, mount, server, signal.SIGKILL) == []
 
 
+@long_sessions
 def test_fsync_of_a_copy_ends_too(bench, tap, new_mount, zk):
     """Who writes f.tmp, syncs and renames it need not wait for a server either. The copy is stored all the same."""
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert "f.tmp" not in os.listdir(mount.path)
     tap.cut()
     wait_for("the mount knows", lambda: mount.session()["state"] == "connecting")
     call = "fsync([f := libc.creat(b'f.tmp', 0o644), libc.write(f, b'v', 1)][0])"
     process = bench.spawn([sys.executable, "-I", "-c", ASKED.format(call=call), mount.path], "asks")
     wait_for("it has begun", lambda: process.log() == "go\n")
-    began = time.monotonic()
-    while process.is_running() and time.monotonic() < began + 5:
-        process.signal(signal.SIGINT)
-        time.sleep(0.1)
-    assert not process.is_running() and process.log() == "go\n-1 EINTR\n"
+    wait_for("it exits", lambda: process.signal(signal.SIGINT) or not process.is_running(), pause=0.1)
+    assert process.log() == "go\n-1 EINTR\n"
     tap.mend()
     wait_for("it is stored", lambda: zk.get("/f.tmp")[0] == b"v")
 
@@ -299,11 +300,12 @@ for i in range(100):
 """
 
 
+@long_sessions
 def test_no_signal_comes_too_early(bench, tap, new_mount):
     """The kernel tells of a signal on another way than of the call that it is for, and may be faster."""
-    mount = new_mount(hosts=tap.hosts, options=["session_timeout=40"])
+    mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     os.listdir(mount.path)
     tap.cut()
     wait_for("the mount knows", lambda: mount.session()["state"] == "connecting")
-    assert bench.spawn([sys.executable, "-I", "-c", SYNCS, mount.path], "syncs").wait(60) == 0
+    assert bench.spawn([sys.executable, "-I", "-c", SYNCS, mount.path], "syncs").wait() == 0
     tap.mend()

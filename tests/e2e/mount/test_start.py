@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.bench import REPO, ZKFS
+from harness.bench import ZKFS
 from harness.inotify import Inotify
 from harness.mounts import Mount
 from harness.namespaces import AS_NOBODY
@@ -56,11 +56,12 @@ def pids_of(bench, program):
 # ---- the ensemble is not there yet ---------------------------------------------------------------
 
 
+@pytest.mark.own_server()
 def test_mount_waits_for_a_server_that_starts_later(bench, server, zk, point):
     zk.create("/f", b"v")
     server.stop()
     bench.expect_log(*server_away)
-    daemon = bench.spawn([ZKFS, server.hosts, point], "starter")
+    daemon = bench.spawn([ZKFS, server.hosts, point, "-o", "mount_timeout=600"], "starter")
     time.sleep(0.5)  # long enough for it to have found nobody
     assert daemon.is_running() and not mounted_types(point)
     server.start()
@@ -68,17 +69,18 @@ def test_mount_waits_for_a_server_that_starts_later(bench, server, zk, point):
     assert (point / "f").read_bytes() == b"v"
 
 
+@pytest.mark.own_server()
 def test_mount_at_once_lets_its_users_wait(bench, server, zk, point):
     zk.create("/f", b"v")
     server.stop()
     bench.expect_log(*server_away)
     # Apache's server takes connections before it can serve, and answers nothing to them: the client notices
     # after two thirds of the session's time.
-    bench.run([ZKFS, server.hosts, point, "-o", "mount_timeout=0,timeout=30"])
+    bench.run([ZKFS, server.hosts, point, "-o", "mount_timeout=0,timeout=600"])
     assert mounted_types(point)
     reader = bench.spawn(["cat", point / "f"], "reader")
     server.start()
-    assert reader.wait(30) == 0
+    assert reader.wait() == 0
     assert reader.log() == "v"
 
 
@@ -94,14 +96,6 @@ def test_mount_that_is_watched_before_there_is_a_server(bench, zk, tap, point):
     watcher.stop()
 
 
-def test_names_that_do_not_resolve(bench, point):
-    done = bench.run(
-        [ZKFS, "no-such-host.invalid", point, "-o", "mount_timeout=1"], check=False
-    )
-    assert done.returncode == 32
-    assert "no-such-host.invalid:2181: Name or service not known" in done.stderr
-
-
 def test_chroot_that_does_not_exist(bench, server, point):
     done = bench.run([ZKFS, server.hosts + "/none", point], check=False)
     assert done.returncode == 32 and not mounted_types(point)
@@ -109,7 +103,7 @@ def test_chroot_that_does_not_exist(bench, server, point):
 
 
 def test_interrupt_while_it_waits(bench, point):
-    starter = bench.spawn([ZKFS, "127.0.0.1:1", point], "starter")
+    starter = bench.spawn([ZKFS, "127.0.0.1:1", point, "-o", "mount_timeout=600"], "starter")
     wait_for("a daemon waits", lambda: len(pids_of(bench, "zkfs")) == 2)
     starter.signal(signal.SIGINT)
     assert starter.wait() == 8
@@ -158,7 +152,7 @@ def test_mount_with_an_empty_environment(bench, server, zk, point):
     zk.create("/f", b"v")
     helper = bench.path("mount.zkfs")
     helper.symlink_to(ZKFS)
-    keep = [f"{k}={v}" for k, v in bench.environment().items() if "ZKFS" in k or "E2E" in k]
+    keep = [f"{k}={v}" for k, v in bench.environment().items() if "ZKFS" in k or "SAN_OPTIONS" in k]
     options = "rw,noatime,_netdev,nofail,x-systemd.automount,x-systemd.idle-timeout=60,user"
     bench.run(["env", "-i"] + keep + [helper, server.hosts, point, "-sn", "-o", options])
     assert (point / "f").read_bytes() == b"v"
@@ -201,7 +195,7 @@ def test_an_ordinary_user_mounts_hears_events_and_unmounts(bench):
         ./zkfs --embedded=data mnt
         echo 1 > mnt/f
         ./zkfs $(sed -n s/clientPort=/127.0.0.1:/p data/zoo.cfg) other
-        inotifywait -q -t 10 -e close_write mnt > heard &
+        inotifywait -q -e close_write mnt > heard &
         until grep -q inotify /proc/$!/fdinfo/*; do sleep 0.02; done
         echo 2 > other/f
         wait $!
@@ -217,7 +211,7 @@ def test_an_ordinary_user_mounts_hears_events_and_unmounts(bench):
         setfattr -n user.zk.acl -v "$(printf 'auth::cdrwa\\nworld:anyone:r')" bob/g
         stat -c %A checked/g
         # Of another file: what has happened to g so far may be told late.
-        inotifywait -q -t 10 -e create --include new checked > heard &
+        inotifywait -q -e create --include new checked > heard &
         until grep -q inotify /proc/$!/fdinfo/*; do sleep 0.02; done
         echo 4 > bob/g
         echo 5 > bob/new
@@ -228,7 +222,7 @@ def test_an_ordinary_user_mounts_hears_events_and_unmounts(bench):
         # Where all belongs to somebody else.
         mkdir foreign
         ./zkfs -o default_permissions,uid=12345 $hosts foreign
-        inotifywait -q -t 10 -e modify foreign > heard &
+        inotifywait -q -e modify foreign > heard &
         until grep -q inotify /proc/$!/fdinfo/*; do sleep 0.02; done
         echo 6 > bob/new
         wait $!
@@ -280,18 +274,19 @@ def test_embedded_directory_in_use(bench, point):
 # ---- make stop -----------------------------------------------------------------------------------
 
 
-def test_make_stop_tells_what_keeps_it(bench, server, zk):
+@pytest.mark.slow
+def test_make_stop_tells_what_keeps_it(bench, server, zk, checkout):
     """Nothing mounted, in use, a daemon that hangs, a daemon that was killed."""
     point = bench.path("elsewhere")
     scripts = {"MNT": str(point), "ZK": server.hosts}
-    run, stop = [REPO / "scripts" / "run"], [REPO / "scripts" / "stop"]
+    run, stop = [checkout / "scripts" / "run"], [checkout / "scripts" / "stop"]
     assert "nothing is mounted" in bench.run(stop, env=scripts).stdout
 
     bench.run(run, env=scripts)
-    guest = bench.spawn(["sleep", "100"], "guest", cwd=point)
+    guest = bench.spawn(["sleep", "infinity"], "guest", cwd=point)
     done = bench.run(stop, env=scripts, check=False)
     assert done.returncode == 1
-    assert f"{guest.pid} sleep 100" in done.stderr and "--lazy" in done.stderr
+    assert f"{guest.pid} sleep infinity" in done.stderr and "--lazy" in done.stderr
     guest.kill9()
 
     daemon = pids_of(bench, "zkfs")[0]
@@ -313,7 +308,8 @@ NO_CUSTOM_IO = "int fuse_session_custom_io(void *se, void *io, int fd) { return 
 def test_a_libfuse_that_writes_by_itself(bench, new_mount, zk):
     library = bench.path("libfuse-3.18.so")
     bench.run(["gcc", "-shared", "-fPIC", "-x", "c", "-o", library, "-"], stdin=NO_CUSTOM_IO)
-    mount = new_mount(env={"LD_PRELOAD": library})
+    asan_options = bench.environment()["ASAN_OPTIONS"] + ":verify_asan_link_order=0"
+    mount = new_mount(env={"LD_PRELOAD": library, "ASAN_OPTIONS": asan_options})
     (mount / "f").write_text("1")
     watcher = Inotify(bench, mount.path, [mount / "f"], ["modify"])
     zk.set("/f", b"2" * 900_000)

@@ -5,8 +5,11 @@ import fcntl
 import os
 import time
 
+import pytest
+
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.watches
 
 
 def numbers(mount, *names):
@@ -113,6 +116,8 @@ def test_entries_that_come_and_go_move_the_times_of_their_directory(new_mount, z
     seen = [times(mount / "d") for mount in mounts]
     for what, change in changes:
         change()
+        for mount in mounts:
+            mount.sync()
         seen = [grows(what, mount / "d", old) for mount, old in zip(mounts, seen)]
     zk.set("/d/sub", b"no entry")
     assert [times(mount / "d") for mount in mounts] == seen
@@ -148,10 +153,11 @@ def test_a_time_that_was_set_stays_until_the_next_change(mount, zk):
     assert mount.read("f") == b"v" and os.listdir(mount / "d") == []
     os.rename(mount / "f", mount / "g")
     assert os.stat(mount / "g").st_mtime == os.stat(mount / "d").st_mtime == OLD[1]
+    begin = int(time.time())
     mount.write("g", b"w")
     mount.write("d/n", b"")
-    assert abs(os.stat(mount / "g").st_mtime - time.time()) < 60
-    assert abs(os.stat(mount / "d").st_mtime - time.time()) < 60
+    for name in ("g", "d"):
+        assert begin <= os.stat(mount / name).st_mtime <= time.time() + 1
 
 
 def test_a_time_that_was_set_is_found_to_the_nanosecond(mount):
@@ -208,7 +214,8 @@ def test_a_time_set_to_the_present_reaches_other_mounts(new_mount, zk):
         now = time.time_ns() // 10**6 * 10**6 + 500 * 10**6
         os.utime(here / name, ns=(now, now))
         assert os.stat(here / name).st_mtime_ns == now
-        wait_for("it is told", lambda: abs(os.stat(there / name).st_mtime_ns - now) < 10**9)
+        there.sync()
+        assert now - 10**9 < os.stat(there / name).st_mtime_ns < time.time_ns() + 10**9
         after = zk.get(f"/{name}")
         assert after[0] == before[0] and after[1].version == before[1].version + 1
     time.sleep(1.1)

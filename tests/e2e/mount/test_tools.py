@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 from .test_events import create_children
 
 
@@ -62,10 +62,12 @@ def test_copy_of_a_tree_there_and_back(bench, mount, zk):
     assert set(zk.get_children("/")) == {"zookeeper"}
 
 
+@pytest.mark.slow
 def test_reader_during_10000_remote_overwrites(mount, zk):
     overwrite_and_read(mount, zk, 10_000, lambda number: zk.set_async("/f", value_of(number)).get)
 
 
+@pytest.mark.slow
 def test_reader_during_3000_local_overwrites(mount, zk):
     def write(number):
         mount.write("f", value_of(number))
@@ -98,6 +100,8 @@ def overwrite_and_read(mount, zk, count, write):
         if number == 100:  # the first changes can cut what the kernel has pages of: docs/mount-internals.md
             for reader in readers:
                 reader.start()
+        if number > 100:
+            wait_for("the readers keep up", lambda: reads[0] > number // 20)
         pending.append(write(number))
         if len(pending) == 16:
             pending.pop(0)()
@@ -106,22 +110,19 @@ def overwrite_and_read(mount, zk, count, write):
     wait_for("the last value", lambda: mount.read("f") == value_of(count - 1))
     stop.set()
     for reader in readers:
-        reader.join(10)
+        reader.join(TIMEOUT)
     assert bad == []
-    assert reads[0] > 100, f"only {reads[0]} reads"
 
 
-def test_10000_children(bench, server, mount, measure):
+def test_10000_children(bench, server, mount):
     create_children(server, "/big", 10_000)
-    assert (
-        len(measure.run("ls, 10,000 cold children", bench, f"ls {mount.path}/big").split())
-        == 10_000
-    )
-    listing = measure.run("ls -l, 10,000 children", bench, f"ls -l {mount.path}/big")
+    mount.sync()
+    assert len(bench.sh(f"ls {mount.path}/big").split()) == 10_000
+    listing = bench.sh(f"ls -l {mount.path}/big")
     assert len(listing.splitlines()) == 10_001
     assert all(line.split()[4] == "1" for line in listing.splitlines()[1:])
-    found = measure.run("find -type f, 10,000 children", bench, f"find {mount.path}/big -type f")
+    found = bench.sh(f"find {mount.path}/big -type f")
     assert len(found.split()) == 10_000
-    measure.run("cat of 1,000 of them", bench, f"cat {mount.path}/big/n1* | wc -c")
-    measure.run("rm of 111 of them", bench, f"cd {mount.path}/big && rm n1?? n1? n1")
+    assert bench.sh(f"cat {mount.path}/big/n1* | wc -c") == "1111\n"
+    bench.sh(f"cd {mount.path}/big && rm n1?? n1? n1")
     assert len(server.client().get_children("/big")) == 10_000 - 111

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A large directory costs the servers one watch, not one for each file, and nothing is missed for that."""
 import os
+import time
 
 import pytest
 from kazoo.security import make_acl
 
 from harness import rawzk as z
-from harness.waiting import holds_for, wait_for
+from harness.waiting import TIMEOUT, wait_for
 from .test_leaks import forget_everything, watches
 
 FILES = 1000
@@ -18,7 +19,7 @@ def large(zk):
     """/top/d with FILES files, f0 ..."""
     zk.create("/top/d", None, makepath=True)
     created = [zk.create_async(f"/top/d/f{number}", b"old") for number in range(FILES)]
-    assert all(one.get(20) for one in created)
+    assert all(one.get(timeout=TIMEOUT) for one in created)
 
 
 def has_few(server):
@@ -36,6 +37,7 @@ def hears_of_changes(zk, watcher, name):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_all_is_heard_of_by_one_watch(server, new_mount, zk, tap):
     """Also when a file changes again, and behind a lost connection; below a chroot, too."""
     mount = new_mount(hosts=f"{tap.hosts}/top")
@@ -70,6 +72,7 @@ def test_directory_that_grows_large(server, new_mount, zk):
     has_few(server)
 
 
+@pytest.mark.slow
 def test_watches_of_single_files_after_a_lost_connection(server, tap, new_mount, zk):
     """Many mounts may have lost it together: the servers are asked to remove them a little later."""
     files = 110
@@ -79,10 +82,11 @@ def test_watches_of_single_files_after_a_lost_connection(server, tap, new_mount,
     watcher = mount.watch("d", events=["close_write"])
     has_few(server)
     tap.cut()
+    begin = time.monotonic()
     tap.mend()
-    wait_for("they are set again", lambda: watches(server) > files)
-    assert holds_for(2, lambda: watches(server) > files)
+    mount.sync()
     has_few(server)
+    assert time.monotonic() - begin > 2
     zk.set("/d/f1", b"new")
     watcher.wait("d/f1", "CLOSE_WRITE")
 
@@ -93,6 +97,7 @@ def times_read(tap):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_names_are_not_read_again(server, new_mount, zk, tap):
     """For each one that comes or goes. What was missed without a connection is found."""
     mount = new_mount(hosts=tap.hosts)
@@ -117,6 +122,7 @@ def test_names_are_not_read_again(server, new_mount, zk, tap):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_file_becomes_a_directory(server, new_mount, zk):
     """What happens in it is heard of, too."""
     mount = new_mount()
@@ -139,6 +145,7 @@ def test_file_becomes_a_directory(server, new_mount, zk):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_too_many_files_to_know_each(server, tap, new_mount, zk):
     """All that happens in the directory is heard of, also to files that nobody has looked at."""
     mount = new_mount(hosts=tap.hosts, options=["child_watches=50"])
@@ -187,7 +194,7 @@ def test_few_are_left_of_too_many(server, tap, new_mount, zk):
     mount = new_mount(hosts=tap.hosts, options=["child_watches=50"])
     watcher = mount.watch("top/d", events=["close_write", "delete"])
     has_few(server)
-    assert all(one.get(20) for one in [zk.delete_async(f"/top/d/f{n}") for n in range(2, FILES)])
+    assert all(one.get(timeout=TIMEOUT) for one in [zk.delete_async(f"/top/d/f{n}") for n in range(2, FILES)])
     watcher.wait(f"top/d/f{FILES - 1}", "DELETE")
     tap.cut()
     zk.set("/top/d/f0", b"meanwhile")
@@ -198,6 +205,7 @@ def test_few_are_left_of_too_many(server, tap, new_mount, zk):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_too_many_files_behind_a_lost_connection(tap, new_mount, zk):
     """Each file that has changed meanwhile is told of once, and no other."""
     mount = new_mount(hosts=tap.hosts, options=["child_watches=50"])
@@ -215,9 +223,10 @@ def test_too_many_files_behind_a_lost_connection(tap, new_mount, zk):
         watcher.wait(f"top/d/f{600 + outage}", "DELETE")
     zk.set("/top/d/f999", b"after")
     watcher.wait("top/d/f999", "CLOSE_WRITE")
-    written = lambda: [e.path for e in watcher.of_kind("CLOSE_WRITE") if "new" not in e.path]
+    mount.sync()
+    written = [e.path for e in watcher.of_kind("CLOSE_WRITE") if "new" not in e.path]
     told = [f"top/d/{name}" for name in ("f1", "f500", "f501", "f502", "f999")]
-    assert holds_for(2, lambda: written() == told), watcher.story()
+    assert written == told, watcher.story()
 
 
 def test_too_many_directories(tap, new_mount, zk):
@@ -228,7 +237,8 @@ def test_too_many_directories(tap, new_mount, zk):
     watcher = mount.watch("d", events=["create"])
     zk.create("/d/new", None)
     watcher.wait("d/new", "CREATE")
-    assert holds_for(1, lambda: all(asked.op != z.ADD_WATCH for asked in tap.asked))
+    mount.sync()
+    assert all(asked.op != z.ADD_WATCH for asked in tap.asked)
 
 
 @pytest.mark.usefixtures("large")
@@ -259,6 +269,7 @@ def test_directories_among_the_files(server, tap, new_mount, zk):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_files_whose_permissions_cannot_be_read(tap, new_mount, zk):
     """The Stat of each is asked for then."""
     writers = [make_acl("world", "anyone", create=True, write=True, delete=True)]
@@ -270,6 +281,7 @@ def test_files_whose_permissions_cannot_be_read(tap, new_mount, zk):
 
 
 @pytest.mark.usefixtures("large")
+@pytest.mark.apache_ci
 def test_the_watch_goes_with_the_directory(server, new_mount):
     mount = new_mount()
     base = watches(server)
@@ -290,7 +302,8 @@ def test_servers_without_such_watches(server, new_mount, zk, tap):
     wait_for("each file is watched", lambda: watches(server) > FILES)
     zk.set("/top/d/f5", b"new")
     watcher.wait("top/d/f5", "CLOSE_WRITE")
-    assert holds_for(1, lambda: sum(asked.op == z.ADD_WATCH for asked in tap.asked) == 1)
+    mount.sync()
+    assert sum(asked.op == z.ADD_WATCH for asked in tap.asked) == 1
     assert watches(server) > FILES
 
 

@@ -4,12 +4,13 @@ nothing."""
 import os
 import re
 import subprocess
-import time
 
 import pytest
 
 from harness import rawzk as z
 from harness.waiting import wait_for
+
+from .timeouts import LONG_SESSION, long_sessions
 
 FOLDERS, FILES = 20, 60
 
@@ -36,11 +37,8 @@ def requests(mount):
 
 def settled(mount):
     """The same, once no more follow: what is watched by one watch gets rid of others in the background."""
-    count = -1
-    while count != requests(mount):
-        count = requests(mount)
-        time.sleep(0.5)
-    return count
+    mount.sync()
+    return requests(mount)
 
 
 def watches(server):
@@ -168,22 +166,23 @@ def test_one_file_of_many_costs_no_more_for_a_program_that_watches_something_els
     assert requests(mount) - before < 20
 
 
+@long_sessions
 def test_the_requests_of_one_look_up_leave_in_one_packet(bench, server, new_mount):
-    """A ping may come between, so the best of five counts."""
+    """The session is long so that no ping comes between."""
 
     def packets():
         told = bench.run(["ss", "-tinH", "state", "established", f"( dport = :{server.port} )"]).stdout
         return sum(map(int, re.findall(r"data_segs_out:(\d+)", told)))
 
     fill_large(server)
-    mount = new_mount()
+    mount = new_mount(options=[LONG_SESSION])
     use_one(mount)
     costs = []
     for number in range(5):
-        before = requests(mount), packets()
+        before = settled(mount), packets()
         os.close(os.open(mount / f"d/f{number}", os.O_RDONLY))
         costs.append((requests(mount) - before[0], packets() - before[1]))
-    assert min(costs) == (3, 1)
+    assert costs == [(3, 1)] * 5
 
 
 @pytest.mark.parametrize("way", WAYS)

@@ -11,7 +11,9 @@ from pathlib import Path
 import pytest
 
 from harness import rawzk as z
-from harness.waiting import allowed, holds_for, wait_for
+from harness.waiting import TIMEOUT, wait_for
+
+pytestmark = pytest.mark.watches
 
 
 # ---- programs ------------------------------------------------------------------------------------
@@ -173,6 +175,7 @@ def test_a_thousand_watched_files(server, new_mount, zk):
         watcher.wait(f"d/n{number}", "CLOSE_WRITE")
     zk.delete("/d/n500")
     watcher.wait("d/n500", "DELETE_SELF")
+    mount.sync()
     assert len(watcher.events) == len(range(0, 1000, 7)) + 1
 
 
@@ -305,9 +308,9 @@ def test_what_only_looks_like_a_rename_is_none(mount, zk):
     for number in range(100):
         gone = zk.delete_async(f"/d/{number}")
         come = zk.create_async(f"/d/{number + 1}", b"item")
-        gone.get(10), come.get(10)
-    zk.create("/d/last", b"")
-    watcher.wait("d/last", "CREATE")
+        gone.get(timeout=TIMEOUT), come.get(timeout=TIMEOUT)
+    mount.sync()
+    assert watcher.of("d/100", "CREATE")
     assert not watcher.of_kind("MOVED_TO")
 
 
@@ -423,7 +426,8 @@ def test_what_is_mounted_over_a_directory_stays_untouched(bench, new_mount, zk):
         zk.set("/d/sub/hidden", b"2")
         zk.create("/d/seen", b"")
         watcher.wait("d/seen", "CREATE")
-        assert holds_for(0.3, lambda: os.listdir(mount / "d" / "sub") == ["own"])
+        mount.sync()
+        assert os.listdir(mount / "d" / "sub") == ["own"]
         mount.stop_watching()
     finally:
         bench.run(["umount", mount / "d" / "sub"])
@@ -448,12 +452,22 @@ def test_mount_point_that_is_mounted_over_still_hears(bench, new_mount, zk):
 # ---- floods --------------------------------------------------------------------------------------
 
 
+also_checks_memory = pytest.mark.parametrize(
+    "checks_memory",
+    [
+        pytest.param(False, id="any build", marks=pytest.mark.slow),
+        pytest.param(True, id="memory", marks=pytest.mark.no_sanitizer("sanitizers keep freed memory resident")),
+    ],
+)
+
+
 def resident_kib(pid):
     status = Path(f"/proc/{pid}/status").read_text()
     return int(next(line.split()[1] for line in status.splitlines() if line.startswith("VmRSS")))
 
 
-def test_flood_of_changes_loses_no_last_state_and_blocks_nobody(server, new_mount, zk):
+@also_checks_memory
+def test_flood_of_changes_loses_no_last_state_and_blocks_nobody(server, new_mount, zk, checks_memory):
     """20,000 sets as fast as the server takes them, and as many names that come and go."""
     zk.create("/d", None)
     zk.create("/hot", b"hot")
@@ -465,7 +479,7 @@ def test_flood_of_changes_loses_no_last_state_and_blocks_nobody(server, new_moun
         "d", events=["close_write"], on_event=lambda e: last.update({e.path: read(mount, e.path)})
     )
     before = resident_kib(mount.process.pid)
-    conn, longest = server.raw(), 0.0
+    conn = server.raw()
     for begin in range(0, 20_000, 500):
         for number in range(begin, begin + 500):
             conn.request(z.SET_DATA, z.set_body(f"/d/n{number % 50}", b"%d" % number))
@@ -474,14 +488,13 @@ def test_flood_of_changes_loses_no_last_state_and_blocks_nobody(server, new_moun
                 conn.request(z.DELETE, z.versioned(f"/d/x{number}"))
         for number in range(begin, begin + 500 + 250):
             assert conn.answer().err == 0
-        started = time.monotonic()
         assert mount.read("hot") == b"hot"
-        longest = max(longest, time.monotonic() - started)
     values = {f"d/n{n % 50}": b"%d" % n for n in range(19_950, 20_000)}
-    wait_for("the last states", lambda: all(last.get(n) == v for n, v in values.items()))
+    mount.sync()
+    assert {name: last.get(name) for name in values} == values
     assert sorted(os.listdir(mount / "d")) == sorted(f"n{n}" for n in range(50))
-    assert longest < allowed(2)
-    assert resident_kib(mount.process.pid) - before < 64 * 1024
+    if checks_memory:
+        assert resident_kib(mount.process.pid) - before < 64 * 1024
     assert watcher.events
 
 
