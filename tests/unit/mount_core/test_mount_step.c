@@ -376,6 +376,37 @@ static void test_a_file_that_has_just_become_readable_is_read_directly(void **st
     assert_true(replied.file.direct_io);
 }
 
+/* Returns how long after its close a scratch file is stored, if the process that wrote it has exited. */
+static int64_t store_delay_ms(const char *name)
+{
+    uint64_t ino;
+    peeked[PEEK_PROCESS] = THREAD;
+    peeked[PEEK_IS_ALIVE] = false;
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, name, &ino);
+    call_on(OP_WRITE, ino, fi, "x");
+    call_on(OP_RELEASE, ino, fi, NULL);
+    int64_t delay_ms = 0;
+    for (; !next_question() && delay_ms < 5000; delay_ms++) {
+        if (++now_ms >= core->chores.due_ms) {
+            answer_ask(list_entry(timers.prev, struct ask, link), &(struct zkc_result){ 0 });
+        }
+    }
+    close_session();
+    return delay_ms;
+}
+
+static void test_a_backup_is_stored_soon_after_its_writer_exits(void **state)
+{
+    (void)state;
+    assert_in_range(store_delay_ms("g~"), 0, 200);
+}
+
+static void test_a_temporary_file_waits_half_a_second_for_its_rename(void **state)
+{
+    (void)state;
+    assert_int_equal(store_delay_ms("g.tmp"), 500);
+}
+
 /* cp and tar take a file for replaced whose inode number changes between their stat and their open. */
 static void test_a_scratch_file_is_not_stored_right_behind_a_look(void **state)
 {
@@ -985,6 +1016,8 @@ int main(void)
         TEST(test_an_ordinary_users_helper_has_no_head_start),
         TEST(test_a_head_start_sets_no_time),
         TEST(test_a_file_that_has_just_become_readable_is_read_directly),
+        TEST(test_a_backup_is_stored_soon_after_its_writer_exits),
+        TEST(test_a_temporary_file_waits_half_a_second_for_its_rename),
         TEST(test_a_scratch_file_is_not_stored_right_behind_a_look),
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),
