@@ -10,8 +10,8 @@ ask() {
 import socket, struct, sys
 name = b"".join(bytes([len(part)]) + part.encode() for part in sys.argv[2].split(".")) + b"\0"
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-s.settimeout(1)
-s.sendto(struct.pack(">6H", 1, 256, 1, 0, 0, 0) + name + b"\0\1\0\1", ("127.0.0.1", int(sys.argv[1])))
+s.connect(("127.0.0.1", int(sys.argv[1])))  # so that recv fails while the port is closed
+s.send(struct.pack(">6H", 1, 256, 1, 0, 0, 0) + name + b"\0\1\0\1")
 answer = s.recv(512)
 print(socket.inet_ntoa(answer[-4:]) if answer[7] else sys.exit("no such name"))
 END

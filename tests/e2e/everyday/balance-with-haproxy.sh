@@ -5,9 +5,9 @@ echo '/old /new' > paths.map
 cat > haproxy.cfg <<END
 defaults
     mode http
-    timeout client 5s
-    timeout connect 5s
-    timeout server 5s
+    timeout client ${TIMEOUT}s
+    timeout connect ${TIMEOUT}s
+    timeout server ${TIMEOUT}s
 frontend all
     bind 127.0.0.1:$port
     http-request redirect location %[path,map(paths.map)] if { path,map(paths.map) -m found }

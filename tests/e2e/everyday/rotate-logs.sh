@@ -14,12 +14,13 @@ $PWD/logs/copied {
 }
 END
 for log in renamed copied; do
-    tail -n +1 -s 0.1 -F "logs/$log" > "$TMPDIR/$log" 2> /dev/null &
+    tail -n +1 -s 0.1 -F "logs/$log" > "$TMPDIR/$log" 2> "$TMPDIR/$log.err" &
     soon grep 3 "$TMPDIR/$log"
 done
+truncations() { [ "$(grep -c truncated "$TMPDIR/copied.err")" -ge "$1" ]; }
 for round in 1 2 3; do
     logrotate -f -s "$TMPDIR/state" "$TMPDIR/conf"
-    sleep 0.5 # tail looks every 0.1 s
+    soon truncations "$round"
     for log in renamed copied; do
         echo "after $round" >> "logs/$log"
         soon grep "after $round" "$TMPDIR/$log"

@@ -2,7 +2,10 @@
 for monitor in inotify poll; do
     fswatch -m ${monitor}_monitor -l 0.1 --event Created --event Updated --event Removed -r tree > "$TMPDIR/$monitor" &
 done
-sleep 1 # neither says when it has begun
+# Neither monitor reports that it is ready, but its first event comes after its first scan.
+probe() { echo >> tree/etc/probe && grep probe "$TMPDIR/inotify" && grep probe "$TMPDIR/poll"; }
+soon probe
+rm tree/etc/probe
 seen() { soon grep -q "$1" "$TMPDIR/inotify" && soon grep -q "$1" "$TMPDIR/poll"; }
 echo more >> tree/etc/app.conf
 seen etc/app.conf
@@ -10,4 +13,4 @@ echo new > "$THERE/tree/etc/new"
 seen etc/new
 rm "$THERE/tree/etc/empty"
 seen etc/empty
-for monitor in inotify poll; do grep -v '/etc$' "$TMPDIR/$monitor" | sort -u; done
+for monitor in inotify poll; do grep -v '/etc$\|probe' "$TMPDIR/$monitor" | sort -u; done

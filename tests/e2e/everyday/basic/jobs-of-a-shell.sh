@@ -9,7 +9,10 @@ for i in {1..100}; do
 done
 wait
 echo "$stale old values"
-timeout 2 tail -f f || echo "tail was ended: $?"
+tail -f f > "$TMPDIR/seen" &
+soon grep 100 "$TMPDIR/seen"
+kill $!
+wait $! || echo "tail was ended: $?"
 (sleep 0.1; echo late > g) &
 wait $!
 cat g
