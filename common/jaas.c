@@ -319,7 +319,7 @@ static void finish_section(const struct found *found, struct jaas_section *out)
 {
     *out = (struct jaas_section){ NULL, xcalloc(found->count + 1, sizeof(*out->options)),
                                   found->count };
-    out->module = found->module.start ? terminate(found->module) : NULL;
+    out->module = found->module.start ? terminate(found->module) : "";
     for (size_t i = 0; i < found->count; i++) {
         out->options[i].name = terminate(found->texts[2 * i]);
         out->options[i].value = terminate(found->texts[2 * i + 1]);

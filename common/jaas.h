@@ -25,7 +25,7 @@ struct jaas_option {
 
 /* A section may have several modules: their options stand here together. */
 struct jaas_section {
-    char *module;                /* class name of the first; borrowed from the text, as the options */
+    const char *module;          /* class name of the first, or ""; borrowed, as the options */
     struct jaas_option *options; /* owned; in the order of the file */
     size_t option_count;
 };

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/assert.h"
 #include "common/xalloc.h"
 
 /* The handshake has judged the dates of the certificates. Those of a list have errors of their own. */
@@ -28,8 +27,8 @@ static int verify(X509 *certificate, X509 *issuer, X509_CRL *list)
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     STACK_OF(X509) *issuers = sk_X509_new_null();
     STACK_OF(X509_CRL) *lists = sk_X509_CRL_new_null();
-    zk_assert(store && ctx && issuers && lists); /* out of memory, as in xalloc */
-    zk_assert(sk_X509_push(issuers, issuer) && sk_X509_CRL_push(lists, list));
+    xalloc_check(store && ctx && issuers && lists);
+    xalloc_check(sk_X509_push(issuers, issuer) && sk_X509_CRL_push(lists, list));
     int error = X509_V_ERR_UNSPECIFIED;
     if (X509_STORE_CTX_init(ctx, store, certificate, NULL) == 1) {
         X509_STORE_CTX_set0_trusted_stack(ctx, issuers);

@@ -5,7 +5,7 @@
 #include <openssl/ocsp.h>
 #include <openssl/x509v3.h>
 
-#include "common/assert.h"
+#include "common/xalloc.h"
 
 /* How far the responder's clock may be from ours. */
 enum { SKEW_S = 5 * 60 };
@@ -28,8 +28,8 @@ static bool is_signed(OCSP_BASICRESP *answer, X509 *issuer)
 {
     X509_STORE *store = X509_STORE_new();
     STACK_OF(X509) *issuers = sk_X509_new_null();
-    zk_assert(store && issuers); /* out of memory, as in xalloc */
-    zk_assert(X509_STORE_add_cert(store, issuer) == 1 && sk_X509_push(issuers, issuer));
+    xalloc_check(store && issuers);
+    xalloc_check(X509_STORE_add_cert(store, issuer) == 1 && sk_X509_push(issuers, issuer));
     X509_STORE_set_verify_cb(store, on_verified);
     bool ok = OCSP_basic_verify(answer, issuers, store, OCSP_PARTIAL_CHAIN) == 1;
     sk_X509_free(issuers);
@@ -78,7 +78,7 @@ static enum revocation_status ask(struct authorities *a, const char *url, X509 *
     enum revocation_status status = REVOCATION_UNKNOWN;
     OCSP_REQUEST *request = OCSP_REQUEST_new();
     OCSP_CERTID *id = OCSP_cert_to_id(NULL, certificate, issuer);
-    zk_assert(request && id && OCSP_request_add0_id(request, id)); /* which owns id now */
+    xalloc_check(request && id && OCSP_request_add0_id(request, id)); /* which owns id now */
     BIO *body = ASN1_item_i2d_mem_bio(ASN1_ITEM_rptr(OCSP_REQUEST), (ASN1_VALUE *)request);
     BIO *der = body ? authorities_ask(a, url, body) : NULL;
     OCSP_BASICRESP *answer = read_answer(der);

@@ -92,7 +92,7 @@ struct tls *tls_new(struct tls_context *context, enum tls_role role, const char 
     t->context = tls_context_ref(context);
     t->ssl = SSL_new(context->ctx);
     BIO *bio = BIO_new(context->bytes);
-    zk_assert(t->ssl && bio); /* out of memory, as in xalloc */
+    xalloc_check(t->ssl && bio);
     BIO_set_data(bio, t);
     BIO_set_init(bio, 1);
     SSL_set_bio(t->ssl, bio, bio);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "common/buf.h"
 #include "common/byte_order_mark.h"
@@ -184,6 +185,18 @@ static bool read_store(BIO *bio, char *password, struct store *s, char **error,
     return read_pkcs12(bio, password, s, error, o);
 }
 
+/* NULL: *error says why. OpenSSL would search a device such as /dev/zero for PEM forever. */
+static BIO *open_store(const struct tls_store_options *o, char **error)
+{
+    struct stat st;
+    bool is_device = stat(o->location, &st) == 0 && (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode));
+    BIO *bio = is_device ? NULL : BIO_new_file(o->location, "re");
+    if (!bio) {
+        fail(error, o, is_device ? "is a device, not a file" : strerror(errno));
+    }
+    return bio;
+}
+
 /* The key from a file of its own, in place of the store's. */
 static bool read_key(char *password, struct store *s, const struct tls_store_options *o,
                      char **error)
@@ -192,9 +205,9 @@ static bool read_key(char *password, struct store *s, const struct tls_store_opt
     if (!key.location) {
         return true;
     }
-    BIO *bio = BIO_new_file(key.location, "re");
+    BIO *bio = open_store(&key, error);
     if (!bio) {
-        return fail(error, &key, strerror(errno));
+        return false;
     }
     EVP_PKEY_free(s->key);
     s->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, password);
@@ -212,9 +225,9 @@ static bool load(struct store *s, const struct tls_store_options *o, char **erro
     if (!o->location || !s->certificates) {
         return fail(error, o, "needed for TLS");
     }
-    BIO *bio = BIO_new_file(o->location, "re");
+    BIO *bio = open_store(o, error);
     if (!bio) {
-        return fail(error, o, strerror(errno));
+        return false;
     }
     bool ok = read_password(o, password, error) && read_store(bio, password, s, error, o) &&
               read_key(password, s, o, error);

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "common/assert.h"
+#include "common/xalloc.h"
 
 void *undumped_new(size_t size)
 {
@@ -52,7 +52,7 @@ char *undumped_copy_text(const char *text)
 {
     size_t size = strlen(text) + 1;
     char *copy = undumped_new(size);
-    zk_assert(copy != NULL);
+    xalloc_check(copy != NULL);
     return memcpy(copy, text, size);
 }
 

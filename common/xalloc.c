@@ -9,25 +9,33 @@
 #include <sys/mman.h>
 
 #include "common/assert.h"
+#include "common/log.h"
+
+void xalloc_fail(void)
+{
+    log_error("memory",
+              "out of memory, aborting; raise the memory limit of the process or add RAM");
+    abort();
+}
 
 void *xmalloc(size_t size)
 {
     void *p = malloc(size ? size : 1);
-    zk_assert(p != NULL);
+    xalloc_check(p != NULL);
     return p;
 }
 
 void *xcalloc(size_t count, size_t size)
 {
     void *p = calloc(count ? count : 1, size ? size : 1);
-    zk_assert(p != NULL);
+    xalloc_check(p != NULL);
     return p;
 }
 
 void *xrealloc(void *ptr, size_t size)
 {
     void *p = realloc(ptr, size ? size : 1);
-    zk_assert(p != NULL);
+    xalloc_check(p != NULL);
     return p;
 }
 

@@ -7,7 +7,19 @@
  * checked against a limit before they get here. The caller frees with free().
  */
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
+
+/* Logs "out of memory" and aborts. */
+_Noreturn void xalloc_fail(void);
+
+/* For allocations that a library makes. */
+static inline void xalloc_check(bool is_allocated)
+{
+    if (!is_allocated) {
+        xalloc_fail();
+    }
+}
 
 void *xmalloc(size_t size) __attribute__((malloc, returns_nonnull));
 void *xcalloc(size_t count, size_t size) __attribute__((malloc, returns_nonnull));

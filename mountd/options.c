@@ -98,7 +98,7 @@ static void args_copy(struct mountd_options *o, int argc, char *argv[], struct f
             continue;
         }
         if (fuse_opt_add_arg(args, arg) != 0) {
-            abort(); /* out of memory, as in xalloc */
+            xalloc_fail();
         }
     }
 }

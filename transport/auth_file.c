@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/byte_order_mark.h"
+#include "common/line_read.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 
@@ -120,22 +121,22 @@ static int auth_lines_read(struct auth_list *l, const char *path, FILE *file, ch
     size_t total = 0;
     int err = 0;
     for (int number = 1; err == 0; number++) {
-        ssize_t len = getline(&line, &cap, file);
+        ssize_t len = line_read(&line, &cap, AUTH_FILE_BYTES_MAX - total, file);
+        if (len == 0) {
+            break;
+        }
         if (len < 0) {
+            err = (int)len;
+            *error = err == -EFBIG ? xasprintf("%s: over %d bytes", path, AUTH_FILE_BYTES_MAX)
+                                   : xasprintf("%s: cannot be read: %s", path, strerror(-err));
             break;
         }
         total += (size_t)len;
-        if (total > AUTH_FILE_BYTES_MAX) {
-            *error = xasprintf("%s: over %d bytes", path, AUTH_FILE_BYTES_MAX);
-            err = -EFBIG;
-            break;
-        }
         line[strcspn(line, "\r\n")] = '\0';
         err = auth_line_add(l, path, line, number, error);
     }
-    if (err == 0 && ferror(file)) {
-        *error = xasprintf("%s: cannot be read", path);
-        err = -EIO;
+    if (err != 0) {
+        auth_list_fini(l);
     }
     if (line != NULL) {
         explicit_bzero(line, cap);

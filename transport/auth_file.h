@@ -19,11 +19,11 @@ struct auth_list {
 };
 
 /* Reads the file into an empty list. 0, or -errno with *error one line that the caller frees: the file must be a
- * regular one that others cannot read, nor its group change. */
+ * regular one that others cannot read, nor its group change. After a failure the list is still empty. */
 int auth_file_read(const char *path, struct auth_list *out, char **error);
 void auth_list_add(struct auth_list *l, const char *scheme, const char *credentials);
 void auth_list_copy(struct auth_list *to, const struct auth_list *from);
-/* Also after a failure; leaves an empty list. */
+/* Leaves an empty list. */
 void auth_list_fini(struct auth_list *l);
 /* The credentials of the first entry of that scheme; NULL: there is none. */
 const char *auth_list_find(const struct auth_list *l, const char *scheme);

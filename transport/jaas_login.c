@@ -66,6 +66,7 @@ int security_read_jaas(struct security *s, char **error)
     }
     const char *module = found ? file.section.module : "";
     const char *fault = !found                                ? "there is no such section"
+                        : !*module                            ? "the section has no login module"
                         : strstr(module, "DigestLoginModule") ? take_password(s, &file.section)
                         : strstr(module, "Krb5LoginModule")
                             ? take_ticket(s, &file.section)

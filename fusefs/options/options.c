@@ -199,7 +199,7 @@ struct rest {
 static void mount_option_add(struct fusefs_options *o, const char *option)
 {
     if (fuse_opt_add_opt_escaped(&o->mount_options, option) != 0) {
-        abort(); /* out of memory, as in xalloc */
+        xalloc_fail();
     }
 }
 

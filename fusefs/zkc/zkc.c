@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/zkc/zkc.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +32,7 @@ struct zkc *zkc_new(const struct fusefs_options *options, const struct zkc_callb
     z->options = options;
     if (options->acl) {
         int err = acl_parse(options->acl, strlen(options->acl), &z->acl);
+        xalloc_check(err != -ENOMEM);
         zk_assert(err == 0); /* the options were checked */
     }
     z->callbacks = *callbacks;

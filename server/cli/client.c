@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netdb.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "common/clock.h"
 #include "common/hosts.h"
 #include "common/xalloc.h"
+#include "server/cli/cli.h"
 #include "server/cli/client_parts.h"
 #include "server/cli/interrupt.h"
 #include "server/jute/opcode.h"
@@ -187,7 +189,8 @@ void client_init(struct client *c, client_on_event on_event, void *arg)
         .chroot = xstrdup(""), .timeout_ms = 30000, .on_event = on_event, .arg = arg
     };
     if (thread_queue_init(&c->arrivals) != 0 || event_zxids_init(&c->event_zxids) != 0) {
-        abort(); /* no descriptor is left for a program that has just begun */
+        perror("zkcli: cannot create an event queue");
+        exit(CLI_MISUSED);
     }
     side_session_init(&c->side, on_side_event, c);
     zoo_set_debug_level(0);

@@ -7,8 +7,7 @@
 
 #include "common/buf.h"
 
-/* More than any server takes: jute.maxbuffer is 1 MB, seldom some more. */
-enum { DATA_BYTES_MAX = 1 << 28, READ_BYTES = 1 << 16 };
+enum { READ_BYTES = 1 << 16 };
 
 static bool complain(const char *name, const char *why)
 {
@@ -19,12 +18,16 @@ static bool complain(const char *name, const char *why)
 static bool read_all(FILE *file, const char *name, struct buf *data)
 {
     size_t got;
-    while ((got = fread(buf_reserve(data, READ_BYTES), 1, READ_BYTES, file)) > 0) {
+    do {
+        if (data->len == data->cap && !buf_try_reserve(data, data->len / 2 + READ_BYTES)) {
+            return complain(name, "too large for the available memory");
+        }
+        got = fread(data->data + data->len, 1, data->cap - data->len, file);
         data->len += got;
         if (data->len > DATA_BYTES_MAX) {
             return complain(name, "too large for a znode");
         }
-    }
+    } while (got > 0);
     return !ferror(file) || complain(name, strerror(errno));
 }
 

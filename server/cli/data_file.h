@@ -6,6 +6,9 @@
  * error what fails. */
 #include <stdbool.h>
 
+/* More than any server takes: jute.maxbuffer is 1 MB, seldom some more. */
+enum { DATA_BYTES_MAX = 1 << 28 };
+
 /* The caller frees *data. */
 bool data_file_read(const char *name, char **data, int *len);
 /* len -1, null data, is an empty file. */

@@ -8,7 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/line_read.h"
 #include "common/xalloc.h"
+#include "server/cli/data_file.h"
 
 enum { LINES_KEPT = 1000, LINES_MAX = 2 * LINES_KEPT };
 
@@ -50,7 +52,7 @@ static void load(struct line_history *h)
     size_t count = 0;
     ssize_t len;
     HistEvent event;
-    while ((len = getline(&line, &size, file)) > 0) {
+    while ((len = line_read(&line, &size, DATA_BYTES_MAX, file)) > 0) {
         line[len - (line[len - 1] == '\n')] = '\0';
         history(h->lines, &event, H_ENTER, line);
         count++;
@@ -66,6 +68,7 @@ void line_history_init(struct line_history *h)
 {
     HistEvent event;
     h->lines = history_init();
+    xalloc_check(h->lines != NULL);
     history(h->lines, &event, H_SETSIZE, LINES_KEPT);
     history(h->lines, &event, H_SETUNIQUE, 1);
     h->file = file_name();

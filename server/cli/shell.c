@@ -11,7 +11,10 @@
 #include <wchar.h>
 
 #include "common/byte_order_mark.h"
+#include "common/line_read.h"
+#include "common/xalloc.h"
 #include "server/cli/completion.h"
+#include "server/cli/data_file.h"
 #include "server/cli/interrupt.h"
 #include "server/cli/line_history.h"
 
@@ -142,9 +145,9 @@ static unsigned char on_tab(EditLine *el, int key)
     (void)key;
     struct shell *shell = shell_of(el);
     const LineInfo *info = el_line(el);
-    char *line = strndup(info->buffer, (size_t)(info->cursor - info->buffer));
+    char *line = xstrndup(info->buffer, (size_t)(info->cursor - info->buffer));
     struct completion c;
-    completion_find(shell->cli, line ? line : "", &c);
+    completion_find(shell->cli, line, &c);
     unsigned char result = CC_REFRESH;
     if (c.count == 0) {
         result = CC_REFRESH_BEEP;
@@ -167,6 +170,7 @@ static unsigned char on_tab(EditLine *el, int key)
 static void begin(struct shell *shell)
 {
     shell->el = el_init("zkcli", stdin, stdout, stderr);
+    xalloc_check(shell->el != NULL);
     el_set(shell->el, EL_CLIENTDATA, shell);
     el_set(shell->el, EL_PROMPT, prompt);
     el_set(shell->el, EL_SIGNAL, 1);
@@ -191,7 +195,7 @@ static char *next_line(struct shell *shell)
         const char *line = el_gets(shell->el, &len);
         shell->cli->before_event = NULL;
         if (line && len > 0) {
-            return strndup(line, strcspn(line, "\n"));
+            return xstrndup(line, strcspn(line, "\n"));
         }
         putchar('\n');
         if (!shell->was_interrupted) {
@@ -245,10 +249,11 @@ enum cli_status shell_run_pipe(struct cli *cli, bool ends_at_failure)
     enum cli_status status = CLI_OK;
     char *line = NULL;
     size_t size = 0;
-    ssize_t len;
+    ssize_t len = 0;
     bool goes_on = true;
     cli->stdin_is_commands = true;
-    for (int number = 1; goes_on && !cli->is_over && (len = getline(&line, &size, stdin)) > 0;
+    for (int number = 1;
+         goes_on && !cli->is_over && (len = line_read(&line, &size, DATA_BYTES_MAX, stdin)) > 0;
          number++) {
         const char *fault = number == 1 ? find_fault(line, (size_t)len) : NULL;
         if (fault) {
@@ -266,6 +271,11 @@ enum cli_status shell_run_pipe(struct cli *cli, bool ends_at_failure)
         if (!goes_on) {
             fprintf(stderr, "zkcli: ended at line %d: %s\n", number, command);
         }
+    }
+    if (len < 0) {
+        fprintf(stderr, "zkcli: cannot read the next command from standard input: %s\n",
+                strerror((int)-len));
+        status = CLI_MISUSED;
     }
     free(line);
     return status;

@@ -66,7 +66,8 @@ enum cli_status command_redo(struct cli *cli, const struct command_args *args)
     }
     char *end;
     unsigned long number = strtoul(args->operand[0], &end, 10);
-    if (*end || end == args->operand[0] || number + 1 >= cli->line_count) {
+    size_t earlier_lines = cli->line_count > 0 ? cli->line_count - 1 : 0;
+    if (*end || end == args->operand[0] || number >= earlier_lines) {
         fputs("Command index out of range\n", stderr);
         return CLI_MISUSED;
     }

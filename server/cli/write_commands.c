@@ -63,6 +63,7 @@ static bool decode_base64(struct value *value)
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=\r\n";
     size_t len = value->len > 0 ? (size_t)value->len : 0;
     EVP_ENCODE_CTX *ctx = EVP_ENCODE_CTX_new();
+    xalloc_check(ctx != NULL);
     unsigned char *data = xmalloc(len + 1);
     int decoded = 0;
     int rest = 0;

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/assert.h"
 #include "common/certificate_status.h"
 #include "common/worker.h"
 #include "common/xalloc.h"
@@ -164,7 +163,7 @@ struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) * c
 {
     struct revocation_check *c = xcalloc(1, sizeof(*c));
     c->chain = X509_chain_up_ref(chain);
-    zk_assert(c->chain != NULL); /* out of memory, as in xalloc */
+    xalloc_check(c->chain != NULL);
     c->fn = fn;
     c->arg = arg;
     /* It stands until all certificates are vouched for, also if the server ends before. */

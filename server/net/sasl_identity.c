@@ -60,9 +60,6 @@ static char *find_default_realm(void)
 /* Java's class names; those of IBM's Java end likewise. */
 static bool is_module(const struct jaas_section *s, const char *name)
 {
-    if (!s->module) {
-        return false;
-    }
     size_t len = strlen(s->module);
     size_t name_len = strlen(name);
     return len >= name_len && strcmp(s->module + len - name_len, name) == 0;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/line_read.h"
 #include "common/xalloc.h"
 #include "server/tools/snapshot_command.h"
 
@@ -282,13 +283,14 @@ static int answer(const struct options *o, const struct side sides[2], char *lin
 
 static void ask(const struct options *o, const struct side sides[2], int depth_count)
 {
+    enum { ANSWER_BYTES_MAX = 1 << 20 };
     char *line = NULL;
     size_t cap = 0;
     int depth = 0;
     while (depth < depth_count) {
         printf("Current depth is %d\n%s", depth, menu);
         fflush(stdout);
-        if (getline(&line, &cap, stdin) < 0) {
+        if (line_read(&line, &cap, ANSWER_BYTES_MAX, stdin) <= 0) {
             break;
         }
         line[strcspn(line, "\n")] = '\0';

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/byte_order_mark.h"
+#include "common/line_read.h"
 #include "common/progress.h"
 #include "common/xalloc.h"
 #include "server/verify/verify_walk.h"
@@ -188,16 +189,26 @@ static bool send_credentials(struct verify_session *session, const char *path)
         session->error = xasprintf("%s: %s", path, strerror(errno));
         return false;
     }
-    char line[CREDENTIALS_BYTES_MAX];
+    char *line = NULL;
+    size_t cap = 0;
+    ssize_t len = 0;
     bool ok = true;
-    for (bool is_first = true; ok && fgets(line, sizeof(line), file); is_first = false) {
+    for (bool is_first = true;
+         ok && (len = line_read(&line, &cap, CREDENTIALS_BYTES_MAX, file)) > 0; is_first = false) {
         line[strcspn(line, "\r\n")] = '\0';
         const char *at = line + (is_first ? byte_order_mark_len(line, strlen(line)) : 0);
         at += strspn(at, " \t");
         ok = !*at || *at == '#' || verify_session_auth(session, at);
     }
     fclose(file);
-    explicit_bzero(line, sizeof(line));
+    if (len < 0) {
+        session->error = xasprintf("%s: %s", path, strerror((int)-len));
+        ok = false;
+    }
+    if (line) {
+        explicit_bzero(line, cap);
+    }
+    free(line);
     return ok;
 }
 

@@ -62,14 +62,15 @@ static int perms_parse(const char *text, size_t len, int32_t *out)
 static int entry_init(struct ACL *out, const char *scheme, size_t scheme_len, const char *id,
                       size_t id_len, int32_t perms)
 {
-    out->perms = perms;
-    out->id.scheme = try_strndup(scheme, scheme_len);
-    out->id.id = try_strndup(id, id_len);
-    if (out->id.scheme && out->id.id) {
+    struct ACL entry = { .perms = perms };
+    entry.id.scheme = try_strndup(scheme, scheme_len);
+    entry.id.id = try_strndup(id, id_len);
+    if (entry.id.scheme && entry.id.id) {
+        *out = entry;
         return 0;
     }
-    free(out->id.scheme);
-    free(out->id.id);
+    free(entry.id.scheme);
+    free(entry.id.id);
     return -ENOMEM;
 }
 

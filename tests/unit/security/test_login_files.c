@@ -113,12 +113,40 @@ static void test_the_file_of_java(void **state)
     assert_string_equal(login(f), "bob:new");
 }
 
+static void test_an_empty_jaas_section_keeps_the_old_login(void **state)
+{
+    struct fixture *f = *state;
+    char *error = NULL;
+    auth_list_add(&f->security.auths, "sasl", "bob:old");
+    f->security.jaas = xstrdup(f->path);
+    login_files_begin(&f->files, NULL, &f->security);
+    write_file(f, "Client { };");
+    assert_false(login_files_read_again(&f->files, &f->security, &error));
+    assert_non_null(strstr(error, "Client: the section has no login module"));
+    assert_string_equal(login(f), "bob:old");
+    free(error);
+}
+
+static void test_a_bad_auth_file_leaves_the_list_empty(void **state)
+{
+    struct fixture *f = *state;
+    char *error = NULL;
+    write_file(f, "digest:a:b\nwhat?\n");
+    assert_true(auth_file_read(f->path, &f->security.auths, &error) < 0);
+    free(error);
+    assert_int_equal(f->security.auths.count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_new_password_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_file_of_no_use_changes_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_file_of_java, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_bad_auth_file_leaves_the_list_empty, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_an_empty_jaas_section_keeps_the_old_login, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
