@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Any bytes as zoo.cfg: either an error, or a configuration that prints and reads back as the
- * same. */
+ * same, and that works in the code that uses it without files or sockets. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/assert.h"
 #include "common/undumped.h"
+#include "server/admin/fourletter.h"
 #include "server/config/config.h"
+#include "server/config/config_http.h"
 #include "server/config/config_keys.h"
+#include "server/core/ensemble.h"
+#include "server/net/election_conn.h"
+#include "server/net/principal_name.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -31,6 +36,26 @@ static void forget_secrets(struct config *cfg)
     }
 }
 
+static void use(const struct config *cfg)
+{
+    const struct server_view view = { .is_serving = true, .mode = "standalone" };
+    const struct principal_rules rules = { cfg->short_names, cfg->principals_without_host,
+                                           cfg->principals_without_realm };
+    struct buf out = BUF_EMPTY;
+    fourletter_answer((const uint8_t *)"ruok", cfg, &view, NULL, &out);
+    principal_name_put("bob/host@REALM", "REALM", rules, &out);
+    zk_assert(!config_has_admin_tls(cfg) || config_admin_tls(cfg).key_store.location);
+    zk_assert(!config_has_metrics_tls(cfg) || config_metrics_tls(cfg).key_store.location);
+    for (size_t i = 0; i < cfg->members->server_count; i++) {
+        const struct quorum_server *self = &cfg->members->servers[i];
+        struct ensemble ensemble;
+        ensemble_init(&ensemble, self->sid, cfg->members, NULL);
+        ensemble_fini(&ensemble);
+        election_handshake_encode(&out, self);
+    }
+    buf_fini(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct config_report report = { 0 };
@@ -38,6 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     zk_assert((cfg == NULL) == (report.error_count > 0));
     config_report_fini(&report);
     if (cfg) {
+        use(cfg);
         forget_secrets(cfg);
         char *first = print(cfg);
         struct config *again = config_parse(first, strlen(first), "again", &report);
