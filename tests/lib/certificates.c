@@ -12,6 +12,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
+#include "tests/lib/timeout.h"
 
 enum { DAY_S = 24 * 3600 };
 
@@ -127,7 +128,7 @@ struct tls_options certificates_options(const struct certificates *c, const char
         .key_store.location = xasprintf("%s/%s.pem", c->dir, name),
         .trust_store.location = certificates_path(c, "ca.pem"),
         .client_auth = client_auth,
-        .handshake_timeout_ms = 5000,
+        .handshake_timeout_ms = TEST_TIMEOUT_MS,
         .verifies_hostname = true,
     };
 }

@@ -24,12 +24,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "server/control/instance.h"
 #include "server/control/probe.h"
 #include "server/control/process.h"
 #include "server/control/ready.h"
+#include "tests/lib/timeout.h"
 
 struct place {
     char dir[64];
@@ -198,7 +200,9 @@ static void test_servers_on_two_disks_are_told_apart(void **state)
     const struct config one = { .data_dir = (char *)"one" };
     const struct config two = { .data_dir = (char *)"two" };
     pid_t pid = start_server_on("one");
+    int64_t until_ms = clock_now_ms() + TEST_TIMEOUT_MS;
     while (process_find(&one) != pid) {
+        assert_true(clock_now_ms() < until_ms);
         usleep(1000);
     }
     /* The directories have the same number, each on its disk. */

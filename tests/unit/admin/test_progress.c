@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/clock.h"
 #include "common/progress.h"
 #include "server/tools/file_progress.h"
+#include "tests/unit/fake_clock.h"
 
 struct terminal {
     int master;
@@ -59,10 +59,10 @@ static void test_only_what_takes_longer_than_a_second(void **state)
     struct progress p;
     terminal_open(&terminal);
     progress_begin(&p);
+    fake_clock_ms += 999;
     progress_show(&p, "%d znodes left", 9);
     expect_shown(&terminal, "");
-    assert_in_range(p.next_ms - clock_now_ms(), 1, 1000);
-    p.next_ms = 0; /* the second is over */
+    fake_clock_ms += 1;
     progress_show(&p, "%d znodes left", 8);
     progress_show(&p, "%d znodes left", 7); /* nobody could read that */
     expect_shown(&terminal, "\r\033[K8 znodes left");

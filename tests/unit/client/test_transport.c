@@ -19,6 +19,7 @@
 #include <unistd.h>
 #include <zookeeper/zookeeper.h>
 
+#include "tests/lib/timeout.h"
 #include "transport/transport.h"
 
 /* ---- a socket pair: [0] is the library's, [1] the server's ------------------------------------------------- */
@@ -229,7 +230,7 @@ static void test_what_cannot_be_sent_ends_the_connection(void **state)
 
 /* ---- the library and a server -------------------------------------------------------------------------------- */
 
-enum { REQUESTS = 3, REQUEST_BYTES = 18, ANSWER_BYTES = 20, OPEN = 1, WAIT_MS = 1000 };
+enum { REQUESTS = 3, REQUEST_BYTES = 18, ANSWER_BYTES = 20, OPEN = 1 };
 
 static int listener;
 static int server;
@@ -277,10 +278,10 @@ static void begin_batch(void)
     char host[32];
     assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &len), 0);
     snprintf(host, sizeof(host), "127.0.0.1:%d", ntohs(address.sin_port));
-    zh = zookeeper_init(host, NULL, 10000, NULL, NULL, ZOO_NO_LOG_CLIENTENV);
+    zh = zookeeper_init(host, NULL, TEST_TIMEOUT_MS, NULL, NULL, ZOO_NO_LOG_CLIENTENV);
     assert_non_null(zh);
     zoo_set_servers_resolution_delay(zh, -1); /* none */
-    turn(WAIT_MS);
+    turn(TEST_TIMEOUT_MS);
     server = accept(listener, NULL, NULL);
     uint8_t hello[49];
     while (count_waiting(server) == 0) {
@@ -289,12 +290,12 @@ static void begin_batch(void)
     assert_int_equal(recv(server, hello, sizeof(hello), MSG_WAITALL), sizeof(hello));
     uint8_t welcome[41] = { 0 }; /* its length, version, timeout, session, password, read-only */
     write_number(welcome, sizeof(welcome) - 4);
-    write_number(welcome + 8, 10000);
+    write_number(welcome + 8, TEST_TIMEOUT_MS);
     welcome[19] = 1;
     write_number(welcome + 20, 16);
     assert_int_equal(send(server, welcome, sizeof(welcome), 0), sizeof(welcome));
     while (zoo_state(zh) != ZOO_CONNECTED_STATE) {
-        turn(WAIT_MS);
+        turn(TEST_TIMEOUT_MS);
     }
     int fd;
     int interest;
@@ -334,7 +335,7 @@ static void end_batch(void)
 {
     close(server);
     while (zoo_state(zh) == ZOO_CONNECTED_STATE) {
-        turn(WAIT_MS);
+        turn(TEST_TIMEOUT_MS);
     }
     zookeeper_close(zh);
 }
@@ -364,10 +365,10 @@ static void test_answers_are_cut_at_every_byte(void **state)
         begin_batch();
         answer_batch();
         assert_int_equal(send(server, batch, cut, 0), cut);
-        turn(WAIT_MS);
+        turn(TEST_TIMEOUT_MS);
         assert_int_equal(send(server, batch + cut, sizeof(batch) - cut, 0), sizeof(batch) - cut);
         while (answers[REQUESTS - 1] == OPEN) {
-            turn(WAIT_MS);
+            turn(TEST_TIMEOUT_MS);
         }
         expect_answers(REQUESTS);
         end_batch();

@@ -10,12 +10,10 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+#include <time.h>
 #include <unistd.h>
 
-#include "common/clock.h"
 #include "fusefs/shell/closes.h"
-
-enum { WORK_MS = 50 };
 
 /* A worker beside the test, which is one itself. */
 static struct {
@@ -24,16 +22,20 @@ static struct {
     sem_t has_request;
     sem_t may_end;
     atomic_bool is_done; /* with its request */
+    int polls_left;      /* until the worker may finish; 0: no countdown */
 } world;
 
-/* A signal does not shorten it. */
-static void finish(bool by_itself)
+/* Replaces the pause between two polls of closes_wait. When the countdown ends, the worker finishes
+ * its request within one pause, so closes_wait cannot run out of polls on a slow machine. */
+int nanosleep(const struct timespec *duration, struct timespec *left)
 {
-    for (int64_t end_ms = clock_now_ms() + WORK_MS; by_itself && clock_now_ms() < end_ms;) {
-        usleep(1000);
+    if (world.polls_left > 0 && --world.polls_left == 0) {
+        sem_post(&world.may_end);
+        while (!atomic_load(&world.is_done)) {
+            sched_yield();
+        }
     }
-    while (!by_itself && sem_wait(&world.may_end) != 0) {
-    }
+    return clock_nanosleep(CLOCK_MONOTONIC, 0, duration, left) == 0 ? 0 : -1;
 }
 
 static void *work(void *arg)
@@ -48,7 +50,8 @@ static void *work(void *arg)
         got = read(world.requests[0], &request, sizeof(request));
         if (got > 0) {
             sem_post(&world.has_request);
-            finish(request.opcode == FUSE_RELEASE);
+            while (sem_wait(&world.may_end) != 0) {
+            }
             atomic_store(&world.is_done, true);
         }
     } while (got != 0);
@@ -81,6 +84,7 @@ static void test_only_closes_are_waited_for(void **state)
         closes_wait(&world.closes); /* it has none, wherever it is */
     }
     send_request(FUSE_RELEASE);
+    world.polls_left = 600;
     closes_wait(&world.closes);
     assert_true(atomic_load(&world.is_done));
 

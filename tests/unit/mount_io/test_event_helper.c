@@ -29,8 +29,9 @@
 #include "common/buf.h"
 #include "common/xalloc.h"
 #include "fusefs/events/event_helper.h"
+#include "tests/lib/timeout.h"
 
-enum { WAIT_MS = 10000, ANOTHER_UID = 65534 };
+enum { ANOTHER_UID = 65534 };
 
 struct fixture {
     char *dir;
@@ -325,7 +326,7 @@ static void test_it_holds_no_descriptor_of_the_daemon(void **state)
 static void wait_for_end(int pid_fd)
 {
     struct pollfd fd = { .fd = pid_fd, .events = POLLIN };
-    assert_int_equal(poll(&fd, 1, WAIT_MS), 1);
+    assert_int_equal(poll(&fd, 1, TEST_TIMEOUT_MS), 1);
     close(pid_fd);
 }
 

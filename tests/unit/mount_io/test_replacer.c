@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "fusefs/options/options.h"
 #include "fusefs/shell/replacer.h"
+#include "tests/lib/timeout.h"
 
 static void test_programs_are_known_by_their_names(void **state)
 {
@@ -31,7 +32,7 @@ static void test_start_is_in_the_clock_that_everything_else_has(void **state)
     assert_int_equal(prctl(PR_SET_NAME, "cp"), 0);
     int64_t started_ms = replacer_started_ms(REPLACERS, getpid());
     assert_true(started_ms <= *main_ms);
-    assert_true(started_ms > *main_ms - 60000);
+    assert_true(started_ms > *main_ms - TEST_TIMEOUT_MS);
 }
 
 static void test_who_is_not_to_be_seen_is_none(void **state)

@@ -25,8 +25,7 @@
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "mountd/daemonise.h"
-
-enum { WAIT_MS = 10000 };
+#include "tests/lib/timeout.h"
 
 struct run {
     pid_t starter;
@@ -75,7 +74,7 @@ static char *read_to_end(int fd)
     size_t len = 0;
     for (;;) {
         struct pollfd p = { .fd = fd, .events = POLLIN };
-        assert_int_equal(poll(&p, 1, WAIT_MS), 1);
+        assert_int_equal(poll(&p, 1, TEST_TIMEOUT_MS), 1);
         ssize_t got = read(fd, text + len, sizeof(text) - 1 - len);
         assert_true(got >= 0);
         if (got == 0) {
@@ -98,7 +97,7 @@ static void say(int said, int number)
 static int hear(int said)
 {
     struct pollfd p = { .fd = said, .events = POLLIN };
-    assert_int_equal(poll(&p, 1, WAIT_MS), 1);
+    assert_int_equal(poll(&p, 1, TEST_TIMEOUT_MS), 1);
     int number = 0;
     assert_int_equal(read(said, &number, sizeof(number)), sizeof(number));
     return number;
@@ -108,7 +107,7 @@ static int hear(int said)
 static int await_signal(struct daemonise *d)
 {
     struct pollfd p = { .fd = d->signal_fd, .events = POLLIN };
-    poll(&p, 1, WAIT_MS);
+    poll(&p, 1, TEST_TIMEOUT_MS);
     return daemonise_take_signal(d);
 }
 

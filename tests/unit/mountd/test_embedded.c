@@ -30,8 +30,8 @@
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "mountd/embedded.h"
-
-enum { WAIT_MS = 10000 };
+#include "tests/lib/timeout.h"
+#include "tests/unit/fake_clock.h"
 
 static const struct embedded_ports any_port = { 0 };
 
@@ -199,7 +199,9 @@ static void test_a_directory_serves_one_mount(void **state)
     struct embedded *e = start(f);
     struct embedded *other = NULL;
     char *error = NULL;
+    fake_clock_step_ms = 1000;
     assert_int_equal(embedded_start(f->dir, &any_port, f->signal_fd, &other, &error), -EBUSY);
+    fake_clock_step_ms = 0;
     assert_non_null(strstr(error, "in use by another mount"));
     assert_null(other);
     free(error);
@@ -245,7 +247,7 @@ static void test_an_end_of_its_own_is_noticed(void **state)
     struct pollfd fd = { .fd = embedded_pid_fd(e), .events = POLLIN };
     assert_int_equal(poll(&fd, 1, 0), 0);
     assert_int_equal(pidfd_send_signal(embedded_pid_fd(e), SIGKILL, NULL, 0), 0);
-    assert_int_equal(poll(&fd, 1, WAIT_MS), 1);
+    assert_int_equal(poll(&fd, 1, TEST_TIMEOUT_MS), 1);
     char *how = embedded_describe_end(e);
     assert_string_equal(how, "was ended by signal 9");
     free(how);

@@ -11,11 +11,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/clock.h"
 #include "common/log.h"
 #include "common/prng.h"
 #include "common/xalloc.h"
 #include "server/net/client_conn.h"
+#include "tests/lib/timeout.h"
+#include "tests/unit/fake_clock.h"
 
 enum { FRAME_MAX = 1000, OUT_PAUSE = 4096, OUT_MAX = 4 * 1024 * 1024, OUT_TOTAL = 2 * OUT_MAX };
 
@@ -180,6 +181,12 @@ static void settle(struct fixture *f)
     prepare(f);
 }
 
+static void advance(struct fixture *f, int ms)
+{
+    fake_clock_ms += ms;
+    settle(f);
+}
+
 static void say(struct fixture *f, const void *bytes, size_t len)
 {
     assert_int_equal(send(f->peer, bytes, len, MSG_NOSIGNAL), len);
@@ -217,7 +224,7 @@ static void test_frames_survive_any_chunking(void **state)
     for (uint64_t seed = 1; seed <= 30; seed++) {
         struct fixture f;
         struct buf stream = BUF_EMPTY;
-        fixture_init(&f, 10000);
+        fixture_init(&f, TEST_TIMEOUT_MS);
         prng_init(&prng, seed);
         for (int i = 0; i < 40; i++) {
             put_frame(&stream, prng_below(&prng, i % 3 == 0 ? FRAME_MAX + 1 : 20), (uint8_t)i);
@@ -254,7 +261,7 @@ static void test_bad_length_closes(void **state)
     for (size_t i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++) {
         struct fixture f;
         struct buf stream = BUF_EMPTY;
-        fixture_init(&f, 10000);
+        fixture_init(&f, TEST_TIMEOUT_MS);
         put_frame(&stream, FRAME_MAX, 'x');
         buf_append(&stream, lengths[i], 4);
         put_frame(&stream, 10, 'y');
@@ -276,7 +283,7 @@ static void test_oversized_request_is_skipped_in_any_chunking(void **state)
     for (size_t over = 1; over <= (CLIENT_CONN_OVERSIZED_TIMES - 1) * FRAME_MAX; over += 777) {
         struct fixture f;
         struct buf stream = BUF_EMPTY;
-        fixture_init(&f, 10000);
+        fixture_init(&f, TEST_TIMEOUT_MS);
         put_frame(&stream, 20, 'a');
         size_t at = stream.len;
         put_frame(&stream, FRAME_MAX + over, 'b');
@@ -305,7 +312,7 @@ static void test_oversized_frame_is_delivered_where_it_may_be(void **state)
     enum { LARGE = 10 * FRAME_MAX };
     struct fixture f;
     struct buf stream = BUF_EMPTY;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     put_frame(&stream, 20, 'a');
     size_t at = stream.len;
     put_frame(&stream, LARGE, 'w');
@@ -335,7 +342,7 @@ static void test_frame_too_large_to_be_a_request_closes(void **state)
     (void)state;
     struct fixture f;
     struct buf stream = BUF_EMPTY;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     put_frame(&stream, 20, 'a');
     put_frame(&stream, CLIENT_CONN_OVERSIZED_TIMES * FRAME_MAX + 1, 'b');
     memcpy(stream.data + 28, "request!", 8);
@@ -351,7 +358,7 @@ static void test_memory_follows_arrival(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     say(&f, "\0\0\3\350abc", 7);
     settle(&f);
     assert_non_null(f.conn);
@@ -366,7 +373,7 @@ static void test_word_is_answered_and_lingers(void **state)
     struct fixture f;
     char got[16];
     bool at_end;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     say(&f, "ru", 2);
     settle(&f);
     assert_int_equal(f.word_count, 0);
@@ -399,7 +406,7 @@ static void test_word_with_a_late_answer(void **state)
     fixture_init(&f, 1);
     say(&f, "late", 4);
     settle(&f);
-    assert_int_equal(loop_turn(&f.loop, 5), 0); /* the time for a connect request is over */
+    advance(&f, 5); /* the time for a connect request is over */
     assert_non_null(f.conn);
     assert_int_equal(f.conn->state, CLIENT_CONN_OPEN);
     size_t left = 2 * OUT_MAX;
@@ -420,7 +427,7 @@ static void test_word_counts_only_at_the_start(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     say(&f, "\0\0\0\1xruok", 9);
     settle(&f);
     assert_int_equal(f.frame_count, 1);
@@ -433,7 +440,7 @@ static void test_unknown_word_is_a_bad_length(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     say(&f, "GET / HTTP/1.0\r\n\r\n", 18);
     settle(&f);
     assert_null(f.conn);
@@ -447,11 +454,7 @@ static void test_half_open_is_closed(void **state)
     struct fixture f;
     fixture_init(&f, 1);
     say(&f, "\0\0", 2);
-    int64_t give_up_ms = clock_now_ms() + 5000;
-    while (f.conn && clock_now_ms() < give_up_ms) {
-        assert_int_equal(loop_turn(&f.loop, 100), 0);
-        prepare(&f);
-    }
+    advance(&f, 2);
     assert_null(f.conn);
     assert_int_equal(f.env.stats.sessionless_expired, 1);
     fixture_fini(&f);
@@ -461,22 +464,18 @@ static void test_silent_connection_is_closed_unless_paused(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     say(&f, "\0\0\0\1x", 5);
     settle(&f);
     assert_int_equal(f.conn->timer.place, 0);
     client_conn_pause(f.conn, CLIENT_CONN_PAUSE_PENDING);
     client_conn_set_idle_timeout(f.conn, 1);
     for (int i = 0; i < 3; i++) {
-        assert_int_equal(loop_turn(&f.loop, 100), 0);
+        advance(&f, 2);
     }
     assert_int_not_equal(f.conn->state, CLIENT_CONN_CLOSED);
     client_conn_resume(f.conn, CLIENT_CONN_PAUSE_PENDING);
-    int64_t give_up_ms = clock_now_ms() + 5000;
-    while (f.conn && clock_now_ms() < give_up_ms) {
-        assert_int_equal(loop_turn(&f.loop, 100), 0);
-        prepare(&f);
-    }
+    advance(&f, 2);
     assert_null(f.conn);
     fixture_fini(&f);
 }
@@ -486,7 +485,7 @@ static void test_pause_holds_frames_back(void **state)
     (void)state;
     struct fixture f;
     struct buf stream = BUF_EMPTY;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.pause_on_frame = true;
     for (int i = 0; i < 5; i++) {
         put_frame(&stream, 10, (uint8_t)i);
@@ -509,7 +508,7 @@ static void test_two_reasons_to_pause(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     client_conn_pause(f.conn, CLIENT_CONN_PAUSE_PENDING);
     client_conn_pause(f.conn, CLIENT_CONN_PAUSE_OUTSTANDING);
     say(&f, "\0\0\0\1x", 5);
@@ -527,7 +526,7 @@ static void test_close_in_a_frame_ends_delivery(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.close_on_frame = true;
     say(&f, "\0\0\0\1x\0\0\0\1y", 10);
     settle(&f);
@@ -540,7 +539,7 @@ static void test_client_that_goes_is_reported_once(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     say(&f, "\0\0\0\1x\0\0", 7);
     close(f.peer);
     f.peer = -1;
@@ -559,7 +558,7 @@ static void test_slow_reader_is_not_read_from(void **state)
     enum { REQUESTS = 200, REPLY = 8000 };
     struct fixture f;
     struct buf stream = BUF_EMPTY;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.reply_bytes = REPLY;
     for (int i = 0; i < REQUESTS; i++) {
         put_frame(&stream, 10, (uint8_t)i);
@@ -592,7 +591,7 @@ static void test_a_burst_leaves_no_memory_behind(void **state)
     enum { REPLY = 1 << 20 };
     struct fixture f;
     bool at_end;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.reply_bytes = REPLY;
     say(&f, "\0\0\0\1x", 5);
     settle(&f);
@@ -611,7 +610,7 @@ static void test_output_has_an_end(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.reply_bytes = 2 * OUT_MAX;
     say(&f, "\0\0\0\1x", 5);
     settle(&f);
@@ -625,7 +624,7 @@ static void test_output_of_all_has_an_end(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.env.out_bytes = OUT_TOTAL; /* of others */
     f.reply_bytes = 100;
     say(&f, "\0\0\0\1x", 5);
@@ -644,7 +643,7 @@ static void test_first_frame_is_small(void **state)
 {
     (void)state;
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     f.env.limits.frame_bytes_max = 1 << 20;
     say(&f, "\0\0\x10\1x", 5);
     settle(&f);
@@ -657,7 +656,7 @@ static void test_finish_sends_all_then_ends(void **state)
     (void)state;
     enum { BYTES = 1000000 };
     struct fixture f;
-    fixture_init(&f, 10000);
+    fixture_init(&f, TEST_TIMEOUT_MS);
     memset(buf_reserve(&f.out, BYTES), 'z', BYTES);
     f.out.len += BYTES;
     client_conn_finish(f.conn);

@@ -18,6 +18,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "server/net/client_port.h"
+#include "tests/lib/timeout.h"
 
 enum { CLIENTS_MAX = 8 };
 
@@ -93,7 +94,7 @@ static void fixture_init(struct fixture *f, const char *address, int per_address
         .cnxns_max = in_all,
         .keepalive = true,
         .frame_bytes_max = 1000,
-        .sessionless_timeout_ms = 60000,
+        .sessionless_timeout_ms = TEST_TIMEOUT_MS,
         .seed = 42,
     };
     memset(f, 0, sizeof(*f));
@@ -132,10 +133,10 @@ static int dial(struct fixture *f, int family)
     return fd;
 }
 
-/* Turns until the client can read something or the end, at most some seconds. */
+/* Turns until the client can read something or the end. */
 static ssize_t hear(struct fixture *f, int fd, void *bytes, size_t size)
 {
-    int64_t give_up_ms = clock_now_ms() + 5000;
+    int64_t give_up_ms = clock_now_ms() + TEST_TIMEOUT_MS;
     ssize_t got;
     do {
         assert_int_equal(loop_turn(&f->loop, 10), 0);
@@ -251,7 +252,7 @@ static void test_no_descriptor_left(void **state)
     close(next);
     struct rlimit none = { (rlim_t)next, before.rlim_max };
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
-    assert_int_equal(loop_turn(&f.loop, 1000), 0);
+    assert_int_equal(loop_turn(&f.loop, TEST_TIMEOUT_MS), 0);
     assert_int_equal(f.open_count, 0);
     assert_int_equal(f.port.entrances[0].listener.io.events, 0);
     assert_int_not_equal(f.port.entrances[0].listener.rest.place, 0);
@@ -279,7 +280,7 @@ static void test_clients_leave_descriptors_for_files(void **state)
     while (f.port.rejected == 0) {
         fds[count++] = dial(&f, AF_INET);
         while (f.open_count + f.port.rejected < count) {
-            assert_int_equal(loop_turn(&f.loop, 1000), 0);
+            assert_int_equal(loop_turn(&f.loop, TEST_TIMEOUT_MS), 0);
             assert_int_equal(f.port.entrances[0].listener.rest.place, 0);
         }
     }

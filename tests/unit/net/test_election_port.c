@@ -16,6 +16,9 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "server/net/election_port.h"
+#include "tests/lib/timeout.h"
+#include "tests/unit/fake_clock.h"
+#include "tests/unit/net/free_port.h"
 
 enum { SERVERS = 3 };
 
@@ -38,17 +41,6 @@ struct fixture {
     char hosts[2][16];
     bool is_open[SERVERS];
 };
-
-static int free_port(void)
-{
-    struct sockaddr_in in4 = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
-    socklen_t len = sizeof(in4);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&in4, sizeof(in4)), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&in4, &len), 0);
-    close(fd);
-    return ntohs(in4.sin_port);
-}
 
 static void on_message(void *arg, int64_t sid, const uint8_t *body, size_t len)
 {
@@ -74,7 +66,7 @@ static void open_server(struct fixture *f, int i)
     s->members = (struct members){ .self_sid = i + 1,
                                    .config = &f->config,
                                    .listen_on_all = i == 1,
-                                   .connect_timeout_ms = 2000 };
+                                   .connect_timeout_ms = TEST_TIMEOUT_MS };
     election_port_open(&s->port, &f->loop, f->resolver, &s->members, &ops, s);
     election_port_set_members(&s->port, &f->config, &f->config);
     f->is_open[i] = true;
@@ -122,6 +114,7 @@ static int teardown(void **state)
 
 static void turn(struct fixture *f)
 {
+    fake_clock_ms += 10;
     assert_int_equal(loop_turn(&f->loop, 10), 0);
     for (int i = 0; i < SERVERS; i++) {
         if (f->is_open[i]) {
@@ -133,8 +126,8 @@ static void turn(struct fixture *f)
 /* Until this server has heard count messages in all. */
 static void wait_for(struct fixture *f, int i, int count)
 {
-    int64_t until_ms = clock_now_ms() + 5000;
-    while (f->servers[i].heard_count < count && clock_now_ms() < until_ms) {
+    int64_t until_ms = clock_boot_ms() + TEST_TIMEOUT_MS;
+    while (f->servers[i].heard_count < count && clock_boot_ms() < until_ms) {
         turn(f);
     }
     assert_int_equal(f->servers[i].heard_count, count);
@@ -194,7 +187,7 @@ static void expect_missing(struct fixture *f, const char *why)
         snprintf(expected, sizeof(expected), "server.2 at 127.0.0.1:%d (%s)",
                  f->addresses[1].election_port, why);
     }
-    int64_t until_ms = clock_now_ms() + 5000;
+    int64_t until_ms = clock_boot_ms() + TEST_TIMEOUT_MS;
     char *told = NULL;
     do {
         free(told);
@@ -202,7 +195,7 @@ static void expect_missing(struct fixture *f, const char *why)
         struct buf out = BUF_EMPTY;
         election_port_print_missing(&f->servers[0].port, &out);
         told = buf_take_str(&out);
-    } while (strcmp(told, expected) != 0 && clock_now_ms() < until_ms);
+    } while (strcmp(told, expected) != 0 && clock_boot_ms() < until_ms);
     assert_string_equal(told, expected);
     free(told);
 }
@@ -224,8 +217,8 @@ static void test_why_a_voter_is_missing(void **state)
     expect_missing(f, "it answers, but does not connect to this server");
     close(fd);
     open_server(f, 1);
-    int64_t until_ms = clock_now_ms() + 5000;
-    while (f->servers[1].heard_count == 0 && clock_now_ms() < until_ms) {
+    int64_t until_ms = clock_boot_ms() + TEST_TIMEOUT_MS;
+    while (f->servers[1].heard_count == 0 && clock_boot_ms() < until_ms) {
         send_text(f, 0, 2, "hello"); /* votes are repeated */
         turn(f);
     }
@@ -298,10 +291,10 @@ static void assert_refused(struct fixture *f, const struct buf *bytes)
 {
     int fd = dial(f, 1);
     assert_int_equal(send(fd, bytes->data, bytes->len, 0), bytes->len);
-    int64_t until_ms = clock_now_ms() + 5000;
+    int64_t until_ms = clock_boot_ms() + TEST_TIMEOUT_MS;
     char byte;
     ssize_t got = -1;
-    while (got < 0 && clock_now_ms() < until_ms) {
+    while (got < 0 && clock_boot_ms() < until_ms) {
         turn(f);
         got = recv(fd, &byte, 1, MSG_DONTWAIT);
     }
@@ -412,9 +405,9 @@ static void test_who_has_moved_is_dialled_where_it_says(void **state)
         put_handshake(&b, sid, "127.0.0.1", port);
         int fd = dial(f, 1);
         assert_int_equal(send(fd, b.data, b.len, 0), b.len);
-        int64_t until_ms = clock_now_ms() + 5000;
+        int64_t until_ms = clock_boot_ms() + TEST_TIMEOUT_MS;
         int back = -1;
-        while (back < 0 && clock_now_ms() < until_ms) {
+        while (back < 0 && clock_boot_ms() < until_ms) {
             turn(f);
             back = accept(listener, NULL, NULL);
         }
@@ -460,8 +453,8 @@ static void test_who_dials_us_is_missing_until_its_name_resolves(void **state)
     wait_for(f, 1, 1);
     assert_true(s->is_missing[3]);
     f->addresses[2].host = f->hosts[0];
-    int64_t until_ms = clock_now_ms() + 5000;
-    while (s->is_missing[3] && clock_now_ms() < until_ms) {
+    int64_t until_ms = clock_boot_ms() + TEST_TIMEOUT_MS;
+    while (s->is_missing[3] && clock_boot_ms() < until_ms) {
         turn(f);
     }
     assert_false(s->is_missing[3]);

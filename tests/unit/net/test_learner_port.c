@@ -19,6 +19,8 @@
 #include "server/jute/quorum_packet.h"
 #include "server/net/learner_port.h"
 #include "tests/lib/certificates.h"
+#include "tests/lib/timeout.h"
+#include "tests/unit/net/free_port.h"
 
 enum { LEADER, LEARNER, SIDES, LINK = 7, PACKET_MAX = 4096, OUT_MAX = 1 << 20 };
 
@@ -99,17 +101,6 @@ static ssize_t on_raw(void *arg, int64_t id, const uint8_t *bytes, size_t len)
 
 static const struct learner_port_ops ops = { on_up, on_down, on_packet, on_raw };
 
-static int free_port(void)
-{
-    struct sockaddr_in in4 = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
-    socklen_t len = sizeof(in4);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&in4, sizeof(in4)), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&in4, &len), 0);
-    close(fd);
-    return ntohs(in4.sin_port);
-}
-
 static int setup(void **state)
 {
     static struct fixture f;
@@ -131,7 +122,7 @@ static int setup(void **state)
         f.sides[i].members = (struct members){ .self_sid = i + 1,
                                                .config = &f.config,
                                                .listen_on_all = i == LEADER,
-                                               .connect_timeout_ms = 2000 };
+                                               .connect_timeout_ms = TEST_TIMEOUT_MS };
         learner_port_init(&f.sides[i].port, &f.loop, f.resolver, &f.sides[i].members, &limits, &ops,
                           &f.sides[i]);
         learner_port_set_members(&f.sides[i].port, &f.config, &f.config);
@@ -162,7 +153,7 @@ static void turn(struct fixture *f)
 
 static void wait_until_heard(struct fixture *f, int i, const char *expected)
 {
-    int64_t until_ms = clock_now_ms() + 5000;
+    int64_t until_ms = clock_now_ms() + TEST_TIMEOUT_MS;
     while (strcmp(f->sides[i].heard, expected) != 0 && clock_now_ms() < until_ms) {
         turn(f);
     }
@@ -418,7 +409,7 @@ static void test_the_silent_make_room_for_a_learner(void **state)
     learner_port_connect(&f->sides[LEARNER].port, LEADER + 1, LINK);
     wait_until_heard(f, LEARNER, "up ");
     say_to_be(f, LEARNER + 1);
-    int64_t until_ms = clock_now_ms() + 5000;
+    int64_t until_ms = clock_now_ms() + TEST_TIMEOUT_MS;
     while (!strstr(f->sides[LEADER].heard, "11 ") && clock_now_ms() < until_ms) {
         turn(f);
     }

@@ -25,6 +25,7 @@
 #include "server/net/quorum_frame.h"
 #include "server/store/snapshot_receiver.h"
 #include "server/tree/image.h"
+#include "tests/lib/timeout.h"
 
 enum { LINE_MAX_BYTES = 1 << 16, PACKETS = 466, STREAMS = 3 };
 
@@ -148,10 +149,10 @@ static int64_t hear_handshake(const struct buf *bytes)
     int64_t sid = -1;
     assert_int_equal(loop_init(&loop), 0);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
-    struct election_conn *conn = election_conn_accept(&loop, fds[0], &plain, 10000, &ops, &sid);
+    struct election_conn *conn = election_conn_accept(&loop, fds[0], &plain, TEST_TIMEOUT_MS, &ops, &sid);
     assert_non_null(conn);
     assert_int_equal(write(fds[1], bytes->data, bytes->len), bytes->len);
-    for (int64_t end_ms = clock_now_ms() + 5000; sid < 0 && clock_now_ms() < end_ms;) {
+    for (int64_t end_ms = clock_now_ms() + TEST_TIMEOUT_MS; sid < 0 && clock_now_ms() < end_ms;) {
         loop_turn(&loop, 10);
     }
     election_conn_close(conn);

@@ -655,10 +655,31 @@ static void test_a_client_has_as_many_ids_as_a_request_may_carry(void **state)
     world_fini(&w);
 }
 
+/* The CPU time of ordinary creates in this build on this machine, as a unit of cost. */
+static clock_t cost_of_creates(int count)
+{
+    struct world w;
+    char path[32];
+    world_init(&w);
+    struct client *c = connected(&w);
+    clock_t began = clock();
+    for (int i = 0; i < count; i++) {
+        snprintf(path, sizeof(path), "/e%d", i);
+        send_create(&w, c, 1, path, CREATE_EPHEMERAL);
+        sync_log(&w);
+        expect_reply(c, 1, 0);
+    }
+    clock_t cost = clock() - began;
+    close_conn(&w, c);
+    world_fini(&w);
+    return cost;
+}
+
 /* Who sends them must not hold up the others for seconds, nor take all memory. */
 static void test_long_acls_cost_little(void **state)
 {
     (void)state;
+    clock_t cost_max = 30 * cost_of_creates(30000);
     struct world w;
     world_init(&w);
     struct client *c = connected(&w);
@@ -679,7 +700,7 @@ static void test_long_acls_cost_little(void **state)
     }
     multi_header_encode(&w.frame, &(struct multi_header){ OP_ERROR, true, -1 });
     send_frame(&w, c);
-    assert_true(clock() - began < 2 * CLOCKS_PER_SEC);
+    assert_in_range(clock() - began, 0, cost_max);
     assert_true(w.peer->zab.leader.prep.multi_scratch.cap < 1 << 24);
     sync_log(&w);
     expect_reply(c, 1, 0);

@@ -15,6 +15,7 @@
 #include "common/xalloc.h"
 #include "common/revocation_list.h"
 #include "tests/lib/certificates.h"
+#include "tests/unit/fake_clock.h"
 
 enum { HOUR_S = 3600 };
 
