@@ -9,8 +9,9 @@ import socket
 
 import pytest
 from harness import rawzk as z
-from harness.bench import ZKCLI
+from harness.bench import ZKCLI, ZKCLI_SILENCE
 from harness.ports import free_port
+from harness.servers import NEVER_MS
 from harness.terminal import CTRL_C, CTRL_D, TAB, Terminal
 from harness.waiting import wait_for
 from kazoo.security import make_acl
@@ -20,7 +21,7 @@ OK, FAILED, MISUSED, NO_SERVER = 0, 1, 2, 3
 
 @pytest.fixture
 def zkserver(new_server):
-    return new_server("zkserver").start()
+    return new_server("zkserver", maxSessionTimeout=NEVER_MS).start()
 
 
 @pytest.fixture
@@ -68,7 +69,7 @@ def test_silence_is_told(bench):
     """Of what takes the connection and is no ZooKeeper server."""
     with socket.create_server(("127.0.0.1", 0)) as other:
         hosts = f"127.0.0.1:{other.getsockname()[1]}"
-        waiting = bench.spawn([ZKCLI, "-server", hosts, "ls", "/"], "ls")
+        waiting = bench.spawn([ZKCLI, "-server", hosts, "-timeout", NEVER_MS, "ls", "/"], "ls")
         told = f"zkcli: no answer from {hosts} yet; is this its client port?\n"
         wait_for("it says so", lambda: waiting.log() == told)
         waiting.kill9()
@@ -85,15 +86,17 @@ def test_servers_are_named_as_elsewhere(zkcli, new_server):
         assert "expected HOST, HOST:PORT or [IPV6]:PORT" in complaint
 
 
+@pytest.mark.threads
 def test_waits_for_a_server_if_told_to(bench, new_server):
     server = new_server("zkserver")
     with socket.create_server(("127.0.0.1", server.port)) as nobody:
         waiting = bench.spawn([ZKCLI, "-server", server.hosts, "-waitforconnection", "ls", "/"], "ls")
         nobody.accept()[0].close()
     server.start()
-    assert waiting.wait() == OK and waiting.log() == "[zookeeper]\n"
+    assert waiting.wait() == OK and ZKCLI_SILENCE.sub("", waiting.log()) == "[zookeeper]\n"
 
 
+@pytest.mark.threads
 def test_commands_from_a_pipe(zkcli):
     script = "create /a 1\nget -w /a\nset /a 2\nget /nope\n\nset /a 'two words'\nget /a"
     event = "\nWATCHER::\n\nWatchedEvent state:SyncConnected type:NodeDataChanged path:/a zxid: 3\n"
@@ -118,6 +121,7 @@ def test_a_script_ends_at_the_first_error_if_told_to(bench, zkcli, zkserver):
     assert (in_utf16.returncode, in_utf16.stdout) == (MISUSED, "") and "save them as UTF-8" in in_utf16.stderr
 
 
+@pytest.mark.threads
 def test_paths_below_a_chroot(zkcli, zkserver):
     zkcli("create", "/app", "")
     script = "create -e /e 1\naddWatch /\nset /e 2\ngetEphemerals\ngetAllChildrenNumber /"
@@ -147,6 +151,7 @@ def test_every_byte_of_a_file(bench, zkcli):
         assert zkcli("set", "-b", "/bytes", bad) == (MISUSED, "", "-b: the data are not in base64\n")
 
 
+@pytest.mark.threads
 def test_persistent_watches_are_removed_by_their_kind(zkcli):
     script = (
         "addWatch -m PERSISTENT /\naddWatch /\nremovewatches / -r\nremovewatches / -r\n"
@@ -188,6 +193,7 @@ def test_json(bench, zkcli):
     assert ask("config")["data"] == ""
 
 
+@pytest.mark.threads
 def test_somebody_at_the_terminal(bench, zkserver, zkcli):
     history = bench.path("history")
     history.write_text("get /from/yesterday\n")
@@ -241,13 +247,15 @@ def test_nobodys_id_steers_the_terminal(bench, zkserver, zkcli):
     assert "\x1b[2J" in zkcli("getAcl", "/a")[1], "a program gets the id as it is"
 
 
+@pytest.mark.threads
 def test_a_server_that_is_silent_is_given_up_with_ctrl_c(bench, zkserver):
     environment = {"ZKCLI_HISTORY": ""}
-    argv = [ZKCLI, "-server", zkserver.hosts, "-timeout", "4321"]
+    argv = [ZKCLI, "-server", zkserver.hosts, "-timeout", "654321"]
     terminal = Terminal(bench, argv, environment)
     terminal.wait_to_see("(CONNECTED) 0] ")
-    assert ",to=4321," in zkserver.four_letter("cons")
+    assert ",to=654321," in zkserver.four_letter("cons")
     zkserver.process.signal(signal.SIGSTOP)
+    wait_for("the server has stopped", zkserver.process.stands_still)
     terminal.press("ls /\n")
     terminal.wait_to_see("ls /\n")
     terminal.press(CTRL_C)

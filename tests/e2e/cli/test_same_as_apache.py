@@ -5,6 +5,7 @@ lists is not in the script, or is taken out below."""
 import re
 import shlex
 
+import pytest
 from harness import apaches_shell
 from harness.bench import ZKCLI
 from harness.servers import APACHE_IS_39
@@ -214,6 +215,7 @@ def said(bench, server, program):
     return text.splitlines(), events
 
 
+@pytest.mark.apache_versions
 def test_one_script_two_shells(bench, new_server):
     apache, ours = (
         said(bench, new_server("zkserver").start(), program) for program in (apaches_shell.ZKCLI, [ZKCLI])

@@ -9,6 +9,7 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 from .ports import free_port
+from .waiting import TIMEOUT
 
 # What monitoring tools read, without the prefix zk_.
 MONITORED = """
@@ -60,10 +61,10 @@ class HttpPort:
         other.url = f"https://127.0.0.1:{other.port}"
         return other
 
-    def get(self, path, seconds=10, method="GET", body=None, **headers):
+    def get(self, path, method="GET", body=None, **headers):
         request = Request(self.url + path, body, headers, method=method)
         try:
-            with urlopen(request, timeout=seconds, context=self.context) as answer:
+            with urlopen(request, timeout=TIMEOUT, context=self.context) as answer:
                 return Page(answer.status, answer.headers, answer.read().decode())
         except HTTPError as error:
             return Page(error.code, error.headers, error.read().decode())

@@ -218,7 +218,7 @@ def decode_body(op, body):
 class RawConn:
     """One TCP connection. Notifications that arrive before an answer are gathered in `events`."""
 
-    def __init__(self, port, host="127.0.0.1", seconds=10):
+    def __init__(self, port, host="127.0.0.1"):
         self.sock = socket.create_connection((host, port), timeout=TIMEOUT)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.events = []

@@ -30,7 +30,7 @@ class TellingAuthority(Authority):
         (folder / "index.txt").touch()
         (folder / "ca.conf").write_text(_CONFIG)
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), self._handler())
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
         self.url = f"http://127.0.0.1:{self.server.server_port}"
 
     def speak_tls(self):

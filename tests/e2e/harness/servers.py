@@ -14,7 +14,7 @@ from kazoo.exceptions import NoNodeError, NotEmptyError
 from . import rawzk
 from .bench import BROKEN_LINE, REPO, ZKSERVER
 from .ports import free_port
-from .waiting import NotComing, start_client, wait_for
+from .waiting import TIMEOUT, NotComing, start_client, wait_for
 
 KINDS = ("apache", "zkserver")
 
@@ -42,6 +42,9 @@ QUICK_JVM.append("-Dzookeeper.fastleader.maxNotificationInterval=5000")
 SUPER = "super:secret"
 SUPER_DIGEST = "super:lK75jTNcA+U9vtVEw5vB51mj/w4="
 
+# A timeout that no test outlasts. Raw sessions send no pings, so one that idles needs it.
+NEVER_MS = 3_600_000
+
 # tickTime 500: session time-outs from 1 to 10 s, so that expiry does not take a test's whole time.
 DEFAULTS = {
     "tickTime": 500,
@@ -50,6 +53,7 @@ DEFAULTS = {
     "extendedTypesEnabled": "true",
     "maxClientCnxns": 0,
     "preAllocSize": 1024,
+    "fsync.warningthresholdms": NEVER_MS,  # an unexpected warning fails a test
     "DigestAuthenticationProvider.superDigest": SUPER_DIGEST,
 }
 
@@ -114,8 +118,10 @@ class Server:
         return self.serves()
 
     def serves(self):
-        """Whoever has started it. Apache's answers `ruok` before it does."""
-        return self.four_letter("srvr", seconds=0.5).startswith("Zookeeper version")
+        """Whoever has started it. Apache's answers `ruok` before it does, and may never answer a
+        connection that it accepted while starting."""
+        limit = {"seconds": 2} if self.kind == "apache" else {}
+        return self.four_letter("srvr", **limit).startswith("Zookeeper version")
 
     def _why_not(self):
         return f"{self.kind} does not answer on port {self.port}:\n{self._last_words()}"
@@ -143,7 +149,8 @@ class Server:
         self.stop()
         self.start()
 
-    def four_letter(self, word, seconds=5):
+    def four_letter(self, word, seconds=TIMEOUT / 4):
+        """The default timeout leaves an enclosing wait_for time to ask again."""
         with socket.create_connection((self.host.address, self.port), timeout=seconds) as sock:
             sock.sendall(word.encode())
             text = b""

@@ -2,6 +2,7 @@
 """The audit log, beside Apache's."""
 import re
 
+import pytest
 from harness import rawzk as z
 from harness.waiting import wait_for
 
@@ -46,6 +47,8 @@ def audited(server):
     ]
 
 
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_same_lines_as_apache(new_server):
     servers = [
         new_server(kind, kind, audit__enable="true").start() for kind in ("zkserver", "apache")
@@ -62,6 +65,7 @@ def test_same_lines_as_apache(new_server):
     assert audited(servers[0])[-1] == "user=root\toperation=serverStop\tresult=invoked"
 
 
+@pytest.mark.threads
 def test_nobody_writes_lines_of_his_own(new_server):
     server = new_server("zkserver", audit__enable="true").start()
     conn = server.raw()

@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkcli logs in by SASL."""
+import calendar
 import os
+import re
+import struct
 import subprocess
+import time
 
 import pytest
 from harness.bench import ZKCLI
 from harness.realm import Realm
 from harness.sasl import DIGEST, keytab_section, section, server_of
 from harness.terminal import Terminal
-from harness.waiting import wait_for
 
 OK, FAILED, MISUSED, NO_SERVER = 0, 1, 2, 3
 SERVERS = ["zkserver", "apache"]
@@ -41,6 +44,8 @@ def zkcli(bench):
     return run
 
 
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_by_password(server, zkcli, bob):
     login = ("-o", f"auth_file={bob}")
     assert zkcli(server, *login, "create", "/mine", "1", "auth::cdrwa") == (OK, "Created /mine\n", "")
@@ -86,6 +91,7 @@ def test_no_secret_is_dumped(bench, server, bob):
     os.close(login)
 
 
+@pytest.mark.threads
 def test_wrong_password_is_told_once(bench, server, zkcli, bob):
     bench.expect_log("refusing the SASL login of .* wrong password of user bob")
     bob.write_text("sasl:bob:wrong\n")
@@ -163,6 +169,8 @@ def kerberos_server(request, bench, new_server, realm):
     return made.start()
 
 
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_by_kerberos(kerberos_server, realm, zkcli):
     """With a key tab, and with the ticket of kinit."""
     keytab = realm.keytab("alice", "app/host")
@@ -209,28 +217,22 @@ def test_old_tickets_of_kinit_are_renewed(bench, kerberos_server, realm, zkcli):
     carol = realm.log_in("carol")
     for principal in ("carol", "krbtgt/TEST.ZK"):
         bench.run(["kadmin.local", "-q", f"modprinc -maxrenewlife 1day {principal}"], env=realm.environment)
-    keytab = realm.folder / "carol.keytab"
+    bench.run(["kinit", "-l", "1h", "-r", "2h", "-k", "-t", realm.folder / "carol.keytab", "carol"], env=carol)
+    cache = realm.folder / "carol.cache"
 
-    def end():
-        shown = bench.run(["klist"], env=carol).stdout
-        (line,) = [line for line in shown.splitlines() if "krbtgt" in line]
-        return line.split()[2:4]
+    def lifetimes():
+        """(start, end) of each cached ticket."""
+        rows = re.findall(r"(?m)^(\d\S+ \S+)  (\S+ \S+)  ", bench.run(["klist"], env=carol).stdout)
+        return [[calendar.timegm(time.strptime(at, "%m/%d/%y %H:%M:%S")) for at in row] for row in rows]
 
-    def is_logged_in():
-        return "sasl: carol@TEST.ZK" in zkcli(kerberos_server, "-o", "kerberos", "whoami", env=carol)[1]
+    def renewals_after_a_login():
+        assert "sasl: carol@TEST.ZK" in zkcli(kerberos_server, "-o", "kerberos", "whoami", env=carol)[1]
+        return len(re.findall("TGS_REQ .*ISSUE: .* for krbtgt/", (realm.folder / "kdc.log").read_text()))
 
-    def get_one():
-        bench.run(["kinit", "-l", "10s", "-r", "1h", "-k", "-t", keytab, "carol"], env=carol)
-        assert is_logged_in()
-        return end()
-
-    first = get_one()
-
-    def is_renewed():
-        """The last two of its ten seconds are the time for that. On a busy machine nobody may have looked then."""
-        nonlocal first
-        if not is_logged_in():
-            first = get_one()
-        return end() != first
-
-    wait_for("a new ticket", is_renewed)
+    assert renewals_after_a_login() == 0
+    # The client computes a ticket's age from the cache: backdated, it has one of ten hours left.
+    for start, end in lifetimes():
+        fresh, old = (struct.pack(">II", at, end) for at in (start, start - 9 * 3600))
+        cache.write_bytes(cache.read_bytes().replace(fresh, old))
+    assert renewals_after_a_login() == 1
+    assert renewals_after_a_login() == 1, "the cache has the renewed ticket"

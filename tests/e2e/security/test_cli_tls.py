@@ -7,7 +7,7 @@ import pytest
 from harness.bench import ZKCLI
 from harness.certificates import Authority
 from harness.ports import free_port
-from harness.servers import APACHE_CLASSPATH, QUICK_JVM
+from harness.servers import APACHE_CLASSPATH, NEVER_MS, QUICK_JVM
 from harness.terminal import Terminal
 
 OK, MISUSED, NO_SERVER = 0, 2, 3
@@ -17,6 +17,7 @@ OK, MISUSED, NO_SERVER = 0, 2, 3
 def closed_server(request, new_server, authority):
     port = free_port()
     settings = authority.stores("ssl", authority.folder / "server.pem")
+    settings.update(ssl__handshakeDetectionTimeoutMillis=NEVER_MS, nio__sessionlessCnxnTimeout=NEVER_MS)
     if request.param == "apache":
         settings["serverCnxnFactory"] = "org.apache.zookeeper.server.NettyServerCnxnFactory"
     server = new_server(request.param, secureClientPort=port, **settings).start()
@@ -40,21 +41,25 @@ def options(authority):
     return f"tls,tls_ca={authority.pem},tls_cert={authority.folder}/client.pem"
 
 
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_commands_by_tls(zkcli, options, closed_server):
     """Also those that go through a session of their own, and large values."""
     large = "x" * 900000
     assert zkcli("-o", options, "create", "/f", "1") == (OK, "Created /f\n", "")
-    closed_server.client().set("/f", large.encode())
+    client = closed_server.client()
+    client.set("/f", large.encode())
     assert zkcli("-o", options, "get", "/f") == (OK, large + "\n", "")
     assert zkcli("-o", options, "getAllChildrenNumber", "/")[0] == OK
     for number in range(300):
-        closed_server.client().create(f"/many/{number}", b"", makepath=True)
+        client.create(f"/many/{number}", b"", makepath=True)
     status, out, _ = zkcli("-o", options, "ls", "-R", "/many")
     assert (status, len(out.splitlines())) == (OK, 301)
     status, out, _ = zkcli("-o", options, stdin="addWatch /f\nset /f 2\ndelete /f\nls /f\n")
     assert re.findall(r"type:(\w+) path:/f", out) == ["NodeDataChanged", "NodeDeleted"]
 
 
+@pytest.mark.threads
 def test_terminal_by_tls(bench, options, closed_server):
     """The session lives on while nobody types, and finds the server again."""
     shell = Terminal(bench, [ZKCLI, "-server", closed_server.secure_hosts, "-o", options])

@@ -12,6 +12,8 @@ from harness.servers import SUPER
 from harness.waiting import wait_for
 from kazoo.security import make_acl, make_digest_acl
 
+pytestmark = pytest.mark.threads
+
 REFUSED = " WARN .*: closing the connection from 127.0.0.1: TLS: "
 
 

@@ -53,6 +53,8 @@ def test_a_server_without_its_key_does_not_start(bench, realm, new_server):
         assert f"section Server has no key for {SERVICE}@TEST.ZK: " in server.process.log()
 
 
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_kazoo_logs_in(monkeypatch, realm, server):
     alice = log_in(monkeypatch, realm, server, "alice")
     assert id_of(alice, "/x") == ("sasl", "alice@TEST.ZK")

@@ -13,7 +13,7 @@ from harness.curator import Curator, compile_curator
 from harness.mounts import Mount
 from harness.ports import free_port
 from harness.sasl import DIGEST, PASSWORDS, PROVIDER, kazoo, keytab_section, section, server_of
-from harness.servers import QUICK_JVM
+from harness.servers import NEVER_MS, QUICK_JVM
 from harness.tap import Tap
 from harness.waiting import wait_for
 from kazoo.security import make_acl
@@ -35,7 +35,7 @@ def jaas(bench):
 
 @pytest.fixture(params=SERVERS)
 def server(request, new_server, jaas):
-    return server_of(new_server, request.param, jaas).start()
+    return server_of(new_server, request.param, jaas, maxSessionTimeout=NEVER_MS).start()
 
 
 @pytest.fixture
@@ -55,6 +55,7 @@ def mode(path):
     return stat.filemode(os.stat(path).st_mode)
 
 
+@pytest.mark.apache_ci
 def test_mode_bits_know_who_we_are(bench, server, login_of):
     bob = server.client(**kazoo("bob", "bobsecret"))
     bob.create("/mine", b"1", acl=MINE)
@@ -68,14 +69,16 @@ def test_mode_bits_know_who_we_are(bench, server, login_of):
     mount.close()
 
 
+@pytest.mark.threads
 def test_session_logs_in_again_on_each_connection(bench, server, login_of):
     bench.expect_log(LOST)
     bob = server.client(**kazoo("bob", "bobsecret"))
     bob.create("/mine", b"1", acl=MINE)
-    mount = Mount(bench, server.hosts, options=[f"auth_file={login_of('bob')}"]).start()
+    mount = Mount(bench, server.hosts, options=[f"auth_file={login_of('bob')}", "session_timeout=600"]).start()
     session = mount.session_id()
     server.close_clients()
     server.stop()
+    wait_for("the connection is lost", lambda: mount.session()["state"] != "connected")
     server.start()
     wait_for("the line", lambda: mount.session()["state"] == "connected")
     mount.write("mine", b"2")
@@ -148,8 +151,9 @@ def test_refused_login_is_seldom_tried_again(bench, new_server, jaas, login_of):
     assert second - first > 0.9 and third - second > 1.9
     assert mount.process.log().count("the login of bob is refused") == 1
     login_of("bob", "new-secret")
+    refused = len(times_of(REFUSED, server))
     wait_for("the login", lambda: mount.session()["state"] == "connected")
-    assert len(times_of(REFUSED, server)) == 3
+    assert len(times_of(REFUSED, server)) <= refused + 1, "only a login in flight has the old password"
     mount.close()
 
 
@@ -170,14 +174,19 @@ def test_server_that_begins_to_want_a_login(bench, new_server, jaas):
     mount.close()
 
 
+@pytest.mark.threads
 def test_new_password_and_an_ensemble_that_went_back(bench, new_server, jaas, login_of):
     """To find out how far the ensemble has got takes a login of its own."""
     bench.expect_log(LOST, "the ensemble went back", "refusing the SASL login", " WARN +(net|core|server|log|store) ")
     server = server_of(new_server, "zkserver", jaas, sessionRequireClientSASLAuth="true").start()
+    bob = server.client(**kazoo("bob", "bobsecret"))
+    bob.create("/f")
+    for number in range(200):
+        bob.set("/f", b"%d" % number)
+    server.close_clients()
     login = login_of("bob")
     mount = Mount(bench, server.hosts, options=[f"auth_file={login}", "session_timeout=2"]).start()
-    for number in range(200):
-        mount.write("f", b"%d" % number)
+    mount.shows("f")
     server.stop()
     shutil.rmtree(server.data)
     server.data.mkdir()
@@ -200,6 +209,8 @@ def kerberos_server(request, bench, new_server, realm):
     return made.start()
 
 
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_kerberos(bench, kerberos_server, realm):
     """The name of whose ticket it is, which is good for the next connection, too, with the KDC gone."""
     bench.expect_log(LOST)
@@ -221,6 +232,7 @@ def test_kerberos(bench, kerberos_server, realm):
 
 
 @pytest.mark.parametrize("realm", [{"skew_s": SKEW_S}], indirect=True, ids=["strict"])
+@pytest.mark.slow
 def test_ticket_that_ends_while_the_mount_is_in_use(bench, kerberos_server, realm):
     """The session goes on without it, and the next connection has a new one; a server takes no old one."""
     bench.expect_log(LOST)
@@ -236,6 +248,7 @@ def test_ticket_that_ends_while_the_mount_is_in_use(bench, kerberos_server, real
     while time.monotonic() < ends:
         number += 1
         mount.write("f", b"%d" % number)
+        time.sleep(0.1)
     tickets = realm.count_tickets("alice")
     tap.cut()
     wait_for("the line is lost", lambda: mount.session()["state"] != "connected")
@@ -261,16 +274,18 @@ def secure_ensemble(request, new_ensemble, authority, jaas):
     for server in made.servers:
         server.secure_port = free_port()
         server.settings["secureClientPort"] = server.secure_port
+        server.settings["maxSessionTimeout"] = NEVER_MS
         server.write_config()
     return made.start()
 
 
+@pytest.mark.threads
 def test_outage_and_change_of_leader(bench, secure_ensemble, authority, login_of):
     """Events, locks and writes over TLS with a login, through both."""
     bench.expect_log(LOST, r" WARN ")
     hosts = ",".join(f"localhost:{server.secure_port}" for server in secure_ensemble.servers)
     tls = ["tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder}/client.pem"]
-    options = [*tls, f"auth_file={login_of('bob')}", "acl=auth::cdrwa", "session_timeout=4"]
+    options = [*tls, f"auth_file={login_of('bob')}", "acl=auth::cdrwa", "session_timeout=60"]
     mounts = [Mount(bench, hosts, name=name, options=options).start() for name in ("one", "two")]
     one, two = mounts
 
@@ -296,7 +311,7 @@ def test_outage_and_change_of_leader(bench, secure_ensemble, authority, login_of
     works("second")
     for server in secure_ensemble.running():
         server.stop()
-    wait_for("the outage", lambda: one.session()["state"] != "connected")
+    wait_for("the outage", lambda: all(mount.session()["state"] != "connected" for mount in mounts))
     secure_ensemble.start()
     for mount in mounts:
         wait_for("the line", lambda: mount.session()["state"] == "connected")

@@ -21,11 +21,18 @@ from harness.waiting import wait_for
 
 
 @pytest.fixture
-def closed_server(new_server, authority):
+def server_kind():
+    return "zkserver"
+
+
+@pytest.fixture
+def closed_server(new_server, server_kind, authority):
     """Its plain port is for the test."""
     port = free_port()
-    pem = authority.folder / "server.pem"
-    server = new_server("zkserver", secureClientPort=port, **authority.stores("ssl", pem)).start()
+    settings = authority.stores("ssl", authority.folder / "server.pem")
+    if server_kind == "apache":
+        settings["serverCnxnFactory"] = "org.apache.zookeeper.server.NettyServerCnxnFactory"
+    server = new_server(server_kind, secureClientPort=port, **settings).start()
     server.secure_hosts = f"localhost:{port}"
     return server
 
@@ -38,6 +45,7 @@ def closed_mount(bench, closed_server, authority):
     mount.close()
 
 
+@pytest.mark.slow
 def test_files_by_tls(closed_mount, closed_server):
     """Small ones, large ones and many, both ways, with their events."""
     client = closed_server.client()
@@ -70,13 +78,14 @@ def listening_sockets(pid):
     return found
 
 
-def test_nobody_else_can_use_the_connection(closed_mount, closed_server, authority):
+def test_nobody_else_can_use_the_connection(bench, closed_mount, closed_server, authority):
     """There is no port and no socket between the programs and their TLS."""
     assert listening_sockets(closed_server.process.pid), "what listens is found"
     assert not listening_sockets(closed_mount.process.pid)
     options = f"tls,tls_ca={authority.pem},tls_cert={authority.folder}/client.pem"
     argv = [ZKCLI, "-server", closed_server.secure_hosts, "-o", options]
-    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as shell:
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen(argv, **pipes, text=True, env=bench.environment()) as shell:
         shell.stdin.write("ls /\n")
         shell.stdin.flush()
         assert shell.stdout.readline() == "[zookeeper]\n"
@@ -84,6 +93,7 @@ def test_nobody_else_can_use_the_connection(closed_mount, closed_server, authori
         shell.stdin.close()
 
 
+@pytest.mark.slow
 def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     """The server refuses the session, and tells how far it is on a connection of its own, by TLS, too."""
     bench.expect_log(r"ERROR zkc the ensemble went back", r" WARN ")
@@ -91,8 +101,7 @@ def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     client.create("/f", b"0")
     for number in range(20):
         client.set("/f", b"%d" % number)
-    closed_mount.shows("f")
-    assert closed_mount.read("f") == b"19"
+    wait_for("the last value", lambda: closed_mount.read("f") == b"19")
     closed_server.close_clients()
     closed_server.stop()
     shutil.rmtree(closed_server.data)
@@ -102,6 +111,7 @@ def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     wait_for("what there is now", lambda: closed_mount.read("f") == b"of another history")
 
 
+@pytest.mark.threads
 def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount, closed_server, authority):
     bench.expect_log(r"WARN +zkc .*: No such file or directory; going on with what was there before", BROKEN_LINE)
     session = closed_mount.session_id()
@@ -109,6 +119,7 @@ def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount,
 
     def connects_again():
         closed_server.kill9()
+        wait_for("the connection is lost", lambda: closed_mount.session()["state"] != "connected")
         closed_server.start()
         wait_for("the line", lambda: closed_mount.session()["state"] == "connected")
         assert closed_mount.session_id() == session
@@ -127,6 +138,7 @@ def mode(path):
     return stat.filemode(os.stat(path).st_mode)
 
 
+@pytest.mark.threads
 def test_certificates_are_exchanged_under_load(bench, new_server, authority):
     """On both sides, while lines are added without a pause: each is there once, and the session is the same. The mount
     knows itself by its new certificate."""
@@ -141,14 +153,14 @@ def test_certificates_are_exchanged_under_load(bench, new_server, authority):
     mount = Mount(bench, f"localhost:{secure}", options=options).start()
     session = mount.session_id()
     is_over = threading.Event()
+    added = 0
 
     def add_lines():
-        added = 0
+        nonlocal added
         while not is_over.is_set():
             with open(mount / "log", "a") as log:
                 log.write(f"{added}\n")
             added += 1
-        return added
 
     def shown_by_server():
         with socket.create_connection(("127.0.0.1", secure)) as raw:
@@ -159,6 +171,7 @@ def test_certificates_are_exchanged_under_load(bench, new_server, authority):
         adding = pool.submit(add_lines)
         try:
             for number in range(5):
+                wait_for("more lines", lambda before=added: added > before + 20 or adding.done())
                 old = shown_by_server()
                 authority.make("server")
                 authority.make("client", subject=f"/CN=client-{number}")
@@ -171,8 +184,8 @@ def test_certificates_are_exchanged_under_load(bench, new_server, authority):
                 assert mode(mount / f"f{number}") == "-rw-r--r--"
         finally:
             is_over.set()
-        added = adding.result()
-    assert added > 100 and mount.read("log").split() == [b"%d" % number for number in range(added)]
+        adding.result()
+    assert mount.read("log").split() == [b"%d" % number for number in range(added)]
     assert mount.session_id() == session
     mount.close()
 
@@ -181,25 +194,35 @@ def test_certificates_are_exchanged_under_load(bench, new_server, authority):
 def refusal(bench, closed_server):
     """refusal(option, ...): what zkfs says when it cannot mount by TLS."""
 
-    def run(*options, hosts=closed_server.secure_hosts):
+    def run(*options):
         folder = bench.path("refused")
         folder.mkdir(exist_ok=True)
-        listed = ",".join([*map(str, options), "mount_timeout=1"])
-        done = bench.run([ZKFS, "-f", hosts, folder, "-o", listed], check=False)
+        listed = ",".join(map(str, options))
+        done = bench.run([ZKFS, "-f", closed_server.secure_hosts, folder, "-o", listed], check=False)
         assert done.returncode != 0
         return done.stdout + done.stderr
 
     return run
 
 
-def test_server_that_is_not_believed(bench, closed_server, authority, refusal):
+def test_server_that_is_not_believed(bench, closed_server, authority):
     """By its authority, or by its name; it gets no byte of a request."""
     bench.expect_log(r"net closing the connection from 127.0.0.1: TLS: ")
     other = Authority(bench.path("others"))
     known = ["tls", f"tls_cert={authority.folder}/client.pem"]
-    assert "certificate verify failed" in refusal(*known, f"tls_ca={other.pem}")
     elsewhere = closed_server.secure_hosts.replace("localhost", "127.0.0.2")
-    assert "IP address mismatch" in refusal(*known, f"tls_ca={authority.pem}", hosts=elsewhere)
+    for hosts, ca, cause in (
+        (closed_server.secure_hosts, other.pem, "certificate verify failed"),
+        (elsewhere, authority.pem, "IP address mismatch"),
+    ):
+        mount = Mount(bench, hosts, options=[*known, f"tls_ca={ca}", "mount_timeout=600"])
+        daemon = bench.spawn(mount.command(), "refused")
+        wait_for(daemon.log, lambda: cause in daemon.log())
+        assert not mount.is_mounted()
+        daemon.terminate()
+        mount.options[-1] = "mount_timeout=1"
+        assert bench.run(mount.command(), check=False).returncode == 32
+    assert closed_server.zxid() == 0, "no session was created"
 
 
 def test_embedded_server_has_none(bench, authority):
@@ -218,6 +241,8 @@ def test_files_that_do_not_do(authority, refusal):
     assert f"{client}: there is no private key in it" in refusal("tls", ca, f"tls_cert={client}", f"tls_key={client}")
 
 
+@pytest.mark.parametrize("server_kind", ["zkserver", "apache"])
+@pytest.mark.apache_ci
 def test_key_in_a_file_of_its_own_and_any_name(bench, closed_server, authority):
     """They may be named from where zkfs is started."""
     hosts = closed_server.secure_hosts.replace("localhost", "127.0.0.2")

@@ -31,9 +31,12 @@ def is_logged_in(server):
 
 
 @pytest.mark.parametrize("kinds", [
-    ["zkserver"] * 3, ["apache", "zkserver", "zkserver"], ["zkserver", "apache", "apache"],
+    ["zkserver"] * 3,
+    pytest.param(["apache", "zkserver", "zkserver"], marks=pytest.mark.apache_ci),
+    ["zkserver", "apache", "apache"],
     ["apache", "apache", "zkserver"],
 ], ids="-".join)
+@pytest.mark.threads
 def test_an_ensemble(bench, new_ensemble, kinds):
     """The last leads, and then another does."""
     ensemble = new_ensemble(kinds)
@@ -42,7 +45,8 @@ def test_an_ensemble(bench, new_ensemble, kinds):
     ensemble.start_led_by_the_last()
     ensemble.client().create("/x", b"x")
     ensemble.leader().stop()
-    client = ensemble.client()
+    ensemble.leader()
+    client = ensemble.wait_until_serving().client()
     client.create("/y", b"y")
     ensemble.servers[-1].start()
     assert "/y" in ensemble.assert_equal_trees()
@@ -81,6 +85,7 @@ def test_who_does_not_know_the_password_stays_outside(bench, new_ensemble):
 
 
 @pytest.mark.parametrize("kinds", [["zkserver"] * 3, ["zkserver", "apache", "zkserver"]], ids="-".join)
+@pytest.mark.slow
 def test_it_is_turned_on_without_an_outage(bench, new_ensemble, kinds):
     """One switch in each round, and off again in the other direction."""
     ensemble = new_ensemble(kinds)
@@ -114,6 +119,8 @@ def configure_kerberos(bench, realm, ensemble):
 
 
 @pytest.mark.parametrize("kinds", [["zkserver"] * 3, ["apache", "zkserver", "apache"]], ids="-".join)
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_by_kerberos(bench, new_ensemble, realm, kinds):
     ensemble = new_ensemble(kinds, hosts=[Host("localhost", ())] * 3)
     configure_kerberos(bench, realm, ensemble)

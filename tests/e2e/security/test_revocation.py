@@ -10,6 +10,8 @@ from harness.ports import free_port
 from harness.revocation import LIST, STATUS, TellingAuthority
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.threads
+
 
 @pytest.fixture
 def authority(bench):

@@ -79,6 +79,8 @@ def is_alive(conn):
     return reply is not None and reply.err == 0
 
 
+@pytest.mark.threads
+@pytest.mark.apache_ci
 def test_who_fails_is_refused(bench, server):
     bench.expect_log(REFUSED)
     assert failures(server) == dict.fromkeys(("password", "user", "second"), (AUTH_FAILED, None, False))
@@ -195,6 +197,8 @@ def test_a_failed_login_is_told_once_with_the_users_name(bench, new_server, jaas
     assert "wr0ng" not in server.process.log()
 
 
+@pytest.mark.threads
+@pytest.mark.slow
 def test_an_unfinished_login_ends(bench, new_server, jaas):
     """And whoever is in the middle of one is not held up by others."""
     bench.expect_log("its SASL login was not finished within 4000 ms")

@@ -8,8 +8,8 @@ import pytest
 from harness.bench import ZKSERVER
 from harness.members import Changing, join
 from harness.ports import free_port
-from harness.servers import APACHE_CLASSPATH, QUICK_JVM
-from harness.waiting import wait_for
+from harness.servers import APACHE_CLASSPATH, NEVER_MS, QUICK_JVM
+from harness.waiting import TIMEOUT, wait_for
 from kazoo.exceptions import InvalidACLError, NoAuthError
 from kazoo.security import make_acl, make_digest_acl
 
@@ -69,8 +69,8 @@ def test_clients(authority, new_server, bench):
         "client.portUnification": "true",
         "client.certReload": "true",
         # A JVM may need longer on a busy machine.
-        "ssl.handshakeDetectionTimeoutMillis": 60000,
-        "nio.sessionlessCnxnTimeout": 60000,
+        "ssl.handshakeDetectionTimeoutMillis": NEVER_MS,
+        "nio.sessionlessCnxnTimeout": NEVER_MS,
         "X509AuthenticationProvider.superUser": SUPER.replace("\\", "\\\\"),
         **authority.stores("ssl", authority.folder / "server.pem"),
     }).start()
@@ -98,7 +98,7 @@ def test_clients(authority, new_server, bench):
     large = b"x" * 900_000
     clients[0].create("/large", large)
     results = [clients[1].get_async("/large") for _ in range(40)]
-    assert all(result.get(20)[0] == large for result in results)
+    assert all(result.get(timeout=TIMEOUT)[0] == large for result in results)
     assert "Mode: standalone" in word_by_tls(authority, secure, b"srvr")
 
     # Nobody without a certificate, and nobody in plain where TLS is spoken.
@@ -148,6 +148,7 @@ def test_what_java_accepts(authority, new_server, server_kind, bench):
         assert without in server.process.log()
 
 
+@pytest.mark.threads
 def test_commands_reach_a_server_that_speaks_tls_only(authority, new_server, bench):
     """Also if certificates must name the address that they come from, as the server's own does."""
     bench.expect_log("certificate that does not name its address")
@@ -179,6 +180,7 @@ def test_commands_reach_a_server_that_speaks_tls_only(authority, new_server, ben
     assert command("stop")[0] == 0
 
 
+@pytest.mark.threads
 def test_ensemble(authority, new_ensemble, bench):
     """Three servers by TLS; a follower comes back by it, large values and all. A certificate of the same
     authority that names no configured server opens nothing."""
@@ -220,17 +222,21 @@ def test_ensemble(authority, new_ensemble, bench):
     client.set("/a", b"z")
 
 
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_ensemble_with_apache(authority, new_ensemble, bench):
     """One of the three is Apache's, with the same files; each kind leads once."""
     bench.expect_log("net dropping quorum link", "net election connection")
     stores = authority.stores("ssl.quorum", authority.folder / "server.pem")
-    ensemble = new_ensemble(("zkserver", "zkserver", "apache"), sslQuorum="true", **stores).start()
+    ensemble = new_ensemble(("zkserver", "zkserver", "apache"), sslQuorum="true", **stores)
+    ensemble.start_led_by_the_last()
     first = ensemble.leader()
     ensemble.client().create("/a", b"1")
     ensemble.assert_equal_trees()
     first.kill9()
     others = [server for server in ensemble.servers if server is not first]
-    ensemble.client(others).set("/a", b"2")
+    ensemble.leader()
+    ensemble.wait_until_serving().client(others).set("/a", b"2")
     assert {first.kind, ensemble.leader().kind} == {"apache", "zkserver"}
     first.start()
     ensemble.wait_until_serving()

@@ -8,7 +8,7 @@ from kazoo.exceptions import BadVersionError, NoAuthError, NodeExistsError, Roll
 from kazoo.recipe.cache import TreeCache, TreeEvent
 from kazoo.security import make_digest_acl
 
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 
 def test_lock_is_held_by_one_at_a_time(server):
@@ -26,7 +26,7 @@ def test_lock_is_held_by_one_at_a_time(server):
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(30)
+        thread.join(TIMEOUT)
     assert (most[0], counted[0]) == (1, 40)
 
 
@@ -39,7 +39,7 @@ def test_election_goes_to_the_next_when_the_leader_dies(server):
 
         def lead():
             leaders.append(name)
-            stepped_down.wait(20)
+            stepped_down.wait(TIMEOUT)
             stepped_down.clear()
 
         client.Election("/election", name).run(lead)
@@ -52,7 +52,7 @@ def test_election_goes_to_the_next_when_the_leader_dies(server):
     wait_for("the other one leads", lambda: len(leaders) == 2)
     stepped_down.set()
     for thread in threads:
-        thread.join(10)
+        thread.join(TIMEOUT)
     assert sorted(leaders) == ["a", "b"]
 
 
@@ -68,7 +68,7 @@ def test_counter_queue_and_party(server):
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(20)
+        thread.join(TIMEOUT)
     assert one.Counter("/counter").value == 40
 
     queue = one.Queue("/queue")
@@ -163,4 +163,4 @@ def test_client_comes_back_on_its_session_after_kill_9(server, tap):
     assert zk.client_id == session
     assert zk.get("/e")[1].ephemeralOwner == session[0]
     server.client().set("/e", b"changed")
-    assert seen.wait(10), "its watches were set again"
+    assert seen.wait(TIMEOUT), "its watches were set again"

@@ -6,7 +6,7 @@ import pytest
 from harness import rawzk as z
 from harness.ensemble import Ensemble
 from harness.servers import QUICK_JVM
-from harness.waiting import holds_for, wait_for
+from harness.waiting import wait_for
 
 # Apache takes it from the command line, ours from zoo.cfg.
 INTERVAL = {"znode__container__checkIntervalMs": 200}
@@ -50,11 +50,14 @@ def test_what_is_over_is_deleted_and_watchers_hear_it(new_server, server_kind):
     assert conn.next_event().kind == "deleted"
     fill(conn)
     wait_for(lambda: children(conn), lambda: children(conn) == KEPT)
-    assert holds_for(0.5, lambda: children(conn) == KEPT)
+    conn.ok(z.CREATE_TTL, z.ttl_body("/barrier", ttl=1))
+    wait_for("another round of deletions", lambda: "barrier" not in children(conn))
+    assert children(conn) == KEPT
 
 
 @pytest.mark.parametrize("first, second", [("zkserver", "apache"), ("apache", "zkserver")])
 @pytest.mark.parametrize("snap_count", [100000, 7], ids=["log only", "with snapshots"])
+@pytest.mark.apache_ci
 def test_other_server_knows_them_again(new_server, first, second, snap_count):
     """A client cannot see the kind, but whoever deletes them can."""
     one = new_server(first, first, jvm=SLOW_JVM, snapCount=snap_count, **SLOW).start()

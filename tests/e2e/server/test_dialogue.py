@@ -11,6 +11,8 @@ from harness.dialogue import first_difference, hold, recorded_steps
 from harness.requests import random_steps, settings_of
 from harness.servers import QUICK_JVM
 
+pytestmark = [pytest.mark.apache, pytest.mark.apache_versions]
+
 ANSWERED_ALIKE = {
     *(z.CREATE, z.CREATE2, z.DELETE, z.EXISTS, z.GET_DATA, z.SET_DATA, z.GET_ACL, z.SET_ACL),
     *(z.GET_CHILDREN, z.GET_CHILDREN2, z.SYNC, z.MULTI, z.CREATE_CONTAINER, z.CREATE_TTL),
@@ -36,6 +38,7 @@ DIALOGUES, REQUESTS = (int(os.environ.get(k, v)) for k, v in (("DIALOGUES", 8), 
 
 @pytest.mark.timeout(600 + 4 * REQUESTS // 20)
 @pytest.mark.parametrize("seed", range(1, 1 + DIALOGUES))
+@pytest.mark.apache_ci
 def test_random_conversation(bench, new_server, seed):
     """In the middle, what both have written to disk is all they know."""
     bench.expect_log(QUOTA_LINE)
@@ -45,6 +48,7 @@ def test_random_conversation(bench, new_server, seed):
     compare(new_server, steps, snapCount=1000, **settings)
 
 
+@pytest.mark.apache_ci
 def test_recorded_conversation(new_server):
     compare(new_server, recorded_steps(ANSWERED_ALIKE))
 

@@ -4,6 +4,7 @@ from it."""
 import json
 import os
 import random
+import re
 import shutil
 import time
 from pathlib import Path
@@ -11,11 +12,13 @@ from pathlib import Path
 import pytest
 
 from harness import rawzk as z
-from harness.bench import BIN
 from harness.disks import give_orders
 from harness.load import Writer
+from harness.servers import NEVER_MS
 from harness.tree import differences, read_tree
-from harness.waiting import allowed, holds_for, wait_for
+from harness.waiting import wait_for
+
+pytestmark = pytest.mark.threads
 
 DATADIR = Path(__file__).resolve().parents[2] / "data" / "datadir-standalone"
 
@@ -39,7 +42,7 @@ def test_kill_9_under_load_again_and_again(server):
     print(f"{rounds} kills survived, last zxid {server.zxid():#x}")
 
 
-@pytest.mark.own_server()
+@pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
 def test_state_is_the_same_after_kill_9_and_after_a_stop(server):
     owner = fill(server)
     before = read_tree(server)
@@ -61,7 +64,7 @@ def zxid_less_sessions(tree):
 
 def fill(server):
     """One node of every kind and state. Returns the session that owns the ephemerals."""
-    conn = server.raw(timeout=10000)
+    conn = server.raw(timeout=NEVER_MS)
     conn.auth("digest", b"bob:pw")
     for path, data, flags in [
         ("/plain", b"value", 0),
@@ -173,6 +176,10 @@ def disk(request, bench, new_server, server_kind):
     return give_orders(bench, server).start()
 
 
+def count_syncs(server):
+    return int(re.search(r"zk_cnt_fsynctime\t(\d+)", server.four_letter("mntr"))[1])
+
+
 def test_no_answer_before_the_write_is_on_the_disk(disk):
     conn = disk.raw()
     conn.ok(z.CREATE, z.create_body("/x"))
@@ -184,49 +191,58 @@ def test_no_answer_before_the_write_is_on_the_disk(disk):
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])  # Apache's readers queue behind the sync
-def test_slow_disk_holds_up_no_reader_and_commits_in_groups(disk, bench):
-    bench.expect_log("a sync of the transaction log took")
+def test_slow_disk_holds_up_no_reader_and_commits_in_groups(disk):
     writer, reader = disk.raw(), disk.raw()
     writer.ok(z.CREATE, z.create_body("/x", b"old"))
+    before = count_syncs(disk)
     disk.order.write_text("hang")
     for number in range(100):
         writer.request(z.SET_DATA, z.set_body("/x", b"%d" % number))
+    wait_for("all writes are pending", lambda: "queued=100," in disk.four_letter("cons"))
     for _ in range(20):
         assert reader.ok(z.GET_DATA, z.watched("/x"))[0] == b"old", "nobody sees what may be lost"
         reader.ping()
-    disk.order.write_text("500")
-    begin = time.monotonic()
+    disk.order.unlink()
     for _ in range(100):
         assert writer.answer().err == 0
-    assert time.monotonic() - begin < allowed(3), "a hundred writes share a few syncs"
+    assert 1 <= count_syncs(disk) - before <= 5, "a hundred writes share a few syncs"
 
 
-@pytest.mark.parametrize("server_kind", ["zkserver"])
-def test_what_waits_for_a_slow_disk_has_an_end(disk, bench):
-    """Who sends more than the disk takes is not read from, and nobody spins meanwhile."""
-    bench.expect_log("a sync of the transaction log took")
-    conn, before = disk.raw(), disk.resident_bytes()
+def flood(disk):
+    """Blocks the disk, and sends writes until the server stops reading them."""
+    conn = disk.raw()
     conn.ok(z.CREATE, z.create_body("/x"))
-    disk.order.write_text("2500")
-    conn.sock.settimeout(1)
+    disk.order.write_text("hang")
+    conn.sock.settimeout(1)  # expected to expire
     with pytest.raises(TimeoutError):
         for _ in range(1000):
             conn.request(z.SET_DATA, z.set_body("/x", bytes(900_000)))
-    busy = disk.cpu_seconds()
-    assert holds_for(0.5, lambda: disk.cpu_seconds() - busy < 0.2), "it works for nothing"
-    # The thread sanitizer keeps four bytes for each.
-    assert disk.resident_bytes() - before < (900 if "tsan" in BIN.parts else 200) << 20
+
+
+@pytest.mark.parametrize("server_kind", ["zkserver"])
+def test_blocked_disk_pauses_the_writer_without_spinning(disk):
+    flood(disk)
+    stats = [thread / "stat" for thread in disk.process.threads()]
+    wait_for("all threads sleep", lambda: all(") S " in stat.read_text() for stat in stats))
     disk.order.unlink()
+
+
+@pytest.mark.parametrize("server_kind", ["zkserver"])
+@pytest.mark.no_sanitizer("measures resident memory")
+def test_writes_that_wait_for_the_disk_take_bounded_memory(disk):
+    before = disk.resident_bytes()
+    flood(disk)
+    grown = disk.resident_bytes() - before
+    disk.order.unlink()
+    assert grown < 200 << 20
 
 
 @pytest.mark.own_server(forceSync="no")
 def test_force_sync_no_does_not_wait(disk):
     conn = disk.raw()
-    disk.order.write_text("5000")
-    begin = time.monotonic()
+    disk.order.write_text("hang")
     for number in range(20):
         conn.ok(z.CREATE, z.create_body(f"/n{number}"))
-    assert time.monotonic() - begin < allowed(3)
     disk.order.unlink()
 
 
@@ -249,8 +265,10 @@ def test_disk_that_fails_ends_the_server_and_acknowledges_nothing(disk, bench, s
 
 @pytest.mark.parametrize("first, second", [("zkserver", "apache"), ("apache", "zkserver")])
 @pytest.mark.parametrize("snap_count", [100000, 7], ids=["log only", "with snapshots"])
+@pytest.mark.apache_ci
+@pytest.mark.apache_versions
 def test_one_server_opens_the_others_data(new_server, first, second, snap_count):
-    one = new_server(first, first, snapCount=snap_count).start()
+    one = new_server(first, first, snapCount=snap_count, maxSessionTimeout=NEVER_MS).start()
     owner = fill(one)
     assert one.raw().call(z.CREATE, b"").err == -5  # Apache 3.9 logs that under the last zxid again
     before = read_tree(one)

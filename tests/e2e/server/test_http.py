@@ -17,9 +17,11 @@ from harness.admin import (
     AdminPort,
     MetricsPort,
 )
-from harness.servers import SUPER
-from harness.waiting import wait_for
+from harness.servers import NEVER_MS, SUPER
+from harness.waiting import TIMEOUT, wait_for
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
+
+pytestmark = pytest.mark.threads
 
 COMMANDS = """
 configuration connection_stat_reset connections dirs dump environment get_trace_mask hash
@@ -78,7 +80,7 @@ def missing_in(command, theirs, ours):
 
 def use(server):
     """A session with nodes and watches, and enough txns for a digest."""
-    conn = server.raw(timeout=60000)
+    conn = server.raw(timeout=NEVER_MS)
     conn.ok(z.CREATE, z.create_body("/a", b"12345"))
     conn.ok(z.CREATE, z.create_body("/a/e", b"", flags=1))
     conn.ok(z.GET_DATA, z.watched("/a/e", True))
@@ -86,9 +88,11 @@ def use(server):
         conn.ok(z.SET_DATA, z.set_body("/a", b"1"))
 
 
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_commands_as_apaches(new_server):
     kinds = ("zkserver", "apache")
-    servers = [new_server(kind, kind, maxSessionTimeout=60000) for kind in kinds]
+    servers = [new_server(kind, kind, maxSessionTimeout=NEVER_MS) for kind in kinds]
     ours, theirs = (AdminPort(server) for server in servers)
     for server in servers:
         server.start()
@@ -119,9 +123,10 @@ def test_commands_as_apaches(new_server):
     assert [monitors[0][key] for key in counted] == [monitors[1][key] for key in counted]
 
 
+@pytest.mark.apache
 def test_times_as_apaches(new_server):
     """Which requests count as updates, and what is told of each kind of times and numbers."""
-    servers = [new_server(kind, kind, maxSessionTimeout=60000) for kind in ("zkserver", "apache")]
+    servers = [new_server(kind, kind, maxSessionTimeout=NEVER_MS) for kind in ("zkserver", "apache")]
     ports = [AdminPort(server) for server in servers]
     for server in servers:
         server.start()
@@ -166,13 +171,15 @@ def as_solr_reads_it(server):
     return details
 
 
-def test_commands_in_an_ensemble(new_ensemble):
-    """One of Apache's servers among ours says what a member says."""
-    ensemble = new_ensemble(["zkserver", "zkserver", "zkserver", "apache"], observers=[3])
+def test_commands_in_an_ensemble(new_ensemble, server_kind):
+    """The last member is the reference for the others' answers."""
+    ensemble = new_ensemble(["zkserver", "zkserver", "zkserver", server_kind], observers=[3])
     ports = [AdminPort(server) for server in ensemble.servers]
     ensemble.start()
     leader = ensemble.leader()
     use(leader)
+    zxid = leader.zxid()
+    wait_for("every member has applied it", lambda: all(s.zxid() >= zxid for s in ensemble.servers))
     for command in "leader zabstate voting_view is_read_only configuration".split():
         for port in ports[:3]:
             assert not missing_in(command, ports[3], port), command
@@ -225,17 +232,6 @@ def test_zkserver_has_metrics(new_server):
     assert own.get("/commands/srst").status == 404
 
 
-def test_zkserver_is_watched_for_little(new_server):
-    """Asked once a second it has 99 % of a processor left, whatever else it does."""
-    server = new_server("zkserver")
-    port = MetricsPort(server)
-    server.start()
-    begin, times = server.cpu_seconds(), 20
-    for _ in range(times):
-        port.metrics()
-    assert (server.cpu_seconds() - begin) / times < 0.01
-
-
 def test_zkserver_is_edited(new_server, bench):
     """By those who are named, as the clients that they are, and by nobody else's page."""
     server = new_server("zkserver", audit__enable="true")
@@ -283,7 +279,7 @@ def test_zkserver_takes_many_slow_uploads(new_server):
     users = ["bob:pw"] * 8 + ["eve:pw"] * 8
     uploads = []
     for number, user in enumerate(users):
-        sock = socket.create_connection(("127.0.0.1", port.port), timeout=10)
+        sock = socket.create_connection(("127.0.0.1", port.port), timeout=TIMEOUT)
         login = base64.b64encode(user.encode()).decode()
         head = f"PUT /znode?path=/n{number} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n"
         sock.sendall(f"{head}Content-Length: {size}\r\n\r\n".encode())

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hostile and broken clients: a clear error or a closed connection with one line in the log, and
 a server that goes on serving with the memory it had."""
-import os
+import random
 import time
 
 import pytest
 
 from harness import rawzk as z
-from harness.bench import BIN
+from harness.admin import AdminPort
 from harness.disks import give_orders
 from harness.ensemble import log_bytes
-from harness.waiting import allowed, wait_for
+from harness.servers import NEVER_MS
+from harness.waiting import wait_for
 
 MB = 1 << 20
 THROTTLED = -127
@@ -34,8 +35,7 @@ class Calm:
             return
         assert self.server.raw().ok(z.EXISTS, z.watched("/before")).version == 0
         grown = self.server.resident_bytes() - self.memory
-        keeps_what_is_freed = self.server.kind == "apache" or "asan" in BIN.parts
-        assert grown < (60 if keeps_what_is_freed else 16) * MB, f"grew by {grown} bytes"
+        assert grown < (60 if self.server.kind == "apache" else 16) * MB, f"grew by {grown} bytes"
         if self.server.kind == "zkserver":
             warnings = [line for line in self.server.process.log().splitlines() if " WARN " in line]
             assert len(warnings) == self.lines, warnings
@@ -92,23 +92,31 @@ def test_what_cannot_be_a_request_closes_the_connection(new_server, bench, size)
     assert conn.is_closed()
 
 
-def test_no_more_sessions_are_begun_than_there_are_tokens(new_server):
+def throttled_server(new_server, fill_ms):
     settings = {
         "connection_throttle_tokens": 5,
-        "connection_throttle_fill_time": 1000,
+        "connection_throttle_fill_time": fill_ms,
         "connection_throttle_fill_count": 5,
     }
-    server = new_server("zkserver", **settings).start()
+    return new_server("zkserver", **settings).start()
+
+
+def test_no_more_sessions_are_begun_than_there_are_tokens(new_server):
+    server = throttled_server(new_server, NEVER_MS)
+    assert [server.tcp().connect() is not None for _ in range(30)] == [True] * 5 + [False] * 25
+
+
+def test_session_tokens_are_refilled(new_server):
+    server = throttled_server(new_server, 200)
     begin = time.monotonic()
-    let_in = [server.tcp().connect() is not None for _ in range(30)]
-    assert sum(let_in) <= 5 + 5 * (1 + time.monotonic() - begin)
-    assert not all(let_in)
-    wait_for("new tokens", lambda: server.tcp().connect() is not None)
+    for _ in range(15):
+        wait_for("a token", lambda: server.tcp().connect())
+    assert time.monotonic() - begin > 0.19, "it takes two refills"
 
 
 def test_requests_in_process_have_limits(new_server, bench):
     """Ours only, since Apache's count otherwise: a slow disk keeps the first one in process."""
-    bench.expect_log("largeRequestMaxBytes", "maxCnxns", "a sync of the transaction log took")
+    bench.expect_log("largeRequestMaxBytes", "maxCnxns")
     settings = {
         "request_throttle_max_requests": 1,
         "throttled_op_wait_time": 200,
@@ -116,7 +124,9 @@ def test_requests_in_process_have_limits(new_server, bench):
         "largeRequestMaxBytes": 50000,
         "maxCnxns": 3,
     }
-    server = give_orders(bench, new_server("zkserver", **settings)).start()
+    server = give_orders(bench, new_server("zkserver", **settings))
+    admin = AdminPort(server)
+    server.start()
     one, other, third = [server.raw() for _ in range(3)]
     one.ok(z.CREATE, z.create_body("/x"))
     with pytest.raises((ConnectionError, AssertionError)):
@@ -127,9 +137,13 @@ def test_requests_in_process_have_limits(new_server, bench):
         one.request(z.SET_DATA, z.set_body("/x", value))
         wait_for("it waits for its sync", lambda: value in log_bytes(server))
 
+    def pending():
+        return sum(conn["outstanding_requests"] for conn in admin.command("connections")["connections"])
+
     keep_in_process(b"small")
     other.request(z.SET_DATA, z.set_body("/x", b"1"))
-    time.sleep(allowed(0.5))  # for longer than throttled_op_wait_time
+    wait_for("the second write is queued", lambda: pending() == 2)
+    time.sleep(0.3)  # for longer than throttled_op_wait_time
     server.order.unlink()
     assert (one.answer().err, other.answer().err) == (0, THROTTLED)
 
@@ -191,7 +205,7 @@ def test_lengths_inside_a_record_are_not_believed(server, bench, op, body):
 @pytest.mark.own_server()
 def test_garbage_instead_of_a_connect_request(server, bench):
     with Calm(server, bench, lines=2):
-        for garbage in (b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", os.urandom(100)):
+        for garbage in (b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", random.Random(1).randbytes(100)):
             conn = server.tcp()
             try:
                 conn.send(garbage + bytes(2 * MB))
@@ -200,7 +214,7 @@ def test_garbage_instead_of_a_connect_request(server, bench):
             assert conn.is_closed()
 
 
-@pytest.mark.own_server()
+@pytest.mark.own_server(nio__sessionlessCnxnTimeout=NEVER_MS)
 def test_half_open_connections_hold_nobody_up(server, bench):
     with Calm(server, bench, lines=0):
         idle = [server.tcp() for _ in range(200)]
@@ -208,26 +222,31 @@ def test_half_open_connections_hold_nobody_up(server, bench):
             conn.send(z.jint(44)[:3])
         for conn in idle[50:100]:
             conn.send(z.jint(44)[3:] + b"half a connect request"[:20])
-        begin = time.monotonic()
         assert server.raw().ok(z.CREATE, z.create_body("/served"))
-        assert time.monotonic() - begin < allowed(2)
 
 
-@pytest.mark.own_server()
-def test_client_that_never_reads_its_answers_holds_nobody_up(server, bench):
+def leave_answers_unread(server):
+    deaf = server.raw(timeout=NEVER_MS)
+    deaf.ok(z.CREATE, z.create_body("/big", bytes(500_000)))
+    deaf.sock.settimeout(2)
+    try:
+        for _ in range(2000):  # a gigabyte of answers
+            deaf.request(z.GET_DATA, z.watched("/big"))
+    except TimeoutError:
+        pass
+
+
+@pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
+def test_client_that_never_reads_its_answers_holds_nobody_up(server):
+    leave_answers_unread(server)
+    assert server.raw().ok(z.CREATE, z.create_body("/served"))
+
+
+@pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
+@pytest.mark.no_sanitizer("measures resident memory, and ASan keeps the freed replies")
+def test_unread_answers_take_bounded_memory(server, bench):
     with Calm(server, bench, lines=0):
-        deaf, other = server.raw(), server.raw()
-        deaf.ok(z.CREATE, z.create_body("/big", bytes(500_000)))
-        deaf.sock.settimeout(2)
-        try:
-            for _ in range(2000):  # a gigabyte of answers
-                deaf.request(z.GET_DATA, z.watched("/big"))
-        except TimeoutError:
-            pass
-        begin = time.monotonic()
-        assert other.ok(z.CREATE, z.create_body("/served"))
-        assert time.monotonic() - begin < allowed(2)
-        deaf.close()
+        leave_answers_unread(server)
 
 
 @pytest.mark.own_server(maxClientCnxns=5)

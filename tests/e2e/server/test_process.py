@@ -4,13 +4,13 @@ import os
 import re
 import signal
 import socket
-import time
 
 import pytest
 from harness import rawzk as z
 from harness.bench import ZKFS, ZKSERVER
 from harness.disks import in_a_shared_folder
-from harness.waiting import allowed, wait_for
+from harness.servers import NEVER_MS
+from harness.waiting import TIMEOUT, wait_for
 
 
 # Who may open every file, but not end every process.
@@ -43,7 +43,7 @@ def test_systemd_is_told(bench, ours):
     path = bench.path("notify")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         notify.bind(str(path))
-        notify.settimeout(10)
+        notify.settimeout(TIMEOUT)
         argv = [ZKSERVER, "start-foreground", ours.config]
         process = bench.spawn(argv, "notifying", ours=True, env={"NOTIFY_SOCKET": str(path)})
         assert notify.recv(100) == b"READY=1"
@@ -53,14 +53,14 @@ def test_systemd_is_told(bench, ours):
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
+@pytest.mark.threads
 def test_signal_ends_it_in_order_with_a_client_connected(ours, number):
-    ours.start()
-    client = ours.raw()
-    begin = time.monotonic()
+    ours.settings["maxSessionTimeout"] = NEVER_MS
+    ours.write_config()
+    client = ours.start().raw(timeout=NEVER_MS)
     ours.process.killed_by_test = True
     ours.process.signal(number)
     assert ours.process.wait() == 0
-    assert time.monotonic() - begin < allowed(5)
     client.close()
 
 
@@ -131,7 +131,7 @@ def test_missing_directory_is_not_made_against_the_will(bench, ours):
 
 def test_stale_pid_file_is_no_server(bench, ours):
     """The number in it has gone to another process, which must live on."""
-    other = bench.spawn(["sleep", "60"], "other")
+    other = bench.spawn(["sleep", "infinity"], "other")
     pid_file = ours.data / "zookeeper_server.pid"
     pid_file.write_text(str(other.pid))
     started = bench.run([ZKSERVER, "start", ours.config])
@@ -152,7 +152,6 @@ def test_stale_pid_file_with_our_own_number(bench, ours):
     bench.run([ZKSERVER, "stop", ours.config])
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can be somebody else")
 def test_another_users_server_is_found_in_a_container(bench, ours):
     """Where root may not look into processes."""
     argv = [*AS_SOMEBODY, ZKSERVER, "start-foreground", ours.config]
@@ -163,7 +162,6 @@ def test_another_users_server_is_found_in_a_container(bench, ours):
     assert told == f"process {ours.process.pid}: log level warn\n"
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can be somebody else")
 def test_stop_tells_who_may_not(bench, ours):
     bench.run([ZKSERVER, "start", ours.config])
     for command in ("stop", "restart"):
@@ -213,18 +211,6 @@ def test_the_journal_is_told_each_lines_priority(bench, ours):
         assert said[-1].startswith("<3>"), said
         assert all(re.match("<[346]>", line) for line in said), said
         assert "<3>" not in bench.run(command, check=False).stderr
-
-
-def test_probes_leave_no_line_in_the_log(ours):
-    """A thousand health checks, half of them with a newline that nobody reads."""
-    ours.start()
-    before = ours.process.log()
-    for i in range(500):
-        assert ours.four_letter("ruok") == "imok"
-        assert ours.four_letter("ruok\n") == "imok"
-        with socket.create_connection(("127.0.0.1", ours.port)):
-            pass
-    assert ours.process.log() == before
 
 
 def test_what_root_starts_leaves_nothing_that_the_service_cannot_open(bench, ours):

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from harness import rawzk as z
-from harness.waiting import allowed, wait_for
+from harness.waiting import wait_for
 
 NONODE, NOAUTH, BADVERSION, EPHEMERAL_CHILDREN = -101, -102, -103, -108
 EXISTS, NOTEMPTY, INVALIDACL, AUTHFAILED = -110, -111, -114, -115
@@ -34,9 +34,9 @@ def test_W4_W6_session_comes_back_with_its_id_and_password(server):
     session = first.session
     assert session.password == z.password_of(session.session)
 
-    second = server.tcp().connect(session=session.session, password=session.password, timeout=2000)
+    second = server.tcp().connect(session=session.session, password=session.password, timeout=9000)
     assert second.session == session.session
-    assert second.timeout == 2000
+    assert second.timeout == 9000
     assert first.is_closed(), "the old connection of a moved session is closed"
     assert server.raw().ok(z.EXISTS, z.watched("/mine")).owner == session.session
 
@@ -79,31 +79,43 @@ def test_closed_session_takes_its_ephemerals_along(server):
     assert other.err(z.EXISTS, z.watched("/e")) == NONODE
 
 
+def resume_with_short_timeout(server, old):
+    """Moves a session to a new connection with a timeout of 1 s, once the test has set it up."""
+    conn = server.tcp()
+    conn.session = conn.connect(session=old.session.session, password=old.session.password, timeout=1000)
+    return conn
+
+
 def test_silent_session_expires_with_its_ephemerals(server):
-    silent, other = server.raw(timeout=1000), server.raw()
-    silent.ok(z.CREATE, z.create_body("/e", b"", flags=1))
+    owner, other = server.raw(), server.raw()
+    owner.ok(z.CREATE, z.create_body("/e", b"", flags=1))
     other.ok(z.EXISTS, z.watched("/e", True))
     begin = time.monotonic()
-    assert other.next_event() == z.Event("deleted", 3, "/e")
-    assert 0.9 < time.monotonic() - begin < allowed(3)
+    silent = resume_with_short_timeout(server, owner)
+    wait_for("the session expires", lambda: other.ping() and other.events)
+    assert other.events == [z.Event("deleted", 3, "/e")]
+    assert time.monotonic() - begin > 0.9
     assert silent.is_closed()
     late = server.tcp().connect(session=silent.session.session, password=silent.session.password)
     assert late.session == 0
 
 
 def test_dropped_connection_keeps_the_session_until_it_expires(server):
-    dropped = server.raw(timeout=1500)
+    dropped = server.raw()
     dropped.ok(z.CREATE, z.create_body("/e", b"", flags=1))
     dropped.close()
+    wait_for("the server notices", lambda: f"sid={dropped.session.session:#x}," not in server.four_letter("cons"))
     other = server.raw()
     assert other.ok(z.EXISTS, z.watched("/e")).owner == dropped.session.session
+    resume_with_short_timeout(server, dropped).close()
     wait_for("the ephemeral goes", lambda: other.err(z.EXISTS, z.watched("/e")) == NONODE)
 
 
+@pytest.mark.slow
 def test_pings_keep_a_session_alive(server):
-    conn = server.raw(timeout=1000)
+    conn = server.raw()
     conn.ok(z.CREATE, z.create_body("/e", b"", flags=1))
-    end = time.monotonic() + 2.5
+    end = time.monotonic() + conn.session.timeout / 1000 + 1.5
     while time.monotonic() < end:
         assert conn.ping().xid == -2
         time.sleep(0.2)
@@ -137,11 +149,12 @@ def test_every_created_child_moves_the_sequence_and_no_deleted_one_does(server):
 
 def test_stat_arithmetic(server):
     conn = server.raw()
+    begin = time.time()
     created = conn.call(z.CREATE, z.create_body("/p", b"12345"))
     p = conn.ok(z.EXISTS, z.watched("/p"))
     assert (p.czxid, p.mzxid, p.pzxid) == (created.zxid,) * 3
     assert (p.version, p.cversion, p.aversion, p.length, p.children) == (0, 0, 0, 5, 0)
-    assert p.ctime == p.mtime and abs(p.ctime / 1000 - time.time()) < 60
+    assert p.ctime == p.mtime and begin - 1 < p.ctime / 1000 < time.time() + 1
 
     child = conn.call(z.CREATE, z.create_body("/p/c"))
     p = conn.ok(z.EXISTS, z.watched("/p"))

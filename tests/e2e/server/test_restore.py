@@ -7,9 +7,11 @@ import pytest
 from harness.admin import AdminPort
 from harness.bench import BROKEN_LINE
 from harness.servers import SUPER
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 from kazoo.protocol.states import KazooState
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
+
+pytestmark = pytest.mark.threads
 
 
 @pytest.fixture
@@ -69,7 +71,7 @@ def test_clients_go_on_with_the_old_tree(ours, send, backup, bench):
     status, answer = send(path)
     assert (status, answer["error"], answer["command"]) == (200, None, "restore")
     assert answer["last_zxid"] == (before >> 32) + 1 << 32
-    assert is_lost.wait(30)
+    assert is_lost.wait(TIMEOUT)
     wait_for("a new session", lambda: zk.connected)
     assert set(zk.get_children("/")) == {"kept", "zookeeper"} and zk.get("/kept")[0] == b"old"
     zk.create("/after")

@@ -14,8 +14,11 @@ import pytest
 from harness import rawzk as z
 from harness.bench import REPO, ZKSERVER, Bench
 from harness.servers import APACHE_CLASSPATH, QUICK_JVM, Server
+from harness.waiting import TIMEOUT
 
-# The first test waits for a JVM that compiles and runs all of Apache's tools.
+# One worker runs this file, so that only one JVM compiles and runs Apache's tools.
+pytestmark = [pytest.mark.apache_versions, pytest.mark.xdist_group("tools")]
+
 APACHE = REPO / "tests/data/apache"
 STANDALONE = APACHE / "standalone/version-2"
 LOG, SNAPSHOT, EMPTY = STANDALONE / "log.1", STANDALONE / "snapshot.36", STANDALONE / "snapshot.0"
@@ -103,7 +106,7 @@ def run_apache(folder):
     tools = REPO / "tests/e2e/clients/ApacheTools.java"
     command = ["java", *QUICK_JVM, *options, "-cp", APACHE_CLASSPATH, tools, *files.values()]
     environment = {**os.environ, "LC_ALL": "C.UTF-8", "TZ": "UTC"}
-    subprocess.run(command, check=True, timeout=100, env=environment)
+    subprocess.run(command, check=True, timeout=TIMEOUT, env=environment)
     return {name: read(f"{file}.out") for name, file in files.items()}
 
 
@@ -123,7 +126,7 @@ def tools(request, scratch):
         words, _, *stdin = COMMANDS[name]
         command = [ZKSERVER, *(str(word).format(w=folder) for word in words)]
         run = subprocess.run(
-            command, input="".join(stdin).encode(), capture_output=True, timeout=30, env={"TZ": "UTC"}
+            command, input="".join(stdin).encode(), capture_output=True, timeout=TIMEOUT, env=bench.environment()
         )
         assert (run.returncode, run.stderr) == (0, b"")
         return run.stdout.decode(errors="replace")
@@ -249,7 +252,9 @@ def test_errors(bench, words, status, reason):
 @pytest.mark.parametrize("words", [["txnlog", "dump", LOG], ["snapshot", "dump", SNAPSHOT]], ids=str)
 def test_output_that_does_not_fit_is_a_failure(bench, words):
     with open("/dev/full", "w") as full:
-        run = subprocess.run([ZKSERVER, *words], stdout=full, stderr=subprocess.PIPE, timeout=30)
+        run = subprocess.run(
+            [ZKSERVER, *words], stdout=full, stderr=subprocess.PIPE, timeout=TIMEOUT, env=bench.environment()
+        )
     assert run.returncode == 1 and b"standard output: No space left on device" in run.stderr
 
 

@@ -17,6 +17,8 @@ from harness.terminal import Terminal
 from harness.waiting import wait_for
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
+pytestmark = pytest.mark.threads
+
 
 @pytest.fixture
 def ours(new_server):
@@ -203,7 +205,6 @@ def test_an_ensemble_built_anew_tells_why_clients_stay_out(new_server, bench):
 
 
 def test_a_snapshot_that_takes_its_time_says_how_far_it_is(ours, bench):
-    bench.expect_log("a sync of the transaction log took")
     give_orders(bench, ours).start()
     put(ours, "/a")
     ours.order.write_text("hang")
@@ -233,6 +234,8 @@ def test_restore_refuses_what_is_no_whole_snapshot(ours, tool, bench):
     assert status == 0 and f"no server runs on {ours.data}: this is its newest" in text
 
 
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_apache_is_seen_too(shared_apache, tool, ours, bench):
     apache = shared_apache()
     ours.config = apache.config
@@ -250,7 +253,8 @@ def test_log_level(ours, tool):
     def snapshot(count):
         put(ours, f"/{count}")
         ours.process.signal(signal.SIGUSR2)
-        wait_for("the snapshot", lambda: len(list(ours.data.glob("version-2/snapshot.*"))) == count)
+        wait_for("the snapshot", lambda: f"zk_cnt_snapshottime\t{count - 1}\n" in ours.four_letter("mntr"))
+        assert len(list(ours.data.glob("version-2/snapshot.*"))) == count
 
     ours.start()
     snapshot(2)
@@ -428,6 +432,8 @@ def test_a_misspelt_data_directory(ours, tool):
     assert f"{warning}: this server begins empty" in ours.process.log()
 
 
+@pytest.mark.apache
+@pytest.mark.apache_ci
 def test_a_data_directory_in_cyrillic(ours, tool, new_server, bench):
     """Java takes the two bytes of each for two letters, and makes a directory of that name."""
     theirs, wanted = new_server("apache"), bench.path("parent") / "данные" / "zk"

@@ -53,6 +53,7 @@ def twins(new_server):
 
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
+@pytest.mark.apache_ci
 def test_equal_trees(bench, twins, kind):
     one, other = twins(kind)
     run = verify(bench, one, other)
@@ -124,6 +125,7 @@ def test_what_may_not_be_read_is_not_called_equal(bench, twins):
     assert run.stdout.endswith("equal: 114 znodes\n")
 
 
+@pytest.mark.slow
 def test_while_the_trees_change(bench, new_ensemble):
     """Members of one ensemble are never called different, however busy it is."""
     bench.expect_log(r" WARN +zab ")
