@@ -243,7 +243,9 @@ static void watch_for_others(struct server *s, enum server_state role)
     timer->fn = role == STATE_LOOKING ? report_missing : ask_absent;
     timer->arg = s;
     loop_timer_cancel(&s->loop, timer);
-    s->replication.split.second = (struct second_leader){ 0 };
+    s->replication.split.second = (struct second_leader){
+        .grace = s->cfg->init_limit_ticks / ASK_TICKS + s->cfg->sync_limit_ticks / ASK_TICKS,
+    };
     if (role == STATE_LOOKING || (role == STATE_LEADING && !server_is_alone(s))) {
         loop_timer_set(&s->loop, timer, clock_now_ms() + (int64_t)ticks * s->cfg->tick_time_ms);
     }

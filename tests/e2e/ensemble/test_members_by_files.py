@@ -194,7 +194,7 @@ def test_two_leaders_are_told_of(bench, new_network):
     network = new_network(["s1", "s2", "s3", "s4", "s5"])
     kinds = (OURS, OURS, APACHE, APACHE, APACHE)
     expect_other_file(bench, kinds)
-    ensemble = Filed(bench, kinds, hosts=[network[f"s{sid}"] for sid in FIVE])
+    ensemble = Filed(bench, kinds, hosts=[network[f"s{sid}"] for sid in FIVE], initLimit=50)
     ensemble.start_some(THREE, THREE)
     leader = ensemble.leader()
     ensemble.servers[2].stop()

@@ -99,6 +99,27 @@ def test_follower_that_does_not_hear_its_leader(new_scene):
     three.finish()
 
 
+@pytest.mark.slow
+def test_an_elected_server_without_followers_is_no_second_leader(new_network, new_ensemble):
+    """It reports itself as leading until initLimit expires, but acknowledges nothing."""
+    network = new_network(["s1", "s2", "s3"])
+    hosts = [network[f"s{sid}"] for sid in (1, 2, 3)]
+    ensemble = new_ensemble(hosts=hosts, tickTime=50, initLimit=240, syncLimit=200)
+    voter, stranded, leader = ensemble.servers
+    quorum_port = stranded.settings["server.2"].split(":")[1]
+    stranded.host.filter(f"add rule inet faults arriving tcp dport {quorum_port} drop\n")
+    for server in (voter, stranded):
+        server.start(wait=False)
+    wait_for("it is elected", lambda: "elected to lead" in stranded.process.log())
+    network.split(["s2"], ["s1", "s3"])
+    voter.kill9()
+    voter.start(wait=False)
+    leader.start()
+    network.split(["s2"], ["s1"])
+    wait_for("it gives up", lambda: "within initLimit" in stranded.process.log())
+    assert "two leaders" not in leader.process.log()
+
+
 # ---- processes -----------------------------------------------------------------------------------
 
 

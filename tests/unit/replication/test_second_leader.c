@@ -33,11 +33,22 @@ static void test_each_further_question_tells_once(void **state)
     }
 }
 
+static void test_grace_delays_the_report(void **state)
+{
+    (void)state;
+    struct second_leader l = { .grace = 4 };
+    for (int i = 0; i < 9; i++) {
+        second_leader_ask(&l);
+        assert_int_equal(second_leader_hear(&l), i >= 6);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_two_answers_prove_nothing),
         cmocka_unit_test(test_each_further_question_tells_once),
+        cmocka_unit_test(test_grace_delays_the_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
