@@ -20,7 +20,8 @@ int clock_gettime(clockid_t id, struct timespec *out)
     if (id != CLOCK_MONOTONIC) {
         return (int)syscall(SYS_clock_gettime, id, out);
     }
-    int64_t ms = fake_clock_ms += fake_clock_step_ms;
+    fake_clock_ms += fake_clock_step_ms;
+    int64_t ms = fake_clock_ms;
     *out = (struct timespec){ .tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000 };
     return 0;
 }
