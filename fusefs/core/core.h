@@ -90,6 +90,7 @@ struct core {
     struct births births;
     struct aways aways;
     struct list added; /* struct handle, the oldest first; see added.h */
+    struct list dirs;  /* struct dir_handle that the kernel has open */
     struct chores chores;
     struct notices notices;
     struct renames renames;

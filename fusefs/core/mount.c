@@ -23,6 +23,7 @@
 #include "fusefs/core/notice/notify.h"
 #include "fusefs/core/notice/poll.h"
 #include "fusefs/core/notice/renames.h"
+#include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/recheck.h"
@@ -56,6 +57,7 @@ struct core *mount_new(const struct mount_setup *setup)
     births_init(&core->births);
     aways_init(&core->aways);
     list_init(&core->added);
+    list_init(&core->dirs);
     chores_init(&core->chores);
     notices_init(&core->notices);
     renames_init(&core->renames);
@@ -176,6 +178,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         break;
     case MOUNT_ON_UNMOUNTED:
         handle_release_all(core);
+        dir_handle_release_all(core);
         break;
     }
 }

@@ -58,6 +58,7 @@ struct dir_handle *dir_handle_new(struct core *core, struct inode *dir)
         free(d);
         return NULL;
     }
+    list_push_back(&core->dirs, &d->link);
     d->dir = inode_ref(dir);
     d->glance = cover_is_armed(dir->cover) || !dir->glance ? NULL : glance_ref(dir->glance);
     d->shows_control = d->names && core->options->control == FUSEFS_CONTROL_VISIBLE;
@@ -95,6 +96,19 @@ void dir_handle_unref(struct core *core, struct dir_handle *d)
     core_unref(core, d->dir);
     free(d->held);
     free(d);
+}
+
+void dir_handle_release(struct core *core, struct dir_handle *d)
+{
+    list_remove(&d->link);
+    dir_handle_unref(core, d);
+}
+
+void dir_handle_release_all(struct core *core)
+{
+    list_for_each_safe (it, next, &core->dirs) {
+        dir_handle_release(core, list_entry(it, struct dir_handle, link));
+    }
 }
 
 static void hold(struct core *core, struct dir_handle *d, struct inode *inode)

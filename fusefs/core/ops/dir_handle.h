@@ -23,6 +23,7 @@ struct inode;
 struct listing;
 
 struct dir_handle {
+    struct list link;      /* in core->dirs until released */
     unsigned refs;         /* the kernel's, each request's, the burst's */
     struct inode *dir;     /* referenced */
     struct listing *names; /* counted; NULL: a control directory */
@@ -51,6 +52,11 @@ struct dir_waiter {
 struct dir_handle *dir_handle_new(struct core *core, struct inode *dir);
 struct dir_handle *dir_handle_ref(struct dir_handle *d);
 void dir_handle_unref(struct core *core, struct dir_handle *d);
+
+/* Drops the kernel's reference, the one from dir_handle_new. */
+void dir_handle_release(struct core *core, struct dir_handle *d);
+/* Releases the directories that are still open after the unmount. */
+void dir_handle_release_all(struct core *core);
 
 /* Takes the names as they are now, for rewinddir. False without memory: nothing has changed. */
 bool dir_handle_renew(struct core *core, struct dir_handle *d);

@@ -36,7 +36,7 @@ static struct dir_handle *dir_from_fh(uint64_t fh)
 static void on_opendir_unheard(struct core *core, const struct move *m, int err)
 {
     (void)err;
-    dir_handle_unref(core, dir_from_fh(m->file.fh));
+    dir_handle_release(core, dir_from_fh(m->file.fh));
 }
 
 static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file_info fi)
@@ -100,7 +100,7 @@ void ops_opendir(struct request *r, const struct op *op)
 
 void ops_releasedir(struct request *r, const struct op *op)
 {
-    dir_handle_unref(r->core, dir_from_fh(op->file.fh));
+    dir_handle_release(r->core, dir_from_fh(op->file.fh));
     reply_err(r, 0);
 }
 

@@ -164,6 +164,19 @@ static void test_what_the_kernel_does_not_take_is_given_back(void **state)
     assert_true(list_is_empty(&inode->handles));
 }
 
+/* The kernel discards a RELEASEDIR that is still queued at the unmount. */
+static void test_unmount_releases_open_directories(void **state)
+{
+    (void)state;
+    const struct listing *names = core_find_path(core, "/")->listing;
+    const size_t refs = names->refs;
+    call((struct op){ .kind = OP_OPENDIR, .ino = FUSE_ROOT_ID, .has_file = true });
+    assert_int_equal(names->refs, refs + 1);
+    close_session();
+    tell((struct mount_event){ .kind = MOUNT_ON_UNMOUNTED });
+    assert_int_equal(names->refs, refs);
+}
+
 /* Returns a file that somebody has read through the page cache, and that has got these bytes since. Its time is the same. */
 static struct fuse_file_info overtake_a_reader(const char *bytes)
 {
@@ -1004,6 +1017,7 @@ int main(void)
         TEST(test_what_is_cached_takes_one_step_and_one_move),
         TEST(test_a_save_does_not_wake_the_teller),
         TEST(test_what_the_kernel_does_not_take_is_given_back),
+        TEST(test_unmount_releases_open_directories),
         TEST(test_the_event_of_an_acl_leaves_a_reader_his_size),
         TEST(test_also_one_who_was_told_of_the_new_size),
         TEST(test_old_pages_are_told_of_until_new_ones_are_read),
