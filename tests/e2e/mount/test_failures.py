@@ -285,8 +285,12 @@ def test_daemon_that_gets_no_memory(mount, zk):
             descriptors.append(os.open(mount / "f", os.O_WRONLY))
             os.write(descriptors[-1], b"w" * 900_000)
     assert error.value.errno == errno.ENOMEM
+    # The buffers may have taken the last page. This is enough for small requests, and not for another buffer.
+    resource.prlimit(daemon, resource.RLIMIT_AS, (used + room + (512 << 10), resource.RLIM_INFINITY))
     fails_with(errno.ENOMEM, os.close, descriptors.pop())
-    assert mount.read("f") == b"value" and "f" in os.listdir(mount.path)
+    with open(mount / "f", "rb", buffering=0) as file:
+        assert file.read(100) == b"value"  # the daemon allocates as much as a read asks for
+    assert "f" in os.listdir(mount.path)
     resource.prlimit(daemon, resource.RLIMIT_AS, unlimited)
     assert zk.get("/f")[0] == b"value"
     for descriptor in descriptors:

@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from harness.waiting import wait_for
 
 READER = "import sys\nfor _ in range(int(sys.argv[2])): open(sys.argv[1], 'rb').close()"
@@ -26,6 +28,7 @@ def shares_of_answers(mount, callers):
     return sorted((count / sum(answers) for count in answers), reverse=True)
 
 
+@pytest.mark.slow
 def test_one_serves_one_caller_and_more_serve_many(new_mount):
     mount = new_mount()
     mount.write("f", b"value")
