@@ -8,7 +8,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 from pathlib import Path
 
 import pytest
@@ -319,38 +318,9 @@ def small_disk(bench):
         subprocess.run(["umount", "-l", folder], check=True)
 
 
-MEASURED = "measured"
-
-
-class Measures:
-    """Times that the run prints at its end."""
-
-    def __init__(self, item):
-        self._item = item
-
-    def __call__(self, what, seconds):
-        line = f"{seconds * 1000:10.0f} ms  {what}  [{self._item.name}]"
-        self._item.user_properties.append((MEASURED, line))
-
-    def run(self, what, bench, script):
-        """Runs a line of shell, measures it, returns its output."""
-        begin = time.monotonic()
-        output = bench.sh(script)
-        self(what, time.monotonic() - begin)
-        return output
-
-
-@pytest.fixture
-def measure(request):
-    return Measures(request.node)
-
-
 def pytest_terminal_summary(terminalreporter):
     """What tests/run-all reads: the tests that failed, and the one line that it adds up."""
     stats = terminalreporter.stats
-    calls = [r for of_kind in stats.values() for r in of_kind if getattr(r, "when", "") == "call"]
-    for line in [value for r in calls for key, value in r.user_properties if key == MEASURED]:
-        terminalreporter.write_line(line)
     # What is skipped proves nothing.
     bad = [r for key in ("failed", "error", "skipped") for r in stats.get(key, [])]
     failed = {name_of(r.nodeid) for r in bad}

@@ -8,12 +8,6 @@ import time
 TIMEOUT = float(os.environ.get("ZKFS_TIMEOUT", 120))
 
 
-def allowed(seconds):
-    """How long something may take now that takes less than so many seconds on a machine that does nothing else:
-    others have their part of the processors."""
-    return seconds * max(1.0, 2 * os.getloadavg()[0] / os.cpu_count())
-
-
 class NotComing(AssertionError):
     """Raised by a condition that can never become true: the wait ends at once."""
 
