@@ -208,15 +208,15 @@ static bool has_quorum_like(const struct election *e, enum ballot_table table,
 }
 
 /* Nobody is followed on hearsay: the leader itself must have said that it leads. If the others wait for this server, it
- * leads; but not if it has lost the data that they voted for (D1). */
-static bool leader_confirms(const struct election *e, enum ballot_table table, int64_t leader,
-                            int64_t round)
+ * leads; but not if it has lost the data that they voted for (D1), or has entered a later epoch since they voted. */
+static bool leader_confirms(const struct election *e, enum ballot_table table, const struct vote *v)
 {
     struct ballot b;
-    if (leader == e->ensemble->self_sid) {
-        return e->logical_clock == round && e->own_zxid != ZXID_UNINITIALISED;
+    if (v->leader == e->ensemble->self_sid) {
+        return e->logical_clock == v->election_epoch && e->own_zxid != ZXID_UNINITIALISED &&
+               v->peer_epoch >= e->own_peer_epoch;
     }
-    return has_ballot(e, table, leader, &b) && b.state == STATE_LEADING;
+    return has_ballot(e, table, v->leader, &b) && b.state == STATE_LEADING;
 }
 
 /* Our own vote is a voter's like any other. */
@@ -420,15 +420,13 @@ static void on_settled(struct election *e, int64_t from, const struct notificati
     struct ballot b = { true, n->state, n->version, *v };
     if (n->election_epoch == e->logical_clock) {
         get(e, from)->received = b;
-        if (has_quorum_like(e, OF_THIS_ROUND, &b) &&
-            leader_confirms(e, OF_THIS_ROUND, v->leader, n->election_epoch)) {
+        if (has_quorum_like(e, OF_THIS_ROUND, &b) && leader_confirms(e, OF_THIS_ROUND, v)) {
             decide(e, v);
             return;
         }
     }
     get(e, from)->outside = b;
-    if (has_quorum_like(e, OUTSIDE, &b) &&
-        leader_confirms(e, OUTSIDE, v->leader, n->election_epoch)) {
+    if (has_quorum_like(e, OUTSIDE, &b) && leader_confirms(e, OUTSIDE, v)) {
         e->logical_clock = n->election_epoch;
         decide(e, v);
     }

@@ -339,6 +339,24 @@ static void test_who_has_no_data_asks_soon_after_an_election(void **state)
     assert_int_equal(e->out_count, VOTERS - 1);
 }
 
+/* A new connection repeats the last notification, which may predate a leadership transfer. */
+static void test_votes_of_an_earlier_epoch_do_not_make_a_leader(void **state)
+{
+    struct field *f = *state;
+    struct election *e = &f->election[LEADER];
+    election_start(e, 0x100000005, 3, f->now_ms);
+    struct notification n = e->out[0].message;
+    n.state = STATE_FOLLOWING;
+    n.peer_epoch = 2;
+    election_on_notification(e, 1, &n, f->now_ms);
+    election_on_notification(e, 2, &n, f->now_ms);
+    assert_int_equal(e->state, STATE_LOOKING);
+    n.peer_epoch = 3;
+    election_on_notification(e, 1, &n, f->now_ms);
+    election_on_notification(e, 2, &n, f->now_ms);
+    assert_int_equal(e->state, STATE_LEADING);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -363,6 +381,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_D1_who_has_lost_its_data_does_not_lead_by_older_votes,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_has_no_data_asks_soon_after_an_election, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_votes_of_an_earlier_epoch_do_not_make_a_leader, setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
