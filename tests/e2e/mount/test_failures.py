@@ -276,7 +276,8 @@ def test_daemon_that_gets_no_memory(mount, zk):
     """The write that finds none says so; everything else goes on, and nothing half is written."""
     zk.create("/f", b"value")
     mount.shows("f")
-    daemon, room = mount.process.pid, 32 << 20
+    # Buffers are whole MiB. The half is left for the small allocations, whose failure aborts the daemon.
+    daemon, room = mount.process.pid, (32 << 20) + (512 << 10)
     used = int(Path(f"/proc/{daemon}/statm").read_text().split()[0]) * 4096
     unlimited = resource.prlimit(daemon, resource.RLIMIT_AS, (used + room, resource.RLIM_INFINITY))
     descriptors = []
@@ -285,8 +286,6 @@ def test_daemon_that_gets_no_memory(mount, zk):
             descriptors.append(os.open(mount / "f", os.O_WRONLY))
             os.write(descriptors[-1], b"w" * 900_000)
     assert error.value.errno == errno.ENOMEM
-    # The buffers may have taken the last page. This is enough for small requests, and not for another buffer.
-    resource.prlimit(daemon, resource.RLIMIT_AS, (used + room + (512 << 10), resource.RLIM_INFINITY))
     fails_with(errno.ENOMEM, os.close, descriptors.pop())
     with open(mount / "f", "rb", buffering=0) as file:
         assert file.read(100) == b"value"  # the daemon allocates as much as a read asks for
