@@ -29,8 +29,8 @@ from harness.waiting import TIMEOUT
 
 
 @pytest.fixture(scope="session", autouse=True)
-def private_network():
-    """Each worker has its own ports, and no test can reach another host."""
+def private_namespaces():
+    """Each worker has its own ports and mounts, and no test can reach another host."""
     namespaces.isolate()
 
 

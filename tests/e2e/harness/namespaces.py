@@ -7,6 +7,7 @@ from pathlib import Path
 
 NAMESPACES = Path("/run/netns")
 CLONE_NEWNET = 0x40000000
+CLONE_NEWNS = 0x20000
 
 # Begins a script for `unshare --mount`. A copy of the mount table keeps every file system in it alive, also
 # those that other tests unmount meanwhile, whose daemons would then not end.
@@ -27,13 +28,14 @@ def enter(namespace):
 
 
 def isolate():
-    """Moves this process into a new network namespace with only a loopback interface, so that its
-    ports are its own. Call it before starting threads."""
+    """Moves this process into a new network namespace with only a loopback interface, and a new mount namespace,
+    so that its ports and mounts are its own. Call it before starting threads."""
     host = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-    if _libc.unshare(CLONE_NEWNET) != 0:
+    if _libc.unshare(CLONE_NEWNET | CLONE_NEWNS) != 0:
         error = ctypes.get_errno()
-        raise OSError(error, f"cannot create a network namespace: {os.strerror(error)}; run the tests as root")
+        raise OSError(error, f"cannot create namespaces: {os.strerror(error)}; run the tests as root")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    subprocess.run(["sh", "-c", f"mount --make-rprivate / || exit; {LET_GO_OF_MOUNTS} true"], check=True)
     ON_HOST_NETWORK[:] = ["nsenter", f"--net=/proc/{os.getpid()}/fd/{host}"]
 
 
