@@ -36,7 +36,7 @@ ELSEWHERE = {
     ),
     "zkserver txnlog chop": ("tests/e2e/server/test_tools.py", '"txnlog", "chop", "-z"'),
     "zkserver restore --epoch": ("tests/e2e/server/test_upkeep.py", '"--epoch=7000"'),
-    "make run": ("tests/e2e/mount/test_life.py", '["make", "run"]'),
+    "make run": ("tests/e2e/mount/test_life.py", "bench.run(MAKE_RUN"),
     "make stop": ("tests/e2e/mount/test_life.py", '["make", "stop"'),
     "make test": (".ci/run", "for target in test "),
     "make deb; apt install": ("tests/packages/story", "dpkg -i ./*.deb"),
