@@ -13,13 +13,8 @@
 /* Logs "out of memory" and aborts. */
 _Noreturn void xalloc_fail(void);
 
-/* For allocations that a library makes. */
-static inline void xalloc_check(bool is_allocated)
-{
-    if (!is_allocated) {
-        xalloc_fail();
-    }
-}
+/* For allocations that a library makes. A macro, so that gcc's analyzer follows the condition. */
+#define xalloc_check(is_allocated) ((is_allocated) ? (void)0 : xalloc_fail())
 
 void *xmalloc(size_t size) __attribute__((malloc, returns_nonnull));
 void *xcalloc(size_t count, size_t size) __attribute__((malloc, returns_nonnull));
