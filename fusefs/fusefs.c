@@ -22,7 +22,6 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
 #include "fusefs/options/options.h"
-#include "fusefs/shell/closes.h"
 #include "fusefs/shell/rescue.h"
 #include "fusefs/shell/serve.h"
 #include "fusefs/shell/session_io.h"
@@ -58,35 +57,12 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
 
 /* ---- FUSE -------------------------------------------------------------------------------------------------------- */
 
-/* For libfuse before 3.17 session_io.c sees to it. */
-#ifndef FUSE_CAP_HANDLE_KILLPRIV_V2
-#define FUSE_CAP_HANDLE_KILLPRIV_V2 0
-#endif
-
-static void on_init(void *userdata, struct fuse_conn_info *conn)
-{
-    (void)userdata;
-    /* O_TRUNC comes as a SETATTR, whose answer decides the size that readers see until the new value is
-     * there. Atomic, the kernel would show them 0 bytes at once. */
-    conn->want &= ~(unsigned)FUSE_CAP_ATOMIC_O_TRUNC;
-    if (conn->max_write > SESSION_WRITE_BYTES_MAX) {
-        conn->max_write = SESSION_WRITE_BYTES_MAX;
-    }
-    /* Between two hosts a cached write would be a late one. */
-    conn->want &= ~(unsigned)FUSE_CAP_WRITEBACK_CACHE;
-    /* KILLPRIV_V2: no file has privileges that a change would have to take from it, so the kernel need not ask. */
-    conn->want |=
-        conn->capable & (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
-                         FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_ASYNC_READ |
-                         FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_HANDLE_KILLPRIV_V2);
-}
-
 static struct fuse_session *new_session(struct fusefs *fs)
 {
     struct fuse_lowlevel_ops ops;
     struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
     kernel_fill_ops(&ops);
-    ops.init = on_init;
+    ops.init = negotiate_init;
     fuse_opt_add_arg(&args, "zkfs");
     if (fs->options.mount_options && fs->options.mount_options[0]) {
         fuse_opt_add_arg(&args, "-o");
@@ -144,7 +120,7 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
     clock_cond_init(&fs->settled_wake);
     list_init(&fs->asks);
     shift_init(&fs->shift);
-    closes_init(&fs->closes);
+    sem_init(&fs->receiving, 0, 1);
     fs->zkc = zkc_new(&fs->options, &callbacks);
     fs->core = new_core(fs);
 
@@ -251,6 +227,9 @@ static void wind_down(void *arg)
     }
     if (fs->helper) {
         event_helper_detach(fs->helper);
+    }
+    if (atomic_load(&fs->is_detached)) {
+        step(fs, MOUNT_ON_DETACHED);
     }
     step(fs, MOUNT_ON_STOP);
     wait_until_settled(fs);

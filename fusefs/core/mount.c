@@ -10,6 +10,7 @@
 #include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/number.h"
+#include "fusefs/core/control/unborn.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/away.h"
 #include "fusefs/core/file/birth.h"
@@ -128,6 +129,7 @@ static void on_closed(struct core *core)
     core->phase = CORE_CLOSED;
     lock_stop(core);
     away_stop(core);
+    unborn_stop(core);
     idle_stop(core);
     head_start_stop(core);
 }
@@ -169,6 +171,9 @@ static void take_event(struct core *core, const struct mount_event *ev)
         idle_run(core);
         head_start_run(core);
         notify_tell_next(core);
+        break;
+    case MOUNT_ON_DETACHED:
+        ops_store_closed(core);
         break;
     case MOUNT_ON_STOP:
         core->phase = CORE_STOPPING;
@@ -224,7 +229,7 @@ void mount_each_unstored(const struct core *core,
 {
     list_for_each (l, &core->births.files) {
         const struct scratch *s = list_entry(l, struct scratch, link);
-        if (!s->inode->dead) {
+        if (!s->inode->dead && (!s->is_new || s->is_complete || s->appends)) {
             fn(arg, s->inode->path, s->data, s->len);
         }
     }

@@ -14,13 +14,14 @@
  *      a time has come -------------------+                +--> look at a process
  *      a move has been carried out -------+                +--> wake me at
  *
- * The caller owes the core four things:
+ * The caller owes the core five things:
  *
  *      1. One step at a time.
  *      2. Every move is carried out, in the order of its step, and with no step under way on that thread.
  *      3. Asks reach the ensemble in the order of all steps, and each gets one MOUNT_ON_ANSWER.
  *      4. MOUNT_ON_TELL comes from one thread, the teller, which answers nobody else's requests. Only its steps have moves
  *         that wait for the kernel.
+ *      5. An OP_RELEASE has its step before any operation that the kernel sent after it.
  */
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -169,17 +170,15 @@ enum peek_kind {
     PEEK_PROCESS,  /* the process that it belongs to; 0: none to be seen */
     PEEK_REPLACER, /* the monotonic time when it began, if the option replacers names it; else -1 */
     PEEK_OFFSET, /* where it stands in the file with this st_ino; -1: it does not have that open */
-    PEEK_IS_ALIVE,     /* whether it still runs */
-    PEEK_IS_BUSY,      /* whether it computes, or waits for a processor or a disk */
-    PEEK_IS_UMOUNT,    /* whether it is umount(8) */
-    PEEK_ONLY_READS,   /* whether its system call only looks at what it looks up */
-    PEEK_CANNOT_WATCH, /* whether that is so, and it has no inotify descriptor either */
-    PEEK_HAS_OPEN,     /* whether it has that file open */
-    PEEK_SHARES_FILE,  /* whether that is so, or the opener is a thread of the same process */
-    PEEK_CLOSES_LAST, /* whether it is of the opener's process, which has no descriptor of that file left */
-    PEEK_CLOSES_DONE, /* nothing; answered when every OP_RELEASE that the kernel has sent before has had its step */
+    PEEK_IS_ALIVE,        /* whether it still runs */
+    PEEK_IS_UMOUNT,       /* whether it is umount(8) */
+    PEEK_ONLY_READS,      /* whether its system call only looks at what it looks up */
+    PEEK_CANNOT_WATCH,    /* whether that is so, and it has no inotify descriptor either */
+    PEEK_IS_SAME_PROCESS, /* whether peek.opener is a thread of its process, or PEEK_UNKNOWN */
     PEEK_COUNT,
 };
+
+enum { PEEK_UNKNOWN = -1 };
 
 struct peek {
     enum peek_kind kind;
@@ -288,10 +287,11 @@ enum mount_event_kind {
     MOUNT_ON_ANSWER, /* ask, result */
     MOUNT_ON_WATCH,  /* type, path: a watch has fired */
     MOUNT_ON_CHILD, /* type, path, name: the watch of a tree tells of that name in that directory */
-    MOUNT_ON_SESSION, /* session: its state has changed */
-    MOUNT_ON_DONE,    /* move, err: it has been carried out, with 0 or -errno */
-    MOUNT_ON_TELL,    /* the teller has nothing to do */
-    MOUNT_ON_STOP,    /* the mount is about to end: what is in memory only is to be stored now */
+    MOUNT_ON_SESSION,  /* session: its state has changed */
+    MOUNT_ON_DONE,     /* move, err: it has been carried out, with 0 or -errno */
+    MOUNT_ON_TELL,     /* the teller has nothing to do */
+    MOUNT_ON_DETACHED, /* the kernel has unmounted, and discarded its queued requests */
+    MOUNT_ON_STOP,     /* the mount is about to end: what is in memory only is to be stored now */
     MOUNT_ON_CLOSED, /* the session is closed and the teller has ended: whoever still waits is answered */
     MOUNT_ON_UNMOUNTED, /* the last one: files that are open count as closed */
 };

@@ -121,8 +121,10 @@ static const struct option_row rows[] = {
           "an entry of the ACL that new znodes get, may be given\n"
           "again (world:anyone:cdrwa); auth::cdrwa stands for the\n"
           "identities of auth_file"),
-    FLAG("direct_io", direct_io, "read all files past the kernel's page cache: slower,\n"
-         "but exact in the very moment of a change, too"),
+    FLAG("direct_io", direct_io, "read by direct I/O on every kernel, and refuse shared\n"
+         "mappings"),
+    FLAG("page_cache", page_cache, "read unchanged files through the page cache: faster, but\n"
+         "not exact during a change (default before Linux 6.6)"),
     FLAG("strict", strict, "refuse chmod, chown and explicit times (EPERM), which\n"
          "cannot be stored"),
     FLAG("allow_other", allow_other, "let other users enter the mount, as far as the mode\n"
@@ -293,6 +295,10 @@ int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char 
     mount_options_start(o);
     struct rest rest = { o, error };
     if (fuse_opt_parse(args, &rest, NULL, on_rest) != 0) {
+        return -EINVAL;
+    }
+    if (o->direct_io && o->page_cache) {
+        *error = xstrdup("direct_io and page_cache exclude each other");
         return -EINVAL;
     }
     err = control_name_check(o, error);

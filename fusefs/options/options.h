@@ -47,6 +47,7 @@ struct fusefs_options {
     bool ro;                /* refuse every change made through this mount */
     bool ro_ok;             /* accept a read-only server */
     bool strict;            /* refuse what cannot be stored: chmod, chown, explicit times */
+    bool page_cache;        /* given, or chosen at FUSE_INIT */
     bool direct_io;         /* no reader gets the page cache */
     bool allow_other;       /* users other than the mounting one may enter */
     bool default_permissions; /* the kernel checks the mode bits */

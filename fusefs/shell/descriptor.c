@@ -10,7 +10,7 @@
 
 /* Descriptors of a process that are searched for a reader's offset, which is rarely needed. */
 enum { SEARCHED_MAX = 4096 };
-/* Descriptors that are looked at for a close or a look-up. */
+/* Descriptors that are looked at for a look-up. */
 enum { LOOKED_AT_MAX = 256 };
 
 enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
@@ -72,7 +72,6 @@ static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
 struct search {
     pid_t thread;
     uint64_t st_ino;
-    bool wants_last;
     int64_t offset; /* in the descriptor that was found */
 };
 
@@ -81,27 +80,18 @@ static bool note_offset(void *arg, int fd, const char *target)
     struct search *s = arg;
     int64_t offset = target[0] == '/' ? offset_of(s->thread, fd, s->st_ino) : NOT_OPEN;
     s->offset = offset == NOT_OPEN ? s->offset : offset;
-    return s->wants_last || offset == NOT_OPEN;
+    return true;
 }
 
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it)
 {
     struct descriptor d = find_by_call(thread, is_asked_by_it ? ANY_FILE : st_ino);
     if (d.offset == NOT_OPEN) {
-        struct search s = { thread, st_ino, .wants_last = true, .offset = NOT_OPEN };
+        struct search s = { thread, st_ino, .offset = NOT_OPEN };
         process_each_descriptor(thread, SEARCHED_MAX, note_offset, &s);
         d.offset = s.offset;
     }
     return d;
-}
-
-enum descriptor_state descriptor_look(pid_t thread, uint64_t st_ino)
-{
-    struct search s = { thread, st_ino, .offset = NOT_OPEN };
-    if (!process_each_descriptor(thread, LOOKED_AT_MAX, note_offset, &s)) {
-        return DESCRIPTOR_UNSEEN;
-    }
-    return s.offset == NOT_OPEN ? DESCRIPTOR_CLOSED : DESCRIPTOR_OPEN;
 }
 
 static bool note_inotify(void *arg, int fd, const char *target)
@@ -112,9 +102,8 @@ static bool note_inotify(void *arg, int fd, const char *target)
     return !*is_found;
 }
 
-bool descriptor_has_inotify(pid_t thread)
+bool descriptor_may_have_inotify(pid_t thread)
 {
     bool is_found = false;
-    process_each_descriptor(thread, LOOKED_AT_MAX, note_inotify, &is_found);
-    return is_found;
+    return !process_each_descriptor(thread, LOOKED_AT_MAX, note_inotify, &is_found) || is_found;
 }

@@ -3,8 +3,8 @@
 #define FUSEFS_SHELL_DESCRIPTOR_H
 
 /*
- * What a process has open, and where it stands in a file. The kernel tells a file system neither which descriptor is the last one
- * nor what is read through its page cache; proc(5) does, while the process waits for an answer. Any thread, without a lock.
+ * What a process has open, and where it stands in a file. The kernel does not report
+ * what is read through its page cache; proc(5) does, while the process waits for an answer. Any thread, without a lock.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,12 +19,7 @@ struct descriptor {
  * has opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
 
-enum descriptor_state { DESCRIPTOR_UNSEEN, DESCRIPTOR_CLOSED, DESCRIPTOR_OPEN };
-
-/* Tells whether the file is open in the thread's process, among its first 256 descriptors. */
-enum descriptor_state descriptor_look(pid_t thread, uint64_t st_ino);
-
-/* Whether an inotify descriptor is among these. */
-bool descriptor_has_inotify(pid_t thread);
+/* False only if all its descriptors could be inspected, and none is an inotify instance. */
+bool descriptor_may_have_inotify(pid_t thread);
 
 #endif

@@ -3,7 +3,6 @@
 #include "common/process.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/shell/caller.h"
-#include "fusefs/shell/closes.h"
 #include "fusefs/shell/descriptor.h"
 #include "fusefs/shell/replacer.h"
 #include "fusefs/shell/shell.h"
@@ -16,9 +15,11 @@ static int64_t find_offset(struct peek *p)
     return d.offset;
 }
 
-static bool is_of_opener(const struct peek *p)
+static int64_t is_same_process(const struct peek *p)
 {
-    return p->thread == p->opener || process_of_thread(p->thread) == process_of_thread(p->opener);
+    pid_t caller = process_of_thread(p->thread);
+    pid_t opener = process_of_thread(p->opener);
+    return caller == 0 || opener == 0 ? PEEK_UNKNOWN : caller == opener;
 }
 
 static int64_t find(struct fusefs *fs, struct peek *p)
@@ -34,21 +35,14 @@ static int64_t find(struct fusefs *fs, struct peek *p)
         return find_offset(p);
     case PEEK_IS_ALIVE:
         return process_is_alive(p->thread);
-    case PEEK_IS_BUSY:
-        return process_is_busy(p->thread);
     case PEEK_IS_UMOUNT:
         return process_is_named(p->thread, "umount");
     case PEEK_ONLY_READS:
         return caller_only_reads(p->thread);
     case PEEK_CANNOT_WATCH:
-        return caller_only_reads(p->thread) && !descriptor_has_inotify(p->thread);
-    case PEEK_HAS_OPEN:
-        return descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_OPEN;
-    case PEEK_SHARES_FILE:
-        return is_of_opener(p) || descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_OPEN;
-    case PEEK_CLOSES_LAST:
-        /* Who has the file from a shell closes it, too, and the shell goes on with it. */
-        return is_of_opener(p) && descriptor_look(p->thread, p->st_ino) == DESCRIPTOR_CLOSED;
+        return caller_only_reads(p->thread) && !descriptor_may_have_inotify(p->thread);
+    case PEEK_IS_SAME_PROCESS:
+        return is_same_process(p);
     default:
         return 0;
     }
@@ -56,10 +50,6 @@ static int64_t find(struct fusefs *fs, struct peek *p)
 
 void peek_answer(struct fusefs *fs, struct peek *p)
 {
-    if (p->kind == PEEK_CLOSES_DONE) {
-        closes_wait(&fs->closes);
-        return;
-    }
     shift_go_away(&fs->shift); /* the process that it waits for may be waiting for the mount */
     p->found = find(fs, p);
     shift_come_back(&fs->shift);

@@ -16,7 +16,20 @@
 #include "fusefs/shell/session_io.h"
 #include "fusefs/shell/shift.h"
 
-enum { WORKER_COUNT = CLOSES_WORKERS_MAX };
+enum { WORKER_COUNT = 4 };
+
+/* The release barrier. close(2) does not wait for RELEASE, which stores data and ends locks and ephemeral znodes, so the
+ * process's next request must not overtake it. One worker at a time reads the device, and a worker that has read a RELEASE lets
+ * the next one read only after the core's step. */
+static __thread bool is_receiver;
+
+void serve_allow_next(struct fusefs *fs)
+{
+    if (is_receiver) {
+        is_receiver = false;
+        sem_post(&fs->receiving);
+    }
+}
 
 struct server {
     struct fusefs *fs;
@@ -26,7 +39,6 @@ struct server {
 
 struct worker {
     struct server *server;
-    int number;
     uint32_t caller; /* the thread whose request it had last */
     pthread_t thread;
     struct fuse_buf buf;
@@ -35,7 +47,7 @@ struct worker {
 static void worker_end(void *arg)
 {
     struct worker *w = arg;
-    closes_leave(&w->server->fs->closes);
+    serve_allow_next(w->server->fs);
     free(w->buf.mem);
 }
 
@@ -45,14 +57,19 @@ static int receive(struct worker *w)
     struct fusefs *fs = w->server->fs;
     pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
     if (shift_go_off(&fs->shift)) {
-        closes_leave(&fs->closes);
         shift_rest(&fs->shift);
-        closes_enter(&fs->closes, w->number, &w->buf);
     }
     shift_note_waiting(&fs->shift, true);
+    while (sem_wait(&fs->receiving) != 0) {
+    }
+    is_receiver = true;
     int got = session_io_receive(fs, &w->buf);
     shift_note_waiting(&fs->shift, false);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
+    const struct fuse_in_header *request = w->buf.mem;
+    if (got <= 0 || request->opcode != FUSE_RELEASE) {
+        serve_allow_next(fs);
+    }
     return got;
 }
 
@@ -61,7 +78,9 @@ static void call_if_busy(struct worker *w)
 {
     struct fusefs *fs = w->server->fs;
     const struct fuse_in_header *request = w->buf.mem;
-    if (request->pid == 0 || request->pid == w->caller) {
+    bool is_background = request->opcode == FUSE_RELEASE || request->opcode == FUSE_RELEASEDIR ||
+                         request->opcode == FUSE_FORGET || request->opcode == FUSE_BATCH_FORGET;
+    if (is_background || (request->pid != 0 && request->pid == w->caller)) {
         return;
     }
     w->caller = request->pid;
@@ -76,14 +95,13 @@ static void *worker_main(void *arg)
     struct server *s = w->server;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     shift_join(&s->fs->shift);
-    closes_enter(&s->fs->closes, w->number, &w->buf);
     pthread_cleanup_push(worker_end, w);
     while (!fuse_session_exited(s->fs->se)) {
-        closes_next();
         int got = receive(w);
         if (got > 0) {
             call_if_busy(w);
             fuse_session_process_buf(s->fs->se, &w->buf);
+            serve_allow_next(s->fs); /* libfuse may have answered without a step */
         } else if (got != -EINTR) {
             if (got < 0) {
                 s->error = got;
@@ -114,7 +132,7 @@ static int serve_with_workers(struct server *s, int stop_fd, void (*wind_down)(v
     int count = 0;
     while (count < WORKER_COUNT) {
         struct worker *w = &workers[count];
-        *w = (struct worker){ .server = s, .number = count };
+        *w = (struct worker){ .server = s };
         if (pthread_create(&w->thread, NULL, worker_main, w) != 0) {
             break;
         }

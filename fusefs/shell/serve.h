@@ -15,4 +15,7 @@ struct fusefs;
  * which a reader holds) can come to its end there. 0 or -errno. */
 int serve_requests(struct fusefs *fs, int stop_fd, void (*wind_down)(void *arg), void *arg);
 
+/* Lets another worker read the next request, if the calling thread still prevents that. Called after each step. */
+void serve_allow_next(struct fusefs *fs);
+
 #endif

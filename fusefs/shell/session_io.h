@@ -3,13 +3,14 @@
 #define FUSEFS_SHELL_SESSION_IO_H
 
 /*
- * How the session reads and writes /dev/fuse: as libfuse itself would, but for two bits in the answer to INIT.
+ * How the session reads and writes /dev/fuse: as libfuse itself would, but for three bits in the answer to INIT.
  *
  * libfuse before 3.17 (Debian 12 has 3.14) takes FUSE_CAP_PARALLEL_DIROPS for wanted and never tells
  * the kernel, which then lets one LOOKUP or READDIR of a directory run at a time, under a lock that no
  * signal interrupts. One process that waits for the ensemble would put everybody else who names a file
  * in that directory into D state. Nor does it know of HANDLE_KILLPRIV_V2, without which the kernel asks for an attribute
- * before each event. So both bits are set in the answer as it passes. Later releases set them themselves, and from 3.18.3
+ * before each event, or of DIRECT_IO_ALLOW_MMAP.
+ * So these bits are set in the answer as it passes. Later releases set them themselves, and from 3.18.3
  * on they let nobody between them and the device.
  *
  * Replies and requests are copied rather than spliced, which for values of at most a megabyte is no

@@ -14,6 +14,7 @@
  */
 #include <limits.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,7 +24,6 @@
 #include "common/list.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/options/options.h"
-#include "fusefs/shell/closes.h"
 #include "fusefs/shell/shift.h"
 #include "fusefs/zkc/zkc.h"
 
@@ -58,7 +58,8 @@ struct fusefs {
     struct fuse_session *se; /* NULL until mounted */
     char *mountpoint;        /* owned */
     struct shift shift;
-    struct closes closes;
+    sem_t receiving;           /* held by the one worker that reads the device, see serve.c */
+    bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */
     atomic_uint notices[MOUNT_NOTICE_COUNTS]; /* see mount_time */
     atomic_bool init_answered;                /* see session_io.h */
 
@@ -69,6 +70,7 @@ struct fusefs {
     struct revivals revivals; /* the teller's */
 
     int stop_fd; /* eventfd, readable when serving is to end */
+    atomic_bool is_detached; /* the kernel has closed the connection */
     atomic_bool stopping;
 };
 
@@ -93,6 +95,11 @@ int teller_start(struct fusefs *fs);
 void teller_stop(struct fusefs *fs);
 /* teller.c: carries out MOVE_RAISE. 0 or -errno, as event_helper_raise. */
 int teller_raise(struct fusefs *fs, const struct move *m);
+
+/* negotiate.c: handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct fusefs. */
+void negotiate_init(void *userdata, struct fuse_conn_info *conn);
+/* negotiate.c: whether shared mappings are to be allowed with direct I/O. */
+bool negotiate_maps_direct_files(const struct fusefs *fs);
 
 /* peek.c: fills in the answer of MOVE_PEEK. */
 void peek_answer(struct fusefs *fs, struct peek *p);

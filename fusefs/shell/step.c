@@ -8,6 +8,7 @@
 #include "common/log.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
+#include "fusefs/shell/serve.h"
 #include "fusefs/shell/shell.h"
 #include "fusefs/zkc/zkc.h"
 
@@ -99,6 +100,7 @@ void shell_step(struct fusefs *fs, struct mount_event *ev)
 {
     struct mount_moves moves;
     uint64_t step = take_step(fs, ev, &moves);
+    serve_allow_next(fs);
     for (size_t i = 0; i < moves.count; i++) {
         struct move *m = &moves.all[i];
         int err = carry_out(fs, m);

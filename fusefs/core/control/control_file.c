@@ -41,6 +41,9 @@ static void reply_text(struct request *r, struct inode *inode, const struct hand
     h->value = value;
     h->is_text = true;
     h->ops = ops;
+    if (h->is_writable && !is_lock && (fi.flags & O_TRUNC)) {
+        (void)handle_truncate(h, 0);
+    }
     poll_mark_seen(h);
     inode->told = h->seen;
     fi.direct_io = 1;

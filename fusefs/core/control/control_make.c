@@ -20,7 +20,6 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notice/notify.h"
-#include "fusefs/core/ops/held.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
@@ -97,7 +96,7 @@ static void open_first(struct request *r, const struct op *op, struct inode *mak
     struct fuse_file_info opened = op->file;
     struct handle *h = control_made_new(r->core, maker, op->name, &opened);
     opened.noflush = 0; /* whoever closes it is told whether it was made */
-    unborn_add(h, op->thread);
+    unborn_add(h, r);
     reply_opened(r, h, &opened);
 }
 
@@ -131,9 +130,6 @@ void control_make(struct request *r, const struct op *op, struct inode *maker)
         reply_err(r, err);
         return;
     }
-    /* Ephemeral znodes end with a close, and their names are free again. */
-    if (held_knows_plain(r, op, PEEK_CLOSES_DONE, NULL)) {
-        bool may_wait = can_come_later(maker->kind) && birth_may_wait(r->core, dir, op->file.flags);
-        (may_wait ? open_first : create_first)(r, op, maker);
-    }
+    bool may_wait = can_come_later(maker->kind) && birth_may_wait(r->core, dir, op->file.flags);
+    (may_wait ? open_first : create_first)(r, op, maker);
 }

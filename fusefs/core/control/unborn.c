@@ -79,6 +79,8 @@ static void end_unsent(struct unborn *u)
 {
     u->is_sent = true;
     u->handle->spoiled = EIO;
+    u->is_shown = true;
+    awaited_tell(&u->lookers, ZCLOSING);
     unborn_end(u);
 }
 
@@ -87,6 +89,13 @@ void unborn_cancel(const struct handle *h)
     struct unborn *u = unborn_find(h);
     if (u && !u->is_sent) {
         end_unsent(u);
+    }
+}
+
+void unborn_stop(struct core *core)
+{
+    list_for_each_safe (l, next, &core->births.unborn) {
+        unborn_cancel(list_entry(l, struct unborn, link)->handle);
     }
 }
 
@@ -111,23 +120,12 @@ void unborn_make(struct unborn *u, done_fn done, void *arg)
 void unborn_show(struct unborn *u, done_fn done, void *arg)
 {
     awaited_add(&u->lookers, done, arg);
-    unborn_make(u, NULL, NULL);
 }
 
 /* ---- nothing has been written ------------------------------------------------------------------------------------------ */
 
-static void on_time(void *arg, bool is_due);
-
-static void on_opener_seen(void *arg, const struct peek *p)
-{
-    struct unborn *u = arg;
-    if (!u->is_sent && p->found && u->core->now.ms < u->opened_ms + BIRTH_BUSY_MS) {
-        ask_wake(u->core, BIRTH_FIRST_WRITE_MS, on_time, u);
-        return;
-    }
-    unborn_make(u, NULL, NULL);
-    unborn_unref(u);
-}
+/* A process may hold an ephemeral znode without ever writing to it. */
+enum { FIRST_WRITE_MS = 500 };
 
 static void on_time(void *arg, bool is_due)
 {
@@ -135,27 +133,30 @@ static void on_time(void *arg, bool is_due)
     if (u->is_sent) {
         unborn_unref(u);
     } else if (is_due) {
-        move_peek(u->core, (struct peek){ .kind = PEEK_IS_BUSY, .thread = u->opener },
-                  on_opener_seen, u);
+        unborn_make(u, NULL, NULL);
+        unborn_unref(u);
     } else {
         u->refs--; /* the list has the other one */
         end_unsent(u);
     }
 }
 
-void unborn_add(struct handle *h, pid_t opener)
+void unborn_add(struct handle *h, const struct request *open)
 {
     struct core *core = h->core;
     struct unborn *u = xmalloc(sizeof(*u));
-    *u = (struct unborn){ .id = h->inode->ino,
-                          .refs = 2,
+    bool has_timer = h->inode->parent->kind != INODE_CONTROL_SEQUENTIAL;
+    *u = (struct unborn){ .id = open->id,
+                          .refs = 1u + has_timer,
                           .core = core,
                           .handle = handle_ref(h),
-                          .opener = opener,
-                          .opened_ms = core->now.ms };
+                          .opener = open->thread,
+                          .has_timer = has_timer };
     list_init(&u->waiters);
     list_init(&u->lookers);
     list_push_back(&core->births.unborn, &u->link);
     core->births.count++;
-    ask_wake(core, BIRTH_FIRST_WRITE_MS, on_time, u);
+    if (has_timer) {
+        ask_wake(core, FIRST_WRITE_MS, on_time, u);
+    }
 }

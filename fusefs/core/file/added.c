@@ -7,14 +7,12 @@
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 
-enum { PATIENCE_MS = 1000 };
-
 void added_note(struct handle *h)
 {
     if (handle_added_lines(h) > 0 && list_is_empty(&h->added)) {
         h->added_ms = h->core->now.ms;
         list_push_back(&h->core->added, &h->added);
-        chores_wake(h->core, PATIENCE_MS);
+        chores_wake(h->core, ADDED_WRITEBACK_MS);
     }
 }
 
@@ -22,7 +20,7 @@ void added_store_due(struct core *core)
 {
     while (!list_is_empty(&core->added)) {
         struct handle *oldest = list_entry(core->added.next, struct handle, added);
-        int64_t left_ms = oldest->added_ms + PATIENCE_MS - core->now.ms;
+        int64_t left_ms = oldest->added_ms + ADDED_WRITEBACK_MS - core->now.ms;
         if (left_ms > 0) {
             chores_wake(core, left_ms);
             return;

@@ -10,6 +10,8 @@
 struct core;
 struct handle;
 
+enum { ADDED_WRITEBACK_MS = 1000 };
+
 /* Notes that something has been written through the handle. */
 void added_note(struct handle *h);
 

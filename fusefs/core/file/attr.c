@@ -97,7 +97,7 @@ static void fill_znode(const struct core *core, const struct inode *inode, struc
     out->st_mode = S_IFREG | (0666 & ~umask_bits);
     out->st_mode = is_probe(inode) ? S_IFREG | 0400 : perms_mask_mode(out->st_mode, perms);
     out->st_nlink = inode->dead ? 0 : 1;
-    set_size(out, (size_t)inode->stat.dataLength);
+    set_size(out, scratch_is_new(inode) ? 0 : (size_t)inode->stat.dataLength);
 }
 
 ino_t attr_number(const struct inode *inode)
@@ -116,6 +116,9 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
     if (inode_is_control(inode)) {
         fill_control(core, inode, out);
     } else {
+        const struct handle *mapped =
+            inode->writers ? handle_find(inode, handle_is_mapped_writer) : NULL;
+        h = mapped ? mapped : h;
         fill_znode(core, inode, out);
         if (h && handle_has_own_size(h)) {
             set_size(out, handle_size(h));
@@ -126,8 +129,7 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 double attr_timeout(const struct inode *inode)
 {
     bool is_settled = cache_is_covered(inode) && inode->writers == 0 && !inode->closing &&
-                      !handle_find(inode, handle_is_behind) &&
-                      !handle_doubts_pages(inode, inode->stat.mzxid) &&
+                      page_cache_is_current(inode) && !handle_find(inode, handle_is_unread_stale) &&
                       !handle_find(inode, handle_is_locked);
     bool is_complete =
         inode->perms_known && (inode->kind != INODE_DIR || cover_is_armed(inode->cover));

@@ -366,7 +366,7 @@ void away_peek(struct core *core)
     list_for_each (l, &core->aways.all) {
         const struct away *a = list_entry(l, struct away, link);
         if (a->thread > 0 && !a->is_settling) {
-            chores_peek(core, PEEK_IS_ALIVE, a->thread);
+            chores_peek(core, a->thread);
         }
     }
 }

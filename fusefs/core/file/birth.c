@@ -36,8 +36,6 @@
 enum { IDLE_MS = 500, OPEN_MS = 30000, LOOK_MS = 100, SESSION_LOOK_MS = 1000 };
 /* How long a scratch file waits for the open of who has looked at it, and how long after its last use at most. */
 enum { SHOWN_MS = 200, SHOWN_MAX_MS = 1500 };
-/* How long a new file waits for more bytes. */
-enum { NEXT_WRITE_MS = 100 };
 enum { RETRY_MS = 10000, TRIES_MAX = 10 };
 
 struct birth {
@@ -46,7 +44,6 @@ struct birth {
     bool is_sent;
     bool is_new;           /* see scratch.is_new */
     int flags;             /* of a new file: those of its open(2) */
-    bool is_opener_idle;   /* of a new file: no bytes are to be expected */
     char *path;            /* owned; where the znode is being made */
     struct value *value;   /* counted; what it gets, or has been found with */
     uint64_t changes;      /* scratch.changes of that */
@@ -143,6 +140,10 @@ static void become_znode(struct birth *b, const struct Stat *stat)
         }
         refetch_note_own(core, inode, dir);
     }
+    if (inode->read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
+        inode->read_early = false; /* a local reader found the file empty */
+        core->cache.on_change(core, CHANGE_DATA, inode);
+    }
     free(name);
 }
 
@@ -217,9 +218,7 @@ static void note_refused(struct core *core, struct scratch *s, int rc)
 {
     struct inode *inode = s->inode;
     if (s->is_new) {
-        list_for_each (l, &inode->handles) {
-            list_entry(l, struct handle, link)->spoiled = errno_from_zk(rc);
-        }
+        scratch_drop(core, inode, errno_from_zk(rc));
         cache_learn_gone(&core->cache, inode);
         return;
     }
@@ -236,6 +235,7 @@ static void birth_end(struct birth *b, int rc, const struct Stat *stat)
     struct inode *inode = b->inode;
     rc = lost_failure(&b->change, rc);
     core->births.count--;
+    core->births.in_flight--;
     if (inode->scratch) {
         inode->scratch->birth = NULL;
     }
@@ -361,6 +361,11 @@ size_t birth_acl_bytes(const struct ACL_vector *acl)
     return bytes;
 }
 
+static bool has_failed(const struct handle *h)
+{
+    return h->spoiled != 0;
+}
+
 /* Takes what is to be sent: ZOK, ZNONODE if the file is gone, or why it cannot be. */
 static int take_bytes(struct birth *b)
 {
@@ -371,6 +376,9 @@ static int take_bytes(struct birth *b)
     b->value = NULL;
     if (!s || b->inode->dead) {
         return ZNONODE;
+    }
+    if (s->is_new && handle_find(b->inode, has_failed)) {
+        return ZSYSTEMERROR;
     }
     if (s->acl.count > 0) {
         int rc = scratch_copy_acl(s, &b->acl);
@@ -436,6 +444,7 @@ void birth_expect(struct core *core, struct inode *inode, int flags)
 {
     inode->scratch->is_new = true;
     inode->scratch->has_own_length = flags & O_TRUNC;
+    inode->scratch->appends = flags & O_APPEND;
     birth_new(core, inode)->flags = flags;
 }
 
@@ -452,15 +461,15 @@ static bool is_about_end(const struct op *op, int flags)
 bool birth_is_asked_for(const struct inode *inode, const struct op *op)
 {
     const struct scratch *s = inode->scratch;
-    bool appends = s->birth->flags & O_APPEND;
-    if (!s->is_new || s->has_own_length) {
+    bool is_readers = op->has_file && !handle_from_fh(op->file.fh)->is_writable;
+    if (!s->is_new || s->has_own_length || is_readers) {
         return false;
     }
     if (op->kind == OP_WRITE) {
-        return !appends && (size_t)op->offset > s->len; /* it leaves a gap */
+        return !s->appends && (size_t)op->offset > s->len; /* it leaves a gap */
     }
     return !birth_is_written(inode) &&
-           (op->kind == OP_READ || (!appends && is_about_end(op, s->birth->flags)));
+           (op->kind == OP_READ || (!s->appends && is_about_end(op, s->birth->flags)));
 }
 
 bool birth_is_written(const struct inode *inode)
@@ -489,9 +498,21 @@ void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg)
     awaited_add(&b->waiters, done, arg);
     if (!b->is_sent) {
         b->is_sent = true;
+        core->births.in_flight++;
         inode_ref(inode);
         birth_send(b);
     }
+}
+
+void birth_complete(struct core *core, struct inode *inode, done_fn done, void *arg)
+{
+    inode->scratch->is_complete = true;
+    birth_now(core, inode, done, arg);
+}
+
+bool birth_is_sent(const struct inode *inode)
+{
+    return inode->scratch->birth && inode->scratch->birth->is_sent;
 }
 
 void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
@@ -502,6 +523,7 @@ void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
     }
     struct birth *b = birth_new(core, inode_ref(inode));
     b->is_sent = b->is_strange = true;
+    core->births.in_flight++;
     b->path = xstrdup(inode->path);
     b->changes = changes;
     b->acl = acl_take(take_acl);
@@ -513,28 +535,8 @@ void birth_was_done(struct core *core, struct inode *inode, uint64_t changes,
 /* Whether there is something to be done for the file here. away.c looks after the copies of what is away. */
 static bool is_waiting(const struct scratch *s)
 {
-    return (!s->birth || !s->birth->is_sent) && !s->holder && !s->inode->dead;
-}
-
-/* Returns the thread that has opened a new file and has written nothing yet; -1: there is none. */
-static pid_t silent_opener(const struct scratch *s)
-{
-    bool is_silent =
-        s->is_new && s->birth && !birth_is_written(s->inode) && !list_is_empty(&s->inode->handles);
-    return is_silent ? list_entry(s->inode->handles.next, struct handle, link)->opener : -1;
-}
-
-static int64_t new_due_in_ms(const struct scratch *s, int64_t now_ms)
-{
-    if (list_is_empty(&s->inode->handles)) {
-        return 0;
-    }
-    if (birth_is_written(s->inode)) {
-        return s->used_ms + NEXT_WRITE_MS - now_ms;
-    }
-    int64_t left_ms = s->made_ms + BIRTH_FIRST_WRITE_MS - now_ms;
-    bool may_be_late = s->birth && !s->birth->is_opener_idle && now_ms < s->made_ms + BIRTH_BUSY_MS;
-    return left_ms <= 0 && may_be_late ? BIRTH_FIRST_WRITE_MS : left_ms;
+    bool waits_for_close = s->is_new && s->birth && !(s->appends && s->len > 0);
+    return !waits_for_close && !birth_is_sent(s->inode) && !s->holder && !s->inode->dead;
 }
 
 /* Whether only the program that has made the file goes on with it. */
@@ -562,7 +564,7 @@ static int64_t closed_due_ms(const struct scratch *s, int64_t idle_ms)
 static int64_t due_in_ms(struct scratch *s, int64_t now_ms)
 {
     if (s->is_new) {
-        return new_due_in_ms(s, now_ms);
+        return s->made_ms + ADDED_WRITEBACK_MS - now_ms;
     }
     bool is_open = !list_is_empty(&s->inode->handles);
     s->used_ms = is_open ? now_ms : s->used_ms;
@@ -585,10 +587,8 @@ void birth_peek(struct core *core)
         if (!is_waiting(s)) {
             continue;
         }
-        if (silent_opener(s) >= 0 && core->now.ms >= s->made_ms + BIRTH_FIRST_WRITE_MS) {
-            chores_peek(core, PEEK_IS_BUSY, silent_opener(s));
-        } else if (s->has_maker && (waits_for_maker(s) || is_makers_own(s))) {
-            chores_peek(core, PEEK_IS_ALIVE, s->maker);
+        if (s->has_maker && (waits_for_maker(s) || is_makers_own(s))) {
+            chores_peek(core, s->maker);
         }
     }
 }
@@ -598,16 +598,6 @@ void birth_note_ended(struct core *core, pid_t process)
     list_for_each (l, &core->births.files) {
         struct scratch *s = list_entry(l, struct scratch, link);
         s->has_maker = s->has_maker && s->maker != process;
-    }
-}
-
-void birth_note_idle(struct core *core, pid_t thread)
-{
-    list_for_each (l, &core->births.files) {
-        const struct scratch *s = list_entry(l, struct scratch, link);
-        if (silent_opener(s) == thread) {
-            s->birth->is_opener_idle = true;
-        }
     }
 }
 
@@ -625,7 +615,9 @@ void birth_start_due(struct core *core)
             continue;
         }
         int64_t left_ms = is_serving ? due_in_ms(s, core->now.ms) : 0;
-        if (left_ms <= 0) {
+        if (left_ms <= 0 && s->appends && s->len > 0 && s->data[s->len - 1] == '\n') {
+            birth_complete(core, s->inode, NULL, NULL);
+        } else if (left_ms <= 0) {
             birth_now(core, s->inode, NULL, NULL);
         } else {
             chores_wake(core, left_ms);

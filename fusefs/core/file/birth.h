@@ -6,10 +6,9 @@
  * How a file that is in this process's memory becomes a znode under its own name: one create with all its bytes. The
  * inode stays, and open descriptors go on in the znode.
  *
- * A new file is one of these for a moment, so that others never see it empty which is about to be written. It is born with
- * the first value: when it is closed. Before that, and with what it has been told to be so far, which is nothing, when
- * anybody else looks (birth_gate.h), or when a few milliseconds have passed. What stands against it is what close returns,
- * and the file is gone. Somebody else may have made a file of the name meanwhile; then that one is written.
+ * The create of a new file is deferred until it is first stored, so that the znode appears with its contents. Until then other
+ * processes on this host see an empty file. An operation that needs the znode (birth_gate.h) creates it empty. If the create
+ * fails, close returns the error and the file is discarded. If another client has created the name, its znode is written.
  *
  * A scratch file (scratch.h) is stored when nobody works with it any more:
  *
@@ -39,13 +38,11 @@ struct core;
 struct inode;
 struct op;
 
-/* How long a new file waits for its first byte, and how long at most if its opener is still busy. */
-enum { BIRTH_FIRST_WRITE_MS = 10, BIRTH_BUSY_MS = 200 };
-
 struct births {
     struct list files;  /* struct scratch, all; those that are being born first */
     struct list unborn; /* struct unborn, see unborn.h */
     unsigned count;     /* of those, and of the files that are being born */
+    unsigned in_flight; /* files whose create has been sent */
 };
 
 void births_init(struct births *all);
@@ -53,6 +50,12 @@ void births_init(struct births *all);
 /* Creates the file's znode, or waits for the one who does. done gets ZOK, also if there is a znode already, or why there is none.
  * It may be NULL. */
 void birth_now(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Does the same for a file whose contents are complete, and go along with the create. */
+void birth_complete(struct core *core, struct inode *inode, done_fn done, void *arg);
+
+/* Whether the create of this in-memory file is in flight. */
+bool birth_is_sent(const struct inode *inode);
 
 /* Takes in that somebody else's request has stored the file as it was at scratch.changes. take_acl is what that has created the
  * znode with; empty: the ACL of new znodes, or the znode was there. */
@@ -88,8 +91,6 @@ size_t birth_acl_bytes(const struct ACL_vector *acl);
 void birth_peek(struct core *core);
 /* Takes in that this process has ended. */
 void birth_note_ended(struct core *core, pid_t process);
-/* Takes in that this thread is not busy, and so not about to write what it has opened. */
-void birth_note_idle(struct core *core, pid_t thread);
 /* Begins the births that are due; all, if the mount stops. */
 void birth_start_due(struct core *core);
 

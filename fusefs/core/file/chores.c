@@ -27,24 +27,22 @@ static void do_due(struct core *core)
 static void on_peeked(void *arg, const struct peek *p)
 {
     struct core *core = arg;
-    if (!p->found && p->kind == PEEK_IS_ALIVE) {
+    if (!p->found) {
         away_note_ended(core, p->thread);
         birth_note_ended(core, p->thread);
-    } else if (!p->found) {
-        birth_note_idle(core, p->thread);
     }
     if (--core->chores.peeks == 0) {
         do_due(core);
     }
 }
 
-void chores_peek(struct core *core, enum peek_kind kind, pid_t thread)
+void chores_peek(struct core *core, pid_t thread)
 {
     struct chores *c = &core->chores;
-    if (c->last.kind != kind || c->last.thread != thread) {
-        c->last = (struct peek){ .kind = kind, .thread = thread };
+    if (c->last != thread) {
+        c->last = thread;
         c->peeks++;
-        move_peek(core, c->last, on_peeked, core);
+        move_peek(core, (struct peek){ .kind = PEEK_IS_ALIVE, .thread = thread }, on_peeked, core);
     }
 }
 
@@ -56,7 +54,7 @@ static void on_time(void *arg, bool is_due)
         return; /* an earlier timer has taken the place of this one */
     }
     c->due_ms = INT64_MAX;
-    c->last.kind = PEEK_COUNT;
+    c->last = 0;
     away_peek(core);
     birth_peek(core);
     if (c->peeks == 0) {
@@ -76,7 +74,8 @@ void chores_wake(struct core *core, int64_t delay_ms)
 void chores_finish(struct core *core)
 {
     do_due(core);
-    if (!birth_find_untried(core) && core->births.count == 0 && list_is_empty(&core->aways.all)) {
+    if (!birth_find_untried(core) && core->births.in_flight == 0 &&
+        list_is_empty(&core->aways.all)) {
         core->phase = CORE_SETTLED;
         move_add(core, &(struct move){ .kind = MOVE_SETTLED });
     }

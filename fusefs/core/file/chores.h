@@ -19,7 +19,7 @@ struct chores {
     int64_t due_ms; /* monotonic; of the earliest timer; INT64_MAX: none runs */
     unsigned peeks; /* without an answer yet */
     /* The last one that this round has asked for: files that follow each other mostly have one maker. */
-    struct peek last;
+    pid_t last;
 };
 
 void chores_init(struct chores *c);
@@ -27,8 +27,8 @@ void chores_init(struct chores *c);
 /* Has the chores looked at after delay_ms at the latest. */
 void chores_wake(struct core *core, int64_t delay_ms);
 
-/* Asks PEEK_IS_ALIVE or PEEK_IS_BUSY of the thread, before the round goes on. For away_peek and birth_peek. */
-void chores_peek(struct core *core, enum peek_kind kind, pid_t thread);
+/* Asks PEEK_IS_ALIVE of the thread, before the round goes on. For away_peek and birth_peek. */
+void chores_peek(struct core *core, pid_t thread);
 
 /* Stores all that is left without waiting for anybody, and says MOVE_SETTLED once that is done. For the end of each step of a
  * mount that stops. */

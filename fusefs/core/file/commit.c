@@ -417,7 +417,7 @@ static void on_flushed(void *arg, int rc)
 
 void commit_handle(struct request *r, struct handle *h)
 {
-    int err = h->spoiled;
+    int err = handle_store_errno(h);
     if (err && h->is_append && !h->committing) {
         handle_drop_added(h); /* what is added after this is whole again */
     }
@@ -449,18 +449,25 @@ void commit_lines(struct handle *h)
     commit_start(c);
 }
 
+void commit_log_lost(struct core *core, const struct inode *inode, int err)
+{
+    move_log(core, LOG_WARN, "commit",
+             "cannot store after the last close; the writer got no error path=%s: %s", inode->path,
+             strerror(err));
+}
+
 static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
     h->node->closing--;
     if (rc != ZOK) {
-        move_log(h->core, LOG_WARN, "commit", "truncation of a closed file failed: %s", zerror(rc));
+        commit_log_lost(h->core, h->node, errno_of_inode(rc));
     }
 }
 
 void commit_release(struct handle *h)
 {
-    if (h->is_dirty && h->only_truncated && !h->spoiled && !h->node->dead) {
+    if (h->is_dirty && !h->is_flushed && !h->spoiled) {
         h->node->closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }

@@ -43,8 +43,11 @@ void commit_before(struct handle *h, struct request *asker, done_fn done, void *
 /* Stores the whole lines that were appended through the handle. If that fails they stay in it. */
 void commit_lines(struct handle *h);
 
-/* Stores the truncation of a file whose last descriptor is gone, so that nobody is left to be told of a failure. Until the
- * outcome is known the inode counts as closing, and whoever looks at it asks the ensemble. Call it before handle_release. */
+/* Logs a failure that no caller is left to receive. */
+void commit_log_lost(struct core *core, const struct inode *inode, int err);
+
+/* Stores what no close has stored or failed for, when the last descriptor is gone. Until the reply the inode counts as closing,
+ * and reads go to the ensemble. Call it before handle_release. */
 void commit_release(struct handle *h);
 
 #endif

@@ -21,15 +21,6 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-/* A file that was changed twice within this time is taken to be changing still, and one that somebody has opened for
- * write, or written to, to be about to. */
-enum { CALM_MS = 300 };
-
-/* Between two pages that the kernel reads for one read(2). */
-enum { PAGED_MS = 10 };
-/* Nobody opens a file, reads it, hears of a change that another host has made meanwhile, and reads again in that time. */
-enum { JUST_OPENED_US = 250 };
-
 /* Its time, when it was made, is the present still. */
 enum { JUST_MS = 1000 };
 
@@ -50,7 +41,8 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     struct handle *h = xcalloc(1, sizeof(*h));
     h->core = core;
     h->refs = 1;
-    h->opener = opener;
+    h->opener.thread = opener;
+    h->changer = opener;
     h->is_fresh = true;
     h->inode = inode_ref(inode);
     h->node = inode_ref(node);
@@ -90,6 +82,8 @@ void handle_abandon(struct handle *h)
 {
     if (h->ops && h->ops->abandon) {
         h->ops->abandon(h);
+    } else if (h->is_writable && scratch_is_new(h->inode)) {
+        birth_now(h->core, h->inode, NULL, NULL);
     }
     handle_release(h);
 }
@@ -120,7 +114,7 @@ void handle_unref(struct handle *h)
     }
     move_free_poll(h->core, h->poll);
     value_unref(h->value);
-    value_unref(h->left);
+    value_unref(h->cached.left);
     core_unref(h->core, h->node);
     core_unref(h->core, h->inode);
     free(h->guard);
@@ -139,56 +133,12 @@ struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct
     return NULL;
 }
 
-bool handle_is_cached(const struct handle *h)
-{
-    return h->is_cached;
-}
-
 bool handle_is_polled(const struct handle *h)
 {
     return h->is_polled;
 }
 
 /* ---- readers ------------------------------------------------------------------------------------------- */
-
-bool handle_is_behind(const struct handle *h)
-{
-    return h->is_cached && h->value && h->value->mzxid != h->node->stat.mzxid;
-}
-
-/* Whether a reader through the page cache has read nothing yet. Then he is to get the version that he opened, whose size he may
- * know. If the kernel had its pages, it gave them to him without a word, and only the time tells. */
-static bool is_unread(const struct handle *h)
-{
-    bool has_read_none = h->had_no_pages && h->inode->page_reads == h->page_reads;
-    int64_t age_us = h->core->now.us - h->opened_us;
-    return !h->pass.is_outdated && !h->pass.has_read &&
-           (age_us < JUST_OPENED_US || (has_read_none && age_us < (int64_t)PASS_OPEN_MS * 1000));
-}
-
-/* A reader through the page cache is in the middle of a pass, as far as he was seen: or in the middle of a read(2), for
- * which the kernel wants one page after the other. */
-static bool is_reading_on(const struct handle *h, int64_t now_ms)
-{
-    return (h->pass.has_read && !h->pass.is_over) || now_ms - h->paged_ms < PAGED_MS;
-}
-
-bool handle_keeps_size(const struct inode *inode)
-{
-    list_for_each (l, &inode->handles) {
-        const struct handle *h = list_entry(l, struct handle, link);
-        if (handle_is_behind(h) && is_reading_on(h, h->core->now.ms)) {
-            return !inode->size_moved;
-        }
-    }
-    return false;
-}
-
-bool handle_doubts_pages(const struct inode *inode, int64_t mzxid)
-{
-    bool may_have_pages = inode->page_mzxid != 0 || inode->page_drops > 0;
-    return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, handle_is_cached);
-}
 
 bool handle_is_locked(const struct handle *h)
 {
@@ -202,16 +152,15 @@ static void drop_committed(struct handle *h)
     h->any_version = false;
 }
 
-/* Gives h the published version; none if its bytes are not kept. */
-static void advance(struct handle *h)
+void handle_advance(struct handle *h)
 {
     value_unref(h->value);
     h->value = h->node->value ? value_ref(h->node->value) : NULL;
 }
 
-static void take_present(struct handle *h)
+void handle_take_present(struct handle *h)
 {
-    advance(h);
+    handle_advance(h);
     h->was_read = false;
     if (!h->is_append) {
         drop_committed(h);
@@ -224,8 +173,7 @@ static bool is_gone(const struct inode *node)
     return node->dead && !scratch_is(node);
 }
 
-/* Whether there is no version for h to move on to: the znode is gone, and its last bytes are not kept. */
-static bool is_stranded(const struct handle *h)
+bool handle_is_stranded(const struct handle *h)
 {
     return is_gone(h->node) && !h->node->value;
 }
@@ -239,7 +187,7 @@ bool handle_is_old(const struct handle *h)
 /* Whether the file has a newer version than h, and h can get it. */
 static bool can_move_on(const struct handle *h)
 {
-    return handle_is_old(h) && !is_stranded(h);
+    return handle_is_old(h) && !handle_is_stranded(h);
 }
 
 bool handle_start_over(struct handle *h)
@@ -248,11 +196,12 @@ bool handle_start_over(struct handle *h)
         return false;
     }
     drop_committed(h);
+    h->pass.is_over = h->pass.is_over || !h->cached.is_cached;
     if (!can_move_on(h)) {
         return false;
     }
-    take_present(h);
-    return h->is_cached;
+    handle_take_present(h);
+    return h->cached.is_cached;
 }
 
 void handle_note_read(const struct handle *h)
@@ -263,8 +212,7 @@ void handle_note_read(const struct handle *h)
     }
     list_for_each (l, &inode->handles) {
         const struct handle *other = list_entry(l, struct handle, link);
-        inode->read_early =
-            inode->read_early || (other != h && (other->is_dirty || other->committing));
+        inode->read_early = inode->read_early || (other != h && handle_has_unstored(other));
     }
 }
 
@@ -282,21 +230,6 @@ bool handle_has_writer(const struct inode *inode, int64_t since_ms)
         }
     }
     return false;
-}
-
-bool handle_may_be_recalled(const struct handle *h)
-{
-    return h->left && h->inode->page_reads == h->left_reads;
-}
-
-/* Whether a new reader can use the page cache. */
-static bool may_cache(const struct inode *inode, int64_t now_ms)
-{
-    bool is_calm = inode->restless_ms == 0 || now_ms - inode->restless_ms > CALM_MS;
-    return inode->kind == INODE_FILE && cache_is_covered(inode) &&
-           !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
-           !handle_find(inode, handle_is_behind) && !handle_find(inode, handle_may_be_recalled) &&
-           !handle_find(inode, handle_is_polled) && inode->telling == 0;
 }
 
 static void note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
@@ -319,20 +252,13 @@ void handle_open_reader(struct handle *h, struct fuse_file_info *fi)
     int64_t now_ms = h->core->now.ms;
     struct inode *inode = h->inode;
     zk_assert(h->node->value);
-    note_reader(inode, h->opener, now_ms);
+    note_reader(inode, h->opener.thread, now_ms);
     h->value = value_ref(h->node->value);
     cache_touch_value(&h->core->cache, h->node);
-    h->is_cached = !h->core->options->direct_io && may_cache(inode, now_ms);
-    fi->direct_io = !h->is_cached; /* sendfile and private mappings use pages all the same */
-    fi->keep_cache = inode->page_mzxid == h->value->mzxid && inode->page_drops == 0;
+    h->pass.opened_ms = now_ms;
+    fi->direct_io = 1;
     fi->noflush = 1;
-    h->pass.opened_ms = h->paged_ms = now_ms;
-    h->opened_us = h->core->now.us;
-    h->had_no_pages = !fi->keep_cache;
-    h->page_reads = inode->page_reads;
-    inode->page_mzxid = fi->keep_cache ? inode->page_mzxid : 0;
-    inode->page_drops = h->is_cached ? 0 : inode->page_drops;
-    inode->size_moved = inode->size_moved && !h->is_cached;
+    page_cache_open(h, fi);
 }
 
 bool handle_is_lost(const struct handle *h)
@@ -343,28 +269,14 @@ bool handle_is_lost(const struct handle *h)
     return is_expired || h->node->dead;
 }
 
-/* Whether the present version has all of h's, and perhaps more behind it: so moving on to it mixes nothing. */
-static bool is_continued(const struct handle *h)
+bool handle_is_continued(const struct handle *h)
 {
     return h->value && h->node->value && value_is_prefix(h->value, h->node->value);
 }
 
-void handle_advance_readers(struct inode *inode)
-{
-    if (!inode->value) {
-        return;
-    }
-    list_for_each (l, &inode->handles) {
-        struct handle *h = list_entry(l, struct handle, link);
-        if (handle_is_behind(h) && (h->is_polled || is_continued(h))) {
-            advance(h);
-        }
-    }
-}
-
 void handle_outdate_readers(struct inode *inode)
 {
-    handle_advance_readers(inode);
+    page_cache_advance_readers(inode);
     list_for_each (l, &inode->handles) {
         list_entry(l, struct handle, link)->pass.is_outdated = true;
     }
@@ -374,14 +286,14 @@ void handle_outdate_readers(struct inode *inode)
  * wherever. */
 static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return h->is_cached ? is_unread(h) || is_reading_on(h, now_ms)
-                        : pass_goes_on(&h->pass, (size_t)offset, now_ms);
+    return h->cached.is_cached ? page_cache_is_in_pass(h)
+                               : pass_goes_on(&h->pass, (size_t)offset, now_ms);
 }
 
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return can_move_on(h) &&
-           ((!h->is_cached && is_continued(h)) || PLANTED(PASS) || !goes_on(h, offset, now_ms));
+    return can_move_on(h) && ((!h->cached.is_cached && handle_is_continued(h)) || PLANTED(PASS) ||
+                              !goes_on(h, offset, now_ms));
 }
 
 /* The file has bytes of its own by now, which all handles share (orphan.h). */
@@ -404,30 +316,17 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
     }
 }
 
-/* The kernel gets pages of the version that h has. Older ones have gone if it has been told to drop them, or if it lacks
- * the first one. */
-static void note_pages(struct handle *h, off_t offset)
-{
-    struct inode *inode = h->inode;
-    bool has_none = inode->page_mzxid == 0 && (offset == 0 || inode->page_drops > 0);
-    bool is_first = offset == 0 && !handle_find(inode, handle_is_behind);
-    inode->page_reads++;
-    if (inode->page_mzxid != h->value->mzxid) {
-        inode->page_mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
-    }
-}
-
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len)
 {
     if (scratch_is(h->inode) && h->value && !goes_on(h, offset, now_ms)) {
         forget(h);
     }
     if (scratch_is(h->inode) && !h->value) {
-        *len = h->inode->scratch->len;
+        *len = handle_size(h);
         return *len ? h->inode->scratch->data : "";
     }
     if (h->node->value && handle_moves_on(h, offset, now_ms)) {
-        take_present(h);
+        handle_take_present(h);
     }
     if (h->has_data && !h->is_append) {
         *len = h->len;
@@ -439,9 +338,8 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     h->was_read = true;
     h->any_version = false; /* what he has seen he changes */
     h->is_fresh = false;
-    if (h->is_cached) {
-        note_pages(h, offset);
-        h->paged_ms = now_ms;
+    if (h->cached.is_cached) {
+        page_cache_note_read(h, offset);
     } else {
         pass_note_read(&h->pass, (size_t)offset, h->value->len);
     }
@@ -451,86 +349,6 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     }
     *len = h->value->len;
     return h->value->bytes;
-}
-
-/* ---- who asks for the size ----------------------------------------------------------------------------------- */
-
-struct handle *handle_find_asker(const struct inode *inode, pid_t thread)
-{
-    struct handle *own = NULL;
-    struct handle *old = NULL;
-    list_for_each (l, &inode->handles) {
-        struct handle *h = list_entry(l, struct handle, link);
-        if (h->opener == thread) {
-            own = h;
-            h->paged_ms = 0; /* who asks does not read */
-        }
-        old = handle_is_old(h) ? h : old;
-    }
-    return own ? own : old;
-}
-
-bool handle_keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
-{
-    struct pass pass = h->pass;
-    pass.has_read = pass.has_read || offset > 0;
-    pass.is_outdated = pass.is_outdated || (h->is_cached && !is_unread(h));
-    return is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
-}
-
-/* Keeps the version for handle_recall, unless the kernel has pages of the present one, and need not read any. */
-static void leave(struct handle *h)
-{
-    if (handle_may_be_recalled(h)) {
-        return;
-    }
-    value_unref(h->left);
-    bool must_read = h->inode->page_mzxid != h->node->stat.mzxid;
-    h->left = must_read && h->value ? value_ref(h->value) : NULL;
-    h->left_reads = h->inode->page_reads;
-}
-
-bool handle_look(struct handle *h, off_t offset)
-{
-    bool goes_on = offset > 0 && !h->pass.is_over;
-    if (is_stranded(h) || (offset == 0 && is_unread(h))) {
-        return true;
-    }
-    if (goes_on && is_continued(h)) {
-        advance(h);
-        return false;
-    }
-    if (goes_on) {
-        h->pass.has_read = true; /* from pages, of which nobody was told */
-        h->pass.is_over = (size_t)offset >= h->value->len; /* he is told so now */
-    } else {
-        leave(h);
-        take_present(h);
-        h->pass = (struct pass){ 0 };
-    }
-    return goes_on;
-}
-
-void handle_look_in_vain(struct handle *h)
-{
-    h->pass = (struct pass){ .has_read = true };
-}
-
-bool handle_recall(struct handle *h, off_t offset)
-{
-    bool has_missed = handle_may_be_recalled(h);
-    if (!h->left || (offset == 0 && has_missed)) {
-        return false;
-    }
-    if (has_missed) {
-        value_unref(h->value);
-        h->value = h->left;
-        h->pass = (struct pass){ .has_read = true };
-    } else {
-        value_unref(h->left);
-    }
-    h->left = NULL;
-    return has_missed;
 }
 
 /* ---- writers ------------------------------------------------------------------------------------------- */
@@ -550,22 +368,11 @@ static int reserve(struct handle *h, size_t len)
     return 0;
 }
 
-struct handle *handle_find_opened(const struct inode *inode, pid_t opener)
-{
-    for (struct list *l = inode->handles.prev; l != &inode->handles; l = l->prev) {
-        struct handle *h = list_entry(l, struct handle, link);
-        if (h->is_writable && h->is_fresh && h->opener == opener) {
-            return h;
-        }
-    }
-    return NULL;
-}
-
 struct handle *handle_find_made(const struct inode *inode, pid_t opener)
 {
     list_for_each (l, &inode->handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (h->made_ms > 0 && h->opener == opener) {
+        if (h->made_ms > 0 && thread_is_same(h->opener.thread, opener)) {
             return h;
         }
     }
@@ -583,11 +390,60 @@ struct handle *handle_find_changed(const struct inode *inode, pid_t changer)
 {
     list_for_each (l, &inode->handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (h->is_dirty && h->changer == changer) {
+        if (handle_has_unstored(h) && thread_is_same(h->changer, changer)) {
             return h;
         }
     }
     return NULL;
+}
+
+bool handle_has_unstored(const struct handle *h)
+{
+    return h->is_dirty || h->committing || (h->is_writable && scratch_is_new(h->inode));
+}
+
+bool handle_is_mapped_writer(const struct handle *h)
+{
+    return h->has_filled_pages && handle_has_unstored(h);
+}
+
+bool handle_is_unread_stale(const struct handle *h)
+{
+    return handle_is_old(h) &&
+           (handle_is_stranded(h) || pass_goes_on(&h->pass, 0, h->core->now.ms));
+}
+
+const struct handle *handle_find_for_size(const struct inode *inode, pid_t thread)
+{
+    const struct handle *found = NULL;
+    size_t size = scratch_is_new(inode) ? 0 : (size_t)inode->stat.dataLength;
+    list_for_each (l, &inode->handles) {
+        const struct handle *h = list_entry(l, struct handle, link);
+        bool is_writer = handle_has_unstored(h);
+        bool has_size = is_writer || handle_is_unread_stale(h);
+        pid_t user = is_writer ? h->changer : h->opener.thread;
+        if (thread_is_same(user, thread) && is_writer) {
+            return h;
+        }
+        if (thread_is_same(user, thread)) {
+            found = has_size ? h : NULL;
+        } else if (thread == 0 && user == 0 && has_size && handle_size(h) > size) {
+            found = h;
+            size = handle_size(h);
+        }
+    }
+    return found;
+}
+
+int handle_write_errno(const struct handle *h)
+{
+    return h->node->scratch ? h->node->scratch->error : is_gone(h->node) ? ESTALE : 0;
+}
+
+int handle_store_errno(const struct handle *h)
+{
+    bool has_bytes = h->is_writable && (h->is_dirty || h->node->scratch);
+    return h->spoiled ? h->spoiled : has_bytes ? handle_write_errno(h) : 0;
 }
 
 int handle_make_private(struct handle *h)
@@ -664,8 +520,8 @@ int handle_truncate(struct handle *h, size_t len)
     if (len > 0 && extend(h, len)) {
         return ENOMEM;
     }
-    h->spoiled = 0;
     if (len == 0) {
+        h->spoiled = 0; /* any other length would keep the hole of a failed write */
         /* Who has not looked at the old value replaces it; who has, changes it. */
         h->any_version = !h->was_read;
         h->only_truncated = true;
@@ -718,12 +574,15 @@ void handle_undo_write(struct handle *h, size_t len)
 
 bool handle_has_own_size(const struct handle *h)
 {
-    bool has_changed = h->is_dirty || (h->has_data && !h->is_append);
-    return handle_is_old(h) || (has_changed && !handle_find(h->inode, handle_is_cached));
+    bool has_changed = handle_has_unstored(h) || (h->has_data && !h->is_append);
+    return handle_is_old(h) || (has_changed && !handle_find(h->inode, page_cache_is_used));
 }
 
 size_t handle_size(const struct handle *h)
 {
+    if (h->inode->scratch && !h->value) {
+        return h->inode->scratch->is_new && !h->is_writable ? 0 : h->inode->scratch->len;
+    }
     if (h->has_data && !h->is_append) {
         return h->len;
     }

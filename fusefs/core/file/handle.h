@@ -3,18 +3,8 @@
 #define FUSEFS_CORE_FILE_HANDLE_H
 
 /*
- * An open file. A reader gets one version of the value in each pass over the file, and the present one when he starts over
- * (pass.h). A writer has a buffer of its own that reaches ZooKeeper as one setData (commit.h), so nobody ever sees half a value.
- *
- * Readers come in two modes, chosen at open:
- *   cached  through the kernel's page cache. For files that nobody is changing: a second cat costs no READ, and nobody
- *           tells us where such a reader stands.
- *   direct  each read(2) is a READ that this handle answers from its version. For files that are being changed.
- *
- * The kernel has one size and one set of pages for an inode, not for a version. When a change overtakes cached readers, it
- * keeps what it has, but not the attributes: so it asks before each of their reads, and handle_look says whether that one
- * goes on in the old version or starts over, for which the pages are dropped (ops_getattr.c). Until all have done so new readers
- * are direct. If the new value only continues the old one, they move on at once.
+ * An open file. Every read(2) reaches the daemon (direct I/O) and is served from the handle's own version (pass.h). A writer has
+ * a private buffer, which is stored by one setData (commit.h). compat/page_cache.h has the alternative for old kernels.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -24,6 +14,8 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
+#include "fusefs/core/compat/page_cache.h"
+#include "fusefs/core/file/opener.h"
 #include "fusefs/core/file/pass.h"
 
 struct core;
@@ -49,24 +41,17 @@ struct handle {
     struct inode *inode; /* referenced; what was opened */
     struct inode *node;  /* referenced; whose znode it is: the same, or the directory of .zk/data */
     const struct handle_ops *ops; /* NULL: a znode's */
-    pid_t opener;                 /* thread that opened it, as FUSE tells */
+    struct opener opener;
     bool is_fresh;                /* nothing has been done with it */
     bool is_text;                 /* value is generated text, not a version of a znode */
 
     /* Reading. */
     struct value *value; /* counted; the version that is read or changed; NULL: not loaded yet */
-    struct pass pass;    /* of a cached reader only what handle_look was told */
+    struct pass pass;
     uint64_t last_lock;  /* of who reads, see lockers.h, when he read last */
 
-    /* Reading through the page cache. */
-    bool is_cached;
-    int64_t opened_us;   /* monotonic time of the open, */
-    unsigned page_reads; /* inode->page_reads by then, */
-    bool had_no_pages;   /* and whether the kernel had none of this version */
-    /* Monotonic time when he opened it, or the kernel read a page for him, last. */
-    int64_t paged_ms;
-    struct value *left;  /* counted; the version before, see handle_recall; or NULL */
-    unsigned left_reads; /* inode->page_reads when he left that */
+    bool has_filled_pages; /* for a mapping or sendfile */
+    struct cached_reader cached;
 
     /* Writing. */
     bool is_writable;
@@ -82,7 +67,7 @@ struct handle {
     bool is_dirty;       /* data differs from what ZooKeeper was last told */
     bool has_one_write;  /* is_dirty by the last write alone */
     bool only_truncated; /* dirty, but nothing has been written */
-    bool is_flushed; /* not written since a descriptor of it was closed, most likely the last one */
+    bool is_flushed;     /* not written since a close that stored it, or reported why not */
     int spoiled;     /* errno of a write that is missing: nothing is committed; 0: none is */
     int64_t used_ms; /* monotonic time of the open, or of the last write */
     int64_t made_ms; /* monotonic time when this open made the znode; 0: it was there */
@@ -150,29 +135,38 @@ void handle_unref(struct handle *h);
 /* Returns the first handle of the inode that is_it is true of, or NULL. */
 struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct handle *h));
 
-/* The next four find a handle that the kernel does not name in its request, or return NULL. */
+/* The next three find a handle that the kernel does not name in its request, or return NULL. */
 
-/* Finds the one that open(O_TRUNC) by this thread is truncating: the kernel sends OPEN without the flag, then a
- * SETATTR. */
-struct handle *handle_find_opened(const struct inode *inode, pid_t opener);
 /* Finds the one with which this thread has made the znode. */
 struct handle *handle_find_made(const struct inode *inode, pid_t opener);
 /* Finds the one with which this thread has changed the file last, for its fstat(2). */
 struct handle *handle_find_changed(const struct inode *inode, pid_t changer);
-/* Finds the one by which this thread may be asking for the size: its own last one, or else an old one, which it may
- * have from another thread. */
-struct handle *handle_find_asker(const struct inode *inode, pid_t thread);
+/* Finds the one whose size this thread's stat(2) reports; NULL for the stored size. An unknown caller gets the largest size
+ * that it could mean: a read of that many bytes is never cut short. */
+const struct handle *handle_find_for_size(const struct inode *inode, pid_t thread);
 
 /* ---- what it is like --------------------------------------------------------------------------------------------------- */
 
-/* Whether it reads through the kernel's page cache. */
-bool handle_is_cached(const struct handle *h);
 /* Whether its owner waits for news of the file, see poll.h. */
 bool handle_is_polled(const struct handle *h);
 /* Whether it holds an older version than the published one, and is not about to replace it. */
 bool handle_is_old(const struct handle *h);
-/* Whether it is a cached reader of another version than the published one. */
-bool handle_is_behind(const struct handle *h);
+/* Whether it is old, and a read at offset 0 still gets its version. */
+bool handle_is_unread_stale(const struct handle *h);
+
+/* Whether it has no version to move on to: the znode is gone, and its last value is not cached. */
+bool handle_is_stranded(const struct handle *h);
+
+/* Whether its version is a prefix of the present one, so that moving on mixes nothing. */
+bool handle_is_continued(const struct handle *h);
+
+/* Whether it has changes that the ensemble has not acknowledged. */
+bool handle_has_unstored(const struct handle *h);
+
+/* Whether it has such changes and may be mapped. The kernel's size and pages must then be those of this handle, or the kernel
+ * would discard dirty pages. */
+bool handle_is_mapped_writer(const struct handle *h);
+
 /* Whether its znode is gone, by itself or with the session that it lived in. */
 bool handle_is_lost(const struct handle *h);
 /* Whether it has made the file a moment ago, and nothing has happened to that since. */
@@ -202,15 +196,7 @@ size_t handle_limit(const struct handle *h);
 bool handle_has_writer(const struct inode *inode, int64_t since_ms);
 /* Whether the thread may have opened the file for reading since that monotonic time. */
 bool handle_may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms);
-/* Whether the kernel has to keep the size that it has, because a reader who is behind needs it for the rest of his pass
- * (move_drop_attr). Not after a local write, which has set another size. */
-bool handle_keeps_size(const struct inode *inode);
-/* Whether a reader through the page cache may get pages of another version than this one. That the kernel was told to
- * drop them is not enough, since it does not take over each answer: they are gone when it reads new ones. */
-bool handle_doubts_pages(const struct inode *inode, int64_t mzxid);
-/* Moves those readers on to the new value that poll, or whose version it only continues. */
-void handle_advance_readers(struct inode *inode);
-/* Does the same after a write in this kernel, and notes that each reader may know of it. */
+/* Records a local write, which each reader may know of. */
 void handle_outdate_readers(struct inode *inode);
 
 /* ---- reading ----------------------------------------------------------------------------------------------------------- */
@@ -220,23 +206,15 @@ void handle_open_reader(struct handle *h, struct fuse_file_info *fi);
 /* Whether a read at this offset is to see the present version, and not that of the handle. */
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms);
 /* Returns the whole version that a read at this offset gets, and its length in *len; NULL if the value has to be loaded first. A
- * direct reader moves on here if the present value is kept; a cached one has done so by handle_look. */
+ * direct reader moves on here if the present value is kept; a cached one has done so at GETATTR. */
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len);
 /* Notes that a read through h has been answered, which did not show what others have written and not committed. */
 void handle_note_read(const struct handle *h);
-/* Whether h, which is old and whose descriptor is at this offset, will be read on in its version. */
-bool handle_keeps_version(const struct handle *h, off_t offset, int64_t now_ms);
+/* Gives h the present version; none if that is not cached. */
+void handle_advance(struct handle *h);
 
-/* Takes in that an old cached reader is about to read at this offset. True: he goes on in his version. False: he starts over, or
- * the file has only grown, and he is at the present version now, for which the kernel's pages have to go. */
-bool handle_look(struct handle *h, off_t offset);
-/* Does the same if the kernel will not take the answer over: he goes on by the size and the pages of his version. */
-void handle_look_in_vain(struct handle *h);
-/* Puts a cached reader back at the version that he was told to leave, and returns true, if the kernel has not heard that: it has
- * read no page since, and he reads on at this offset. What the kernel was told of the size since does not hold then. */
-bool handle_recall(struct handle *h, off_t offset);
-/* Whether handle_recall may yet put him back: he has read nothing since. The kernel's pages are to be his then. */
-bool handle_may_be_recalled(const struct handle *h);
+/* Does the same, and discards a buffer that has been stored. */
+void handle_take_present(struct handle *h);
 
 /* Moves a reader, or a writer that has nothing to be committed, to the current version. True: the kernel's pages are of another
  * one. */
@@ -249,6 +227,12 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms);
 
 /* The value has to be loaded first. */
 enum { HANDLE_NOT_LOADED = -1 };
+
+/* Returns 0, or why nothing that is written can be stored: another client has deleted the file or its directory. */
+int handle_write_errno(const struct handle *h);
+
+/* Returns 0, or what is known to prevent storing the bytes that were written. */
+int handle_store_errno(const struct handle *h);
 
 /* Prepares data for a write: 0, ENOMEM or HANDLE_NOT_LOADED. */
 int handle_make_private(struct handle *h);

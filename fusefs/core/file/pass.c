@@ -16,8 +16,14 @@ bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t no
     return is_beginning(p, now_ms) || (offset < len && pass_goes_on(p, offset, now_ms));
 }
 
+bool pass_is_sequential(const struct pass *p, size_t offset)
+{
+    return p->has_read && offset > p->offset;
+}
+
 void pass_note_read(struct pass *p, size_t offset, size_t len)
 {
     p->has_read = true;
+    p->offset = offset;
     p->is_over = offset >= len;
 }

@@ -25,6 +25,7 @@ struct pass {
     int64_t opened_ms; /* monotonic */
     bool has_read;     /* since the open */
     bool is_outdated;  /* the reader may know of a change since the open */
+    size_t offset;     /* of the last read */
     bool is_over;      /* the reader was told that there is no more */
 };
 
@@ -33,6 +34,9 @@ bool pass_goes_on(const struct pass *p, size_t offset, int64_t now_ms);
 /* Whether who asks for the file's size before he reads on at this offset is told that of his version, which has this length.
  * At its end he wants to know whether there is more by now. */
 bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t now_ms);
+/* Whether a read at this offset begins after the start of the previous one. */
+bool pass_is_sequential(const struct pass *p, size_t offset);
+
 /* Notes a read that is answered from a version of that length. */
 void pass_note_read(struct pass *p, size_t offset, size_t len);
 

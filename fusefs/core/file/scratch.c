@@ -17,6 +17,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/chores.h"
+#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/cache.h"
@@ -24,6 +25,8 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
+
+enum { FIRST_CHECK_MS = 10 };
 
 /* ---- the bytes --------------------------------------------------------------------------------------------- */
 
@@ -110,11 +113,13 @@ int scratch_write(struct core *core, struct inode *inode, const char *bytes, siz
             inode->scratch->len = 0; /* a part of a value is none */
             note_change(core, inode);
         }
-        /* Nobody else has opened it yet. */
+        if (inode->scratch->appends && old == 0) {
+            chores_wake(core, FIRST_CHECK_MS);
+        }
         list_for_each (l, &inode->handles) {
             struct handle *h = list_entry(l, struct handle, link);
             h->is_flushed = h->is_fresh = false;
-            h->spoiled = err;
+            h->spoiled = h->is_writable ? err : 0;
         }
     }
     return err;
@@ -160,7 +165,7 @@ int scratch_start(struct core *core, struct inode *inode, const char *bytes, siz
     s->has_maker = maker != 0;
     s->made_ms = core->now.ms;
     list_push_back(&core->births.files, &s->link);
-    chores_wake(core, BIRTH_FIRST_WRITE_MS);
+    chores_wake(core, FIRST_CHECK_MS);
     inode_set_kind(inode, INODE_SCRATCH);
     inode->stat_known = true;
     inode->perms_known = true;
@@ -190,6 +195,14 @@ void scratch_free(struct inode_table *t, struct inode *inode)
         free(s->data);
         free(s);
         inode->scratch = NULL;
+    }
+}
+
+void scratch_drop(struct core *core, struct inode *inode, int err)
+{
+    inode->scratch->error = err;
+    if (inode->writers == 0) {
+        commit_log_lost(core, inode, err);
     }
 }
 

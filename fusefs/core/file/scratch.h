@@ -44,6 +44,8 @@ struct scratch {
     struct birth *birth;   /* owned until it is sent; NULL: no znode is on its way */
     bool is_new;           /* an ordinary file, which is born with its first value: birth_expect */
     bool is_complete;      /* ... and has been closed, or synced */
+    bool appends;          /* ... and was opened with O_APPEND */
+    int error;             /* why it can never be stored; 0: it can, or was deleted on this host */
     bool has_own_length;   /* O_TRUNC or truncate(2) has said where it ends */
     pid_t maker;           /* process that made it; 0: not to be seen from here */
     bool has_maker;        /* that was still running when it was last looked at */
@@ -58,6 +60,15 @@ static inline bool scratch_is(const struct inode *inode)
 {
     return inode->kind == INODE_SCRATCH;
 }
+
+/* Whether it is a new file whose create is deferred. */
+static inline bool scratch_is_new(const struct inode *inode)
+{
+    return inode->scratch && inode->scratch->is_new && !inode->dead;
+}
+
+/* Records that the file can never be stored. Its writers get err; if there is none, the loss is logged. */
+void scratch_drop(struct core *core, struct inode *inode, int err);
 
 /* Whether a name that something is renamed to is a scratch file's. */
 bool scratch_is_name(const struct core *core, const char *name);

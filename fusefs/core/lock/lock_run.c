@@ -169,7 +169,7 @@ static void on_granted(struct core *core, uint64_t id)
         if (old) {
             lock_take_plain(old, LOCK_ON_LEAVE);
         }
-        if (l->handle && l->handle->is_cached) {
+        if (l->handle && l->handle->cached.is_cached) {
             /* Each read under the lock is to ask: see handle_is_locked. */
             move_drop_attr(core, l->handle->inode->ino);
         }

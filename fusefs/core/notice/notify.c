@@ -2,11 +2,13 @@
 #include "fusefs/core/notice/notify.h"
 
 #include <stdatomic.h>
+#include <errno.h>
 #include <stdlib.h>
 
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
 #include "fusefs/core/notice/helper_view.h"
@@ -95,8 +97,7 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         return;
     }
     if (change == CHANGE_DROPPED) {
-        move_log(core, LOG_INFO, "scratch", "not stored, since its directory has gone path=%s",
-                 inode->path);
+        scratch_drop(core, inode, ESTALE);
         return;
     }
     if (!notice_is_known(inode) && !notice_is_known(inode->parent)) {

@@ -43,7 +43,7 @@ static bool has_news(const struct handle *h)
     int64_t told = h->inode->told;
     bool is_own = h->is_writable && h->value && h->value->mzxid >= told;
     /* Nothing new could be read yet: the notice that moves it on will wake it. */
-    bool is_early = told != STATE_GONE && handle_is_behind(h);
+    bool is_early = told != STATE_GONE && page_cache_is_stale(h);
     return told > h->seen && !is_own && !is_early;
 }
 
@@ -53,7 +53,7 @@ unsigned poll_tell(struct handle *h)
         return 0;
     }
     h->poll_reports++;
-    if (h->is_cached && h->poll_reports >= REPORTS_MAX) {
+    if (h->cached.is_cached && h->poll_reports >= REPORTS_MAX) {
         h->seen = h->inode->told;
         h->poll_reports = 0;
     }

@@ -47,8 +47,8 @@ static void take_task(struct core *core, struct notice *n)
      * through them, who ask before each read: one who has just asked would get new pages with the old size. */
     if (n->type == NOTICE_DATA ||
         (n->type == NOTICE_ATTR && handle_find(inode, handle_is_polled))) {
-        handle_advance_readers(inode);
-        t->keeps_pages = handle_find(inode, handle_is_cached);
+        page_cache_advance_readers(inode);
+        t->keeps_pages = handle_find(inode, page_cache_is_used);
     }
     if (n->type == NOTICE_DATA) {
         inode->event_queued = PLANTED(EVENT);

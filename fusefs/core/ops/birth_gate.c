@@ -11,7 +11,6 @@
 #include "fusefs/core/base/planted.h"
 #include "fusefs/core/control/unborn.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/away.h"
 #include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/handle.h"
@@ -63,17 +62,39 @@ static bool is_sync(const struct op *op)
     return op->kind == OP_FSYNC || (op->kind == OP_OPEN && (op->file.flags & O_DSYNC));
 }
 
-/* Whether it has to do with a file that is being born. */
+/* Whether the entry is the inode or one of its ancestors. */
+static bool leads_to(uint64_t dir, const char *name, const struct inode *inode)
+{
+    while (inode->parent && inode->parent->ino != dir) {
+        inode = inode->parent;
+    }
+    return inode->parent && strcmp(name, inode_name(inode)) == 0;
+}
+
+/* Whether it changes nothing, and can be answered from memory. */
+static bool only_reads(const struct op *op)
+{
+    if (op->kind == OP_OPEN) {
+        return !ops_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC);
+    }
+    return op->kind == OP_LOOKUP || op->kind == OP_LISTXATTR;
+}
+
+/* Whether it has to wait for the znode of this file. Readers wait for a create in flight, but do not cause one. */
 static bool concerns(const struct op *op, const struct inode *inode)
 {
+    bool is_sent = birth_is_sent(inode);
+    if (!is_sent && (op->is_helper || only_reads(op))) {
+        return false;
+    }
     if (op->kind == OP_RENAME) {
-        return true;
+        return leads_to(op->ino, op->name, inode) || leads_to(op->new_dir, op->new_name, inode);
     }
     if (op->ino == inode->ino) {
         return !is_of_writer(op) || birth_is_asked_for(inode, op);
     }
     const char *name = entry_name(op);
-    return op->ino == inode->parent->ino && (!name || strcmp(name, inode_name(inode)) == 0);
+    return op->ino == inode->parent->ino && (name ? strcmp(name, inode_name(inode)) == 0 : is_sent);
 }
 
 /* Returns a file that is being born and that the operation has to do with, or NULL. */
@@ -91,15 +112,17 @@ static struct inode *find_being_born(const struct core *core, const struct op *o
     return NULL;
 }
 
-/* Returns the scratch file or new file that the operation is for, and that it makes complete; or NULL. */
-static struct inode *find_completed(const struct core *core, const struct op *op)
+/* Returns the in-memory file that the operation synchronizes, or NULL. */
+static struct inode *find_synced(const struct core *core, const struct op *op)
 {
-    bool is_flush = op->kind == OP_FLUSH;
-    struct inode *inode = is_flush || is_sync(op) ? inode_find(&core->cache.table, op->ino) : NULL;
-    if (!inode || inode->dead || !scratch_is(inode) || PLANTED(BORN)) {
+    struct inode *inode = is_sync(op) ? inode_find(&core->cache.table, op->ino) : NULL;
+    if (!inode || inode->dead || !scratch_is(inode)) {
         return NULL;
     }
-    return inode->scratch->is_new || !(is_flush || scratch_is_session(inode)) ? inode : NULL;
+    if (!inode->scratch->is_new) {
+        return scratch_is_session(inode) ? NULL : inode;
+    }
+    return op->kind == OP_FSYNC && handle_from_fh(op->file.fh)->is_writable ? inode : NULL;
 }
 
 /* ---- waiting ----------------------------------------------------------------------------------------------------------- */
@@ -119,11 +142,12 @@ static struct held *hold(struct request *r, const struct op *op)
     return held_new(r, op, op->kind == OP_FLUSH ? REQUEST_STANDS : REQUEST_READS);
 }
 
-static void wait_for_file(struct request *r, const struct op *op, struct inode *inode)
+static void wait_for_file(struct request *r, const struct op *op, struct inode *inode,
+                          bool is_complete)
 {
     struct held *held = hold(r, op);
     if (held) {
-        birth_now(r->core, inode, on_born, held);
+        (is_complete ? birth_complete : birth_now)(r->core, inode, on_born, held);
     }
 }
 
@@ -137,65 +161,55 @@ static void wait_for_unborn(struct request *r, const struct op *op, struct unbor
     }
 }
 
-enum verdict { PASSES, WAITS, IS_HELD };
-
-/* A shell opens the file, duplicates the descriptor and closes one of the two before anything is written: that close passes. */
-static enum verdict judge_close(struct request *r, const struct op *op, const struct inode *inode,
-                                bool is_empty)
+bool birth_gate_holds_close(struct request *r, const struct op *op, struct inode *inode)
 {
-    const struct peek question = { .kind = PEEK_HAS_OPEN, .st_ino = attr_number(inode) };
-    int64_t is_open = false;
-    if (op->kind == OP_FLUSH && is_empty && !held_knows(r, op, question, &is_open)) {
-        return IS_HELD;
+    bool holds = scratch_is_new(inode) && !PLANTED(BORN);
+    if (holds) {
+        wait_for_file(r, op, inode, true);
     }
-    return is_open ? PASSES : WAITS;
+    return holds;
 }
 
 static bool holds_for_file(struct request *r, const struct op *op)
 {
-    struct inode *completed = find_completed(r->core, op);
-    struct inode *inode = completed ? completed : find_being_born(r->core, op);
-    enum verdict verdict = inode ? judge_close(r, op, inode, !birth_is_written(inode)) : PASSES;
-    if (verdict == WAITS) {
-        inode->scratch->is_complete = inode->scratch->is_complete || completed;
-        wait_for_file(r, op, inode);
+    struct inode *synced = find_synced(r->core, op);
+    struct inode *inode = synced ? synced : find_being_born(r->core, op);
+    /* That stores what was written, as it does for an existing file. */
+    bool sets_time = op->kind == OP_SETATTR && !is_of_writer(op);
+    if (inode) {
+        wait_for_file(r, op, inode, synced || (sets_time && op->ino == inode->ino));
     }
-    return verdict != PASSES;
+    return inode != NULL;
 }
 
-/* Its writer's first bytes are to go along, and its size and times are not its znode's. */
 static bool holds_for_own_unborn(struct request *r, const struct op *op, struct unborn *u)
 {
-    bool looks = op->kind == OP_READ || op->kind == OP_FLUSH || !is_of_writer(op);
-    enum verdict verdict = looks ? judge_close(r, op, u->handle->inode, !u->is_sent) : PASSES;
-    if (verdict == WAITS) {
+    bool holds = op->kind == OP_READ || (op->kind == OP_FLUSH && u->is_sent) || !is_of_writer(op);
+    if (holds) {
         wait_for_unborn(r, op, u, unborn_make);
     }
-    return verdict != PASSES;
+    return holds;
 }
 
-/* In the directory only those can expect it who have the descriptor. The caller is asked about for one after the other. */
+/* A later operation in the directory may come from the holder, which expects its znode there. */
 static bool holds_in_directory(struct request *r, const struct op *op, struct unborn *u)
 {
     struct inode *made = u->handle->inode;
     const char *prefix = inode_name(made);
     const char *name = entry_name(op);
-    bool is_passed = r->facts && u->id < r->facts->id;
-    if (op->ino != inode_owner(made)->ino || u->is_shown || is_passed ||
-        (name && strncmp(name, prefix, strlen(prefix)) != 0)) {
+    bool may_see_it = name ? strncmp(name, prefix, strlen(prefix)) == 0 : op->kind == OP_OPENDIR;
+    if (op->ino != inode_owner(made)->ino || !may_see_it || op->is_helper || u->is_shown ||
+        r->id < u->id) {
         return false;
     }
-    const struct peek question = {
-        .kind = PEEK_SHARES_FILE, .opener = u->opener, .st_ino = attr_number(made), .id = u->id
-    };
-    int64_t shares = false;
-    if (!held_knows(r, op, question, &shares)) {
-        return true;
+    if (thread_is_same(op->thread, u->opener)) {
+        unborn_make(u, NULL, NULL);
     }
-    if (shares) {
+    bool holds = !u->is_shown && (u->is_sent || u->has_timer);
+    if (holds) {
         wait_for_unborn(r, op, u, unborn_show);
     }
-    return shares;
+    return holds;
 }
 
 static bool holds_for_unborn(struct request *r, const struct op *op)

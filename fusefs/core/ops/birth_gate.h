@@ -3,16 +3,19 @@
 #define FUSEFS_CORE_OPS_BIRTH_GATE_H
 
 /*
- * Operations that wait until a file has its znode (birth.h, unborn.h): those that look at a file that is being born, or would
- * change its name; an fsync of a scratch file; and what umount(8) asks before it unmounts, for all of them. So the other
- * operations know nothing of births.
+ * Defers operations that need a znode whose create is deferred (birth.h, unborn.h): a lock, a rename, a second writer, fsync, and
+ * the STATFS that umount(8) sends first. The other operations need not know of deferred creates.
  */
 #include <stdbool.h>
 
+struct inode;
 struct op;
 struct request;
 
 /* Whether the operation has to wait. It is held then (held.h), and the caller has nothing more to do with it. */
 bool birth_gate_holds(struct request *r, const struct op *op);
+
+/* Does the same for a close that stores the inode. */
+bool birth_gate_holds_close(struct request *r, const struct op *op, struct inode *inode);
 
 #endif

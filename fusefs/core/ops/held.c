@@ -7,6 +7,7 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
 #include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
 
 static size_t string_bytes(const char *s)
@@ -60,15 +61,13 @@ static void on_peeked(void *arg, const struct peek *p)
     struct held *held = arg;
     held->facts.known |= 1u << p->kind;
     held->facts.found[p->kind] = p->found;
-    held->facts.id = p->id ? p->id : held->facts.id;
     held_resume(held);
 }
 
 bool held_knows(struct request *r, const struct op *op, struct peek question, int64_t *found)
 {
     const struct facts *facts = r->facts;
-    if (facts && (facts->known & 1u << question.kind) &&
-        (!question.id || question.id == facts->id)) {
+    if (facts && (facts->known & 1u << question.kind)) {
         if (found) {
             *found = facts->found[question.kind];
         }
@@ -78,6 +77,27 @@ bool held_knows(struct request *r, const struct op *op, struct peek question, in
     if (held) {
         question.thread = op->thread;
         move_peek(r->core, question, on_peeked, held);
+    }
+    return false;
+}
+
+static void on_acl_read(void *arg, int rc)
+{
+    struct held *held = arg;
+    held->facts.has_acl = true;
+    held->facts.acl_rc = rc;
+    held_resume(held);
+}
+
+bool held_knows_acl(struct request *r, const struct op *op, struct inode *node, int *rc)
+{
+    if (r->facts && r->facts->has_acl) {
+        *rc = r->facts->acl_rc;
+        return true;
+    }
+    struct held *held = held_new(r, op, op->kind == OP_FLUSH ? REQUEST_STANDS : REQUEST_READS);
+    if (held) {
+        fetch_perms(r->core, node, on_acl_read, held);
     }
     return false;
 }

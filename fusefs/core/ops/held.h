@@ -12,11 +12,14 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/request.h"
 
+struct inode;
+
 /* What has been found out about the caller of a held operation. */
 struct facts {
     unsigned known;            /* a bit for each enum peek_kind */
     int64_t found[PEEK_COUNT]; /* peek.found of those */
-    uint64_t id;               /* peek.id of the last question that had one */
+    bool has_acl;              /* held_knows_acl has read an ACL, */
+    int acl_rc;                /* with this result */
 };
 
 struct held {
@@ -38,5 +41,8 @@ bool held_knows(struct request *r, const struct op *op, struct peek question, in
 
 /* Does the same for a question that has nothing but its kind. */
 bool held_knows_plain(struct request *r, const struct op *op, enum peek_kind kind, int64_t *found);
+
+/* Does the same for the present ACL of the node, which no watch covers. *rc is the result of fetch_perms. */
+bool held_knows_acl(struct request *r, const struct op *op, struct inode *node, int *rc);
 
 #endif

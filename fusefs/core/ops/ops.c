@@ -235,10 +235,8 @@ void ops_reply_made(struct request *r, const struct fuse_entry_param *e,
 void ops_reply_entry(struct request *r, const struct fuse_entry_param *e)
 {
     struct inode *inode = e->attr_timeout == 0 ? inode_find(&r->core->cache.table, e->ino) : NULL;
-    if (inode && handle_keeps_size(inode)) {
-        move_drop_attr(r->core, e->ino);
-    } else if (inode) {
-        inode->size_mzxid = inode->stat.mzxid;
+    if (inode) {
+        page_cache_before_entry(r->core, inode);
     }
     ops_reply_made(r, e, NULL);
 }

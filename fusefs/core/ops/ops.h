@@ -41,7 +41,8 @@ op_fn ops_setattr;                                                      /* ops_s
 op_fn ops_mknod, ops_mkdir, ops_create, ops_unlink, ops_rmdir;          /* ops_dir.c */
 op_fn ops_rename;                                                       /* ops_rename.c */
 op_fn ops_open;                                                         /* ops_open.c */
-op_fn ops_read, ops_write, ops_flush, ops_fsync, ops_release, ops_poll; /* ops_file.c */
+op_fn ops_read, ops_write, ops_poll;                                    /* ops_file.c */
+op_fn ops_flush, ops_fsync, ops_release;                                /* ops_close.c */
 op_fn ops_opendir, ops_readdir, ops_releasedir;                         /* ops_readdir.c */
 op_fn ops_getxattr, ops_setxattr, ops_listxattr, ops_removexattr;       /* ops_xattr.c */
 op_fn ops_getlk, ops_setlk, ops_flock;                                  /* ops_lock.c */
@@ -68,8 +69,11 @@ struct handle *scratch_open(struct request *r, struct inode *inode, struct fuse_
 
 /* ops_open.c: whether the ACL has to be read before a file is opened for write, or is truncated by that open. */
 bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates);
-/* ops_open.c: returns 0, or the errno of that open, once fetch_perms has ended with rc. */
-int write_check_errno(const struct core *core, const struct inode *node, int rc);
+/* ops_open.c: returns 0, or why a change that needs this ZOO_PERM_ bit would fail, once fetch_perms has ended with rc. */
+int ops_acl_errno(const struct core *core, const struct inode *node, int perm, int rc);
+
+/* ops_close.c: stores what was written and closed, in place of RELEASE requests that the unmount has discarded. */
+void ops_store_closed(struct core *core);
 
 /* ops_file.c: answers with what h has at this offset. */
 void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offset);

@@ -50,7 +50,7 @@ void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offse
         reply_err(r, ENOMEM);
         return;
     }
-    if (h->is_cached && handle_recall(h, offset)) {
+    if (h->cached.is_cached && page_cache_revert(h, offset)) {
         /* The kernel is to ask for the size again. */
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
@@ -86,11 +86,18 @@ static int copy_in(struct handle *h, const struct op *op)
 {
     h->changer = op->thread;
     h->used_ms = h->core->now.ms;
+    opener_note_write(&h->opener, op->thread, op->file.lock_owner);
+    /* A dirty page of a shared mapping has an offset, which an append cannot honour. */
+    int err = op->file.writepage && (h->is_append || h->is_at_end) ? EINVAL : handle_write_errno(h);
+    if (err) {
+        h->spoiled = err;
+        return err;
+    }
     if (scratch_is(h->inode)) {
         size_t at = h->is_append ? h->inode->scratch->len : (size_t)op->offset;
         return h->spoiled ? h->spoiled : scratch_write(h->core, h->inode, op->bytes, op->size, at);
     }
-    int err = check_size(h, op->size, op->offset);
+    err = check_size(h, op->size, op->offset);
     err = err ? err : handle_make_private(h);
     err = err ? err : handle_write(h, op->bytes, op->size, op->offset);
     /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
@@ -199,7 +206,7 @@ static bool must_load(const struct handle *h, off_t offset)
     if (h->is_text || scratch_is(h->inode) || (h->has_data && !h->is_append)) {
         return false;
     }
-    if (!h->value || ops_is_lock_uncertain(h)) {
+    if (!h->value || ops_is_lock_uncertain(h) || h->node->closing) {
         return true;
     }
     const struct inode *node = h->node;
@@ -208,9 +215,11 @@ static bool must_load(const struct handle *h, off_t offset)
 }
 
 /* Whether the value has to be read again because who reads has taken a lock since. */
-static bool must_renew(struct handle *h, pid_t thread)
+static bool must_renew(struct handle *h, const struct op *op)
 {
-    uint64_t last_lock = lockers_last(&h->core->lockers, thread);
+    /* The lock of an unknown caller may be another process's, and must not end the pass of a sequential reader. */
+    bool may_renew = op->thread != 0 || !pass_is_sequential(&h->pass, (size_t)op->offset);
+    uint64_t last_lock = may_renew ? lockers_last(&h->core->lockers, op->thread) : 0;
     if (last_lock <= h->last_lock || h->is_text || h->is_dirty || h->committing ||
         scratch_is(h->inode)) {
         return false;
@@ -220,15 +229,29 @@ static bool must_renew(struct handle *h, pid_t thread)
     return !(cover_has_data(h->node->cover) && h->node->value) && h->core->session.is_connected;
 }
 
-void ops_read(struct request *r, const struct op *op)
+/* Returns the handle that serves the read. Without a lock owner it fills pages, for a mapping or sendfile. All descriptors share
+ * those, so they get the present version and not that of a pass. */
+static struct handle *reader_of(const struct op *op)
 {
     struct handle *h = handle_from_fh(op->file.fh);
+    if (op->file.lock_owner != 0 || h->core->options->page_cache) {
+        return h;
+    }
+    h->has_filled_pages = true;
+    h->pass.is_over = h->pass.is_outdated = true;
+    struct handle *mapped = handle_find(h->inode, handle_is_mapped_writer);
+    return mapped ? mapped : h;
+}
+
+void ops_read(struct request *r, const struct op *op)
+{
+    struct handle *h = reader_of(op);
     int err = !handle_is_lock_in_order(h) ? EIO : h->is_text ? 0 : ops_gate(r->core);
     if (err) {
         reply_err(r, err);
     } else if (h->ops && h->ops->read) {
         h->ops->read(r, h, op);
-    } else if (must_renew(h, op->thread) || must_load(h, op->offset)) {
+    } else if (must_renew(h, op) || must_load(h, op->offset)) {
         load_first(r, h, op);
     } else {
         ops_reply_read(r, h, op->size, op->offset);
@@ -250,66 +273,6 @@ void ops_write(struct request *r, const struct op *op)
     }
 }
 
-/* ---- the end of writing ------------------------------------------------------------------------------------------------ */
-
-/* FLUSH comes with each close of a duplicate. A shell opens with O_TRUNC, duplicates the descriptor and closes one of the two
- * before anything is written. An empty value at that moment would be seen everywhere, so a mere truncation waits for more, unless
- * the process closes its last descriptor of the file; at the latest until the file is released. */
-static void flush_znode(struct request *r, struct handle *h, const struct op *op)
-{
-    bool may_wait = h->is_dirty && h->only_truncated && !h->spoiled;
-    const struct peek question = { .kind = PEEK_CLOSES_LAST,
-                                   .opener = h->opener,
-                                   .st_ino = attr_number(h->inode) };
-    int64_t is_last = false;
-    if (may_wait && !held_knows(r, op, question, &is_last)) {
-        return;
-    }
-    h->is_flushed = true;
-    if (is_last) {
-        h->only_truncated = false; /* who closes it is told, and release has nothing left to do */
-    }
-    if (may_wait && !is_last) {
-        reply_err(r, 0);
-    } else {
-        commit_handle(r, h); /* sent before the lock is given back */
-    }
-    lock_drop_owner(h, op->file.lock_owner);
-}
-
-void ops_flush(struct request *r, const struct op *op)
-{
-    struct handle *h = handle_from_fh(op->file.fh);
-    if (op->file.fh == HANDLE_HELPER_FH) {
-        reply_err(r, 0);
-    } else if (h->ops && h->ops->flush) {
-        h->ops->flush(r, h);
-    } else {
-        flush_znode(r, h, op);
-    }
-}
-
-void ops_fsync(struct request *r, const struct op *op)
-{
-    struct handle *h = handle_from_fh(op->file.fh);
-    (h->ops && h->ops->flush ? h->ops->flush : commit_handle)(r, h);
-}
-
-void ops_release(struct request *r, const struct op *op)
-{
-    struct handle *h = handle_from_fh(op->file.fh);
-    if (op->file.fh != HANDLE_HELPER_FH) {
-        (h->ops && h->ops->release ? h->ops->release : commit_release)(h);
-        lock_drop_handle(h);
-        if (h->is_dirty && !h->committing && !h->only_truncated && !h->spoiled) {
-            move_log(r->core, LOG_DEBUG, "file",
-                     "a write that close reported as failed was dropped");
-        }
-        handle_release(h);
-    }
-    reply_err(r, 0);
-}
-
 /* ---- poll -------------------------------------------------------------------------------------------------------------- */
 
 void ops_poll(struct request *r, const struct op *op)
@@ -319,7 +282,7 @@ void ops_poll(struct request *r, const struct op *op)
         move_free_poll(r->core, h->poll);
         h->poll = op->poll;
     }
-    if (!h->is_polled && handle_is_behind(h)) {
+    if (!h->is_polled && page_cache_is_stale(h)) {
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
     h->is_polled = true;

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * GETATTR. Whoever has the file open is told the size of the version that his next read gives, which is an older one in the
- * middle of a pass (pass.h). The kernel asks before each read through its page cache, with the descriptor, and for stat(2) and
- * fstat(2), without one.
+ * GETATTR. The kernel names the descriptor for lseek(2) and for reads through the page cache, but not for fstat(2).
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -23,8 +21,6 @@
 #include "fusefs/core/tree/due.h"
 #include "fusefs/core/tree/inode.h"
 
-enum { NS_PER_MS = 1000000 };
-
 struct getattr {
     struct request r;
     struct inode *inode;   /* referenced */
@@ -32,83 +28,44 @@ struct getattr {
     unsigned notices;      /* notify_count when it was asked for */
 };
 
-/* The answer to PEEK_OFFSET where it need not be asked. */
-static const struct peek nowhere = { .found = -1 };
-
 /* ---- the answer -------------------------------------------------------------------------------------------------------- */
 
-/* Returns the handle whose version is told; NULL: the published one is. h: the kernel asks before it reads or seeks by this;
- * NULL: somebody asks who stands in the file where the peek says, or nowhere. is_in_vain: the kernel will not take the answer
- * over. *is_recalled: what it was told of the size does not hold. */
-static const struct handle *choose(const struct request *r, struct inode *inode, struct handle *h,
-                                   const struct peek *where, bool is_in_vain, bool *is_recalled)
+/* Fills in the attributes, with the size that the caller's next pass will find, and returns their timeout. */
+static double fill_direct(struct request *r, struct inode *inode, const struct handle *h,
+                          struct stat *out)
 {
-    off_t at = where->found < 0 ? 0 : where->found; /* who cannot be seen is taken to start over */
-    bool is_reading = h && h->is_cached && !where->only_asks;
-    *is_recalled = is_reading && handle_recall(h, at);
-    struct handle *own = h ? h : handle_find_changed(inode, r->thread);
-    struct handle *asks = own || where->found < 0 ? own : handle_find_asker(inode, r->thread);
-    if (!asks || !handle_is_old(asks)) {
-        return own;
+    const struct handle *seen_by = h ? h : handle_find_for_size(inode, r->thread);
+    if (h && handle_is_old(h) && !handle_is_unread_stale(h) && !h->is_dirty) {
+        seen_by = NULL;
     }
-    bool has_new_size = inode->size_mzxid == inode->stat.mzxid;
-    if (is_reading && is_in_vain && !has_new_size) {
-        handle_look_in_vain(h);
-        return h;
+    if (seen_by && !h && handle_size(seen_by) < (size_t)inode->stat.dataLength) {
+        /* The kernel then passes the reply on without applying it, which would cut mappings and sendfile short. */
+        move_drop_attr(r->core, inode->ino);
     }
-    bool is_kept =
-        is_reading ? handle_look(h, at) : handle_keeps_version(asks, at, r->core->now.ms);
-    return is_kept ? asks : NULL;
+    attr_fill(r->core, inode, seen_by, out);
+    return attr_timeout(inode);
 }
 
-/* Returns the time by which the kernel drops pages that are wrong for who is about to read (FUSE_AUTO_INVAL_DATA): another one
- * in the same millisecond after each drop. It may not take an answer over, if it has heard anything else of the file since it
- * asked, and so is told the same again until it has read new pages, and for as long as there are readers of an older version.
- * The true time would not do: two versions can have the same time and size. */
-static long tell_drops(struct inode *inode, int64_t wanted, long nsec)
-{
-    bool is_in_doubt = handle_doubts_pages(inode, wanted);
-    if (is_in_doubt && inode->page_mzxid != 0) {
-        inode->page_mzxid = 0;
-        inode->page_drops++;
-    } else if (!is_in_doubt && !handle_find(inode, handle_is_old)) {
-        inode->page_drops = 0;
-    }
-    return nsec - nsec % NS_PER_MS + (nsec + inode->page_drops) % NS_PER_MS;
-}
-
+/* where: the result of PEEK_OFFSET, or NULL. */
 static void answer(struct request *r, struct inode *inode, struct handle *h, unsigned notices,
                    const struct peek *where)
 {
     struct core *core = r->core;
-    if (h && h->is_cached) {
-        handle_note_read(h); /* it is about to, from the kernel's pages */
-    }
-    bool is_in_vain = notify_count(core, inode->ino) != notices;
-    bool is_recalled;
-    const struct handle *seen_by = choose(r, inode, h, where, is_in_vain, &is_recalled);
-    bool is_old = seen_by && handle_is_old(seen_by);
-    int64_t wanted = is_old ? seen_by->value->mzxid : inode->stat.mzxid;
-    double timeout = is_old ? 0 : attr_timeout(inode);
+    const struct peek nowhere = { .thread = r->thread, .found = PEEK_UNKNOWN };
+    bool is_discarded = notify_count(core, inode->ino) != notices;
     struct stat attr;
-    attr_fill(core, inode, seen_by, &attr);
-    if (h && h->is_cached) {
-        attr.st_mtim.tv_nsec = tell_drops(inode, wanted, attr.st_mtim.tv_nsec);
-    }
-    if (is_recalled || (!h && (is_old || handle_keeps_size(inode)))) {
-        move_drop_attr(core, inode->ino);
-    } else if (!is_in_vain) {
-        inode->size_mzxid = wanted;
-    }
+    double timeout =
+        core->options->page_cache
+            ? page_cache_getattr(core, inode, h, where ? where : &nowhere, is_discarded, &attr)
+            : fill_direct(r, inode, h, &attr);
     ops_reply_attr(r, &attr, timeout);
 }
 
 /* ---- what has to be known for it --------------------------------------------------------------------------------------- */
 
-/* Whether the file has changed under a reader, so that it matters where the caller stands in it. */
-static bool needs_offset(const struct inode *inode, const struct handle *h)
+static bool needs_offset(const struct core *core, const struct inode *inode, const struct handle *h)
 {
-    return handle_find(inode, handle_is_old) || (h && h->left);
+    return core->options->page_cache && page_cache_needs_offset(inode, h);
 }
 
 static void getattr_end(struct getattr *g, int err, const struct peek *where)
@@ -136,14 +93,14 @@ static void on_fetched(void *arg, int rc)
     bool is_open = !list_is_empty(&g->inode->handles);
     bool is_shown = (rc == ZNONODE && is_open) || rc == ZNOAUTH;
     int err = g->inode->dead && !is_open ? ESTALE : is_shown ? 0 : errno_from_zk(rc);
-    if (!err && needs_offset(g->inode, g->handle)) {
+    if (!err && needs_offset(g->r.core, g->inode, g->handle)) {
         const struct peek question = { .kind = PEEK_OFFSET,
                                        .thread = g->r.thread,
                                        .st_ino = attr_number(g->inode),
                                        .by_descriptor = g->handle };
         move_peek(g->r.core, question, on_offset, g);
     } else {
-        getattr_end(g, err, &nowhere);
+        getattr_end(g, err, NULL);
     }
 }
 
@@ -195,8 +152,8 @@ void ops_getattr(struct request *r, const struct op *op)
                      !core->session.is_connected;
     bool is_current = ops_is_current(core, inode) && !ops_is_lock_uncertain(h);
     bool is_known = inode->dead || (is_current && has_perms);
-    if (is_known && !needs_offset(inode, h)) {
-        answer(r, inode, h, op->notices, &nowhere);
+    if (is_known && !needs_offset(core, inode, h)) {
+        answer(r, inode, h, op->notices, NULL);
         return;
     }
     struct getattr *g = request_keep(r, sizeof(*g), REQUEST_READS);

@@ -128,9 +128,9 @@ void ops_helper_create(struct request *r, const struct op *op)
     struct fuse_entry_param e;
     const struct fuse_file_info fi = open_nothing(op);
     fill_entry(core, inode, &e);
-    if (handle_keeps_size(inode)) {
+    if (page_cache_keeps_size(inode)) {
         /* The kernel takes this one over whatever it has heard since: it is to stay as its reader needs it. */
-        attr_fill(core, inode, handle_find(inode, handle_is_behind), &e.attr);
+        attr_fill(core, inode, handle_find(inode, page_cache_is_stale), &e.attr);
     }
     core->view.creates = false;
     ops_reply_made(r, &e, op->has_file ? &fi : NULL);
@@ -190,14 +190,14 @@ void ops_helper_attr(struct request *r, const struct op *op)
         return;
     }
     double timeout = attr_timeout(inode);
-    attr_fill(core, inode, is_set ? handle_find(inode, handle_is_behind) : NULL, &attr);
-    const struct handle *leaving = is_set ? handle_find(inode, handle_may_be_recalled) : NULL;
+    attr_fill(core, inode, is_set ? handle_find(inode, page_cache_is_stale) : NULL, &attr);
+    const struct handle *leaving = is_set ? handle_find(inode, page_cache_may_revert) : NULL;
     if (leaving) {
-        attr.st_size = (off_t)leaving->left->len;
+        attr.st_size = (off_t)leaving->cached.left->len;
         timeout = 0;
     }
     allow_helper(core, &attr, &timeout);
-    if (!is_set && handle_keeps_size(inode)) {
+    if (!is_set && page_cache_keeps_size(inode)) {
         move_drop_attr(core, op->ino);
     }
     ops_reply_attr(r, &attr, timeout);

@@ -11,7 +11,6 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
-#include "fusefs/core/ops/held.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
@@ -24,20 +23,14 @@ static bool can_be_locked(const struct handle *h)
            !(inode_is_control(h->inode) || scratch_is(h->inode));
 }
 
-/* Whether the locks that have ended with a close before this operation are known to have ended. If not, it is held. */
-static bool knows_of_closes(struct request *r, const struct op *op)
-{
-    return held_knows_plain(r, op, PEEK_CLOSES_DONE, NULL);
-}
-
-static void acquire(struct request *r, const struct op *op, const struct lock_wish *wish)
+static void acquire(struct request *r, const struct lock_wish *wish)
 {
     int err = !can_be_locked(wish->handle) ? ENOLCK
               : wish->handle->is_lock_lost ? EIO
                                            : ops_write_gate(r->core);
     if (err) {
         reply_err(r, err);
-    } else if (knows_of_closes(r, op)) {
+    } else {
         lock_acquire(r, wish);
     }
 }
@@ -78,7 +71,7 @@ void ops_getlk(struct request *r, const struct op *op)
         refuse_range(r, wish.handle);
     } else if (!can_be_locked(wish.handle)) {
         reply_err(r, ENOLCK);
-    } else if (knows_of_closes(r, op)) {
+    } else {
         lock_query(r, &wish);
     }
 }
@@ -93,7 +86,7 @@ void ops_setlk(struct request *r, const struct op *op)
         /* Part of a lock cannot be given back; of none, everything can. */
         reply_err(r, lock_find_held(&wish) ? ENOLCK : 0);
     } else if (is_whole) {
-        acquire(r, op, &wish);
+        acquire(r, &wish);
     } else {
         refuse_range(r, wish.handle);
     }
@@ -110,6 +103,6 @@ void ops_flock(struct request *r, const struct op *op)
     if (op->flags & LOCK_UN) {
         lock_release(r, &wish);
     } else {
-        acquire(r, op, &wish);
+        acquire(r, &wish);
     }
 }

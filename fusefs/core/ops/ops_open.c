@@ -14,19 +14,21 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_file.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
+#include "fusefs/core/ops/held.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
 
-static bool is_write_refused(const struct inode *node)
+static bool is_refused(const struct inode *node, int perm)
 {
-    return node->perms_known && !(node->perms & (unsigned)ZOO_PERM_WRITE);
+    return node->perms_known && !(node->perms & (unsigned)perm);
 }
 
 /* A new ACL fires no watch: what it forbade it may allow by now. To truncate it must be known that the file is there; who writes
@@ -35,15 +37,16 @@ bool write_check_must_ask(const struct core *core, const struct inode *node, boo
 {
     /* What was just set here is watched again a little later. */
     bool is_there = node->perms_known && (cover_has_data(node->cover) || node->own_ms > 0);
-    return is_write_refused(node) || (truncates && !(is_there && core->session.is_connected));
+    return is_refused(node, ZOO_PERM_WRITE) ||
+           (truncates && !(is_there && core->session.is_connected));
 }
 
-int write_check_errno(const struct core *core, const struct inode *node, int rc)
+int ops_acl_errno(const struct core *core, const struct inode *node, int perm, int rc)
 {
     if (rc != ZOK && rc != ZNOAUTH) {
         return errno_of_inode(rc);
     }
-    return node->dead ? ESTALE : is_write_refused(node) ? EACCES : ops_open_write_gate(core);
+    return node->dead ? ESTALE : is_refused(node, perm) ? EACCES : ops_open_write_gate(core);
 }
 
 /* ---- the open file ----------------------------------------------------------------------------------------------------- */
@@ -88,6 +91,9 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
     if (has_current_value(r->core, node)) {
         h->value = value_ref(node->value);
     }
+    if (fi->flags & O_TRUNC) {
+        (void)handle_truncate(h, 0);
+    }
     h->used_ms = h->pass.opened_ms = r->core->now.ms;
     fi->direct_io = 1;
     fi->keep_cache = 1; /* what readers have cached stays right until the new value is there */
@@ -96,7 +102,9 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
-    struct handle *h = (ops_is_for_writing(&fi) ? make_writer : make_reader)(r, inode, &fi);
+    struct handle *h = scratch_is(inode) && ops_is_usable(inode) ? scratch_open(r, inode, &fi)
+                       : ops_is_for_writing(&fi)                 ? make_writer(r, inode, &fi)
+                                                                 : make_reader(r, inode, &fi);
     ops_reply_open(r, h, &fi);
 }
 
@@ -111,8 +119,9 @@ struct open {
 static void on_fetched(void *arg, int rc)
 {
     struct open *o = arg;
-    int err = ops_is_for_writing(&o->fi) ? write_check_errno(o->r.core, inode_owner(o->inode), rc)
-                                         : errno_of_inode(rc);
+    int err = ops_is_for_writing(&o->fi)
+                  ? ops_acl_errno(o->r.core, inode_owner(o->inode), ZOO_PERM_WRITE, rc)
+                  : errno_of_inode(rc);
     if (err) {
         reply_err(&o->r, err);
     } else if (request_is_open(&o->r)) {
@@ -137,6 +146,25 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
     }
 }
 
+static void on_truncated(void *arg, int rc)
+{
+    struct held *held = arg;
+    if (rc != ZOK) {
+        reply_err(&held->r, errno_of_inode(rc));
+    }
+    held_resume(held);
+}
+
+/* O_RDONLY | O_TRUNC: no write can follow. */
+static void truncate_first(struct request *r, const struct op *op, struct inode *node)
+{
+    struct held *held = held_new(r, op, REQUEST_CHANGES);
+    if (held) {
+        held->op.file.flags &= ~O_TRUNC;
+        commit_value(r->core, node, "", 0, -1, &held->r, on_truncated, held);
+    }
+}
+
 void ops_open(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
@@ -149,17 +177,19 @@ void ops_open(struct request *r, const struct op *op)
         return;
     }
     if (scratch_is(inode)) {
-        struct fuse_file_info fi = op->file;
-        struct handle *h = scratch_open(r, inode, &fi);
-        ops_reply_open(r, h, &fi);
+        reply_opened(r, inode, op->file);
         return;
     }
-    const struct inode *node = inode_owner(inode);
+    struct inode *node = inode_owner(inode);
+    bool truncates = op->file.flags & O_TRUNC;
     bool writes = ops_is_for_writing(&op->file);
-    int err = writes ? ops_open_write_gate(core) : ops_gate(core);
+    int err = writes || truncates ? ops_open_write_gate(core) : ops_gate(core);
     if (err) {
         reply_err(r, err);
-    } else if (writes ? write_check_must_ask(core, node, false) : !has_current_value(core, node)) {
+    } else if (truncates && !writes) {
+        truncate_first(r, op, node);
+    } else if (writes ? write_check_must_ask(core, node, truncates)
+                      : !has_current_value(core, node)) {
         open_asking(r, op, inode);
     } else {
         reply_opened(r, inode, op->file);

@@ -177,7 +177,7 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
         struct inode *parent = rd->d->dir->parent ? rd->d->dir->parent : rd->d->dir;
         told->attr.st_ino = attr_number(at == 0 ? rd->d->dir : parent);
         told->attr.st_mode = S_IFDIR;
-    } else if (inode && (!rd->plus || handle_find(inode, handle_is_behind))) {
+    } else if (inode && (!rd->plus || handle_find(inode, page_cache_is_stale))) {
         attr_fill(core, inode, NULL, &told->attr);
         inode->was_shown = true;
     } else if (inode) {

@@ -59,6 +59,9 @@ static bool may_wait(const struct core *core, const struct inode *dir, const str
 struct handle *scratch_open(struct request *r, struct inode *inode, struct fuse_file_info *fi)
 {
     struct handle *h = handle_new(r->core, inode, inode, fi->flags, r->thread);
+    if ((fi->flags & O_TRUNC) && inode->scratch->len > 0) {
+        (void)scratch_setattr(r->core, inode, &(struct stat){ .st_size = 0 }, FUSE_SET_ATTR_SIZE);
+    }
     fi->fh = handle_to_fh(h);
     fi->direct_io = 1;
     fi->noflush = !h->is_writable; /* by its last close it may have become a znode */
@@ -78,6 +81,23 @@ static void reply_made(struct request *r, const struct op *op, struct inode *ino
     ops_reply_made(r, &e, op->has_file ? &opened : NULL);
 }
 
+/* Whether the directory's ACL lets the file be stored later. If not, the request has been answered or deferred. */
+static bool may_create(struct request *r, const struct op *op, struct inode *dir)
+{
+    int rc = ZOK;
+    if (dir->perms_known && (dir->perms & (unsigned)ZOO_PERM_CREATE)) {
+        return true;
+    }
+    if (!held_knows_acl(r, op, dir, &rc)) {
+        return false;
+    }
+    int err = ops_acl_errno(r->core, dir, ZOO_PERM_CREATE, rc);
+    if (err) {
+        reply_err(r, err);
+    }
+    return !err;
+}
+
 bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
 {
     struct core *core = r->core;
@@ -88,6 +108,9 @@ bool scratch_make(struct request *r, const struct op *op, struct inode *dir)
     int64_t maker = 0;
     if (is_znode(dir, inode, op->name) || !(is_scratch || may_wait(core, dir, op))) {
         return false;
+    }
+    if (is_scratch && !is_there && !may_create(r, op, dir)) {
+        return true;
     }
     if (is_scratch && !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
         return true;

@@ -57,7 +57,7 @@ static void reply_set(struct request *r, int err, struct inode *inode, const str
         return;
     }
     struct stat attr;
-    const struct handle *seen_by = handle_find(inode, handle_is_behind);
+    const struct handle *seen_by = handle_find(inode, page_cache_is_stale);
     seen_by = seen_by ? seen_by : h ? h : handle_find_changed(inode, r->thread);
     attr_fill(r->core, inode, seen_by, &attr);
     ops_reply_attr(r, &attr, attr_timeout(inode));
@@ -159,7 +159,7 @@ static void on_truncate_loaded(void *arg, int rc)
 static void on_truncation_checked(void *arg, int rc)
 {
     struct setattr *s = arg;
-    end_truncating(s, write_check_errno(s->r.core, s->handle->node, rc));
+    end_truncating(s, ops_acl_errno(s->r.core, s->handle->node, ZOO_PERM_WRITE, rc));
 }
 
 /* Whatever became of it: whoever closes the file hears that. */
@@ -258,16 +258,19 @@ static int setattr_at_once(struct core *core, struct inode *inode, struct handle
                : NEEDS_ENSEMBLE;
 }
 
-/* Returns the handle through which it is done, or NULL. open(O_TRUNC) is told from truncate(2), which sets the time too. */
-static struct handle *find_handle(const struct inode *inode, const struct op *op)
+/* Sets *out to the handle through which it is done, or NULL. Returns 0 or an errno. */
+static int find_handle(const struct core *core, const struct inode *inode, const struct op *op,
+                       struct handle **out)
 {
+    *out = NULL;
     if (op->has_file) {
-        return handle_from_fh(op->file.fh);
+        *out = handle_from_fh(op->file.fh);
+    } else if (op->flags & FUSE_SET_ATTR_MTIME_NOW) {
+        *out = handle_find_made(inode, op->thread);
+    } else if ((op->flags & FUSE_SET_ATTR_SIZE) && core->options->page_cache) {
+        return page_cache_find_truncated(inode, op->thread, out);
     }
-    if ((op->flags & FUSE_SET_ATTR_SIZE) && !(op->flags & FUSE_SET_ATTR_MTIME)) {
-        return handle_find_opened(inode, op->thread);
-    }
-    return op->flags & FUSE_SET_ATTR_MTIME_NOW ? handle_find_made(inode, op->thread) : NULL;
+    return 0;
 }
 
 void ops_setattr(struct request *r, const struct op *op)
@@ -277,17 +280,25 @@ void ops_setattr(struct request *r, const struct op *op)
     if (!inode) {
         return;
     }
-    struct handle *h = find_handle(inode, op);
+    struct handle *h;
+    int err = find_handle(core, inode, op, &h);
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
+    bool is_truncate = op->flags & FUSE_SET_ATTR_SIZE;
     if (h) {
         h->changer = op->thread;
     }
-    bool is_truncate = op->flags & FUSE_SET_ATTR_SIZE;
+    if (h && op->has_file && is_truncate) {
+        opener_note_write(&h->opener, op->thread, 0);
+    }
     bool is_of_open = h && !op->has_file && is_truncate && !h->is_text && !scratch_is(inode);
     bool must_ask = is_of_open && write_check_must_ask(core, h->node, true);
-    int err = must_ask ? NEEDS_ENSEMBLE : setattr_at_once(core, inode, h, op);
+    err = must_ask ? NEEDS_ENSEMBLE : setattr_at_once(core, inode, h, op);
     if (err >= 0) {
         /* Readers of the old value must not be cut short before the new one is there. */
-        reply_set(r, err, inode, NULL);
+        reply_set(r, err, inode, op->has_file ? h : NULL);
         return;
     }
 

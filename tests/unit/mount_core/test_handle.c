@@ -29,7 +29,7 @@ static void change(const char *data, int64_t mzxid, int64_t at_ms)
     s.version = (int32_t)mzxid;
     s.dataLength = (int32_t)strlen(data);
     cache_learn_value(&core->cache, file, &s, data, s.dataLength, at_ms);
-    handle_advance_readers(file);
+    page_cache_advance_readers(file);
 }
 
 static int set_up(void **state)
@@ -110,7 +110,7 @@ static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **
     assert_false(handle_keeps_size(file)); /* it was not seen to read */
     assert_true(handle_look(h, 1));
     assert_true(handle_keeps_size(file));
-    assert_ptr_equal(handle_find(file, handle_is_behind), h);
+    assert_ptr_equal(handle_find(file, page_cache_is_stale), h);
     file->size_moved = true; /* by a write in this kernel */
     assert_false(handle_keeps_size(file));
     handle_release(h);
@@ -173,7 +173,7 @@ static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
     struct fuse_file_info fi;
     struct handle *old = open_reader(&fi, NOW_MS);
     change("other", 2, NOW_MS);
-    assert_true(handle_is_behind(old));
+    assert_true(page_cache_is_stale(old));
     assert_true(handle_find(file, handle_is_old));
     assert_true(handle_look(old, 2));
     assert_reads(old, 0, "abc"); /* the kernel wants the whole page */
@@ -183,7 +183,7 @@ static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
     assert_true(handle_look(old, 3)); /* is told the end */
     assert_false(handle_look(old, 3));
     assert_reads(old, 0, "other");
-    assert_false(handle_find(file, handle_is_behind));
+    assert_false(handle_find(file, page_cache_is_stale));
     handle_release(old);
     handle_release(late);
 }
@@ -223,7 +223,7 @@ test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version(v
     change("other", 2, NOW_MS);
     grow_old(h);
     assert_false(handle_look(h, 0));
-    assert_true(handle_recall(h, 2)); /* no page was read since */
+    assert_true(page_cache_revert(h, 2)); /* no page was read since */
     assert_true(handle_look(h, 2));
     assert_reads(h, 0, "abc");
     handle_release(h);
@@ -239,7 +239,7 @@ static void test_so_he_does_if_the_new_version_has_not_been_read(void **state)
     cache_learn_stat(&core->cache, file, &large, NOW_MS);
     grow_old(h);
     assert_false(handle_look(h, 0));
-    assert_true(handle_recall(h, 2));
+    assert_true(page_cache_revert(h, 2));
     assert_true(handle_look(h, 2));
     assert_reads(h, 0, "abc");
     handle_release(h);
@@ -344,7 +344,7 @@ static void test_cached_reader_goes_on_in_a_value_that_continues_its_own(void **
     struct fuse_file_info fi;
     struct handle *h = open_reader(&fi, NOW_MS);
     change("abc and more", 2, NOW_MS);
-    assert_false(handle_is_behind(h));
+    assert_false(page_cache_is_stale(h));
     assert_reads(h, 3, "abc and more");
     handle_release(h);
 }

@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/compat/page_cache.h"
+
+#include <errno.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/pass.h"
+#include "fusefs/core/moves.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+/* A file that changed twice within this time, or was opened for writing, is expected to change again. */
+enum { CALM_MS = 300 };
+/* Between two pages that the kernel reads for one read(2). */
+enum { PAGED_MS = 10 };
+/* Too short to open a file, read it, learn of a remote change and read again. */
+enum { JUST_OPENED_US = 250 };
+enum { NS_PER_MS = 1000000 };
+
+bool page_cache_is_used(const struct handle *h)
+{
+    return h->cached.is_cached;
+}
+
+bool page_cache_is_stale(const struct handle *h)
+{
+    return h->cached.is_cached && h->value && h->value->mzxid != h->node->stat.mzxid;
+}
+
+/* Whether the reader has read nothing yet. If the kernel had the pages, only the time indicates that. */
+static bool is_unread(const struct handle *h)
+{
+    bool has_read_none = h->cached.had_no_pages && h->inode->page_reads == h->cached.page_reads;
+    int64_t age_us = h->core->now.us - h->cached.opened_us;
+    return !h->pass.is_outdated && !h->pass.has_read &&
+           (age_us < JUST_OPENED_US || (has_read_none && age_us < (int64_t)PASS_OPEN_MS * 1000));
+}
+
+static bool is_reading_on(const struct handle *h, int64_t now_ms)
+{
+    return (h->pass.has_read && !h->pass.is_over) || now_ms - h->cached.paged_ms < PAGED_MS;
+}
+
+bool page_cache_is_in_pass(const struct handle *h)
+{
+    return is_unread(h) || is_reading_on(h, h->core->now.ms);
+}
+
+bool page_cache_keeps_size(const struct inode *inode)
+{
+    list_for_each (l, &inode->handles) {
+        const struct handle *h = list_entry(l, struct handle, link);
+        if (page_cache_is_stale(h) && is_reading_on(h, h->core->now.ms)) {
+            return !inode->size_moved;
+        }
+    }
+    return false;
+}
+
+/* Whether a cached reader may get pages of another version. They count as gone once the kernel reads new ones. */
+static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
+{
+    bool may_have_pages = inode->page_mzxid != 0 || inode->page_drops > 0;
+    return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, page_cache_is_used);
+}
+
+bool page_cache_is_current(const struct inode *inode)
+{
+    return !handle_find(inode, page_cache_is_stale) &&
+           !may_have_other_pages(inode, inode->stat.mzxid);
+}
+
+bool page_cache_may_revert(const struct handle *h)
+{
+    return h->cached.left && h->inode->page_reads == h->cached.left_reads;
+}
+
+static bool may_cache(const struct inode *inode, int64_t now_ms)
+{
+    bool is_calm = inode->restless_ms == 0 || now_ms - inode->restless_ms > CALM_MS;
+    return inode->kind == INODE_FILE && cache_is_covered(inode) &&
+           !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
+           !handle_find(inode, page_cache_is_stale) && !handle_find(inode, page_cache_may_revert) &&
+           !handle_find(inode, handle_is_polled) && inode->telling == 0;
+}
+
+void page_cache_open(struct handle *h, struct fuse_file_info *fi)
+{
+    struct inode *inode = h->inode;
+    if (!h->core->options->page_cache) {
+        return;
+    }
+    h->cached.is_cached = may_cache(inode, h->core->now.ms);
+    fi->direct_io = !h->cached.is_cached;
+    fi->keep_cache = inode->page_mzxid == h->value->mzxid && inode->page_drops == 0;
+    h->cached.paged_ms = h->core->now.ms;
+    h->cached.opened_us = h->core->now.us;
+    h->cached.had_no_pages = !fi->keep_cache;
+    h->cached.page_reads = inode->page_reads;
+    inode->page_mzxid = fi->keep_cache ? inode->page_mzxid : 0;
+    inode->page_drops = h->cached.is_cached ? 0 : inode->page_drops;
+    inode->size_moved = inode->size_moved && !h->cached.is_cached;
+}
+
+int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct handle **out)
+{
+    unsigned candidates = 0;
+    *out = NULL;
+    list_for_each (l, &inode->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (h->is_writable && h->is_fresh && h->opener.thread == thread) {
+            *out = h;
+            candidates++;
+        }
+    }
+    return thread == 0 && candidates > 1 ? ESTALE : 0;
+}
+
+void page_cache_advance_readers(struct inode *inode)
+{
+    if (!inode->value) {
+        return;
+    }
+    list_for_each (l, &inode->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (page_cache_is_stale(h) && (h->is_polled || handle_is_continued(h))) {
+            handle_advance(h);
+        }
+    }
+}
+
+/* Older pages are gone if they were invalidated, or if the kernel lacks the first one. */
+void page_cache_note_read(struct handle *h, off_t offset)
+{
+    struct inode *inode = h->inode;
+    bool has_none = inode->page_mzxid == 0 && (offset == 0 || inode->page_drops > 0);
+    bool is_first = offset == 0 && !handle_find(inode, page_cache_is_stale);
+    h->cached.paged_ms = h->core->now.ms;
+    inode->page_reads++;
+    if (inode->page_mzxid != h->value->mzxid) {
+        inode->page_mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
+    }
+}
+
+bool page_cache_revert(struct handle *h, off_t offset)
+{
+    bool has_missed = page_cache_may_revert(h);
+    if (!h->cached.left || (offset == 0 && has_missed)) {
+        return false;
+    }
+    if (has_missed) {
+        value_unref(h->value);
+        h->value = h->cached.left;
+        h->pass = (struct pass){ .has_read = true };
+    } else {
+        value_unref(h->cached.left);
+    }
+    h->cached.left = NULL;
+    return has_missed;
+}
+
+void page_cache_before_entry(struct core *core, struct inode *inode)
+{
+    if (page_cache_keeps_size(inode)) {
+        move_drop_attr(core, inode->ino);
+    } else {
+        inode->size_mzxid = inode->stat.mzxid;
+    }
+}
+
+/* ---- GETATTR ----------------------------------------------------------------------------------------------------------- */
+
+bool page_cache_needs_offset(const struct inode *inode, const struct handle *h)
+{
+    return handle_find(inode, handle_is_old) || (h && h->cached.left);
+}
+
+/* Returns the handle that this thread's fstat may refer to: its own newest, or else a stale one. */
+static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
+{
+    struct handle *own = NULL;
+    struct handle *old = NULL;
+    list_for_each (l, &inode->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (thread_is_same(h->opener.thread, thread)) {
+            own = h;
+            h->cached.paged_ms = 0; /* it is not within a read(2) */
+        }
+        old = handle_is_old(h) ? h : old;
+    }
+    return own ? own : old;
+}
+
+/* Whether a stale handle at this offset will continue in its version. */
+static bool keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
+{
+    struct pass pass = h->pass;
+    pass.has_read = pass.has_read || offset > 0;
+    pass.is_outdated = pass.is_outdated || (h->cached.is_cached && !is_unread(h));
+    return handle_is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
+}
+
+/* Keeps the version for page_cache_revert, unless the kernel has pages of the present one. */
+static void leave(struct handle *h)
+{
+    if (page_cache_may_revert(h)) {
+        return;
+    }
+    value_unref(h->cached.left);
+    bool must_read = h->inode->page_mzxid != h->node->stat.mzxid;
+    h->cached.left = must_read && h->value ? value_ref(h->value) : NULL;
+    h->cached.left_reads = h->inode->page_reads;
+}
+
+/* A stale reader is about to read at this offset. Returns true if it continues in its version; otherwise moves it on. */
+static bool continues_at(struct handle *h, off_t offset)
+{
+    bool goes_on = offset > 0 && !h->pass.is_over;
+    if (handle_is_stranded(h) || (offset == 0 && is_unread(h))) {
+        return true;
+    }
+    if (goes_on && handle_is_continued(h)) {
+        handle_advance(h);
+        return false;
+    }
+    if (goes_on) {
+        h->pass.has_read = true; /* from cached pages */
+        h->pass.is_over = (size_t)offset >= h->value->len;
+    } else {
+        leave(h);
+        handle_take_present(h);
+        h->pass = (struct pass){ 0 };
+    }
+    return goes_on;
+}
+
+/* Returns the handle whose version is reported; NULL for the present version. */
+static const struct handle *choose(struct inode *inode, struct handle *h, const struct peek *where,
+                                   bool is_discarded, bool *is_reverted)
+{
+    off_t at = where->found < 0 ? 0 : where->found; /* an unknown reader starts over */
+    bool is_reading = h && h->cached.is_cached && !where->only_asks;
+    *is_reverted = is_reading && page_cache_revert(h, at);
+    struct handle *own = h ? h : handle_find_changed(inode, where->thread);
+    struct handle *asks = own || where->found < 0 ? own : find_for_fstat(inode, where->thread);
+    if (!asks || !handle_is_old(asks)) {
+        return own;
+    }
+    bool has_new_size = inode->size_mzxid == inode->stat.mzxid;
+    if (is_reading && is_discarded && !has_new_size) {
+        h->pass = (struct pass){ .has_read = true };
+        return h;
+    }
+    bool is_kept = is_reading ? continues_at(h, at) : keeps_version(asks, at, asks->core->now.ms);
+    return is_kept ? asks : NULL;
+}
+
+/* Returns nanoseconds for the mtime that make the kernel invalidate wrong pages (FUSE_AUTO_INVAL_DATA). The true mtime is not
+ * enough: two versions can have the same time and size. The kernel may discard a reply, so the value is repeated until it has
+ * read new pages and no stale reader is left. */
+static long invalidating_nsec(struct inode *inode, int64_t wanted, long nsec)
+{
+    bool is_in_doubt = may_have_other_pages(inode, wanted);
+    if (is_in_doubt && inode->page_mzxid != 0) {
+        inode->page_mzxid = 0;
+        inode->page_drops++;
+    } else if (!is_in_doubt && !handle_find(inode, handle_is_old)) {
+        inode->page_drops = 0;
+    }
+    return nsec - nsec % NS_PER_MS + (nsec + inode->page_drops) % NS_PER_MS;
+}
+
+double page_cache_getattr(struct core *core, struct inode *inode, struct handle *h,
+                          const struct peek *where, bool is_discarded, struct stat *out)
+{
+    if (h && h->cached.is_cached) {
+        handle_note_read(h); /* it is about to, from cached pages */
+    }
+    bool is_reverted;
+    const struct handle *seen_by = choose(inode, h, where, is_discarded, &is_reverted);
+    bool is_old = seen_by && handle_is_old(seen_by);
+    int64_t wanted = is_old ? seen_by->value->mzxid : inode->stat.mzxid;
+    double timeout = is_old ? 0 : attr_timeout(inode);
+    attr_fill(core, inode, seen_by, out);
+    if (h && h->cached.is_cached) {
+        out->st_mtim.tv_nsec = invalidating_nsec(inode, wanted, out->st_mtim.tv_nsec);
+    }
+    if (is_reverted || (!h && (is_old || page_cache_keeps_size(inode)))) {
+        move_drop_attr(core, inode->ino);
+    } else if (!is_discarded) {
+        inode->size_mzxid = wanted;
+    }
+    return timeout;
+}

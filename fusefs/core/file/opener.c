@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/opener.h"
+
+static void learn_owner(struct opener *o, pid_t thread, uint64_t owner)
+{
+    if (owner != 0 && thread_is_same(thread, o->thread)) {
+        o->owner = owner;
+    }
+}
+
+void opener_note_write(struct opener *o, pid_t thread, uint64_t owner)
+{
+    learn_owner(o, thread, owner);
+    o->is_written = true;
+    o->has_writer_closed = false;
+    if (owner != 0) {
+        o->has_several_writers = o->has_several_writers || (o->writer != 0 && o->writer != owner);
+        o->writer = o->has_several_writers ? 0 : owner;
+    }
+}
+
+enum closer opener_note_close(struct opener *o, pid_t thread, uint64_t owner)
+{
+    learn_owner(o, thread, owner);
+    o->has_writer_closed = o->has_writer_closed || opener_may_have_written(o, owner);
+    return o->owner == 0 ? CLOSER_UNKNOWN : o->owner == owner ? CLOSER_IS_OPENER : CLOSER_IS_OTHER;
+}
+
+bool opener_may_have_written(const struct opener *o, uint64_t owner)
+{
+    return o->is_written && (o->writer == 0 || o->writer == owner);
+}
+
+bool opener_close_stores(const struct opener *o, enum closer closer, uint64_t owner)
+{
+    if (closer == CLOSER_UNKNOWN) {
+        return opener_may_have_written(o, owner);
+    }
+    return closer == CLOSER_IS_OPENER && o->is_written;
+}
