@@ -20,10 +20,10 @@ from harness.certificates import Authority
 from harness.complaints import complaints
 from harness.ensemble import Ensemble
 from harness.hosts import Network
-from harness.mounts import Mount
 from harness.realm import Realm
 from harness.scene import Scene
 from harness.servers import KINDS, Server
+from harness.settings import SETTINGS, mount_in
 from harness.tap import Tap
 from harness.waiting import TIMEOUT
 
@@ -242,12 +242,24 @@ def mounts():
     return []
 
 
+def pytest_generate_tests(metafunc):
+    if marker := metafunc.definition.get_closest_marker("settings"):
+        first, *others = marker.args or SETTINGS
+        metafunc.parametrize("setting", [first, *(pytest.param(s, marks=pytest.mark.slow) for s in others)])
+
+
 @pytest.fixture
-def new_mount(bench, server, mounts):
+def setting():
+    """How the test's daemons run; the marker `settings` varies it."""
+    return "host"
+
+
+@pytest.fixture
+def new_mount(bench, server, mounts, setting):
     """new_mount(name, hosts=..., options=[...]): another mount, started."""
 
     def make(name="mnt", hosts=None, **options):
-        mounts.append(Mount(bench, hosts or server.hosts, name, **options))
+        mounts.append(mount_in(setting, bench, hosts or server.hosts, name, **options))
         return mounts[-1].start()
 
     yield make

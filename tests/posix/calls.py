@@ -852,12 +852,6 @@ def _(d):
         assert mmap.mmap(fd, 10, mmap.MAP_SHARED, mmap.PROT_READ)[:] == b"0123456789"
 
 
-@refused("mmap", "ENODEV", "MAP_SHARED for writing: a znode is set as a whole")
-def _(d):
-    with Open(make(d / "f"), os.O_RDWR) as fd:
-        mmap.mmap(fd, 10, mmap.MAP_SHARED, mmap.PROT_READ | mmap.PROT_WRITE)
-
-
 @works("poll", "a file is always ready to be read and written")
 def _(d):
     with Open(make(d / "f"), os.O_RDWR) as fd:

@@ -18,12 +18,11 @@ bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t no
 
 bool pass_is_sequential(const struct pass *p, size_t offset)
 {
-    return p->has_read && offset > p->offset;
+    return offset > p->from && offset <= p->to;
 }
 
 void pass_note_read(struct pass *p, size_t offset, size_t len)
 {
     p->has_read = true;
-    p->offset = offset;
     p->is_over = offset >= len;
 }

@@ -25,7 +25,8 @@ struct pass {
     int64_t opened_ms; /* monotonic */
     bool has_read;     /* since the open */
     bool is_outdated;  /* the reader may know of a change since the open */
-    size_t offset;     /* of the last read */
+    size_t from;       /* the range of the last read */
+    size_t to;
     bool is_over;      /* the reader was told that there is no more */
 };
 
@@ -34,7 +35,7 @@ bool pass_goes_on(const struct pass *p, size_t offset, int64_t now_ms);
 /* Whether who asks for the file's size before he reads on at this offset is told that of his version, which has this length.
  * At its end he wants to know whether there is more by now. */
 bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t now_ms);
-/* Whether a read at this offset begins after the start of the previous one. */
+/* Whether a read at this offset continues the previous one. A shell seeks back to the end of the line it has used. */
 bool pass_is_sequential(const struct pass *p, size_t offset);
 
 /* Notes a read that is answered from a version of that length. */

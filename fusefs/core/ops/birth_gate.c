@@ -130,8 +130,10 @@ static struct inode *find_synced(const struct core *core, const struct op *op)
 static void on_born(void *arg, int rc)
 {
     struct held *held = arg;
-    if (rc != ZOK && is_sync(&held->op)) {
-        reply_err(&held->r, errno_from_zk(rc));
+    if (rc != ZOK && is_sync(&held->op) && request_is_open(&held->r)) {
+        /* A write that failed earlier is the cause. */
+        int err = held->op.kind == OP_FSYNC ? handle_from_fh(held->op.file.fh)->spoiled : 0;
+        reply_err(&held->r, err ? err : errno_from_zk(rc));
     }
     held_resume(held);
 }

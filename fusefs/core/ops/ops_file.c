@@ -67,6 +67,8 @@ void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offse
         /* What has been added and not committed follows. */
         copied += copy_part(h->data, h->len, at + copied - have, len - copied, out + copied);
     }
+    h->pass.from = at;
+    h->pass.to = at + copied;
     handle_note_read(h);
     reply_with(r, &(struct move){ .kind = MOVE_REPLY_BYTES, .text = out, .number = copied });
 }

@@ -40,8 +40,7 @@ WRITERS = {
     "bash": "echo value > f",
     "bash >>": "echo value >> f",
     "bash, descriptor 200": "bash -c 'exec 200> f; echo value >&200'",
-    "dd, not emptying": "dd if=../../value of=f conv=notrunc status=none",
-    "bash <>": "echo value 1<> f",
+    "dd, not emptying": "dd if=$VALUE of=f conv=notrunc status=none",
     "python": """python3 -c 'open("f", "w").write("value\\n")'""",
     "perl": """perl -e 'open(F, ">", "f"); print F "value\\n"'""",
     "awk": """awk 'BEGIN { print "value" > "f" }'""",
@@ -49,11 +48,18 @@ WRITERS = {
 
 
 @pytest.mark.parametrize("script", WRITERS.values(), ids=WRITERS.keys())
+@pytest.mark.settings
 def test_new_file_has_its_content_at_once(bench, folder, mount, zk, script):
     bench.path("value").write_text("value\n")
-    bench.sh(script, cwd=folder)
+    bench.sh(script, cwd=folder, env={"VALUE": str(bench.path("value"))})
     assert zk.get("/d/f")[0] == b"value\n" == mount.read("d/f")
     assert mount.changes() == [("create", "/d/f")]
+
+
+def test_new_file_for_reading_and_writing_has_its_content_at_once(bench, folder, mount, zk):
+    """Unless it gets a stat first, as it does from the kernel with default_permissions."""
+    bench.sh("echo value 1<> f", cwd=folder)
+    assert (mount.changes(), zk.get("/d/f")[0]) == ([("create", "/d/f")], b"value\n")
 
 
 def register(fd):
@@ -115,41 +121,20 @@ def test_no_empty_value_under_the_paths_of_a_container(bench, folder, mount, zk)
     assert mount.changes()[2:] == [("create", "/d/f"), ("setData", "/d/old"), ("create", "/d/q/a-0000000000")]
 
 
-def test_close_of_an_empty_copy_tells_of_a_failure(bench, folder, zk):
-    """The source is still open then, and its path ends like that of the copy."""
-    source = bench.path("d", "f")
-    source.parent.mkdir()
-    source.touch()
+def test_failure_after_the_last_close_is_logged(bench, folder, mount, zk):
+    message = "cannot store after the last close; the writer got no error path=/d/f: Permission denied"
+    bench.expect_log(message)
     zk.create("/d/f", b"old")
-    story = "import sys; s, f = open(sys.argv[1]), open(sys.argv[2], 'w'); print(flush=True); input(); f.close()"
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    with subprocess.Popen([sys.executable, "-c", story, source, folder / "f"], **pipes) as copier:
-        copier.stdout.readline()
+    with open(folder / "f", "wb"):
         zk.set_acls("/d/f", [make_acl("world", "anyone", read=True)])
-        assert b"Permission denied" in copier.communicate(b"\n")[1]
+    wait_for("the warning", lambda: message in mount.process.log())
 
 
-def test_empty_file_is_there_when_it_is_closed(folder, zk):
-    os.close(os.open(folder / "f", FLAGS))
-    assert zk.get("/d/f")[0] == b""
-    subprocess.run([": > g"], shell=True, cwd=folder, check=True)
-    assert zk.get("/d/g")[0] == b""
-
-
-def test_file_that_is_held_open_is_there_soon(folder, mount, zk):
-    """And half a value is never seen."""
-    fd = os.open(folder / "f", FLAGS)
-    wait_for("it is there", lambda: zk.exists("/d/f"))
-    written = os.open(folder / "g", FLAGS)
-    os.write(written, b"one ")
-    wait_for("it is there", lambda: zk.exists("/d/g"))
-    assert zk.get("/d/g")[0] == b""
-    os.write(written, b"two")
-    os.close(written)
-    os.write(fd, b"late")
-    os.close(fd)
-    assert (zk.get("/d/f")[0], zk.get("/d/g")[0]) == (b"late", b"one two")
-    assert (mount.read("d/f"), mount.read("d/g")) == (b"late", b"one two")
+@pytest.mark.settings
+@pytest.mark.parametrize("name", ["f", ".zk/sequential/f"])
+def test_slow_writer_never_shows_an_empty_file(bench, folder, mount, name):
+    bench.sh(f"{{ sleep 1.2; echo value; }} > {name}", cwd=folder)
+    assert [kind for kind, _ in mount.changes()] == ["create"]
 
 
 def overtaken_mount(tap, new_mount, zk, value):
@@ -178,7 +163,7 @@ def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flag
     os.write(fd, written)
     tap.release()
     os.close(fd)
-    assert zk.get("/f")[0] == left == mount.read("f")
+    assert mount.read("f") == left == zk.get("/f")[0]
 
 
 def write_at(fd, end):
@@ -225,7 +210,7 @@ def test_who_edits_a_new_file_builds_on_what_another_host_has_just_put_there(ben
 def test_who_has_not_emptied_a_new_file_replaces_nothing_unseen(folder, zk):
     fd = os.open(folder / "f", os.O_WRONLY | os.O_CREAT)
     os.write(fd, b"ours")
-    os.listdir(folder)
+    os.getxattr(fd, "user.zk.czxid")
     zk.set("/d/f", b"of another host")
     fails_with(errno.ESTALE, os.close, fd)
     assert zk.get("/d/f")[0] == b"of another host"
@@ -234,17 +219,14 @@ def test_who_has_not_emptied_a_new_file_replaces_nothing_unseen(folder, zk):
 def test_what_another_host_has_written_first_is_replaced(folder, zk):
     """No file is ever of two values."""
     fd = os.open(folder / "f", FLAGS)
-    wait_for("others see the file", lambda: zk.exists("/d/f"))
-    zk.set("/d/f", b"a long value of another host")
+    zk.create("/d/f", b"a long value of another host")
     os.write(fd, b"short")
     os.close(fd)
     assert zk.get("/d/f")[0] == b"short"
 
 
 LOOKS = {
-    "stat": lambda folder, fd: subprocess.run(["stat", folder / "f"], check=True),
-    "list": lambda folder, fd: os.listdir(folder),
-    "open": lambda folder, fd: os.close(os.open(folder / "f", os.O_RDONLY)),
+    "second writer": lambda folder, fd: os.close(os.open(folder / "f", os.O_WRONLY)),
     "lock": lambda folder, fd: fcntl.flock(fd, fcntl.LOCK_EX),
     "fsync": lambda folder, fd: os.fsync(fd),
     "attribute": lambda folder, fd: os.getxattr(fd, "user.zk.czxid"),
@@ -253,8 +235,7 @@ LOOKS = {
 
 
 @pytest.mark.parametrize("look", LOOKS.values(), ids=LOOKS.keys())
-def test_who_looks_can_tell_others(folder, zk, look):
-    """What one process here knows of, everybody can find."""
+def test_operation_that_needs_the_znode_creates_it(folder, zk, look):
     fd = os.open(folder / "f", FLAGS)
     look(folder, fd)
     assert zk.exists("/d/f")
@@ -301,9 +282,10 @@ def test_nothing_is_stored_of_a_value_that_is_too_large(mount, zk):
     for _ in range(2):
         fails_with(errno.EFBIG, os.write, fd, b"x" * 100_000)
     fails_with(errno.EFBIG, os.close, fd)
-    assert zk.get("/f")[0] == b""
+    assert not zk.exists("/f")
 
 
+@pytest.mark.settings
 def test_same_name_from_two_hosts(folder, mount, new_mount, zk):
     """As on a local disk: who opens it without O_EXCL opens the one that is there."""
     folders = [folder, new_mount("other") / "d"]

@@ -270,7 +270,7 @@ def test_create_whose_answer_is_lost(tap, new_mount, zk, held, maker):
     gone(zk, f"/d/{name}")
 
 
-@pytest.mark.parametrize("use", ["open", "write", "read", "close"])
+@pytest.mark.parametrize("use", ["open", "write", "read", "fsync"])
 def test_sequential_create_whose_answer_is_lost_is_an_error(tap, new_mount, zk, use):
     """Nothing tells which of many numbers would be ours."""
     path = new_mount(hosts=tap.hosts) / ".zk/sequential/n-"
@@ -283,6 +283,8 @@ def test_sequential_create_whose_answer_is_lost_is_an_error(tap, new_mount, zk, 
         fails_with(errno.EIO, os.write, fd, b"v")
     elif use == "read":
         fails_with(errno.EIO, os.read, fd, 100)
+    else:
+        fails_with(errno.EIO, os.fsync, fd)
     fails_with(errno.EIO, os.close, fd)
 
 
@@ -371,13 +373,14 @@ def test_sequential_that_gets_no_content(mount, zk, held, flags):
     zk.create("/q", None)
     mount.shows("q")
     os.close(os.open(mount / "q/.zk/sequential/a-", flags | os.O_CREAT))
-    assert zk.get_children("/q") == ["a-0000000000"]
+    assert os.listdir(mount / "q") == zk.get_children("/q") == ["a-0000000000"]
     held(mount / "q/.zk/sequential/b-", flags | os.O_CREAT)
     assert sorted(os.listdir(mount / "q")) == ["a-0000000000", "b-0000000001"]
     held(mount / "q/.zk/ephemeral-sequential/c-", flags | os.O_CREAT)
     wait_for("others see it, too", lambda: zk.exists("/q/c-0000000002"))
 
 
+@pytest.mark.settings
 def test_consumer_beside_the_producer_never_sees_an_empty_item(bench, mount, zk):
     """He looks at the directory all the time, in the same mount."""
     zk.create("/q", None)

@@ -489,6 +489,7 @@ def test_server_that_is_down_for_longer_than_the_session(server, new_mount, zk, 
     announced.wait_for_last_values(values)
 
 
+@pytest.mark.settings
 def test_readers_see_the_new_value_when_the_event_comes_every_time(zk, new_mount):
     """Publish, invalidate, announce: 500 changes, each read at its event."""
     zk.create("/f", b"0")

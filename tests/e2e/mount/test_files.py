@@ -186,6 +186,7 @@ def test_df_works(mount):
 # ---- reading and writing -------------------------------------------------------------------------
 
 
+@pytest.mark.settings
 def test_one_write_is_one_set(zk, tap, new_mount):
     mount = new_mount(hosts=tap.hosts)
     zk.create("/f", b"old")
@@ -200,6 +201,7 @@ def test_one_write_is_one_set(zk, tap, new_mount):
     assert writes == [(z.SET_DATA, "/f")]
 
 
+@pytest.mark.settings
 def test_truncate_and_write_shows_no_empty_value_to_others(server, mount, zk):
     watcher = server.raw()
     zk.create("/f", b"old")
@@ -218,6 +220,7 @@ def test_redirection_to_a_high_number_shows_no_empty_value_either(bench, mount, 
     assert zk.get("/f")[1].version == 1
 
 
+@pytest.mark.settings
 def test_value_is_written_at_fsync(mount, zk):
     zk.create("/f", b"old")
     with open(mount / "f", "wb") as file:
@@ -245,12 +248,13 @@ def test_write_in_the_middle_keeps_the_rest(mount, zk):
     assert zk.get("/f")[0] == b"0123XY6789"
 
 
-def test_truncation_alone_is_stored_when_it_is_closed(mount, zk):
+def test_ftruncate_is_stored_at_the_close(mount, zk):
     """Not a moment later, when the kernel tells that nobody has the file any more: here it is on its way to another
     process."""
     zk.create("/f", b"full")
     here, there = socket.socketpair()
-    fd = os.open(mount / "f", os.O_WRONLY | os.O_TRUNC)
+    fd = os.open(mount / "f", os.O_WRONLY)
+    os.ftruncate(fd, 0)
     socket.send_fds(here, [b"it"], [fd])
     os.close(fd)
     assert zk.get("/f")[0] == b""
@@ -391,6 +395,7 @@ def test_append_that_is_truncated(mount, zk):
     assert zk.get("/f")[0] == b"new"
 
 
+@pytest.mark.settings
 def test_conflicting_change_is_estale_and_overwrites_nothing(bench, mount, zk):
     bench.expect_log(r" WARN .*write that close reported as failed")
     zk.create("/f", b"0123456789")
@@ -417,7 +422,7 @@ def test_file_that_took_the_place_of_an_open_one_is_not_overwritten(mount, zk, m
             replace.delete("/f")
             replace.create("/f", b"theirs")
         wait_for("it is known", lambda: mount.read("f") == b"theirs")
-        file.write(b"ours")
+        fails_with(errno.ESTALE, file.write, b"ours")
         with pytest.raises(OSError) as error:
             file.close()
     assert error.value.errno == errno.ESTALE
@@ -480,6 +485,7 @@ def test_open_handle_reads_one_version(mount, zk):
     assert set(first + rest) == {ord("a")}, "never a mix of two values"
 
 
+@pytest.mark.settings("page_cache")
 def test_private_and_read_only_maps_work_and_shared_writes_are_refused(mount, zk):
     zk.create("/f", b"0123456789")
     with open(mount / "f", "rb") as file:
@@ -493,6 +499,7 @@ def test_private_and_read_only_maps_work_and_shared_writes_are_refused(mount, zk
 # ---- names, creation, removal --------------------------------------------------------------------
 
 
+@pytest.mark.settings
 def test_one_winner_of_exclusive_create_over_two_mounts(new_mount, zk):
     paths = [new_mount("one").path, new_mount("two").path]
     start = threading.Barrier(2)

@@ -116,6 +116,7 @@ def test_shell_is_told_of_an_append_that_nobody_took(bench, tap, new_mount, zk, 
 
 
 @pytest.mark.parametrize("lock", ["mkdir", "O_EXCL", "flock"])
+@pytest.mark.settings
 def test_who_takes_a_lock_reads_what_the_last_holder_wrote(mount, zk, lock):
     """Also in the middle of a file that he had open before, as SQLite does."""
     zk.create("/f", b"a" * 1000)
@@ -141,6 +142,7 @@ def test_who_takes_a_lock_reads_what_the_last_holder_wrote(mount, zk, lock):
 
 
 @pytest.mark.parametrize("is_new", [True, False], ids=["new", "old"])
+@pytest.mark.settings
 def test_lines_of_a_log_are_there_while_it_is_open(new_mount, zk, is_new):
     """A line that is not complete yet is not torn."""
     if not is_new:
@@ -301,7 +303,8 @@ def test_file_that_others_deleted_can_be_read_and_not_written(mount, zk):
     zk.delete("/f")
     wait_for("it has gone", lambda: not (mount / "f").exists())
     assert os.pread(reader, 100, 0) == b"0123456789"
-    os.pwrite(editor, b"x", 0)
+    with pytest.raises(OSError, match="Stale"):
+        os.pwrite(editor, b"x", 0)
     with pytest.raises(OSError) as problem:
         os.close(editor)
     assert problem.value.errno == errno.ESTALE and zk.exists("/f") is None

@@ -273,8 +273,11 @@ def test_what_is_away_is_renamed_before_the_mount_ends(config, zk):
     assert zk.get_children("/etc") == ["app.conf~"] and zk.get("/etc/app.conf~")[0] == OLD
 
 
-def test_scratch_files_die_with_their_directory(config, zk):
-    (config.folder / "x~").write_bytes(b"1" * 1000)
+def test_scratch_files_die_with_their_directory(bench, config, zk):
+    """A swap file stays in memory while its process runs."""
+    said = "cannot store after the last close; the writer got no error path=/etc/.x.swp"
+    bench.expect_log(said)
+    (config.folder / ".x.swp").write_bytes(b"1" * 1000)
     with open(config.folder / "y~", "w+b") as held:
         held.write(b"held")
         held.flush()
@@ -282,7 +285,7 @@ def test_scratch_files_die_with_their_directory(config, zk):
         wait_for("it is gone", lambda: not config.folder.exists())
         held.seek(0)
         assert held.read() == b"held"
-    said = "not stored, since its directory has gone path=/etc/y~"
+        fails_with(errno.ESTALE, held.close)
     wait_for("the log says so", lambda: said in config.mount.process.log())
     wait_for("their memory is free", lambda: metric(config.mount, "zkfs_scratch_files") == 0)
     assert metric(config.mount, "zkfs_scratch_bytes") == 0
@@ -529,9 +532,10 @@ def test_fsync_stores(config, zk):
 def test_what_cannot_be_stored_is_kept_elsewhere(bench, mount, zk):
     """And the log says where."""
     bench.expect_log(r" (WARN|ERROR) +scratch .* path=/locked/notes.tmp")
-    zk.create("/locked", None, acl=[make_acl("world", "anyone", read=True)])
+    zk.create("/locked", None)
     mount.shows("locked")
     with open(mount / "locked/notes.tmp", "wb", buffering=0) as file:
+        zk.set_acls("/locked", [make_acl("world", "anyone", read=True)])
         file.write(b"value")
         fails_with(errno.EACCES, os.fsync, file.fileno())
     assert mount.read("locked/notes.tmp") == b"value"
