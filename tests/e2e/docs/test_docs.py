@@ -107,6 +107,14 @@ def words_of(page):
     return re.findall(r"`([^`\n]+)`", re.sub(r"^```.*?^```", "", (REPO / page).read_text(), flags=re.M | re.S))
 
 
+def test_each_guarantee_names_a_test():
+    tests = "".join(file.read_text() for file in REPO.glob("tests/e2e/mount/test_*.py"))
+    page = (REPO / "docs/semantics.md").read_text()
+    tables = re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)
+    assert len(tables) == 5 and all("`test_" in row for table in tables for row in table.splitlines())
+    assert [name for name in re.findall(r"`(test_\w+)`", page) if f"def {name}(" not in tests] == []
+
+
 def test_files_of_this_project_are_there():
     folder = re.compile(r"(bench|common|debian|docs|examples|fusefs|mountd|scripts|server|tests|transport)/[\w./*-]+")
     for page in (page for page in PAGES if page.endswith(".md")):
