@@ -49,20 +49,6 @@ bool process_is_alive(pid_t pid)
     return pid > 0 && (kill(pid, 0) == 0 || errno == EPERM);
 }
 
-bool process_is_busy(pid_t thread)
-{
-    char text[256];
-    const char *state =
-        process_read(thread, "stat", text, sizeof(text)) ? strrchr(text, ')') : NULL;
-    if (!state || state[1] != ' ') {
-        return false;
-    }
-    /* The function of the kernel's fs/fuse/dev.c in which it sleeps. */
-    return state[2] == 'R' || state[2] == 'D' ||
-           (process_read(thread, "wchan", text, sizeof(text)) &&
-            strcmp(text, "request_wait_answer") == 0);
-}
-
 bool process_is_named(pid_t pid, const char *name)
 {
     char comm[32];

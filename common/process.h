@@ -16,9 +16,6 @@ bool process_read(pid_t pid, const char *file, char *out, size_t size);
 pid_t process_of_thread(pid_t thread);
 /* False for 0, too. */
 bool process_is_alive(pid_t pid);
-/* Whether it is computing, or would be if there were a processor for it, or waits for a disk or a FUSE file system; false
- * for 0. */
-bool process_is_busy(pid_t thread);
 /* Whether /proc/PID/comm says so. */
 bool process_is_named(pid_t pid, const char *name);
 

@@ -21,7 +21,7 @@ static void test_own_process(void **state)
     *strchr(text, '\n') = '\0';
     assert_true(process_is_named(getpid(), text));
     assert_false(process_is_named(getpid(), "test_proces"));
-    assert_true(process_is_alive(getpid()) && process_is_busy(getpid()));
+    assert_true(process_is_alive(getpid()));
 }
 
 struct seen {
@@ -85,7 +85,6 @@ static void test_what_cannot_be_seen(void **state)
     assert_int_equal(waitpid(child, NULL, 0), child);
     char text[64];
     assert_false(process_is_alive(child) || process_is_alive(0));
-    assert_false(process_is_busy(child) || process_is_busy(0));
     assert_false(process_each_descriptor(child, 1, see, NULL));
     assert_false(process_each_descriptor(0, 1, see, NULL));
     assert_false(process_read(child, "comm", text, sizeof(text)));
