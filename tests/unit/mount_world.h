@@ -23,6 +23,9 @@
 
 enum { NO_REPLY = -1, THREAD = 4711 };
 
+/* As op.thread: a caller in another PID namespace, which the kernel reports as 0. */
+enum { HIDDEN = -1 };
+
 static struct core *core;
 static struct fusefs_options options;
 
@@ -127,7 +130,7 @@ static inline void call(struct op op)
 {
     static char request;
     op.req = (fuse_req_t)&request;
-    op.thread = op.thread ? op.thread : THREAD;
+    op.thread = op.thread == HIDDEN ? 0 : op.thread ? op.thread : THREAD;
     reply = NO_REPLY;
     tell((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
 }

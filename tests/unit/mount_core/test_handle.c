@@ -35,6 +35,7 @@ static void change(const char *data, int64_t mzxid, int64_t at_ms)
 static int set_up(void **state)
 {
     world_begin(state);
+    options.page_cache = true;
     core->cache.on_change = on_change;
     file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
@@ -67,6 +68,41 @@ static void assert_reads(struct handle *h, off_t offset, const char *expected)
     assert_non_null(bytes);
     assert_int_equal(len, strlen(expected));
     assert_memory_equal(bytes, expected, len);
+}
+
+static off_t getattr_size(struct handle *h, struct peek where)
+{
+    struct stat attr;
+    page_cache_getattr(core, file, h, &where, false, &attr);
+    return attr.st_size;
+}
+
+/* Whether a cached reader stays in its old version when it is about to read at this offset. */
+static bool continues_at(struct handle *h, off_t offset)
+{
+    getattr_size(h, (struct peek){ .found = offset });
+    return handle_is_old(h);
+}
+
+/* Whether it gets the size of that version when it only asks. */
+static bool keeps_version(struct handle *h, off_t offset, int64_t at_ms)
+{
+    core->now.ms = at_ms;
+    return getattr_size(h, (struct peek){ .found = offset, .only_asks = true }) ==
+           (off_t)h->value->len;
+}
+
+/* fstat by a thread that has read one byte. */
+static off_t size_for(pid_t thread)
+{
+    return getattr_size(NULL, (struct peek){ .thread = thread, .found = 1 });
+}
+
+static struct handle *find_truncated(pid_t thread)
+{
+    struct handle *h;
+    assert_int_equal(page_cache_find_truncated(file, thread, &h), 0);
+    return h;
 }
 
 static void test_quiet_file_is_read_through_the_page_cache(void **state)
@@ -104,15 +140,15 @@ static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **
     (void)state;
     struct fuse_file_info fi;
     struct handle *h = open_reader(&fi, NOW_MS);
-    assert_false(handle_keeps_size(file));
+    assert_false(page_cache_keeps_size(file));
     change("other", 2, NOW_MS + 1);
     core->now.ms = LATE_MS;
-    assert_false(handle_keeps_size(file)); /* it was not seen to read */
-    assert_true(handle_look(h, 1));
-    assert_true(handle_keeps_size(file));
+    assert_false(page_cache_keeps_size(file)); /* it was not seen to read */
+    assert_true(continues_at(h, 1));
+    assert_true(page_cache_keeps_size(file));
     assert_ptr_equal(handle_find(file, page_cache_is_stale), h);
     file->size_moved = true; /* by a write in this kernel */
-    assert_false(handle_keeps_size(file));
+    assert_false(page_cache_keeps_size(file));
     handle_release(h);
 }
 
@@ -175,13 +211,13 @@ static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
     change("other", 2, NOW_MS);
     assert_true(page_cache_is_stale(old));
     assert_true(handle_find(file, handle_is_old));
-    assert_true(handle_look(old, 2));
+    assert_true(continues_at(old, 2));
     assert_reads(old, 0, "abc"); /* the kernel wants the whole page */
     struct handle *late = open_reader(&fi, NOW_MS + 5000);
     assert_true(fi.direct_io);
     assert_reads(late, 0, "other");
-    assert_true(handle_look(old, 3)); /* is told the end */
-    assert_false(handle_look(old, 3));
+    assert_true(continues_at(old, 3)); /* is told the end */
+    assert_false(continues_at(old, 3));
     assert_reads(old, 0, "other");
     assert_false(handle_find(file, page_cache_is_stale));
     handle_release(old);
@@ -191,7 +227,7 @@ static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
 /* It was opened a second earlier. */
 static void grow_old(struct handle *h)
 {
-    h->opened_us -= 1000000;
+    h->cached.opened_us -= 1000000;
 }
 
 /* The size of the last version is known, and its bytes are not. */
@@ -204,8 +240,8 @@ static void test_reader_of_a_file_that_is_gone_keeps_the_only_bytes_that_there_a
     cache_learn_stat(&core->cache, file, &last, NOW_MS);
     cache_learn_gone(&core->cache, file);
     grow_old(h);
-    assert_true(handle_keeps_version(h, 3, LATE_MS));
-    assert_true(handle_look(h, 0));
+    assert_true(keeps_version(h, 3, LATE_MS));
+    assert_true(continues_at(h, 0));
     assert_false(handle_start_over(h));
     assert_true(handle_has_own_size(h));
     assert_int_equal(handle_size(h), 3);
@@ -222,9 +258,9 @@ test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version(v
     struct handle *h = open_reader(&fi, NOW_MS);
     change("other", 2, NOW_MS);
     grow_old(h);
-    assert_false(handle_look(h, 0));
+    assert_false(continues_at(h, 0));
     assert_true(page_cache_revert(h, 2)); /* no page was read since */
-    assert_true(handle_look(h, 2));
+    assert_true(continues_at(h, 2));
     assert_reads(h, 0, "abc");
     handle_release(h);
 }
@@ -238,9 +274,9 @@ static void test_so_he_does_if_the_new_version_has_not_been_read(void **state)
     struct handle *h = open_reader(&fi, NOW_MS);
     cache_learn_stat(&core->cache, file, &large, NOW_MS);
     grow_old(h);
-    assert_false(handle_look(h, 0));
+    assert_false(continues_at(h, 0));
     assert_true(page_cache_revert(h, 2));
-    assert_true(handle_look(h, 2));
+    assert_true(continues_at(h, 2));
     assert_reads(h, 0, "abc");
     handle_release(h);
 }
@@ -253,7 +289,7 @@ static void test_new_readers_are_direct_while_one_may_be_at_an_old_version(void 
     struct handle *h = open_reader(&fi, NOW_MS);
     change("other", 2, NOW_MS);
     grow_old(h);
-    assert_false(handle_look(h, 0)); /* he is told, and the kernel may not take that over */
+    assert_false(continues_at(h, 0)); /* he is told, and the kernel may not take that over */
     struct handle *late = open_reader(&fi, NOW_MS + 5000);
     assert_true(fi.direct_io);
     assert_reads(h, 0, "other"); /* it has */
@@ -272,13 +308,13 @@ static void test_cached_reader_who_has_read_nothing_gets_what_he_opened(void **s
     assert_false(fi.keep_cache);
     struct handle *second = open_reader(&fi, NOW_MS);
     change("other", 2, NOW_MS);
-    assert_true(handle_keeps_version(first, 0, NOW_MS)); /* fstat, then read */
-    assert_true(handle_look(first, 0));
+    assert_true(keeps_version(first, 0, NOW_MS)); /* fstat, then read */
+    assert_true(continues_at(first, 0));
     assert_reads(first, 0, "abc");
     grow_old(first);
-    assert_false(handle_look(first, 0)); /* he starts over */
-    second->opened_us -= 1000;           /* from those pages he may have read without a word */
-    assert_false(handle_look(second, 0));
+    assert_false(continues_at(first, 0)); /* he starts over */
+    second->cached.opened_us -= 1000;     /* from those pages he may have read without a word */
+    assert_false(continues_at(second, 0));
     handle_release(first);
     handle_release(second);
 }
@@ -294,11 +330,11 @@ static void test_cached_reader_who_starts_over_or_asks_for_more_gets_the_present
     grow_old(more);
     grow_old(mapped);
     change("other", 2, NOW_MS);
-    assert_false(handle_look(over, 0));
+    assert_false(continues_at(over, 0));
     assert_reads(over, 0, "other");
-    assert_true(handle_keeps_version(more, 1, LATE_MS)); /* there is some left */
-    assert_false(handle_keeps_version(more, 3, LATE_MS));
-    assert_false(handle_keeps_version(more, 0, LATE_MS));
+    assert_true(keeps_version(more, 1, LATE_MS)); /* there is some left */
+    assert_false(keeps_version(more, 3, LATE_MS));
+    assert_false(keeps_version(more, 0, LATE_MS));
     assert_reads(mapped, 0, "other");
     handle_release(over);
     handle_release(more);
@@ -325,14 +361,13 @@ static void test_asker_is_who_has_opened_the_file_last(void **state)
     (void)state;
     struct fuse_file_info fi;
     struct handle *ours = open_writer(O_RDWR);
+    change("four", 2, 0);
     struct handle *theirs = open_reader(&fi, NOW_MS);
-    assert_null(handle_find_asker(file, 7));
-    change("other", 2, NOW_MS);
-    assert_ptr_equal(handle_find_asker(file, 42), ours);
-    assert_ptr_equal(handle_find_asker(file, 7),
-                     theirs); /* another thread of the process, perhaps */
+    change("other", 3, NOW_MS);
+    assert_int_equal(size_for(42), strlen("abc"));
+    assert_int_equal(size_for(7), strlen("four")); /* another thread of the process, perhaps */
     struct handle *later = open_writer(O_RDWR);
-    assert_ptr_equal(handle_find_asker(file, 42), later);
+    assert_int_equal(size_for(42), strlen("other"));
     handle_release(ours);
     handle_release(theirs);
     handle_release(later);
@@ -460,12 +495,12 @@ static void test_opener_that_truncates_is_found_while_its_handle_is_fresh(void *
     (void)state;
     struct handle *older = open_writer(O_WRONLY);
     struct handle *newer = open_writer(O_WRONLY);
-    assert_ptr_equal(handle_find_opened(file, 42), newer);
-    assert_null(handle_find_opened(file, 43));
+    assert_ptr_equal(find_truncated(42), newer);
+    assert_null(find_truncated(43));
     assert_int_equal(handle_truncate(newer, 0), 0);
-    assert_ptr_equal(handle_find_opened(file, 42), older);
+    assert_ptr_equal(find_truncated(42), older);
     handle_release(older);
-    assert_null(handle_find_opened(file, 42));
+    assert_null(find_truncated(42));
     handle_release(newer);
     assert_int_equal(file->writers, 0);
     assert_int_equal(file->refs, 0);
