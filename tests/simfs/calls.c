@@ -28,6 +28,7 @@ struct file {
     uint32_t open_flags;
     int flags;
     int64_t offset;
+    int copies;      /* descriptors beside the first */
     bool was_locked; /* by flock */
 };
 
@@ -59,6 +60,12 @@ static int ask(struct vnode *v, uint32_t opcode, const void *in, size_t in_len, 
                void *out, size_t out_size)
 {
     return device_ask(v->machine, opcode, v->nodeid, in, in_len, name, NULL, out, out_size);
+}
+
+/* Identifies the calling process in every PID namespace. */
+static uint64_t lock_owner(void)
+{
+    return ~(uint64_t)process_current()->pid;
 }
 
 static void tell_file(const struct file *f, uint32_t mask)
@@ -96,6 +103,23 @@ static int add_file(struct vnode *dir, const char *name, struct vnode *v,
     timeline_fail("too many open files");
 }
 
+static void release_file(struct machine *m, int fd)
+{
+    struct file *f = m->files[fd];
+    struct fuse_release_in release = {
+        .fh = f->fh,
+        .flags = (uint32_t)f->flags,
+        .release_flags = f->was_locked ? FUSE_RELEASE_FLOCK_UNLOCK : 0,
+        .lock_owner = f->was_locked ? f->fh : 0,
+    };
+    device_tell(m, FUSE_RELEASE, f->vnode->nodeid, &release, sizeof(release));
+    tell_file(f, f->flags & O_ACCMODE ? IN_CLOSE_WRITE : IN_CLOSE_NOWRITE);
+    m->files[fd] = NULL;
+    vnode_unref(f->vnode);
+    vnode_unref(f->dir);
+    free(f);
+}
+
 static int set_attr(struct vnode *v, const struct fuse_setattr_in *in)
 {
     struct fuse_attr_out out;
@@ -106,10 +130,19 @@ static int set_attr(struct vnode *v, const struct fuse_setattr_in *in)
     return rc < 0 ? rc : 0;
 }
 
+/* Completes O_TRUNC. Its SETATTR names no descriptor. */
 static int truncate_to_nothing(const struct file *f)
 {
-    const struct fuse_setattr_in in = { .valid = FATTR_SIZE | FATTR_FH, .fh = f->fh };
-    int rc = set_attr(f->vnode, &in);
+    struct vnode *v = f->vnode;
+    int rc = 0;
+    if (v->machine->has_atomic_o_trunc) {
+        v->attr_version = ++v->machine->attr_version;
+        vnode_set_size(v, 0);
+        vnode_drop_pages(v);
+        vnode_doubt(v);
+    } else {
+        rc = set_attr(v, &(struct fuse_setattr_in){ .valid = FATTR_SIZE });
+    }
     if (rc == 0) {
         tell_file(f, IN_MODIFY);
     }
@@ -118,7 +151,8 @@ static int truncate_to_nothing(const struct file *f)
 
 static int open_known(struct vnode *dir, const char *name, struct vnode *v, int flags)
 {
-    struct fuse_open_in in = { .flags = (uint32_t)(flags & ~(O_CREAT | O_EXCL | O_TRUNC)) };
+    int withheld = O_CREAT | O_EXCL | (v->machine->has_atomic_o_trunc ? 0 : O_TRUNC);
+    struct fuse_open_in in = { .flags = (uint32_t)(flags & ~withheld) };
     struct fuse_open_out out;
     if (vnode_is_dir(v)) {
         return -EISDIR;
@@ -133,7 +167,7 @@ static int open_known(struct vnode *dir, const char *name, struct vnode *v, int 
         rc = truncate_to_nothing(f);
     }
     if (rc < 0) {
-        call_close(fd);
+        release_file(v->machine, fd);
         return rc;
     }
     tell_file(f, IN_OPEN);
@@ -212,6 +246,10 @@ static int ask_for_bytes(const struct file *f, int64_t offset, size_t size, char
     struct fuse_read_in in = {
         .fh = f->fh, .offset = (uint64_t)offset, .size = (uint32_t)size, .flags = (uint32_t)f->flags
     };
+    if (f->open_flags & FOPEN_DIRECT_IO) {
+        in.read_flags = FUSE_READ_LOCKOWNER;
+        in.lock_owner = lock_owner();
+    }
     return ask(f->vnode, FUSE_READ, &in, sizeof(in), NULL, out, size);
 }
 
@@ -313,6 +351,8 @@ ssize_t call_write(int fd, const void *bytes, size_t len)
     struct fuse_write_in in = { .fh = f->fh,
                                 .offset = (uint64_t)f->offset,
                                 .size = (uint32_t)len,
+                                .write_flags = FUSE_WRITE_LOCKOWNER,
+                                .lock_owner = lock_owner(),
                                 .flags = (uint32_t)f->flags };
     struct fuse_write_out out;
     char *request = xcalloc(1, sizeof(in) + len);
@@ -362,28 +402,33 @@ int call_flock(int fd, int op)
                NULL, 0);
 }
 
+int call_fsync(int fd)
+{
+    struct file *f = enter_by(SYS_fsync, fd);
+    struct fuse_fsync_in in = { .fh = f->fh };
+    return ask(f->vnode, FUSE_FSYNC, &in, sizeof(in), NULL, NULL, 0);
+}
+
+void call_dup(int fd)
+{
+    enter_by(SYS_dup, fd)->copies++;
+}
+
 int call_close(int fd)
 {
     struct machine *m = enter(SYS_close);
     struct file *f = m->files[fd];
-    struct fuse_flush_in flush = { .fh = f->fh };
+    struct fuse_flush_in flush = { .fh = f->fh, .lock_owner = lock_owner() };
     int rc = 0;
-    f->opener = NULL; /* the descriptor is gone before the file system hears of it */
+    if (f->copies == 0) {
+        f->opener = NULL; /* the descriptor is gone before the file system hears of it */
+    }
     if (!(f->open_flags & FOPEN_NOFLUSH)) {
         rc = ask(f->vnode, FUSE_FLUSH, &flush, sizeof(flush), NULL, NULL, 0);
     }
-    struct fuse_release_in release = {
-        .fh = f->fh,
-        .flags = (uint32_t)f->flags,
-        .release_flags = f->was_locked ? FUSE_RELEASE_FLOCK_UNLOCK : 0,
-        .lock_owner = f->was_locked ? f->fh : 0,
-    };
-    device_tell(m, FUSE_RELEASE, f->vnode->nodeid, &release, sizeof(release));
-    tell_file(f, f->flags & O_ACCMODE ? IN_CLOSE_WRITE : IN_CLOSE_NOWRITE);
-    m->files[fd] = NULL;
-    vnode_unref(f->vnode);
-    vnode_unref(f->dir);
-    free(f);
+    if (f->copies-- == 0) {
+        release_file(m, fd);
+    }
     return rc;
 }
 

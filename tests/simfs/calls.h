@@ -24,6 +24,9 @@ bool call_is_direct(int fd);
 ssize_t call_write(int fd, const void *bytes, size_t len);
 int call_fallocate(int fd);
 int call_flock(int fd, int op);
+int call_fsync(int fd);
+/* Adds a copy of the descriptor, as dup and fork do. It has the same number, and needs a close of its own. */
+void call_dup(int fd);
 int call_close(int fd);
 int call_stat(const char *path, struct fuse_attr *out);
 int call_mkdir(const char *path);

@@ -37,6 +37,7 @@ struct question {
     struct fuse_in_header *request; /* owned; the whole */
     const char *name;               /* in request; "": it gives none */
     struct list interrupt; /* in device->interrupts, while the daemon is to be told of a signal */
+    const struct process *caller;
     bool is_interrupted;
     bool is_read; /* by the daemon */
     bool is_waited_for;
@@ -62,6 +63,7 @@ struct device {
     struct list queue; /* not read by the daemon yet */
     struct list asked;
     struct waiters work;
+    const struct fiber *releaser; /* the worker whose RELEASE has not had its step; or NULL */
     bool is_over;
 };
 
@@ -90,6 +92,7 @@ static const char *name_of(uint32_t opcode)
         [FUSE_FLUSH] = "FLUSH",         [FUSE_INIT] = "INIT",     [FUSE_OPENDIR] = "OPENDIR",
         [FUSE_READDIR] = "READDIR",     [FUSE_CREATE] = "CREATE", [FUSE_RELEASEDIR] = "RELEASEDIR",
         [FUSE_FALLOCATE] = "FALLOCATE", [FUSE_SETLK] = "SETLK",   [FUSE_SETLKW] = "SETLKW",
+        [FUSE_FSYNC] = "FSYNC",
     };
     return opcode < sizeof(names) / sizeof(names[0]) && names[opcode] ? names[opcode] : "?";
 }
@@ -97,9 +100,9 @@ static const char *name_of(uint32_t opcode)
 static void note(const struct device *d, const struct question *q, const char *what, int err)
 {
     const struct fuse_in_header *r = q->request;
-    timeline_note("%s  %d.%llu %s of inode %llu %s by %u: %d", what, d->machine->index,
+    timeline_note("%s  %d.%llu %s of inode %llu %s by %d%s: %d", what, d->machine->index,
                   (unsigned long long)r->unique, name_of(r->opcode), (unsigned long long)r->nodeid,
-                  q->name, r->pid, err);
+                  q->name, q->caller->pid, r->pid ? "" : " as 0", err);
 }
 
 static struct question *find_asked(struct device *d, uint64_t unique)
@@ -252,11 +255,29 @@ void __wrap_fuse_req_interrupt_func(fuse_req_t req, fuse_interrupt_func_t func, 
     fiber_count_locks(-1);
 }
 
+/* fusefs/shell/serve.h: the release barrier. */
+void serve_allow_next(struct fusefs *fs)
+{
+    for (int i = 0; i < machine_count; i++) {
+        struct device *d = machines[i].device;
+        if (machines[i].fs == fs && d->releaser == fiber_current()) {
+            d->releaser = NULL;
+            if (!list_is_empty(&d->queue) || !list_is_empty(&d->interrupts)) {
+                fiber_wake_all(&d->work);
+            }
+        }
+    }
+}
+
 static void work(void *arg)
 {
     struct device *d = arg;
     struct fuse_buf buf = { 0 };
     while (!d->is_over) {
+        if (d->releaser) {
+            fiber_wait(&d->work, -1);
+            continue;
+        }
         struct list *l = list_pop_front(&d->interrupts);
         if (l) {
             tell_of_signal(d, list_entry(l, struct question, interrupt), &buf);
@@ -278,6 +299,7 @@ static void work(void *arg)
         if (q->is_interrupted) {
             queue_interrupt(d, q);
         }
+        d->releaser = q->request->opcode == FUSE_RELEASE ? fiber_current() : NULL;
         pass_on(d, q->request, &buf);
     }
     free(buf.mem);
@@ -321,12 +343,14 @@ static struct question *new_question(struct device *d, uint32_t opcode, uint64_t
     size_t new_len = new_name ? strlen(new_name) + 1 : 0;
     size_t len = sizeof(struct fuse_in_header) + in_len + name_len + new_len;
     struct question *q = xcalloc(1, sizeof(*q));
+    q->caller = process_current();
     q->request = xcalloc(1, len);
-    *q->request = (struct fuse_in_header){ .len = (uint32_t)len,
-                                           .opcode = opcode,
-                                           .unique = d->unique += UNIQUE_STEP,
-                                           .nodeid = nodeid,
-                                           .pid = (uint32_t)process_current()->pid };
+    *q->request =
+        (struct fuse_in_header){ .len = (uint32_t)len,
+                                 .opcode = opcode,
+                                 .unique = d->unique += UNIQUE_STEP,
+                                 .nodeid = nodeid,
+                                 .pid = q->caller->is_hidden ? 0 : (uint32_t)q->caller->pid };
     char *at = (char *)(q->request + 1);
     if (in_len) {
         memcpy(at, in, in_len);
@@ -357,7 +381,7 @@ void device_interrupt(const struct process *p)
     for (int i = 0; i < 2; i++) {
         list_for_each_safe (l, next, places[i]) {
             struct question *q = list_entry(l, struct question, link);
-            if (!q->is_waited_for || q->request->pid != (uint32_t)p->pid) {
+            if (!q->is_waited_for || q->caller != p) {
                 continue;
             }
             q->is_interrupted = true;

@@ -183,7 +183,8 @@ struct look {
     int file;
     int64_t begun_us;
     size_t floor;  /* the oldest moment that he may get */
-    int deeds;     /* of others on his machine, done by now */
+    int writes;    /* on this machine, done by now */
+    int removals;  /* the same */
     int readings;  /* that had ended when he opened it */
     bool is_again; /* he has had the file open since long */
 };
@@ -196,14 +197,15 @@ static struct look look_now(struct view *v, int file)
                           .file = file,
                           .begun_us = timeline_now_us(),
                           .floor = floor,
-                          .deeds = d->writes.done + d->removals.done,
+                          .writes = d->writes.done,
+                          .removals = d->removals.done,
                           .readings = d->readings.done };
 }
 
 /* Whether readers on this machine share the kernel's pages. Without them the moment of a change excuses nothing. */
 static bool has_pages(void)
 {
-    return !process_current()->machine->fs->options.direct_io;
+    return process_current()->machine->has_page_cache;
 }
 
 /* The same for who has the file open since long: he may get the old version once more in the moment of a change, even if he has
@@ -222,11 +224,12 @@ static struct look look_again(const struct look *before)
     return look;
 }
 
-/* Whether nobody on the machine has meddled since. */
-static bool is_undisturbed(const struct look *l)
+/* Whether no local change explains the result. With direct reads, a writer explains only an empty file: a new one. */
+static bool is_undisturbed(const struct look *l, bool is_empty)
 {
     const struct deeds *d = &deeds[machine_index()][l->file];
-    return l->deeds == d->writes.begun + d->removals.begun;
+    bool may_see_writer = l->writes != d->writes.begun && (is_empty || has_pages());
+    return l->removals == d->removals.begun && !may_see_writer;
 }
 
 /* Whether the kernel's pages and size have been his alone: nobody else on the machine has had the file open to read it since,
@@ -280,7 +283,7 @@ static void see(const struct look *l, const char *bytes, int len, enum way way)
     const struct entry *e = ensemble_entry(file_paths[l->file]);
     uint64_t hash = ensemble_hash(bytes, len);
     ssize_t at = find_moment(e, bytes != NULL, hash);
-    bool is_checked = is_undisturbed(l);
+    bool is_checked = is_undisturbed(l, bytes && len == 0);
     if (is_checked && at < 0 && !is_excused(l, bytes, len, way)) {
         timeline_fail("%s on machine %d gets %d bytes of %s that it has never had:\n%.*s", v->who,
                       machine_index(), len, e->path, len < SHOWN_MAX ? len : SHOWN_MAX, bytes);

@@ -11,8 +11,8 @@
  *      what could not be closed has never been there, unless the error says that nobody knows
  *      a line that was added is there once
  *
- * On a local disk, who reads a file while another program of the same machine writes it in place sees any part of that, and
- * what is written to a file that is deleted meanwhile is nobody's. So it is here.
+ * A new file is empty on its own machine until it is stored. With page_cache, a local writer can disturb a reader. What is
+ * written to a file that is deleted on the same machine is not stored.
  */
 #include <stdbool.h>
 #include <stddef.h>

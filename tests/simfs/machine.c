@@ -18,6 +18,9 @@
 /* Short, so that outages can be longer. */
 enum { SESSION_MS = 1500 };
 
+/* Without it the read mode would depend on the privileges of the simulator. */
+enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
+
 struct machine machines[MACHINES_MAX];
 int machine_count;
 
@@ -39,7 +42,7 @@ static void daemon_main(void *arg)
     options.session_timeout_ms = SESSION_MS;
     /* Where it is not needed it would hide what else goes wrong. */
     options.recheck_time_ms = ensemble_is_discreet() ? 500 : 0;
-    options.direct_io = chance_one_in(8);
+    options.page_cache = m->has_page_cache;
     options.tree_watch = chance_one_in(2) ? 2 : 0;
     options.child_watches = ensemble_is_discreet() ? 2 : options.child_watches;
     snprintf(device, sizeof(device), "/dev/fd/%d", device_fd(m));
@@ -61,19 +64,23 @@ static void begin_fuse(struct machine *m)
                                .minor = FUSE_KERNEL_MINOR_VERSION,
                                .max_readahead = PAGES_MAX * PAGE_BYTES,
                                .flags = FUSE_ASYNC_READ | FUSE_AUTO_INVAL_DATA |
-                                        FUSE_PARALLEL_DIROPS | FUSE_FLOCK_LOCKS |
-                                        FUSE_POSIX_LOCKS };
+                                        FUSE_PARALLEL_DIROPS | FUSE_FLOCK_LOCKS | FUSE_POSIX_LOCKS |
+                                        FUSE_ATOMIC_O_TRUNC | FUSE_INIT_EXT,
+                               .flags2 = INIT2_DIRECT_IO_ALLOW_MMAP };
     struct fuse_init_out out;
     int rc = device_ask(m, FUSE_INIT, 0, &in, sizeof(in), NULL, NULL, &out, sizeof(out));
     if (rc < 0) {
         timeline_fail("INIT: %s", strerror(-rc));
     }
+    m->has_atomic_o_trunc = out.flags & FUSE_ATOMIC_O_TRUNC;
 }
 
 struct machine *machine_begin(void)
 {
     struct machine *m = &machines[machine_count];
     *m = (struct machine){ .index = machine_count };
+    m->has_page_cache = chance_one_in(4);
+    m->has_containers = chance_one_in(3);
     list_init(&m->vnodes);
     waiters_init(&m->end);
     device_begin(m);

@@ -21,11 +21,14 @@ struct machine {
     struct fusefs *fs;
     struct device *device; /* owned */
     struct process *daemon;
+    bool has_page_cache; /* the mount option */
+    bool has_containers; /* most programs are hidden from the daemon */
     bool is_ready;
     bool is_over; /* the daemon is to end */
     struct waiters end;
     struct fiber *main; /* the daemon's */
     /* The kernel's, see vnode.h. */
+    bool has_atomic_o_trunc;
     struct list vnodes;
     struct vnode *root;
     uint64_t attr_version;

@@ -72,7 +72,8 @@ void process_signal(struct process *p, int signal)
 
 bool process_asks(const struct process *p)
 {
-    return p->signals & ~SIGNAL_BIT(SIGCHLD);
+    /* The daemon cannot tell which signal a hidden process has got. */
+    return p->signals & ~(p->is_hidden ? 0 : SIGNAL_BIT(SIGCHLD));
 }
 
 struct process *process_any_program(void)
@@ -90,11 +91,6 @@ bool process_is_alive(pid_t pid)
 {
     const struct process *p = find(pid);
     return p && !p->has_ended;
-}
-
-bool process_is_busy(pid_t thread)
-{
-    return process_is_alive(thread); /* all that they do is to use files */
 }
 
 bool process_is_named(pid_t pid, const char *name)

@@ -14,6 +14,7 @@ struct process {
     struct machine *machine;
     long syscall;   /* that it is in */
     int fd;         /* the first argument of that, if it is a descriptor */
+    bool is_hidden; /* outside the daemon's PID namespace: its requests carry pid 0 */
     bool has_inotify;
     bool has_ended;
     bool is_helper;  /* of a daemon, for its events */

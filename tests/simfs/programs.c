@@ -22,6 +22,7 @@
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/queue.h"
+#include "tests/simfs/saves.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/vnode.h"
 #include "tests/simfs/zkc_model.h"
@@ -115,6 +116,25 @@ static void diarist(int arg)
     while (goes_on()) {
         diary_change();
         fiber_pause(chance_below(chance_one_in(3) ? 1000 : 100000));
+    }
+}
+
+static void saver(int arg)
+{
+    struct saver *s = saver_new();
+    (void)arg;
+    while (goes_on()) {
+        saver_save(s);
+        fiber_pause(chance_below(chance_one_in(2) ? 100000 : 300));
+    }
+}
+
+static void bystander(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        saves_visit();
+        fiber_pause(chance_below(30000));
     }
 }
 
@@ -261,6 +281,15 @@ static void stranger(int arg)
     files_open_elsewhere();
 }
 
+static void renamer(int arg)
+{
+    (void)arg;
+    while (!is_ending()) {
+        fiber_pause(chance_below(200000));
+        saves_rename_directory();
+    }
+}
+
 static void breaker(int arg)
 {
     (void)arg;
@@ -311,6 +340,9 @@ static void start(struct machine *m, const char *name, void (*fn)(int arg), int 
     *p = (struct program){ fn, arg };
     struct process *process = process_new(m);
     process->is_program = true;
+    /* With page_cache, reads are consistent only for callers that the daemon can inspect. */
+    bool may_hide = !m->has_page_cache || fn == saver || fn == bystander;
+    process->is_hidden = m->has_containers && may_hide && !chance_one_in(4);
     running++;
     fiber_start(name, process, run, p);
 }
@@ -341,6 +373,12 @@ static void start_programs(struct machine *m)
         start(m, "a diarist", diarist, 0);
         start(m, "who counts events", counter, 0);
     }
+    for (int64_t i = chance_below(SAVERS_PER_MACHINE + 1); i > 0; i--) {
+        start(m, "a forking writer", saver, 0);
+    }
+    if (chance_one_in(2)) {
+        start(m, "a bystander", bystander, 0);
+    }
     start(m, "ls", looker, 0);
     if (chance_one_in(2)) {
         start(m, "the kernel", pressure, 0);
@@ -354,11 +392,13 @@ void programs_run(void)
     locks_begin();
     queue_begin();
     diaries_begin();
+    saves_begin();
     int count = 1 + (int)chance_below(MACHINES_MAX);
     for (int i = 0; i < count; i++) {
         start_programs(machine_begin());
     }
     start(&machines[0], "somebody else", stranger, 0);
+    start(&machines[0], "a remote renamer", renamer, 0);
     if (chance_one_in(2)) {
         start(&machines[0], "the line", breaker, 0);
     }
@@ -375,9 +415,11 @@ void programs_run(void)
     files_check_refused();
     log_check();
     queue_check();
+    saves_check();
     for (int i = 0; i < count; i++) {
         fiber_set_context(process_new(&machines[i]));
         files_check_calm();
+        saves_check_calm();
         ledger_check(&machines[i]);
         machine_end(&machines[i]);
     }

@@ -13,6 +13,7 @@ enum planted_bug {
     PLANTED_AHEAD,   /* the event of a change is raised before that has been read */
     PLANTED_ATTR,    /* attributes are the kernel's for ever, watched or not */
     PLANTED_BORN,    /* a new file is closed before its znode is there */
+    PLANTED_CHILD,   /* a child's close stores the file */
     PLANTED_COUNTED, /* of several look-ups that the kernel forgets, one stays counted */
     PLANTED_CREATED, /* new files raise no event */
     PLANTED_DOUBT,   /* who holds a lock believes in it although the session may have ended */
@@ -23,10 +24,12 @@ enum planted_bug {
     PLANTED_LOCKED,  /* the kernel is told of a change with the lock held */
     PLANTED_LOOK,    /* what no watch tells of is never noticed */
     PLANTED_LOST,    /* a write whose answer was lost is taken for done */
+    PLANTED_MOVED,   /* a new file whose directory is gone is dropped without an error */
     PLANTED_NAMES,   /* a directory's names are not read again */
     PLANTED_NEWS,    /* nobody looks whether all news of names have come */
     PLANTED_OWN,     /* a write of this mount raises a second event */
     PLANTED_PASS,    /* a change reaches readers in the middle of a pass */
+    PLANTED_PID,     /* all callers with pid 0 count as one */
     PLANTED_SESSION, /* nothing is read again after a lost session */
     PLANTED_SIGNAL,  /* any signal ends a close, or another change that is under way */
     PLANTED_TREE,    /* files' watches are removed though none of the tree stands in for them */

@@ -7,6 +7,7 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
+#include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
@@ -97,7 +98,7 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         return;
     }
     if (change == CHANGE_DROPPED) {
-        scratch_drop(core, inode, ESTALE);
+        scratch_drop(core, inode, PLANTED(MOVED) ? 0 : ESTALE);
         return;
     }
     if (!notice_is_known(inode) && !notice_is_known(inode->parent)) {
