@@ -91,7 +91,10 @@ static bool concerns(const struct op *op, const struct inode *inode)
         return leads_to(op->ino, op->name, inode) || leads_to(op->new_dir, op->new_name, inode);
     }
     if (op->ino == inode->ino) {
-        return !is_of_writer(op) || birth_is_asked_for(inode, op);
+        /* The bytes of a create in flight must not change, or an appender would store them again. */
+        bool is_frozen =
+            op->kind == OP_WRITE && inode->scratch->is_new && inode->scratch->is_complete;
+        return is_frozen || !is_of_writer(op) || birth_is_asked_for(inode, op);
     }
     const char *name = entry_name(op);
     return op->ino == inode->parent->ino && (name ? strcmp(name, inode_name(inode)) == 0 : is_sent);

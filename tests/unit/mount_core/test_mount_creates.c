@@ -284,6 +284,38 @@ static void test_a_scratch_file_needs_the_create_permission(void **state)
     assert_int_equal(reply, EACCES);
 }
 
+/* >> n */
+static struct fuse_file_info create_log(uint64_t *ino)
+{
+    call((struct op){ .kind = OP_CREATE,
+                      .ino = FUSE_ROOT_ID,
+                      .name = "n",
+                      .has_file = true,
+                      .file.flags = O_WRONLY | O_CREAT | O_APPEND });
+    assert_int_equal(reply, 0);
+    *ino = replied.entry.ino;
+    return replied.file;
+}
+
+static void test_a_line_appended_during_the_create_is_stored_once(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct Stat stored = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 2 };
+    const struct fuse_file_info fi = create_log(&ino);
+    call_on(OP_WRITE, ino, fi, "1\n");
+    now_ms += 1000;
+    pass_time();
+    assert_int_equal(next_question()->len, 2);
+    call_on(OP_WRITE, ino, fi, "2\n");
+    answer_stat("create /n", &stored);
+    call_on(OP_FLUSH, ino, fi, NULL);
+    answer_reads(&stored, "1\n");
+    assert_int_equal(next_question()->len, 4);
+    assert_memory_equal(next_question()->data, "1\n2\n", 4);
+    close_session();
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -304,6 +336,7 @@ int main(void)
         TEST(test_a_new_file_is_empty_for_local_readers_until_it_is_stored),
         TEST(test_a_new_file_fails_once_its_directory_is_gone),
         TEST(test_a_scratch_file_needs_the_create_permission),
+        TEST(test_a_line_appended_during_the_create_is_stored_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
