@@ -21,6 +21,7 @@
 #include "fusefs/core/read/awaited.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
 
 /* ---- which operations -------------------------------------------------------------------------------------------------- */
 
@@ -80,11 +81,17 @@ static bool only_reads(const struct op *op)
     return op->kind == OP_LOOKUP || op->kind == OP_LISTXATTR;
 }
 
+/* Whether another client has created the znode, which readers must see. */
+static bool is_name_taken(const struct inode *inode)
+{
+    return inode->parent->listing && listing_has(inode->parent->listing, inode_name(inode));
+}
+
 /* Whether it has to wait for the znode of this file. Readers wait for a create in flight, but do not cause one. */
 static bool concerns(const struct op *op, const struct inode *inode)
 {
     bool is_sent = birth_is_sent(inode);
-    if (!is_sent && (op->is_helper || only_reads(op))) {
+    if (!is_sent && (op->is_helper || (only_reads(op) && !is_name_taken(inode)))) {
         return false;
     }
     if (op->kind == OP_RENAME) {

@@ -316,6 +316,22 @@ static void test_a_line_appended_during_the_create_is_stored_once(void **state)
     close_session();
 }
 
+static void test_an_open_new_file_does_not_hide_the_znode_of_another_client(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
+    const struct Stat theirs = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 6 };
+    create_log(&ino);
+    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    answer_names("names /", &root, "f,n");
+    call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true });
+    answer_rc("create /n", ZNODEEXISTS);
+    answer_reads(&theirs, "theirs");
+    call_on(OP_READ, ino, replied.file, NULL);
+    assert_int_equal(replied.number, theirs.dataLength);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -337,6 +353,7 @@ int main(void)
         TEST(test_a_new_file_fails_once_its_directory_is_gone),
         TEST(test_a_scratch_file_needs_the_create_permission),
         TEST(test_a_line_appended_during_the_create_is_stored_once),
+        TEST(test_an_open_new_file_does_not_hide_the_znode_of_another_client),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
