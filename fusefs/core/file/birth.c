@@ -89,6 +89,9 @@ static bool hand_to_writer(const struct birth *b, const struct Stat *stat)
 {
     const struct scratch *s = b->inode->scratch;
     struct handle *h = handle_find(b->inode, is_writing);
+    if (h && h->spoiled && !h->is_append) {
+        return true; /* its close reports the error, and stores nothing */
+    }
     bool has_it = h && (h->is_append || prepare_writer(b, h, stat)) &&
                   (s->len == 0 || handle_write(h, s->data, s->len, 0) == 0);
     if (has_it) {

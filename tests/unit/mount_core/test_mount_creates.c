@@ -332,6 +332,28 @@ static void test_an_open_new_file_does_not_hide_the_znode_of_another_client(void
     assert_int_equal(replied.number, theirs.dataLength);
 }
 
+static void test_a_write_that_fails_during_the_create_fails_the_close(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
+    call_on(OP_WRITE, ino, fi, "half");
+    call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true, .file.flags = O_WRONLY });
+    call((struct op){ .kind = OP_WRITE,
+                      .ino = ino,
+                      .has_file = true,
+                      .file = fi,
+                      .bytes = "x",
+                      .size = 1,
+                      .offset = INT32_MAX });
+    assert_int_equal(reply, EFBIG);
+    answer_stat("create /n", &empty);
+    answer_reads(&empty, "");
+    call_on(OP_FLUSH, ino, fi, NULL);
+    assert_int_equal(reply, EFBIG);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -354,6 +376,7 @@ int main(void)
         TEST(test_a_scratch_file_needs_the_create_permission),
         TEST(test_a_line_appended_during_the_create_is_stored_once),
         TEST(test_an_open_new_file_does_not_hide_the_znode_of_another_client),
+        TEST(test_a_write_that_fails_during_the_create_fails_the_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
