@@ -69,6 +69,10 @@ static void end_read(struct fetch_read *r)
 {
     struct fetch_batch *batch = r->batch;
     r->core->renames.reads -= r->is_of_names;
+    struct inode *successor = r->successor ? inode_find(&r->core->cache.table, r->successor) : NULL;
+    if (successor && successor->dead) { /* by this reply, perhaps with no reference left to drop */
+        inode_reap(&r->core->cache.table, successor);
+    }
     if (!batch) { /* whose waiter may go on with the successor */
         inode_reap_successor(&r->core->cache.table, r->inode);
     }
@@ -200,6 +204,7 @@ static struct inode *note_rc(struct fetch_read *r, int rc)
     if (inode && !inode_is_znode(inode)) {
         return NULL; /* a scratch file has taken the name */
     }
+    r->successor = inode && inode != r->inode ? inode->ino : 0;
     if (inode && rc == ZNONODE) {
         cache_learn_gone(&r->core->cache, inode);
     } else if (inode && rc == ZNOAUTH) {

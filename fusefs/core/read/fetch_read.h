@@ -34,6 +34,7 @@ struct fetch_read {
     struct core *core;
     struct inode *inode;       /* referenced, so that the node is not forgotten meanwhile */
     char *path;                /* owned; what was asked for, whatever has become of the inode */
+    uint64_t successor;        /* node id of another inode that had the path at the reply, or 0 */
     struct fetch_batch *batch; /* NULL: in the background, repeated until there is an answer */
     bool decides;              /* its rc is the batch's */
     bool arms;                 /* the children are read too */

@@ -134,6 +134,19 @@ static void test_a_directory_that_times_out_on_a_good_line_is_armed_again(void *
     assert_true(cover_is_armed(dir->cover));
 }
 
+static void test_a_successor_that_is_gone_at_once_is_freed(void **state)
+{
+    (void)state;
+    const struct Stat next = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    struct inode *first = core_find_path(core, "/f");
+    fetch_value(core, first, NULL, NULL);
+    uint64_t successor = cache_learn_stat(&core->cache, first, &next, now_ms)->ino;
+    answer_rc("data /f", ZNONODE);
+    tell_all();
+    close_session();
+    assert_null(inode_find(&core->cache.table, successor));
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -146,6 +159,7 @@ int main(void)
         TEST(test_a_brief_file_that_nobody_has_seen_raises_no_event),
         TEST(test_the_end_of_one_that_somebody_has_seen_does),
         TEST(test_a_directory_that_times_out_on_a_good_line_is_armed_again),
+        TEST(test_a_successor_that_is_gone_at_once_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
