@@ -464,8 +464,9 @@ static bool is_about_end(const struct op *op, int flags)
 bool birth_is_asked_for(const struct inode *inode, const struct op *op)
 {
     const struct scratch *s = inode->scratch;
-    bool is_readers = op->has_file && !handle_from_fh(op->file.fh)->is_writable;
-    if (!s->is_new || s->has_own_length || is_readers) {
+    bool cannot_write = op->has_file && (op->file.fh == HANDLE_HELPER_FH ||
+                                         !handle_from_fh(op->file.fh)->is_writable);
+    if (!s->is_new || s->has_own_length || cannot_write) {
         return false;
     }
     if (op->kind == OP_WRITE) {

@@ -2,6 +2,7 @@
 /* Deferred creates. */
 #include "tests/unit/mount_calls.h"
 
+#include "fusefs/core/file/handle.h"
 #include "fusefs/core/tree/listing.h"
 
 /* The shell has closed a duplicate of the descriptor, and the command has written only a part. A second writer needs the znode. */
@@ -354,6 +355,19 @@ static void test_a_write_that_fails_during_the_create_fails_the_close(void **sta
     assert_int_equal(reply, EFBIG);
 }
 
+static void test_the_event_helper_may_close_a_file_that_is_being_created(void **state)
+{
+    (void)state;
+    uint64_t ino;
+    create_log(&ino);
+    call((struct op){ .kind = OP_RELEASE,
+                      .thread = HIDDEN,
+                      .ino = ino,
+                      .has_file = true,
+                      .file.fh = HANDLE_HELPER_FH });
+    assert_int_equal(reply, 0);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -377,6 +391,7 @@ int main(void)
         TEST(test_a_line_appended_during_the_create_is_stored_once),
         TEST(test_an_open_new_file_does_not_hide_the_znode_of_another_client),
         TEST(test_a_write_that_fails_during_the_create_fails_the_close),
+        TEST(test_the_event_helper_may_close_a_file_that_is_being_created),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
