@@ -287,7 +287,8 @@ static ssize_t read_pages(struct file *f, char *out, size_t size)
 {
     struct vnode *v = f->vnode;
     size_t done = 0;
-    int rc = vnode_update(v, &f->fh, false);
+    struct fuse_attr attr;
+    int rc = vnode_update(v, &f->fh, &attr);
     if (rc) {
         return rc;
     }
@@ -441,9 +442,7 @@ int call_stat(const char *path, struct fuse_attr *out)
     if (rc) {
         return rc;
     }
-    rc = vnode_update(v, NULL, false);
-    *out = v->attr;
-    out->size = (uint64_t)v->size;
+    rc = vnode_update(v, NULL, out);
     vnode_unref(v);
     return rc;
 }

@@ -24,10 +24,11 @@ static const char renamed_dir[] = "/site";
 static const char renamed_to[] = "/site-old";
 
 /* What follows the open. A digit selects the opener (0) or a child; d duplicates or inherits the descriptor, w writes, s calls
- * fsync, and c closes. */
+ * fsync, t calls stat, and c closes. */
 static const char *const scripts[] = {
     "0wwc",             /* a plain writer */
     "0wswc",            /* fsync between the writes */
+    "0w 1t 0twc",       /* two processes ask for the size */
     "0w 1dc 0wc",       /* a child exits between the writes */
     "0dc 1dwc 2dwc 0c", /* { a; b; } > f */
     "1dwc 2dwc 0c",     /* the same, with no earlier request from the opener */
@@ -49,6 +50,7 @@ struct saver {
 /* From the open to the last close. */
 struct save {
     struct saver *saver;
+    uint64_t connection; /* before the open */
     int fd;
     char text[TEXT_BYTES];
     int len;
@@ -105,6 +107,22 @@ static int read_file(const struct saver *s, char out[TEXT_BYTES])
 
 /* ---- the writer -------------------------------------------------------------------------------------------------------- */
 
+static uint64_t connection(void)
+{
+    return zkc_model_connection(process_current()->machine->fs->zkc);
+}
+
+static bool has_stayed_connected(uint64_t before)
+{
+    return before != 0 && before == connection();
+}
+
+/* Whether neither an outage nor a rename can have disturbed it. */
+static bool is_calm(const struct save *save)
+{
+    return !save->saver->is_in_renamed_dir && has_stayed_connected(save->connection);
+}
+
 static void allow_version(const struct save *save)
 {
     struct saver *s = save->saver;
@@ -146,6 +164,21 @@ static int store_by(struct save *save, int (*call)(int fd))
     return rc;
 }
 
+static void check_size(const struct save *save, int actor)
+{
+    const struct process *p = process_current();
+    struct fuse_attr attr;
+    if (call_stat(save->saver->path, &attr) != 0 || save->writers != 1u << actor ||
+        !is_calm(save) || p->machine->has_page_cache) {
+        return;
+    }
+    int size = (int)attr.size;
+    if (p->is_hidden ? size < save->len : size != save->len) {
+        timeline_fail("%d bytes were written to %s, and stat reports %d to the writer", save->len,
+                      save->saver->path, size);
+    }
+}
+
 /* After an error the processes only close their descriptors. */
 static int act(struct save *save, int actor, char action)
 {
@@ -155,6 +188,9 @@ static int act(struct save *save, int actor, char action)
         return 0;
     case 'w':
         return save->error ? 0 : write_line(save, actor);
+    case 't':
+        check_size(save, actor);
+        return 0;
     case 's':
         return save->error ? 0 : store_by(save, call_fsync);
     default:
@@ -180,23 +216,13 @@ static void run_script(struct save *save, const char *script)
     fiber_set_context(save->saver->actors[OPENER]);
 }
 
-static uint64_t connection(void)
-{
-    return zkc_model_connection(process_current()->machine->fs->zkc);
-}
-
-static bool has_stayed_connected(uint64_t before)
-{
-    return before != 0 && before == connection();
-}
-
-static void check_outcome(const struct save *save, uint64_t connection_before)
+static void check_outcome(const struct save *save)
 {
     const struct saver *s = save->saver;
     char text[TEXT_BYTES];
     bool reads = !save->error && !process_current()->machine->has_page_cache && chance_one_in(2);
     int rc = reads ? read_file(s, text) : save->error;
-    if (s->is_in_renamed_dir || rc == -EINTR || !has_stayed_connected(connection_before)) {
+    if (rc == -EINTR || !is_calm(save)) {
         return;
     }
     if (rc < 0) {
@@ -214,11 +240,13 @@ void saver_save(struct saver *s)
         call_unlink(s->path);
     }
     int visits = s->visits_done;
-    struct save save = { .saver = s, .fd = call_open(s->path, O_WRONLY | O_CREAT | O_TRUNC) };
+    struct save save = { .saver = s,
+                         .connection = before,
+                         .fd = call_open(s->path, O_WRONLY | O_CREAT | O_TRUNC) };
     bool is_deferred = has_stayed_connected(before);
     if (save.fd >= 0) {
         run_script(&save, scripts[chance_below(sizeof(scripts) / sizeof(scripts[0]))]);
-        check_outcome(&save, before);
+        check_outcome(&save);
     }
     /* A second writer needs the znode. */
     s->empty_creates += !is_deferred || visits != s->visits_begun;

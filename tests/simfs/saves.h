@@ -10,6 +10,7 @@
  *      if a storing close or an fsync succeeds, that version has been stored
  *      versions are stored in the order in which they were written
  *      without a fault every call succeeds, and a read after the last close gets the whole file
+ *      stat gives a writer the size of what it has written, and an unknown caller at least that
  *      no version is empty, unless nothing could be written or the create could not be deferred
  */
 

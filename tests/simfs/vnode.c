@@ -141,9 +141,11 @@ void vnode_doubt(struct vnode *v)
     v->attr_until_us = 0;
 }
 
-int vnode_update(struct vnode *v, const uint64_t *fh, bool always)
+int vnode_update(struct vnode *v, const uint64_t *fh, struct fuse_attr *seen)
 {
-    if (!always && timeline_now_us() < v->attr_until_us) {
+    if (timeline_now_us() < v->attr_until_us) {
+        *seen = v->attr;
+        seen->size = (uint64_t)v->size;
         return 0;
     }
     struct fuse_getattr_in in = { .getattr_flags = fh ? FUSE_GETATTR_FH : 0, .fh = fh ? *fh : 0 };
@@ -154,6 +156,7 @@ int vnode_update(struct vnode *v, const uint64_t *fh, bool always)
     if (rc < 0) {
         return rc;
     }
+    *seen = out.attr;
     vnode_learn(v, &out.attr, out.attr_valid, out.attr_valid_nsec, attr_version);
     return 0;
 }

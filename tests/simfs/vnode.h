@@ -65,8 +65,9 @@ bool vnode_is_dir(const struct vnode *v);
 void vnode_drop_pages(struct vnode *v);
 /* The pages' size has changed: what lies behind is no more. */
 void vnode_set_size(struct vnode *v, int64_t size);
-/* Asks for the attributes if they are not valid any more, or always. file: NULL, or by which descriptor. 0 or -errno. */
-int vnode_update(struct vnode *v, const uint64_t *fh, bool always);
+/* Asks for the attributes if they are not valid any more. fh: NULL, or by which descriptor. *seen is what stat(2) reports: the
+ * reply, even if that is too old to be cached. 0 or -errno. */
+int vnode_update(struct vnode *v, const uint64_t *fh, struct fuse_attr *seen);
 
 /* A directory's lock: many may look names up in it at a time, one may change them. */
 void vnode_lock(struct vnode *dir, bool is_shared);
