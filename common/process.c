@@ -11,13 +11,39 @@
 #include <string.h>
 #include <unistd.h>
 
-/* /proc may be that of another PID namespace, where the number is somebody else's. Once it is ours, it stays. */
+static bool read_text(const char *path, char *out, size_t size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    char chunk[4096];
+    size_t len = 0;
+    size_t column = 0;
+    ssize_t got = 0;
+    while (len + 1 < size && (got = read(fd, chunk, sizeof(chunk))) > 0) {
+        for (ssize_t i = 0; i < got && len + 1 < size; i++) {
+            column = chunk[i] == '\n' ? 0 : column + 1;
+            if (column <= PROCESS_LINE_BYTES) {
+                out[len++] = chunk[i];
+            }
+        }
+    }
+    close(fd);
+    out[len] = '\0';
+    return got >= 0 && len > 0;
+}
+
+/* In the /proc of another PID namespace, a pid names a different process. NSpid has one pid for each namespace from that of
+ * /proc down to ours, and is absent on a kernel without PID namespaces. Once /proc is ours, it stays so. */
 static bool is_proc_ours(void)
 {
     static atomic_bool is_ours;
-    char self[16] = "";
-    if (!is_ours) {
-        is_ours = readlink("/proc/self", self, sizeof(self) - 1) > 0 && atoi(self) == getpid();
+    char status[2048];
+    if (!is_ours && read_text("/proc/self/status", status, sizeof(status))) {
+        char only_ours[32];
+        snprintf(only_ours, sizeof(only_ours), "\nNSpid:\t%d\n", (int)getpid());
+        is_ours = strstr(status, only_ours) || !strstr(status, "\nNSpid:");
     }
     return is_ours;
 }
@@ -26,14 +52,7 @@ bool process_read(pid_t pid, const char *file, char *out, size_t size)
 {
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, file);
-    int fd = pid > 0 && is_proc_ours() ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    if (fd < 0) {
-        return false;
-    }
-    ssize_t len = read(fd, out, size - 1);
-    close(fd);
-    out[len > 0 ? len : 0] = '\0';
-    return len > 0;
+    return pid > 0 && is_proc_ours() && read_text(path, out, size);
 }
 
 pid_t process_of_thread(pid_t thread)
@@ -46,7 +65,7 @@ pid_t process_of_thread(pid_t thread)
 
 bool process_is_alive(pid_t pid)
 {
-    return pid > 0 && (kill(pid, 0) == 0 || errno == EPERM);
+    return pid > 0 && (kill(pid, 0) == 0 || errno != ESRCH);
 }
 
 bool process_is_named(pid_t pid, const char *name)
@@ -57,6 +76,32 @@ bool process_is_named(pid_t pid, const char *name)
            comm[len] == '\n';
 }
 
+static bool visit_descriptors(DIR *dir, int most, process_descriptor_fn see, void *arg)
+{
+    for (;;) {
+        errno = 0;
+        const struct dirent *e = readdir(dir);
+        if (!e) {
+            return errno == 0;
+        }
+        if (e->d_name[0] == '.') {
+            continue;
+        }
+        char target[32];
+        ssize_t len = readlinkat(dirfd(dir), e->d_name, target, sizeof(target) - 1);
+        if (len < 0 && errno == ENOENT) {
+            continue; /* closed meanwhile */
+        }
+        if (len < 0 || most-- <= 0) {
+            return false;
+        }
+        target[len] = '\0';
+        if (!see(arg, atoi(e->d_name), target)) {
+            return true;
+        }
+    }
+}
+
 bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg)
 {
     char path[32];
@@ -65,18 +110,7 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
     if (!dir) {
         return false;
     }
-    bool goes_on = true;
-    for (const struct dirent *e; goes_on && most > 0 && (e = readdir(dir)) != NULL;) {
-        char target[32];
-        ssize_t len = e->d_name[0] == '.'
-                          ? -1
-                          : readlinkat(dirfd(dir), e->d_name, target, sizeof(target) - 1);
-        if (len > 0) {
-            target[len] = '\0';
-            goes_on = see(arg, atoi(e->d_name), target);
-            most--;
-        }
-    }
+    bool is_complete = visit_descriptors(dir, most, see, arg);
     closedir(dir);
-    return true;
+    return is_complete;
 }

@@ -10,18 +10,23 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* What /proc/PID/FILE says, as text; false: the process is gone, or cannot be seen from here. */
+enum { PROCESS_LINE_BYTES = 512 };
+
+/* Reads as much of /proc/PID/FILE as fits. Each line is cut to PROCESS_LINE_BYTES, so that an unbounded one (Groups in status)
+ * does not crowd out the rest. False: unknown. The process is gone, hidepid or a missing CAP_SYS_PTRACE hides it, or /proc belongs
+ * to another PID namespace. */
 bool process_read(pid_t pid, const char *file, char *out, size_t size);
 /* The process that the thread belongs to; 0: not to be seen from here. */
 pid_t process_of_thread(pid_t thread);
-/* False for 0, too. */
+/* Does not need /proc. False for 0, too. */
 bool process_is_alive(pid_t pid);
 /* Whether /proc/PID/comm says so. */
 bool process_is_named(pid_t pid, const char *name);
 
 /* Takes a descriptor, and the beginning of what it stands for: "/etc/hosts", "anon_inode:inotify". False ends the search. */
 typedef bool (*process_descriptor_fn)(void *arg, int fd, const char *target);
-/* Calls see for the descriptors that it has open, lowest first, and for so many at most. False: they cannot be seen. */
+/* Calls see for the descriptors that it has open, lowest first, and for so many at most. True: see got them all,
+ * or ended the search. False: unknown, because there are more or some cannot be read. */
 bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg);
 
 #endif

@@ -27,6 +27,7 @@ struct signals {
     uint64_t blocked;
     uint64_t ignored;
     uint64_t caught;
+    bool is_complete; /* SigCgt, the last of these lines, was read to its end */
     bool is_traced; /* a debugger decides what becomes of them, SIGKILL apart */
 };
 
@@ -45,6 +46,7 @@ static void read_line(struct signals *s, const char *line)
         s->ignored = set;
     } else if (strncmp(line, "SigCgt:", 7) == 0) {
         s->caught = set;
+        s->is_complete = strchr(value, '\n') != NULL;
     } else if (strncmp(line, "TracerPid:", 10) == 0) {
         s->is_traced = set != 0;
     }
@@ -55,6 +57,9 @@ enum caller caller_read(const char *status)
     struct signals s = { 0 };
     for (const char *line = status; *line; line += strcspn(line, "\n"), line += *line == '\n') {
         read_line(&s, line);
+    }
+    if (!s.is_complete) {
+        return CALLER_ASKS;
     }
     uint64_t coming = s.pending & ~s.blocked & ~s.ignored;
     /* The kernel gives SIGKILL to each thread of a process that a signal ends, but if that dumps core. */

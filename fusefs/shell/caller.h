@@ -13,7 +13,7 @@
 
 #include "fusefs/core/mount.h"
 
-/* From the text of /proc/TID/status. */
+/* From the text of /proc/TID/status. Without all signal masks the caller is unknown, as below. */
 enum caller caller_read(const char *status);
 /* The thread with this number in our PID namespace. One that cannot be seen is taken to ask: it had a signal. */
 enum caller caller_look(pid_t thread);

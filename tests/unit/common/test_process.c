@@ -5,9 +5,16 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include <grp.h>
+#include <linux/capability.h>
+#include <linux/sched.h>
 #include <pthread.h>
+#include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -51,7 +58,7 @@ static void test_descriptors(void **state)
     assert_int_equal(seen.last, 900);
     assert_string_equal(seen.target, "/dev/null");
     seen = (struct seen){ .until = -1 };
-    assert_true(process_each_descriptor(getpid(), 2, see, &seen));
+    assert_false(process_each_descriptor(getpid(), 2, see, &seen));
     assert_int_equal(seen.count, 2);
     close(900);
     close(901);
@@ -92,9 +99,125 @@ static void test_what_cannot_be_seen(void **state)
     assert_int_equal(process_of_thread(0), 0);
 }
 
+/* ---- checks that change their process, and so run in a child; they need root ---- */
+
+static bool child_passes(pid_t child, bool (*check)(void))
+{
+    if (child == 0) {
+        _exit(!check());
+    }
+    int status = 0;
+    return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+static void assert_as_root(bool (*check)(void))
+{
+    if (geteuid() != 0) {
+        skip(); /* make check needs no root; in the tiers this is a failure */
+    }
+    assert_true(child_passes(fork(), check));
+}
+
+static bool mount_own_proc(const char *options)
+{
+    return unshare(CLONE_NEWNS) == 0 && mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
+           mount("proc", "/proc", "proc", 0, options) == 0;
+}
+
+static bool is_unknown(pid_t pid)
+{
+    char text[64];
+    struct seen seen = { .until = -1 };
+    return !process_read(pid, "stat", text, sizeof(text)) && process_of_thread(pid) == 0 &&
+           !process_each_descriptor(pid, 100, see, &seen) && process_is_alive(pid);
+}
+
+static bool check_many_groups(void)
+{
+    enum { GROUPS = 2000 };
+    gid_t groups[GROUPS];
+    char text[4096];
+    for (gid_t i = 0; i < GROUPS; i++) {
+        groups[i] = 1500000000 + i;
+    }
+    return setgroups(GROUPS, groups) == 0 && process_read(getpid(), "status", text, sizeof(text)) &&
+           strstr(text, "\nSigCgt:") && process_of_thread(getpid()) == getpid();
+}
+
+static bool check_hidepid(void)
+{
+    return mount_own_proc("hidepid=2,gid=12345") && setuid(65534) == 0 && is_unknown(getppid());
+}
+
+/* Root can still list the descriptors, but cannot read their targets. */
+static bool check_no_capabilities(void)
+{
+    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+    struct __user_cap_data_struct none[2] = { 0 };
+    struct seen seen = { .until = -1 };
+    char text[256];
+    return syscall(SYS_capset, &header, none) == 0 &&
+           !process_each_descriptor(getppid(), 100, see, &seen) &&
+           !process_read(getppid(), "syscall", text, sizeof(text));
+}
+
+static bool check_init_is_unknown(void)
+{
+    return is_unknown(1);
+}
+
+/* The second child has the same pid in both namespaces, so /proc/self looks right. */
+static bool as_inner_init(void)
+{
+    pid_t pids[] = { 77, 77 };
+    struct clone_args args = { .exit_signal = SIGCHLD,
+                               .set_tid = (uintptr_t)pids,
+                               .set_tid_size = 2 };
+    return child_passes(fork(), check_init_is_unknown) &&
+           child_passes((pid_t)syscall(SYS_clone3, &args, sizeof(args)), check_init_is_unknown);
+}
+
+static bool as_outer_init(void)
+{
+    return mount_own_proc("") && unshare(CLONE_NEWPID) == 0 && child_passes(fork(), as_inner_init);
+}
+
+static bool check_foreign_proc(void)
+{
+    return unshare(CLONE_NEWPID) == 0 && child_passes(fork(), as_outer_init);
+}
+
+static void test_many_groups(void **state)
+{
+    (void)state;
+    assert_as_root(check_many_groups);
+}
+
+static void test_hidepid(void **state)
+{
+    (void)state;
+    assert_as_root(check_hidepid);
+}
+
+static void test_no_capabilities(void **state)
+{
+    (void)state;
+    assert_as_root(check_no_capabilities);
+}
+
+static void test_foreign_proc(void **state)
+{
+    (void)state;
+    assert_as_root(check_foreign_proc);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_foreign_proc), /* first: a child inherits that /proc was accepted */
+        cmocka_unit_test(test_many_groups),
+        cmocka_unit_test(test_hidepid),
+        cmocka_unit_test(test_no_capabilities),
         cmocka_unit_test(test_own_process),
         cmocka_unit_test(test_descriptors),
         cmocka_unit_test(test_thread_belongs_to_its_process),

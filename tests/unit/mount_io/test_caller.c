@@ -39,6 +39,13 @@ static enum caller judge(struct process p)
     return caller_read(text);
 }
 
+static void test_incomplete_status_is_unknown(void **state)
+{
+    (void)state;
+    assert_int_equal(caller_read("Name:\tcat\nGroups:\t4 24"), CALLER_ASKS);
+    assert_int_equal(caller_read("SigPnd:\t0000000000000002\nSigCgt:\t0000"), CALLER_ASKS);
+}
+
 static void test_who_dies(void **state)
 {
     (void)state;
@@ -130,7 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_dies),      cmocka_unit_test(test_who_asks),
         cmocka_unit_test(test_who_waits_on),  cmocka_unit_test(test_who_only_reads),
-        cmocka_unit_test(test_who_is_let_go),
+        cmocka_unit_test(test_who_is_let_go), cmocka_unit_test(test_incomplete_status_is_unknown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
