@@ -10,6 +10,8 @@ spec:
     metadata:
       labels: {app: zkfs}
     spec:
+      # The daemon can identify callers in other pods only from the node's PID namespace.
+      hostPID: true
       containers:
         - name: zkfs
           image: zkfs:0.1.0
