@@ -73,6 +73,7 @@ enum op_kind {
     OP_FSYNCDIR,
     OP_RELEASEDIR,
     OP_STATFS,
+    OP_ACCESS,
     OP_GETXATTR,
     OP_SETXATTR,
     OP_LISTXATTR,
@@ -98,7 +99,7 @@ struct op {
     const void *bytes; /* what is written or set; OP_FORGET: an array of struct fuse_forget_data */
     size_t size;       /* of that, or of the room for the answer */
     off_t offset;
-    /* The mode of a new file; FUSE_SET_ATTR_, RENAME_, XATTR_ or LOCK_ bits; OP_SETLK: it may wait. */
+    /* The mode of a new file; FUSE_SET_ATTR_, RENAME_, XATTR_, LOCK_ or _OK bits; OP_SETLK: it may wait. */
     unsigned flags;
     struct stat attr;             /* OP_SETATTR */
     struct flock range;           /* OP_GETLK, OP_SETLK */

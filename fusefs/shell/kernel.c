@@ -185,6 +185,11 @@ static void on_statfs(fuse_req_t req, fuse_ino_t ino)
     STEP(OP_STATFS, NULL, .ino = ino);
 }
 
+static void on_access(fuse_req_t req, fuse_ino_t ino, int mask)
+{
+    STEP(OP_ACCESS, NULL, .ino = ino, .flags = (unsigned)mask);
+}
+
 static void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
     STEP(OP_GETXATTR, NULL, .ino = ino, .name = name, .size = size);
@@ -256,6 +261,7 @@ void kernel_fill_ops(struct fuse_lowlevel_ops *ops)
         .fsyncdir = on_fsyncdir,
         .releasedir = on_releasedir,
         .statfs = on_statfs,
+        .access = on_access,
         .getxattr = on_getxattr,
         .setxattr = on_setxattr,
         .listxattr = on_listxattr,

@@ -78,6 +78,7 @@ static const char *const op_names[STATS_OP_COUNT] = {
     [STATS_READDIRPLUS] = "readdirplus",
     [STATS_RELEASEDIR] = "releasedir",
     [STATS_STATFS] = "statfs",
+    [STATS_ACCESS] = "access",
     [STATS_GETXATTR] = "getxattr",
     [STATS_SETXATTR] = "setxattr",
     [STATS_LISTXATTR] = "listxattr",

@@ -65,6 +65,21 @@ static void ops_statfs(struct request *r, const struct op *op)
     reply_with(r, &(struct move){ .kind = MOVE_REPLY_STATFS, .statfs = out });
 }
 
+/* access(2) and chdir(2), unless the kernel checks modes itself. As on other calls, only a file's x bits are enforced here: reading
+ * and writing are up to the ensemble, and any directory can be entered. The mask has the layout of the mode's lowest bits. */
+static void ops_access(struct request *r, const struct op *op)
+{
+    const struct inode *inode = inode_find(&r->core->cache.table, op->ino);
+    if (!inode) {
+        reply_err(r, ESTALE);
+        return;
+    }
+    struct stat attr;
+    attr_fill(r->core, inode, NULL, &attr);
+    bool may_execute = S_ISDIR(attr.st_mode) || (attr.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH));
+    reply_err(r, (op->flags & S_IXOTH) && !may_execute ? EACCES : 0);
+}
+
 /* ---- all of them ------------------------------------------------------------------------------------------------------- */
 
 static const struct {
@@ -98,6 +113,7 @@ static const struct {
     [OP_FSYNCDIR] = { STATS_FSYNC, ops_fsyncdir, NULL },
     [OP_RELEASEDIR] = { STATS_RELEASEDIR, ops_releasedir, NULL },
     [OP_STATFS] = { STATS_STATFS, ops_statfs, NULL },
+    [OP_ACCESS] = { STATS_ACCESS, ops_access, NULL },
     [OP_GETXATTR] = { STATS_GETXATTR, ops_getxattr, NULL },
     [OP_SETXATTR] = { STATS_SETXATTR, ops_setxattr, NULL },
     [OP_LISTXATTR] = { STATS_LISTXATTR, ops_listxattr, NULL },
@@ -117,7 +133,8 @@ void ops_count(struct core *core, const struct op *op)
 void ops_run(struct request *r, const struct op *op)
 {
     op_fn *of_helper = op->is_helper ? table[op->kind].of_helper : NULL;
-    if (!birth_gate_holds(r, op)) {
+    /* ACCESS needs no znode, so a chdir must not force a deferred create. */
+    if (op->kind == OP_ACCESS || !birth_gate_holds(r, op)) {
         (of_helper ? of_helper : table[op->kind].of_user)(r, op);
     }
     zk_assert(!request_is_open(r));
