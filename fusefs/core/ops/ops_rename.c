@@ -6,6 +6,9 @@
  * one multi too; an empty directory in the target's place is deleted first. What does not fit a request is
  * EXDEV, and mv copies. Here the inode follows its name, as the kernel's does.
  *
+ * The target is deleted and created with the source's ACL instead, in the same multi, if its own ACL would expose the bytes:
+ * see plan_acls.
+ *
  * A scratch file that is renamed to an ordinary name becomes a znode: the multi has no source to delete. A file
  * that is renamed to a scratch file's name is put away, see away.h; and scratch files among themselves
  * are renamed in memory.
@@ -33,6 +36,7 @@
 #include "fusefs/core/ops/rename.h"
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -50,6 +54,7 @@ void rename_end(struct rename *n, int err)
     value_unref(n->from_value);
     value_unref(n->to_value);
     acl_free(&n->from_acl);
+    acl_free(&n->to_acl);
     subtree_free(n->tree);
     rename_free_queues(n);
     free(n->to_name);
@@ -96,6 +101,13 @@ static int check_dirs(struct rename *n)
     return is_full ? ENOTEMPTY : 0;
 }
 
+/* What a delete and a create take beyond a setData. */
+static size_t replacement_bytes(const struct core *core, const struct inode *inode,
+                                const struct ACL_vector *acl)
+{
+    return birth_acl_bytes(acl) + MULTI_OVERHEAD_BYTES + core_path_bytes(core, inode->path);
+}
+
 /* Whether the bytes fit the multi. */
 static bool fits(const struct rename *n)
 {
@@ -105,12 +117,11 @@ static bool fits(const struct rename *n)
         MULTI_OVERHEAD_BYTES + (n->from_scratch ? 0 : core_path_bytes(n->r.core, n->from->path));
     if (n->flags & RENAME_EXCHANGE) {
         used += n->to_value ? n->to_value->len : 0;
-    } else if (n->from_acl.count > 0) {
-        used += birth_acl_bytes(&n->from_acl) + MULTI_OVERHEAD_BYTES +
-                core_path_bytes(n->r.core, n->to->path);
     } else if (n->from_scratch && !n->to_exists) {
-        used += birth_acl_bytes(n->r.core->new_acl);
+        used += birth_acl_bytes(n->from_acl.count > 0 ? &n->from_acl : n->r.core->new_acl);
     }
+    used += n->replaces_to ? replacement_bytes(n->r.core, n->to, &n->from_acl) : 0;
+    used += n->replaces_from ? replacement_bytes(n->r.core, n->from, &n->to_acl) : 0;
     return n->is_dir || n->to_scratch || used <= limit;
 }
 
@@ -147,31 +158,80 @@ static int check_rename(struct rename *n)
     return n->is_dir ? check_dirs(n) : check_files(n);
 }
 
+static bool is_denied(const struct inode *dir, int perm)
+{
+    return dir->perms_known && !(dir->perms & (unsigned)perm);
+}
+
 /* Whether the target will be a scratch file. One that others know is not: a znode of that name, a file that
- * is being written, one too large for the memory. */
+ * is being written, one too large for the memory. What an ACL seems to deny goes to the ensemble, which decides. */
 static bool stays_in_memory(const struct rename *n)
 {
     bool is_name = scratch_is(n->to) || (!n->to_exists && scratch_is_name(n->r.core, n->to_name));
-    if (!is_name || n->is_dir || (n->flags & RENAME_EXCHANGE) || n->to_was_away) {
+    if (!is_name || n->is_dir || (n->flags & RENAME_EXCHANGE) || n->to_was_away ||
+        is_denied(n->to_dir, ZOO_PERM_CREATE)) {
         return false;
     }
     if (n->from_scratch) {
         return true;
     }
     const struct value *v = n->from->value;
-    bool may_delete = !n->from_dir->perms_known || (n->from_dir->perms & (unsigned)ZOO_PERM_DELETE);
-    return v && n->from_acl.count > 0 && n->from->writers == 0 && may_delete &&
-           scratch_has_room(n->r.core, v->len);
+    return v && n->from_acl.count > 0 && n->from->writers == 0 &&
+           !is_denied(n->from_dir, ZOO_PERM_DELETE) && scratch_has_room(n->r.core, v->len);
 }
 
-/* Takes the ACL that goes along with a scratch file's bytes into the ensemble: 0 or an errno. An inherited one is only for a new
- * znode, as with any rename. */
-static int take_acl(struct rename *n)
+/* Whether bytes with this ACL must not go into a znode with the target's. A plain copy has no ACL, or the default one, and
+ * takes whatever the target has. */
+static bool would_expose(const struct core *core, const struct ACL_vector *acl,
+                         const struct ACL_vector *target)
 {
-    const struct scratch *s = n->from_scratch ? n->from->scratch : NULL;
-    acl_free(&n->from_acl);
-    bool goes_along = s && (scratch_has_own_acl(s) || !n->to_exists);
-    return goes_along ? errno_from_zk(scratch_copy_acl(s, &n->from_acl)) : 0;
+    return acl->count > 0 && !perms_are_default(core, acl) && !perms_are_within(target, acl);
+}
+
+/* An ACL that was set on a scratch file applies even if it is wider, since rsync -X restores ACLs that way. */
+static bool must_replace_target(const struct rename *n)
+{
+    if (n->from_scratch && scratch_has_own_acl(n->from->scratch)) {
+        bool may_write = perms_of_mount(n->r.core, &n->from_acl) & (unsigned)ZOO_PERM_WRITE;
+        return !may_write || !acl_is_equal(&n->from_acl, &n->to_acl);
+    }
+    return would_expose(n->r.core, &n->from_acl, &n->to_acl);
+}
+
+/* Decides which znodes are replaced so that an ACL follows its bytes: 0 or an errno. */
+static int plan_acls(struct rename *n)
+{
+    bool is_exchange = n->flags & RENAME_EXCHANGE;
+    if (n->from_scratch) {
+        const struct ACL_vector *acl = &n->from->scratch->acl;
+        acl_free(&n->from_acl);
+        if (acl->count > 0 && acl_copy(acl, &n->from_acl) != 0) {
+            return ENOMEM;
+        }
+    }
+    n->replaces_to = n->to_exists && !n->is_dir && must_replace_target(n);
+    n->replaces_from = is_exchange && would_expose(n->r.core, &n->to_acl, &n->from_acl);
+    if (is_exchange && n->replaces_to && n->to->stat.ephemeralOwner > 0) {
+        return EPERM; /* it belongs to the session that made it */
+    }
+    bool is_masked = ((n->replaces_to || !n->to_exists) && perms_are_masked(&n->from_acl)) ||
+                     (n->replaces_from && perms_are_masked(&n->to_acl));
+    return is_masked ? EACCES : 0;
+}
+
+/* Whether both ACLs are needed, as far as is known: a file that has one is renamed over a znode. */
+static bool compares_acls(const struct rename *n)
+{
+    const struct scratch *s = n->from->scratch;
+    bool has_acl = s ? s->acl.count > 0 : n->from->kind == INODE_FILE;
+    return has_acl && inode_is_znode(n->to) && !n->to->dead && n->to->stat_known;
+}
+
+/* Whether an end has changed during the reads, so that an ACL is needed which was not read. */
+static bool lacks_acl(const struct rename *n)
+{
+    return compares_acls(n) &&
+           (n->to_acl.count == 0 || (!n->from_scratch && n->from_acl.count == 0));
 }
 
 /* Whether the source is not what the last multi was for any more. To give a scratch file's bytes to the target once more does
@@ -204,19 +264,26 @@ static void rename_decide(struct rename *n)
         return;
     }
     int err = n->rc == ZOK ? check_rename(n) : errno_from_zk(n->rc);
+    if (!err && lacks_acl(n)) {
+        if (++n->tries < RENAME_TRIES_MAX) {
+            rename_read(n);
+            return;
+        }
+        err = EBUSY;
+    }
     if (!err) {
         value_unref(n->from_value);
         n->from_value = n->from_scratch  ? scratch_value(n->from)
                         : n->from->value ? value_ref(n->from->value)
                                          : NULL;
         n->to_scratch = stays_in_memory(n);
-        err = n->from_scratch && !n->from_value ? ENOMEM : n->to_scratch ? 0 : take_acl(n);
+        n->to_exists = n->to_exists && !scratch_is(n->to); /* from here on: in the ensemble */
+        err = n->from_scratch && !n->from_value ? ENOMEM : n->to_scratch ? 0 : plan_acls(n);
         n->from_stat = n->from->stat;
         value_unref(n->to_value);
         n->to_value = n->to->value ? value_ref(n->to->value) : NULL;
         n->to_mzxid = n->to_exists ? n->to->stat.mzxid : 0;
-        /* EXDEV: mv copies, which takes less of a request. */
-        err = err ? err : fits(n) ? 0 : n->from_scratch ? EFBIG : EXDEV;
+        err = err ? err : fits(n) ? 0 : rename_too_large(n);
     }
     if (err) {
         rename_end(n, err);
@@ -240,13 +307,28 @@ static void on_rename_read(void *arg, int rc)
     }
 }
 
-/* Without its ACL a file is not put away. */
+static void keep_acl(struct rename *n, const struct zkc_result *result, struct ACL_vector *out)
+{
+    bool has_failed = result->rc == ZOK && acl_copy(result->acl, out) != 0;
+    on_rename_read(n, has_failed ? ZKC_NO_MEMORY : result->rc);
+}
+
 static void on_source_acl(void *arg, const struct zkc_result *result)
 {
     struct rename *n = arg;
-    if (result->rc == ZOK && acl_copy(result->acl, &n->from_acl) != 0) {
-        n->rc = ZKC_NO_MEMORY;
-    }
+    keep_acl(n, result, &n->from_acl);
+}
+
+static void on_target_acl(void *arg, const struct zkc_result *result)
+{
+    struct rename *n = arg;
+    keep_acl(n, result, &n->to_acl);
+}
+
+static void on_dir_acl(void *arg, const struct zkc_result *result)
+{
+    struct rename *n = arg;
+    fetch_learn_acl(n->r.core, n->to_dir, result);
     on_rename_read(n, ZOK);
 }
 
@@ -266,7 +348,7 @@ static void renew_target(struct rename *n)
     n->to = to;
 }
 
-/* Scratch files are known as they are. */
+/* Scratch files are known as they are. ACLs have no watches, so they are read each time, after the bytes that they protect. */
 void rename_read(struct rename *n)
 {
     struct core *core = n->r.core;
@@ -274,21 +356,28 @@ void rename_read(struct rename *n)
     n->rc = ZOK;
     bool reads_from = inode_is_znode(n->from);
     bool reads_to = inode_is_znode(n->to);
-    bool reads_acl = reads_from && n->may_be_put_away;
-    n->pending = reads_from + reads_to + reads_acl;
+    bool reads_to_acl = compares_acls(n);
+    bool reads_from_acl = reads_from && (reads_to_acl || n->to_has_scratch_name);
+    bool reads_dir_acl = n->to_has_scratch_name && (reads_from || reads_to);
+    n->pending = 1 + reads_from + reads_to + reads_from_acl + reads_to_acl + reads_dir_acl;
     acl_free(&n->from_acl);
-    if (reads_acl) {
-        ask_get_acl(core, n->from->path, 0, on_source_acl, n);
-    }
+    acl_free(&n->to_acl);
     if (reads_from) {
         fetch_node(core, n->from, on_rename_read, n);
     }
     if (reads_to) {
         fetch_node(core, n->to, on_rename_read, n);
     }
-    if (!reads_from && !reads_to) {
-        rename_decide(n);
+    if (reads_from_acl) {
+        ask_get_acl(core, n->from->path, 0, on_source_acl, n);
     }
+    if (reads_to_acl) {
+        ask_get_acl(core, n->to->path, 0, on_target_acl, n);
+    }
+    if (reads_dir_acl) {
+        ask_get_acl(core, n->to_dir->path, 0, on_dir_acl, n);
+    }
+    on_rename_read(n, ZOK);
 }
 
 /* Both names are allowed: 0 or an errno. */
@@ -322,8 +411,8 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
 {
     struct core *core = r->core;
     const struct inode *to = inode_find_child(&core->cache.table, to_dir, op->new_name);
-    bool may_be_put_away =
-        from->kind == INODE_FILE && ((to && scratch_is(to)) || scratch_is_name(core, op->new_name));
+    bool has_scratch_name = (to && scratch_is(to)) || scratch_is_name(core, op->new_name);
+    bool may_be_put_away = from->kind == INODE_FILE && has_scratch_name;
     int64_t maker = 0;
     if (may_be_put_away && !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
         return;
@@ -339,7 +428,7 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     n->to_name = xstrdup(op->new_name);
     n->flags = op->flags;
     n->maker = (pid_t)maker;
-    n->may_be_put_away = may_be_put_away;
+    n->to_has_scratch_name = has_scratch_name;
     /* A directory cannot take the place of its znode: that is settled first. */
     n->to_was_away = from->kind != INODE_DIR && away_take(core, n->to->path);
     away_settle(core, from->path, on_source_settled, n);

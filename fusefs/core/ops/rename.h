@@ -36,22 +36,23 @@ struct rename {
     unsigned flags;
     pid_t maker; /* process of the scratch file that it may come to; 0: none to be seen */
     struct value *from_value; /* counted; what the multi is made from; NULL: null data */
-    struct ACL_vector
-        from_acl; /* owned; of a scratch file, or of a znode that may become one; empty: none */
+    struct ACL_vector from_acl; /* owned; empty: not read, or a scratch file has none */
+    struct ACL_vector to_acl;   /* owned; empty: not read */
     struct value *to_value; /* counted; RENAME_EXCHANGE */
     char **queues;          /* owned, each too; to be deleted before the target */
     size_t queue_count;
     struct subtree *tree;  /* owned; the whole source, if it gets a new znode; or NULL */
     struct Stat from_stat; /* as the multi is for */
     int64_t to_mzxid;      /* 0: there was none */
-    bool may_be_put_away;  /* a file, and the target has a scratch file's name */
+    bool to_has_scratch_name;
     bool to_exists;
     bool to_has_queues; /* an empty directory, but for queues of locks, which go first */
     bool to_was_away;   /* exists, but nobody here has seen it */
     bool is_dir;
     bool from_scratch;  /* there is no znode yet */
     bool to_scratch;    /* there will be none */
-    bool is_made_anew;  /* the target gets another znode, for the sake of from_acl */
+    bool replaces_to;   /* the target gets a new znode, with from_acl */
+    bool replaces_from; /* RENAME_EXCHANGE: the source does, with to_acl */
     bool was_resent;    /* an earlier multi may still come to pass */
     bool has_successor; /* a look has found another znode of the source's name */
     int tries;
@@ -63,6 +64,8 @@ struct rename {
 void rename_send(struct rename *n);
 /* Reads both ends back, since an earlier multi may have come to pass, and goes on from there. */
 void rename_settle(struct rename *n);
+/* Returns the errno for a multi that does not fit a request. EXDEV makes mv copy, which would not carry an ACL. */
+int rename_too_large(const struct rename *n);
 void rename_free_queues(struct rename *n);
 /* ops_rename.c: reads both ends, and begins with the check. */
 void rename_read(struct rename *n);

@@ -9,7 +9,6 @@
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
 #include "fusefs/core/ask.h"
-#include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
@@ -24,7 +23,6 @@
 #include "fusefs/core/ops/rename.h"
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/cover.h"
@@ -216,13 +214,18 @@ void rename_settle(struct rename *n)
 
 /* ---- the multi -------------------------------------------------------------------------------------------------- */
 
+int rename_too_large(const struct rename *n)
+{
+    return n->from_scratch || n->replaces_to ? EFBIG : EXDEV;
+}
+
 static int rename_errno(const struct rename *n, int rc)
 {
     if (rc == ZNOTEMPTY) {
         return n->is_dir ? ENOTEMPTY : EBUSY; /* got children meanwhile: no file any more */
     }
     if (rc == ZKC_TOO_LARGE) {
-        return n->from_scratch ? EFBIG : EXDEV;
+        return rename_too_large(n);
     }
     return rc == ZNODEEXISTS && (n->flags & RENAME_NOREPLACE) ? EEXIST : errno_from_zk(rc);
 }
@@ -265,50 +268,55 @@ static struct zkc_step delete_step(const char *path, int32_t version)
         struct zkc_step){ .type = ZKC_STEP_DELETE, .path = path, .len = -1, .version = version };
 }
 
+static struct zkc_step create_step(const char *path, const struct value *v,
+                                   const struct ACL_vector *acl)
+{
+    struct zkc_step step = set_step(path, v, -1);
+    step.type = ZKC_STEP_CREATE;
+    step.acl = acl->count > 0 ? acl : NULL;
+    return step;
+}
+
+/* Fills in the steps that give an existing znode the value, and the ACL unless that is NULL. Returns their number. A multi cannot
+ * set an ACL, and a separate setACL would expose the old or the new bytes for a moment: so a new ACL takes a new znode. */
+static int overwrite_steps(struct zkc_step *steps, const char *path, int32_t version,
+                           const struct value *v, const struct ACL_vector *acl)
+{
+    if (!acl) {
+        steps[0] = set_step(path, v, version);
+        return 1;
+    }
+    steps[0] = delete_step(path, version);
+    steps[1] = create_step(path, v, acl);
+    return 2;
+}
+
 static void send_exchange(struct rename *n)
 {
     zk_assert(n->to_value && n->from_value); /* ops_rename.c has seen them */
-    struct zkc_step steps[] = {
-        set_step(n->to->path, n->from_value, n->to_value->version),
-        set_step(n->from->path, n->to_value, n->from_stat.version),
-    };
-    ask_multi(n->r.core, steps, 2, &n->r, on_multi, n);
+    struct zkc_step steps[4];
+    int count = overwrite_steps(steps, n->to->path, n->to_value->version, n->from_value,
+                                n->replaces_to ? &n->from_acl : NULL);
+    count += overwrite_steps(steps + count, n->from->path, n->from_stat.version, n->to_value,
+                             n->replaces_from ? &n->to_acl : NULL);
+    ask_multi(n->r.core, steps, count, &n->r, on_multi, n);
 }
 
-/* The target keeps its znode, or what was in memory gets one. */
+/* The target is overwritten, or what was in memory gets a znode. */
 static void send_value(struct rename *n)
 {
     struct zkc_step steps[3];
     int count = 0;
-    if (n->is_made_anew) {
-        steps[count++] = delete_step(n->to->path, -1);
+    if (n->to_exists) {
+        count = overwrite_steps(steps, n->to->path, -1, n->from_value,
+                                n->replaces_to ? &n->from_acl : NULL);
+    } else {
+        steps[count++] = create_step(n->to->path, n->from_value, &n->from_acl);
     }
-    steps[count] = set_step(n->to->path, n->from_value, -1);
-    if (!n->to_exists || n->is_made_anew) {
-        steps[count].type = ZKC_STEP_CREATE;
-        steps[count].acl = n->from_acl.count > 0 ? &n->from_acl : NULL;
-    }
-    count++;
     if (!n->from_scratch) {
         steps[count++] = delete_step(n->from->path, n->from_stat.version);
     }
     ask_multi(n->r.core, steps, count, &n->r, on_multi, n);
-}
-
-/* Whoever gave the copy an ACL means it for the file. An ACL cannot be set in a multi, and set before or after it the
- * new bytes, or the old ones, would be open to others for a moment. So another ACL takes another znode, and so does one
- * by which the bytes could not be set. */
-static void on_target_acl(void *arg, const struct zkc_result *result)
-{
-    struct rename *n = arg;
-    if (result->rc == ZOK || result->rc == ZNOAUTH) {
-        unsigned perms = perms_of_mount(n->r.core, &n->from_acl);
-        bool is_kept = result->rc == ZOK && acl_is_equal(result->acl, &n->from_acl);
-        n->is_made_anew = !is_kept || !(perms & (unsigned)ZOO_PERM_WRITE);
-        send_value(n);
-    } else {
-        on_refused(n, result->rc);
-    }
 }
 
 static void send_tree(struct rename *n)
@@ -404,11 +412,8 @@ static void on_queues(void *arg, const struct zkc_result *result)
 
 void rename_send(struct rename *n)
 {
-    n->is_made_anew = false;
     if (n->flags & RENAME_EXCHANGE) {
         send_exchange(n);
-    } else if (n->from_acl.count > 0 && n->to_exists) {
-        ask_get_acl(n->r.core, n->to->path, 0, on_target_acl, n);
     } else if (n->from_scratch || (n->to_exists && !n->is_dir)) {
         send_value(n);
     } else if (n->to_has_queues) {

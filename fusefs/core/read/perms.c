@@ -92,16 +92,92 @@ mode_t perms_mask_mode(mode_t mode, unsigned perms)
     return mode;
 }
 
+static bool is_masked(const struct Id *id)
+{
+    const char *colon = strrchr(id->id, ':');
+    return strcmp(id->scheme, "digest") == 0 && colon && strcmp(colon, ":x") == 0;
+}
+
 bool perms_are_masked(const struct ACL_vector *acl)
 {
     for (int i = 0; i < acl->count; i++) {
-        const struct Id *id = &acl->data[i].id;
-        const char *colon = strrchr(id->id, ':');
-        if (strcmp(id->scheme, "digest") == 0 && colon && strcmp(colon, ":x") == 0) {
+        if (is_masked(&acl->data[i].id)) {
             return true;
         }
     }
     return false;
+}
+
+static bool is_same_id(const struct Id *a, const struct Id *b)
+{
+    return strcmp(a->scheme, b->scheme) == 0 && strcmp(a->id, b->id) == 0;
+}
+
+bool perms_are_within(const struct ACL_vector *acl, const struct ACL_vector *limit)
+{
+    for (int i = 0; i < acl->count; i++) {
+        unsigned excess = (unsigned)acl->data[i].perms;
+        for (int k = 0; k < limit->count; k++) {
+            const struct Id *id = &limit->data[k].id;
+            if (strcmp(id->scheme, "world") == 0 ||
+                (is_same_id(id, &acl->data[i].id) && !is_masked(id))) {
+                excess &= ~(unsigned)limit->data[k].perms;
+            }
+        }
+        if (excess) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the server may show the entry that this mount has sent as shown. */
+static bool is_shown_as(const struct core *core, const struct ACL *sent, const struct ACL *shown)
+{
+    const struct Id *id = &shown->id;
+    if (sent->perms != shown->perms) {
+        return false;
+    }
+    if (strcmp(sent->id.scheme, "auth") == 0) {
+        return strcmp(id->scheme, "world") != 0 && strcmp(id->scheme, "ip") != 0 &&
+               may_match(id, &core->options->security.auths, &core->identity);
+    }
+    if (is_masked(id)) {
+        return strcmp(sent->id.scheme, "digest") == 0 && is_same_user(sent->id.id, id->id);
+    }
+    return is_same_id(&sent->id, id);
+}
+
+/* Whether shown has all that the entry stands for: "auth" becomes one entry for each identity. */
+static bool has_entry(const struct core *core, const struct ACL *sent,
+                      const struct ACL_vector *shown)
+{
+    size_t wanted = 1;
+    if (strcmp(sent->id.scheme, "auth") == 0) {
+        wanted = core->options->security.auths.count + core->identity.has_login +
+                 (core->identity.subject[0] != '\0');
+    }
+    size_t found = 0;
+    for (int i = 0; i < shown->count; i++) {
+        found += is_shown_as(core, sent, &shown->data[i]);
+    }
+    return found >= wanted;
+}
+
+bool perms_are_default(const struct core *core, const struct ACL_vector *shown)
+{
+    const struct ACL_vector *sent = core->new_acl;
+    bool is_default = true;
+    for (int i = 0; is_default && i < sent->count; i++) {
+        is_default = has_entry(core, &sent->data[i], shown);
+    }
+    for (int k = 0; is_default && k < shown->count; k++) {
+        is_default = false;
+        for (int i = 0; !is_default && i < sent->count; i++) {
+            is_default = is_shown_as(core, &sent->data[i], &shown->data[k]);
+        }
+    }
+    return is_default;
 }
 
 int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out)

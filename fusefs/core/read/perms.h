@@ -29,6 +29,13 @@ mode_t perms_mask_mode(mode_t mode, unsigned perms);
  * in. */
 bool perms_are_masked(const struct ACL_vector *acl);
 
+/* Whether acl certainly grants nothing that limit does not. Address ranges are compared as text, and a masked digest equals
+ * no other. */
+bool perms_are_within(const struct ACL_vector *acl, const struct ACL_vector *limit);
+
+/* Whether shown is what the server makes of the option acl=: the ACL of a file that this mount creates. */
+bool perms_are_default(const struct core *core, const struct ACL_vector *shown);
+
 /* Copies the ACL that was shown of a file, for a copy of the file. ZOK, and the caller calls acl_free; ZNOAUTH if it is masked;
  * ZKC_NO_MEMORY. */
 int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out);

@@ -342,13 +342,19 @@ static void test_exchange_that_is_done_late(void **state)
     answer_names("names /g", &g_old, "");
     answer_data("data /g", &g_old, "g");
     answer_acl("acl /g", &g_old);
+    answer_data("data /f", &old, "old"); /* again with both ACLs, now that g is known to exist */
+    answer_data("data /g", &g_old, "g");
+    answer_acl("acl /f", &old);
+    answer_acl("acl /g", &g_old);
     answer_rc("multi /g", ZCONNECTIONLOSS);
     answer_data("data /f", &old, "old");
     answer_data("data /g", &g_old, "g");
-    for (int i = 0; i < 2; i++) { /* before the next try, and to be certain */
-        answer_data("data /f", &f_new, "g");
-        answer_data("data /g", &g_new, "old");
-    }
+    answer_data("data /f", &f_new, "g"); /* before the next try */
+    answer_data("data /g", &g_new, "old");
+    answer_acl("acl /f", &f_new);
+    answer_acl("acl /g", &g_new);
+    answer_data("data /f", &f_new, "g"); /* to be certain */
+    answer_data("data /g", &g_new, "old");
     set_connected(false);
     while (next_question()) {
         answer_ask(next_question(), &(struct zkc_result){ .rc = ZOPERATIONTIMEOUT });
@@ -386,11 +392,12 @@ static void test_rename_of_which_nobody_knows(void **state)
 static void start_away(void)
 {
     rename_f("f~", 0);
-    answer_acl("acl /f", &old);
     answer_data("data /f", &old, "old");
     answer_rc("names /f~", ZNONODE);
     answer_rc("data /f~", ZNONODE);
     answer_rc("acl /f~", ZNONODE);
+    answer_acl("acl /f", &old);
+    answer_acl("acl /", &(struct Stat){ 0 });
     assert_int_equal(reply, 0);
     pass_time(); /* its process has ended */
     answer_stat("stat /f", &old);

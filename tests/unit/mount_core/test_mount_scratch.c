@@ -63,11 +63,12 @@ static void rename_away(void)
                       .name = "f",
                       .new_dir = FUSE_ROOT_ID,
                       .new_name = "f~" });
-    answer_acl("acl /f", &old);
     answer_data("data /f", &old, "old text");
     answer_rc("names /f~", ZNONODE);
     answer_rc("data /f~", ZNONODE);
     answer_rc("acl /f~", ZNONODE);
+    answer_acl("acl /f", &old);
+    answer_acl("acl /", &(struct Stat){ 0 });
     assert_int_equal(reply, 0);
     now_ms += 5000;
     pass_time();
