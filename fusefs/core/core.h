@@ -30,7 +30,6 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/notice/head_start.h"
 #include "fusefs/core/notice/helper_view.h"
 #include "fusefs/core/notice/idle.h"
 #include "fusefs/core/notice/notify.h"
@@ -95,7 +94,6 @@ struct core {
     struct notices notices;
     struct renames renames;
     struct helper_view view;
-    struct head_start head_start;
     struct idle idle;
     struct lock_table locks;
     struct lockers lockers;

@@ -19,7 +19,6 @@
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/moves.h"
-#include "fusefs/core/notice/head_start.h"
 #include "fusefs/core/notice/idle.h"
 #include "fusefs/core/notice/notify.h"
 #include "fusefs/core/notice/poll.h"
@@ -131,7 +130,6 @@ static void on_closed(struct core *core)
     away_stop(core);
     unborn_stop(core);
     idle_stop(core);
-    head_start_stop(core);
 }
 
 static void take_event(struct core *core, const struct mount_event *ev)
@@ -169,7 +167,6 @@ static void take_event(struct core *core, const struct mount_event *ev)
         break;
     case MOUNT_ON_TELL:
         idle_run(core);
-        head_start_run(core);
         notify_tell_next(core);
         break;
     case MOUNT_ON_DETACHED:
@@ -199,8 +196,7 @@ static void end_step(struct core *core)
     } else if (core->phase == CORE_CLOSED) {
         notify_drop_all(core);
     }
-    head_start_decide(core);
-    int64_t notice_ms = core->head_start.state == HEAD_START_DUE ? 0 : notify_due_ms(core);
+    int64_t notice_ms = notify_due_ms(core);
     core->moves->tell_ms = notice_ms < core->idle.due_ms ? notice_ms : core->idle.due_ms;
 }
 

@@ -49,8 +49,6 @@ struct stats {
     uint64_t ops[STATS_OP_COUNT];
     uint64_t events[EVENT_KIND_COUNT]; /* raised through the helper */
     uint64_t events_failed;
-    uint64_t head_starts; /* of the helper, see head_start.h */
-    uint64_t head_starts_refused;
     uint64_t invalidations; /* notices to the kernel */
     uint64_t watches_fired;
     uint64_t partial_dirs; /* directories with too many children to watch each */

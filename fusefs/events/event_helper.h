@@ -15,8 +15,7 @@
  * The helper reaches the mount through fusefs/events/mount_ref.h, which neither keeps the mount point busy
  * nor follows something mounted on top of it. Beside the calls that make an event it looks up and
  * stats the names on the way, and all of these are to be answered from memory: a helper that waits
- * for the ensemble holds up every user of that directory, whose lock it holds. Only the open of a
- * file that is there holds no lock, and may wait for a moment (fusefs/core/notice/head_start.h).
+ * for the ensemble holds up every user of that directory, whose lock it holds.
  */
 #include <stdint.h>
 #include <sys/types.h>

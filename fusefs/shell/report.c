@@ -119,8 +119,9 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     zkc_get_info(zkc, &info);
     print_requests(zkc, stats, out);
     print_metric(out, "zkfs_events_failed_total", "counter", stats->events_failed);
-    print_metric(out, "zkfs_head_starts_total", "counter", stats->head_starts);
-    print_metric(out, "zkfs_head_starts_refused_total", "counter", stats->head_starts_refused);
+    /* Obsolete; the two names were released. */
+    print_metric(out, "zkfs_head_starts_total", "counter", 0);
+    print_metric(out, "zkfs_head_starts_refused_total", "counter", 0);
     print_metric(out, "zkfs_invalidations_total", "counter", stats->invalidations);
     print_metric(out, "zkfs_watches_fired_total", "counter", stats->watches_fired);
     print_metric(out, "zkfs_partially_watched_directories_total", "counter", stats->partial_dirs);

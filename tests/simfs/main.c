@@ -67,7 +67,7 @@ enum planted_bug planted_bug;
 static bool plant(const char *name)
 {
     static const char *const names[PLANTED_COUNT] = {
-        "",      "AHEAD",  "ATTR",    "BORN",    "CHILD",  "COUNTED", "CREATED", "DOUBT",
+        "",      "ATTR",    "BORN",    "CHILD",  "COUNTED", "CREATED", "DOUBT",
         "EVENT", "FAILED", "GONE",    "GRANTED", "LOCKED", "LOOK",    "LOST",    "MOVED",
         "NAMES", "NEWS",   "OWN",     "PASS",    "PID",    "SESSION", "SIGNAL",  "TREE",
         "TURN",  "TWICE",  "UNWATCH", "VERSION", "WATCH",

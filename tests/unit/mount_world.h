@@ -34,7 +34,6 @@ static struct zkc_state session;
 static int64_t now_ms;
 static int64_t peeked[PEEK_COUNT]; /* the answer to each kind of peek */
 static int reply_failure;          /* the kernel does not take answers: -errno; 0: it does */
-static bool is_helper_slow;        /* its call returns at helper_returns, not at once */
 
 /* What the core has done. */
 static struct list questions; /* struct ask, but for timers */
@@ -43,7 +42,6 @@ static int reply; /* errno of the answer to the last operation; 0: it has succee
 static struct move replied; /* that answer, without its text */
 static int set_version;     /* of the last setData */
 static bool is_settled;     /* MOVE_SETTLED has come */
-static struct move raising; /* the call that a slow helper is at, without its text; else zero */
 
 static struct mount_moves open_step;
 
@@ -71,9 +69,7 @@ static inline void carry_out_move(struct move *m)
         m->peek.found = peeked[m->peek.kind];
     }
     is_settled = is_settled || m->kind == MOVE_SETTLED;
-    if (m->kind == MOVE_RAISE && is_helper_slow) {
-        raising = *m;
-    } else if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
+    if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
         take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .move = m, .err = err });
     }
 }
@@ -133,15 +129,6 @@ static inline void call(struct op op)
     op.thread = op.thread == HIDDEN ? 0 : op.thread ? op.thread : THREAD;
     reply = NO_REPLY;
     tell((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
-}
-
-/* The call of a slow helper returns 0 or -errno. */
-static inline void helper_returns(int err)
-{
-    const struct move m = raising;
-    assert_int_equal(m.kind, MOVE_RAISE);
-    raising = (struct move){ 0 };
-    tell((struct mount_event){ .kind = MOUNT_ON_DONE, .move = &m, .err = err });
 }
 
 /* Returns "names /a", "data /a", "stat /a", "acl /a", "set /a" ..., until it is called again. */
@@ -301,7 +288,7 @@ static inline int world_begin(void **state)
     peeked[PEEK_REPLACER] = peeked[PEEK_OFFSET] = -1;
     reply = NO_REPLY;
     reply_failure = 0;
-    is_settled = is_helper_slow = false;
+    is_settled = false;
     list_init(&questions);
     list_init(&timers);
     reopen_step();

@@ -10,7 +10,6 @@
 
 enum planted_bug {
     PLANTED_NONE,
-    PLANTED_AHEAD,   /* the event of a change is raised before that has been read */
     PLANTED_ATTR,    /* attributes are the kernel's for ever, watched or not */
     PLANTED_BORN,    /* a new file is closed before its znode is there */
     PLANTED_CHILD,   /* a child's close stores the file */

@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_NOTICE_NOTICE_H
 #define FUSEFS_CORE_NOTICE_NOTICE_H
 
-/* One thing that the kernel is to be told; private to notify.c, which queues it, and tell.c and head_start.c, which tell it. */
+/* One thing that the kernel is to be told; private to notify.c, which queues it, and tell.c, which tells it. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -55,12 +55,6 @@ static inline bool notice_is_known(const struct inode *inode)
     return inode->nlookup > 0 || !inode->parent;
 }
 
-/* Notes that the kernel has nothing of the file's old version any more: new readers may use its pages. */
-static inline void notice_note_dropped(struct inode *inode)
-{
-    inode->telling -= inode->telling > 0;
-}
-
 /* Returns the notice that is being told, or is next; NULL if there is none. */
 struct notice *notice_oldest(const struct core *core);
 
@@ -72,12 +66,5 @@ void tell_notice(struct core *core, struct notice *n);
 
 /* Tells the oldest notice and finishes it, if that takes no move that waits for the kernel. False: it is left to the teller. */
 bool tell_at_once(struct core *core, struct notice *n);
-
-/* Begins to tell the oldest notice, if it is due and comes to a change of a file that nobody has open. The caller has the kernel's
- * copy dropped and the event raised. */
-bool tell_begin_as_change(struct core *core, struct notice *n);
-
-/* Tells the rest of a notice whose event has been raised, with 0 or -errno, and finishes it. */
-void tell_after_event(struct core *core, struct notice *n, int err);
 
 #endif

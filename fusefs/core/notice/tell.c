@@ -20,7 +20,6 @@
 #include "fusefs/core/moves.h"
 #include "fusefs/core/notice/helper_view.h"
 #include "fusefs/core/notice/notice.h"
-#include "fusefs/core/notice/notify.h"
 #include "fusefs/core/notice/poll.h"
 #include "fusefs/core/notice/renames.h"
 #include "fusefs/core/ops/rename.h"
@@ -158,7 +157,7 @@ static void end_rename(struct core *core, struct notice *now, bool is_told)
     then(core, now, on_told);
 }
 
-void tell_after_event(struct core *core, struct notice *n, int err)
+static void tell_after_event(struct core *core, struct notice *n, int err)
 {
     enum event_kind kind = event_of(n);
     if (err != -ETIMEDOUT) {
@@ -222,7 +221,7 @@ static void on_data_dropped(struct core *core, const struct move *m, int err)
 {
     struct notice *n = m->arg;
     (void)err;
-    notice_note_dropped(n->inode);
+    n->inode->telling -= n->inode->telling > 0; /* new readers may use the page cache */
     if (n->task.is_move) {
         /* Nothing is replaced for the kernel: it would end the watches of the file itself. */
         drop_name(core, n);
@@ -306,16 +305,5 @@ bool tell_at_once(struct core *core, struct notice *n)
     }
     poll_wake(core, n->inode);
     notice_finish(core, n);
-    return true;
-}
-
-bool tell_begin_as_change(struct core *core, struct notice *n)
-{
-    bool is_plain = n->type == NOTICE_DATA && !n->inode->dead && list_is_empty(&n->inode->handles);
-    if (!is_plain || is_told_as_move(core, n) || renames_find_other(core, &n->end) ||
-        core->now.ms < notify_due_ms(core)) {
-        return false;
-    }
-    take_task(core, n);
     return true;
 }

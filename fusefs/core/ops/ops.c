@@ -42,8 +42,7 @@ static void ops_fsyncdir(struct request *r, const struct op *op)
 
 static void ops_fallocate(struct request *r, const struct op *op)
 {
-    (void)op;
-    reply_err(r, EOPNOTSUPP);
+    reply_err(r, op->file.fh == HANDLE_HELPER_FH ? 0 : EOPNOTSUPP);
 }
 
 /* ZooKeeper has no size to be full at, but without free space tools would refuse to write: so there is 1 GiB of it. */
@@ -105,7 +104,7 @@ static const struct {
     [OP_FLUSH] = { STATS_FLUSH, ops_flush, NULL },
     [OP_FSYNC] = { STATS_FSYNC, ops_fsync, NULL },
     [OP_RELEASE] = { STATS_RELEASE, ops_release, NULL },
-    [OP_FALLOCATE] = { STATS_FALLOCATE, ops_fallocate, ops_helper_fallocate },
+    [OP_FALLOCATE] = { STATS_FALLOCATE, ops_fallocate, NULL },
     [OP_POLL] = { STATS_POLL, ops_poll, NULL },
     [OP_OPENDIR] = { STATS_OPENDIR, ops_opendir, NULL },
     [OP_READDIR] = { STATS_READDIR, ops_readdir, NULL },

@@ -48,7 +48,7 @@ op_fn ops_getxattr, ops_setxattr, ops_listxattr, ops_removexattr;       /* ops_x
 op_fn ops_getlk, ops_setlk, ops_flock;                                  /* ops_lock.c */
 /* The event helper's are answered from what helper_view.h shows, never by a request to the ensemble. */
 op_fn ops_helper_lookup, ops_helper_attr, ops_helper_create, ops_helper_delete, ops_helper_rename,
-    ops_helper_open, ops_helper_fallocate;
+    ops_helper_open;
 
 /* ---- parts of them ----------------------------------------------------------------------------------------------------- */
 

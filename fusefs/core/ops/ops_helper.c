@@ -12,7 +12,6 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
-#include "fusefs/core/notice/head_start.h"
 #include "fusefs/core/notice/helper_view.h"
 #include "fusefs/core/notice/notify.h"
 #include "fusefs/core/ops/ops.h"
@@ -99,19 +98,7 @@ static struct fuse_file_info open_nothing(const struct op *op)
 
 void ops_helper_open(struct request *r, const struct op *op)
 {
-    const struct fuse_file_info fi = open_nothing(op);
-    if (head_start_is_waiting(r->core)) {
-        head_start_hold(r, op->ino, &fi);
-    } else {
-        reply_with(r, &(struct move){ .kind = MOVE_REPLY_OPEN, .file = fi });
-    }
-}
-
-void ops_helper_fallocate(struct request *r, const struct op *op)
-{
-    (void)op;
-    head_start_note_opened(r->core);
-    reply_err(r, 0);
+    reply_with(r, &(struct move){ .kind = MOVE_REPLY_OPEN, .file = open_nothing(op) });
 }
 
 void ops_helper_create(struct request *r, const struct op *op)
@@ -185,10 +172,6 @@ void ops_helper_attr(struct request *r, const struct op *op)
         return;
     }
     bool is_set = op->kind == OP_SETATTR;
-    if (is_set && head_start_is_waiting(core)) {
-        reply_err(r, ECANCELED); /* in place of an open that the kernel has refused */
-        return;
-    }
     double timeout = attr_timeout(inode);
     attr_fill(core, inode, is_set ? handle_find(inode, page_cache_is_stale) : NULL, &attr);
     const struct handle *leaving = is_set ? handle_find(inode, page_cache_may_revert) : NULL;

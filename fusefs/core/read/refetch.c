@@ -5,7 +5,6 @@
 #include "fusefs/core/ask.h"
 #include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/notice/head_start.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/rewind.h"
@@ -39,9 +38,6 @@ static void read_after(struct core *core, struct inode *inode, enum due_news new
 {
     const struct due due = due_after_watch(inode, news, core->now.ms);
     fetch_due(core, inode, &due, NULL);
-    if (news == DUE_DATA_SET && (due.value || due.stat)) {
-        head_start_offer(core, inode);
-    }
 }
 
 void refetch_on_watch(struct core *core, int type, const char *path)

@@ -15,8 +15,6 @@ from .timeouts import SHORT_SESSION, expire
 
 pytestmark = [pytest.mark.threads, pytest.mark.watches]
 
-REFUSED = "zkfs_head_starts_refused_total"
-
 
 # ---- the two stories that everybody tells --------------------------------------------------------
 
@@ -197,11 +195,10 @@ def test_an_event_takes_three_calls(zk, new_mount):
     for number in range(10):
         zk.set("/f", b"%d" % number)
         watcher.wait("f", "CLOSE_WRITE", count=number + 1)
-    assert metric(mount, calls) <= 3 * 10 + 2 + metric(mount, REFUSED)
+    assert metric(mount, calls) <= 3 * 10 + 2
 
 
-def test_each_change_raises_one_event_with_or_without_a_head_start(tap, zk, new_mount):
-    """The scheduler decides which; tests/unit/mount_core/test_mount_step.c has both orders."""
+def test_each_change_raises_one_event(tap, zk, new_mount):
     zk.create("/f", b"0")
     mount = new_mount(hosts=tap.hosts)
     watcher = mount.watch("", events=["modify"])
@@ -213,17 +210,15 @@ def test_each_change_raises_one_event_with_or_without_a_head_start(tap, zk, new_
     assert len(watcher.of("f", "MODIFY")) == number
 
 
-def test_a_helper_that_is_too_early_raises_nothing(tap, zk, new_mount):
+def test_obsolete_metrics_stay_zero(zk, new_mount):
     zk.create("/f", b"old")
-    mount = new_mount(hosts=tap.hosts)
+    mount = new_mount()
     watcher = mount.watch("")
-    mount.sync()
-    tap.hold(replies=False)
     zk.set("/f", b"new")
-    wait_for("it is refused", lambda: metric(mount, REFUSED) == 1)
-    tap.release()
     mount.sync()
     assert watcher.kinds("f") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
+    assert metric(mount, "zkfs_head_starts_total") == 0
+    assert metric(mount, "zkfs_head_starts_refused_total") == 0
 
 
 def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount):

@@ -115,10 +115,10 @@ static void test_nobody_reads_the_names_of_a_directory_that_was_left(void **stat
     expect_silence();
 }
 
-/* The kernel forgets a file while it is read again, and the answer is of another life of the znode. Its head start ends before
- * that answer, or behind it. */
-static void expect_no_successor(bool is_teller_first)
+/* The kernel forgets a file while it is read again, and the answer is of another life of the znode. */
+static void test_the_successor_of_what_nobody_needs_is_not_kept(void **state)
 {
+    (void)state;
     const struct Stat anew = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 2 };
     struct inode *file = inode_add(&core->cache.table, add_dir("/a"), "/a/x", INODE_FILE);
     file->nlookup = 1;
@@ -127,25 +127,10 @@ static void expect_no_successor(bool is_teller_first)
     struct inode *dir = inode_ref(file->parent);
     inode_forget(&core->cache.table, file, 1);
     inode_forget(&core->cache.table, dir, 1);
-    if (is_teller_first) {
-        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
-    }
     answer_data("data /a/x", &anew, "ab");
     tell((struct mount_event){ .kind = MOUNT_ON_TELL });
     assert_null(core_find_path(core, "/a/x"));
     core_unref(core, dir);
-}
-
-static void test_the_successor_of_what_nobody_needs_is_not_kept(void **state)
-{
-    (void)state;
-    expect_no_successor(true);
-}
-
-static void test_nor_is_it_behind_a_head_start(void **state)
-{
-    (void)state;
-    expect_no_successor(false);
 }
 
 int main(void)
@@ -158,7 +143,6 @@ int main(void)
         TEST(test_what_cannot_be_read_any_more_is_let_go),
         TEST(test_nobody_reads_the_names_of_a_directory_that_was_left),
         TEST(test_the_successor_of_what_nobody_needs_is_not_kept),
-        TEST(test_nor_is_it_behind_a_head_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

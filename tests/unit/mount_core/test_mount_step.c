@@ -152,121 +152,6 @@ static void test_who_reads_on_in_a_file_that_has_grown_gets_the_rest(void **stat
     assert_int_equal(replied.entry.attr.st_size, strlen("old text!"));
 }
 
-/* The watch of /f has fired, and the helper is on its way there. */
-static void give_head_start(void)
-{
-    tell_all();
-    is_helper_slow = true;
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
-    tell((struct mount_event){ .kind = MOUNT_ON_TELL });
-    assert_int_equal(raising.kind, MOVE_RAISE);
-    is_helper_slow = false;
-}
-
-static void call_helpers_open(void)
-{
-    call((struct op){ .kind = OP_OPEN, .ino = file, .is_helper = true, .has_file = true });
-}
-
-static void answer_change(void)
-{
-    const struct Stat now = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 3 };
-    answer_data("data /f", &now, "new");
-}
-
-/* The helper's open is refused, and the change is told so often in the usual way. */
-static void expect_refusal(uint64_t changes)
-{
-    assert_int_equal(reply, ECANCELED);
-    helper_returns(-ECANCELED);
-    if (next_question()) {
-        answer_change();
-    }
-    assert_int_equal(count_events(EVENT_FILE_CHANGED), changes);
-    assert_int_equal(core->stats.events_failed, 0);
-}
-
-static void test_a_head_start_is_granted_behind_the_read(void **state)
-{
-    (void)state;
-    const struct inode *inode = core_find_path(core, "/f");
-    give_head_start();
-    call_helpers_open();
-    assert_int_equal(reply, NO_REPLY);
-    uint64_t drops = core->stats.invalidations;
-    answer_change();
-    assert_int_equal(reply, 0);
-    assert_int_equal(core->stats.invalidations, drops + 1);
-    assert_false(replied.file.keep_cache);
-    assert_int_equal(inode->telling, 1);
-    call((struct op){ .kind = OP_FALLOCATE, .ino = file, .is_helper = true });
-    assert_int_equal(inode->telling, 0);
-    helper_returns(0);
-    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
-}
-
-static void test_and_at_once_if_that_was_faster(void **state)
-{
-    (void)state;
-    give_head_start();
-    answer_change();
-    call_helpers_open();
-    assert_int_equal(reply, 0);
-    helper_returns(0);
-    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
-}
-
-static void test_a_head_start_does_not_wait_for_a_slow_ensemble(void **state)
-{
-    (void)state;
-    give_head_start();
-    call_helpers_open();
-    pass_time();
-    expect_refusal(1);
-}
-
-static void test_a_head_start_is_refused_for_a_file_that_has_gone(void **state)
-{
-    (void)state;
-    give_head_start();
-    call_helpers_open();
-    answer_rc("data /f", ZNONODE);
-    expect_refusal(0);
-    assert_int_equal(core->stats.events[EVENT_FILE_DELETED], 1);
-}
-
-static void test_and_for_one_that_was_opened_meanwhile(void **state)
-{
-    (void)state;
-    give_head_start();
-    open_file(O_WRONLY);
-    call_helpers_open();
-    answer_change();
-    expect_refusal(1);
-}
-
-static void test_an_ordinary_users_helper_has_no_head_start(void **state)
-{
-    (void)state;
-    tell_all();
-    core->is_privileged = false;
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
-    tell((struct mount_event){ .kind = MOUNT_ON_TELL });
-    answer_change();
-    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
-    assert_int_equal(core->stats.head_starts, 0);
-}
-
-/* The kernel has refused the open by itself, and the helper goes for MODIFY alone. */
-static void test_a_head_start_sets_no_time(void **state)
-{
-    (void)state;
-    give_head_start();
-    call((struct op){
-        .kind = OP_SETATTR, .ino = file, .is_helper = true, .flags = FUSE_SET_ATTR_MTIME });
-    expect_refusal(1);
-}
-
 /* The kernel was told that it is empty, and would read by that size if it dropped the answer with the true one. */
 static void test_a_file_that_has_just_become_readable_is_read_directly(void **state)
 {
@@ -299,13 +184,6 @@ int main(void)
         TEST(test_also_one_who_was_told_of_the_new_size),
         TEST(test_old_pages_are_told_of_until_new_ones_are_read),
         TEST(test_who_reads_on_in_a_file_that_has_grown_gets_the_rest),
-        TEST(test_a_head_start_is_granted_behind_the_read),
-        TEST(test_and_at_once_if_that_was_faster),
-        TEST(test_a_head_start_does_not_wait_for_a_slow_ensemble),
-        TEST(test_a_head_start_is_refused_for_a_file_that_has_gone),
-        TEST(test_and_for_one_that_was_opened_meanwhile),
-        TEST(test_an_ordinary_users_helper_has_no_head_start),
-        TEST(test_a_head_start_sets_no_time),
         TEST(test_a_file_that_has_just_become_readable_is_read_directly),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
