@@ -104,10 +104,10 @@ void zkc_withdraw(struct zkc *z, uint64_t errand);
 void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_done_fn done,
                  void *arg);
 
-/* One watch for all that happens to the path and below it, in place of one for its names and one for each znode there. As
- * soon as it is answered, reads of the path's children leave no watches of their own at the server, though events come as if
- * they did, until the connection ends. Only of names on_child tells, not on_watch. ZUNIMPLEMENTED: the server has no such
- * watches; ZBADARGUMENTS: try again later. */
+/* Adds a persistent recursive watch, whose events go to on_child. Once the server has confirmed it, reads of the path's children
+ * leave no watches of their own at the server, though events come as if they did, until the connection ends. The same holds for
+ * the path itself from this call on, so the caller reads it again after a failure. Servers before 3.9 drop the path's child watch.
+ * ZUNIMPLEMENTED: the server has no such watches; ZBADARGUMENTS: try again later. */
 void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg);
 /* Removes all watches of the path. Reads of its children leave their own again, from this call on. */
 void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg);

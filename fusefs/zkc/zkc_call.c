@@ -167,6 +167,7 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
     }
     if (result->rc == ZOK && !is_unanswered) {
         note_stats_locked(z, call, result->stat);
+        result->is_covered = call->is_covered;
         if (call->is_covered && call->op != ZKC_OP_CHILDREN) {
             zkc_trees_stand_in(z, call, result->stat, on_watch);
             result->has_no_children = result->stat->numChildren == 0;
@@ -199,6 +200,13 @@ static void on_stat(int rc, const struct Stat *stat, const void *arg)
 {
     struct zkc_result result = { .rc = rc, .stat = stat };
     on_answer((struct zkc_call *)arg, &result);
+}
+
+static void on_watched_stat(int rc, const struct Stat *stat, const void *arg)
+{
+    const struct zkc_call *call = arg;
+    bool is_refused = atomic_load(&call->zkc->trees.refusals) != call->refusals;
+    on_stat(rc == ZOK && is_refused ? ZBADARGUMENTS : rc, stat, arg);
 }
 
 static void on_names(int rc, const struct String_vector *names, const struct Stat *stat,
@@ -241,6 +249,12 @@ static int hand_over_read(struct zkc *z, struct zkc_call *call)
     case ZKC_OP_GET:
         return zoo_awget(z->zh, call->path, watcher, z, on_data, call);
     case ZKC_OP_EXISTS:
+        if (call->flags & ZKC_CHILD_WATCH) {
+            call->refusals = atomic_load(&z->trees.refusals);
+            return zkc_trees_watch_children_locked(z, call->path, on_watch)
+                       ? zoo_awexists(z->zh, call->path, watcher, z, on_watched_stat, call)
+                       : ZBADARGUMENTS;
+        }
         return zoo_awexists(z->zh, call->path, watcher, z, on_stat, call);
     case ZKC_OP_CHILDREN:
         return zoo_awget_children2(z->zh, call->path, watcher, z, on_names, call);
@@ -281,7 +295,8 @@ static int hand_over_write(struct zkc *z, struct zkc_call *call)
 static int hand_over_locked(struct zkc *z, struct zkc_call *call)
 {
     bool wants_watch = call->flags & ZKC_WATCH;
-    call->is_covered = wants_watch && zkc_trees_cover_locked(z, call->path);
+    call->is_covered =
+        wants_watch && !(call->flags & ZKC_CHILD_WATCH) && zkc_trees_cover_locked(z, call->path);
     if (call->op == ZKC_OP_GET_ACL && wants_watch && !call->is_covered) {
         return ZBADARGUMENTS;
     }

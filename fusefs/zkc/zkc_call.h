@@ -116,6 +116,7 @@ struct zkc_call {
     int mode;                /* of a create; of an unwatch ZooWatcherType; of a tree the request */
     int64_t ttl_ms;          /* of a create; -1: none */
     uint64_t connection;     /* of a tree: that it is for */
+    unsigned refusals;       /* ZKC_CHILD_WATCH: trees.refusals when it was sent */
     bool is_covered;         /* by the watch of a tree, when it was sent */
     struct ACL_vector acl;   /* owned; ZKC_OP_SET_ACL only */
     struct zkc_steps *steps; /* owned; ZKC_OP_MULTI only */

@@ -14,7 +14,7 @@
 #include "transport/transport.h"
 
 /* Requests, and what they take. */
-enum { REMOVE_WATCHES = 18, ADD_WATCH = 106, RECURSIVE = 1 };
+enum { REMOVE_WATCHES = 18, SET_WATCHES = 101, ADD_WATCH = 106, RECURSIVE = 1 };
 /* No request of its own: REMOVE_WATCHES of the children of a tree that is watched. */
 enum { THIN_WATCHES = -REMOVE_WATCHES };
 
@@ -164,41 +164,71 @@ static void put_request(const struct zkc *z, struct buf *b, int type, const char
     set_length(b, at);
 }
 
+static bool insert_locked(struct zkc *z, const void *requests, size_t len)
+{
+    /* With a new connection the library begins with watches, which would come behind ours. */
+    flush_send_queue(z->zh, 0);
+    return transport_insert(z->io.socket, requests, len);
+}
+
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
 {
     if (call->connection != z->connections) {
         return ZBADARGUMENTS; /* what watches there are is another matter by now */
     }
-    bool is_watched = find_locked(z, call->path, strlen(call->path)) != NULL;
-    if (call->mode == THIN_WATCHES && !is_watched) {
+    const struct tree *tree = find_locked(z, call->path, strlen(call->path));
+    if (call->mode == THIN_WATCHES && !(tree && tree->is_there)) {
         return ZBADARGUMENTS; /* nothing would stand in for them */
     }
-    if (call->mode == ADD_WATCH && !is_watched) {
+    if (call->mode == ADD_WATCH && !tree) {
         size_t bytes = strlen(call->path) + 1;
         struct tree *t = xcalloc(1, sizeof(*t) + bytes);
         memcpy(t->path, call->path, bytes);
         htable_insert(&z->trees.table, &t->link, hash_bytes(t->path, bytes - 1, 0));
     }
-    /* With a new connection the library begins with watches, which would come behind ours. */
-    flush_send_queue(z->zh, 0);
-    return transport_insert(z->io.socket, call->data, (size_t)call->len) ? ZOK : ZBADARGUMENTS;
+    return insert_locked(z, call->data, (size_t)call->len) ? ZOK : ZBADARGUMENTS;
+}
+
+/* Registers a watch with the library alone. */
+static void register_watch(struct zkc *z, const char *path, watcher_fn watcher,
+                           void *(*choose_table)(zhandle_t *zh, int rc))
+{
+    struct buf text = BUF_EMPTY;
+    put_text(z, &text, path);
+    buf_append(&text, "", 1);
+    struct watch_request request = { watcher, z, choose_table, (const char *)text.data };
+    activateWatcher(z->zh, &request, ZOK);
+    buf_fini(&text);
 }
 
 void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat,
                         watcher_fn watcher)
 {
-    struct buf text = BUF_EMPTY;
-    put_text(z, &text, read->path);
-    buf_append(&text, "", 1);
-    struct watch_request request = { watcher, z, data_result_checker, (const char *)text.data };
     if (read->op == ZKC_OP_GET_ACL) {
-        activateWatcher(z->zh, &request, ZOK);
+        register_watch(z, read->path, watcher, data_result_checker);
     }
     if (stat->numChildren == 0) {
-        request.choose_table = child_result_checker;
-        activateWatcher(z->zh, &request, ZOK);
+        register_watch(z, read->path, watcher, child_result_checker);
     }
-    buf_fini(&text);
+}
+
+bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher)
+{
+    struct buf b = BUF_EMPTY;
+    size_t at = begin_request(&b, SET_WATCHES);
+    put_int(&b, INT32_MAX); /* relativeZxid is INT64_MAX: no past change fires the watch */
+    put_int(&b, -1);
+    put_int(&b, 0); /* dataWatches */
+    put_int(&b, 0); /* existWatches */
+    put_int(&b, 1); /* childWatches */
+    put_path(z, &b, path);
+    set_length(&b, at);
+    bool is_sent = insert_locked(z, b.data, buf_readable(&b));
+    if (is_sent) {
+        register_watch(z, path, watcher, child_result_checker);
+    }
+    buf_fini(&b);
+    return is_sent;
 }
 
 /* ---- answers --------------------------------------------------------------------------------------------- */
@@ -219,8 +249,11 @@ static void note_event(struct zkc *z, const struct answer_head *head)
     size_t name_at = dir_len - skip;
     dir_len = name_at > 1 ? name_at - 1 : 1;
     pthread_mutex_lock(&z->lock);
-    bool is_below = z->trees.table.count > 0 &&
-                    (find_locked(z, path, dir_len) || is_child_locked(z, path, dir_len));
+    /* Delete events before the confirmation may be those of restored watches, two for one znode. Counting both would hide
+     * another change (news.h). */
+    const struct tree *t = find_locked(z, path, dir_len);
+    bool is_below = (t && (t->is_there || head->event_type != ZOO_DELETED_EVENT)) ||
+                    is_child_locked(z, path, dir_len);
     pthread_mutex_unlock(&z->lock);
     if (is_below) {
         size_t len = head->path_len - skip;
@@ -320,7 +353,6 @@ void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg
         return;
     }
     put_request(z, &request, ADD_WATCH, path, RECURSIVE);
-    put_request(z, &request, REMOVE_WATCHES, path, ZWATCHTYPE_CHILD);
     submit(z, ADD_WATCH, path, &request, done, arg);
 }
 

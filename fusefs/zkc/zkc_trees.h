@@ -3,19 +3,18 @@
 #define FUSEFS_ZKC_ZKC_TREES_H
 
 /*
- * One watch for a directory, in place of one for its names and one for each znode in it: a persistent recursive one, which
+ * One watch for a directory, in place of one for each znode in it: a persistent recursive one, which
  * servers have since 3.6, and libzookeeper does not know. So its requests are put between those of the library
  * (transport.h), which throws their answers away; an exists behind them tells that they have been carried out. Private to
  * zkc*.c.
  *
  *      what the library believes    what the server has
- *      one of names, and of each    the same                     at first, and after each connection
+ *      one of each                  the same                     at first, and after each connection
  *      the same                     one of the tree, and of each zkc_watch_tree
  *      the same                     one of the tree              zkc_thin_watches; reads leave no more
  *
- * An event of the tree's watch looks to the library like one of a child's, which it tells of and forgets. Of the names that
- * come and go it hears nothing, and keeps its watch of them. After a lost connection it sets those again that it knows, and
- * learns of what has changed meanwhile.
+ * An event of the tree's watch looks to the library like one of a child's, which it tells of and forgets.
+ * After a lost connection it sets those again that it knows, and learns of what has changed meanwhile.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -52,6 +51,8 @@ bool zkc_trees_cover_locked(struct zkc *z, const char *path);
 /* A read has shown the znode, which the watch of a tree tells of. Makes the library believe that there are more watches than
  * the read has asked it for: one of the data, and one of the names if there are none so far. On the I/O thread. */
 void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat, watcher_fn watcher);
+/* Sets a child watch by setWatches, which unlike getChildren transfers no names. False: the request cannot be sent now. */
+bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher);
 /* Sends the requests that a ZKC_OP_TREE carries, and the exists behind them. As libzookeeper's calls return. */
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call);
 

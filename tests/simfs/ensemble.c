@@ -24,6 +24,7 @@ static struct {
     int64_t zxid_before;
     bool is_trying;
     bool is_discreet;
+    bool refuses_add_watch;
 } tree;
 
 static const int64_t first_zxid = 0x100000000;
@@ -139,6 +140,7 @@ void ensemble_begin(void)
     list_init(&tree.before);
     tree.zxid = first_zxid;
     tree.is_discreet = chance_one_in(2);
+    tree.refuses_add_watch = chance_one_in(8);
     struct entry *root = ensemble_entry("/");
     root->is_there = true;
     root->perms = ZOO_PERM_ALL;
@@ -296,13 +298,18 @@ bool ensemble_is_discreet(void)
     return tree.is_discreet;
 }
 
+bool ensemble_refuses_add_watch(void)
+{
+    return tree.refuses_add_watch;
+}
+
 int ensemble_may(const char *path, int perm)
 {
     const struct entry *e = ensemble_entry(path);
     return !e->is_there || e->perms & perm ? ZOK : ZNOAUTH;
 }
 
-int ensemble_create(const char *path, const void *data, int len, int64_t owner)
+static int create(const char *path, const void *data, int len, int64_t owner, int perms)
 {
     struct entry *e = ensemble_entry(path);
     struct entry *parent = parent_of(path);
@@ -314,7 +321,7 @@ int ensemble_create(const char *path, const void *data, int len, int64_t owner)
     }
     tree.zxid++;
     e->is_there = true;
-    e->perms = ZOO_PERM_ALL;
+    e->perms = perms;
     e->stat = (struct Stat){ .czxid = tree.zxid, .pzxid = tree.zxid, .ephemeralOwner = owner };
     put_data(e, data, len);
     e->stat.ctime = e->stat.mtime;
@@ -324,6 +331,16 @@ int ensemble_create(const char *path, const void *data, int len, int64_t owner)
     fire(path, WATCH_DATA, ZOO_CREATED_EVENT);
     fire(parent->path, WATCH_KIDS, ZOO_CHILD_EVENT);
     return ZOK;
+}
+
+int ensemble_create(const char *path, const void *data, int len, int64_t owner)
+{
+    return create(path, data, len, owner, ZOO_PERM_ALL);
+}
+
+int ensemble_create_unreadable(const char *path)
+{
+    return create(path, "x", 1, 0, ZOO_PERM_ALL & ~ZOO_PERM_READ);
 }
 
 int ensemble_number(const char *path)

@@ -68,6 +68,7 @@ uint64_t ensemble_hash(const void *data, int len);
  * is a container. */
 enum { OWNER_CONTAINER = -1 };
 int ensemble_create(const char *path, const void *data, int len, int64_t owner);
+int ensemble_create_unreadable(const char *path);
 /* The number that the name of the next sequential one beside this path gets. */
 int ensemble_number(const char *path);
 /* The server deletes the containers that have become empty. */
@@ -80,6 +81,8 @@ void ensemble_set_perms(const char *path, int perms);
 /* Servers since 3.8.4 tell nobody of a change who may not read the znode, and forget his watch; nor do they give him its Stat.
  * Those of some runs do. */
 bool ensemble_is_discreet(void);
+/* In some runs, as with WatchManagerOptimized. The connection stays open. */
+bool ensemble_refuses_add_watch(void);
 /* ZOK or ZNOAUTH. */
 int ensemble_may(const char *path, int perm);
 /* All or none: whether each step would succeed behind those before it. */

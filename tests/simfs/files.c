@@ -539,19 +539,38 @@ static void count_name(void *arg, const char *name)
     ++*(int *)arg;
 }
 
+static void check_listing(const char *dir)
+{
+    int there = 0;
+    int shown = 0;
+    ensemble_each_child(dir, count_name, &there);
+    int rc = call_list(dir, count_name, &shown);
+    if (rc || shown != there) {
+        timeline_fail("when all is calm, machine %d lists %d names in %s instead of %d: %d",
+                      machine_index(), shown, dir, there, rc);
+    }
+}
+
+static void check_unreadable_name(const char *dir)
+{
+    enum { DELIVERY_US = 100000 }; /* less than recheck_time, which would hide a missing watch */
+    char path[ENSEMBLE_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/secret", dir);
+    ensemble_create_unreadable(path);
+    fiber_pause(DELIVERY_US);
+    check_listing(dir);
+    ensemble_delete(path, -1);
+    fiber_pause(DELIVERY_US);
+    check_listing(dir);
+}
+
 void files_check_calm(void)
 {
     struct view v;
     view_begin(&v, "whoever looks when all is calm");
     for (int d = 0; d < DIRS; d++) {
-        int there = 0;
-        int shown = 0;
-        ensemble_each_child(dir_paths[d], count_name, &there);
-        int rc = call_list(dir_paths[d], count_name, &shown);
-        if (rc || shown != there) {
-            timeline_fail("when all is calm, machine %d lists %d names in %s instead of %d: %d",
-                          machine_index(), shown, dir_paths[d], there, rc);
-        }
+        check_listing(dir_paths[d]);
+        check_unreadable_name(dir_paths[d]);
     }
     for (int f = 0; f < FILES; f++) {
         const struct entry *e = ensemble_entry(file_paths[f]);

@@ -67,10 +67,10 @@ enum planted_bug planted_bug;
 static bool plant(const char *name)
 {
     static const char *const names[PLANTED_COUNT] = {
-        "",      "ATTR",    "BORN",    "CHILD",  "COUNTED", "CREATED", "DOUBT",
-        "EVENT", "FAILED", "GONE",    "GRANTED", "LOCKED", "LOOK",    "LOST",    "MOVED",
-        "NAMES", "NEWS",   "OWN",     "PASS",    "PID",    "SESSION", "SIGNAL",  "TREE",
-        "TURN",  "TWICE",  "UNWATCH", "VERSION", "WATCH",
+        "",       "ATTR",  "BORN",    "CHILD",   "COUNTED", "CREATED", "DOUBT",  "EVENT",
+        "FAILED", "GONE",  "GRANTED", "LOCKED",  "LOOK",    "LOST",    "MOVED",  "NAMES",
+        "NEWS",   "OWN",   "PASS",    "PID",     "RENEW",   "SESSION", "SIGNAL", "TREE",
+        "TURN",   "TWICE", "UNWATCH", "VERSION", "WATCH",
     };
     for (int i = 1; i < PLANTED_COUNT; i++) {
         if (strcmp(name, names[i]) == 0) {

@@ -177,7 +177,7 @@ static bool is_change(const struct inotify_news *news)
 static bool tells_of_all(const struct machine *m)
 {
     const struct fusefs_options *o = &m->fs->options;
-    return o->tree_watch > 0 || o->child_watches > DIR_FILES;
+    return (o->tree_watch > 0 && !ensemble_refuses_add_watch()) || o->child_watches > DIR_FILES;
 }
 
 static bool is_for_want_of_a_server(int rc)

@@ -87,6 +87,7 @@ void call_answer(struct call *c, int rc)
         result.names = &names;
         result.has_no_children =
             rc == ZOK && c->is_covered && c->op != CHILDREN && c->stat.numChildren == 0;
+        result.is_covered = c->is_covered;
         result.acl = &acl;
         result.name = c->steps[0].path;
         result.results = c->results;

@@ -129,6 +129,9 @@ int server_serve(struct call *c)
     case WATCH_A_TREE:
     case UNWATCH_A_TREE:
     case THIN:
+        if (c->op == WATCH_A_TREE && ensemble_refuses_add_watch()) {
+            return ZUNIMPLEMENTED;
+        }
         trees_serve(c);
         return ZOK;
     case UNWATCH:

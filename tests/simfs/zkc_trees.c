@@ -28,7 +28,10 @@ void trees_on_event(struct zkc *z, int type, const char *path)
 {
     char parent[ENSEMBLE_PATH_BYTES];
     take_parent(path, parent);
-    if (type != ZOO_CHILD_EVENT && trees_cover(z, parent)) {
+    bool is_unconfirmed =
+        watcher_has(&z->trees, parent, ASKED) && !watcher_has(&z->trees, parent, THERE);
+    bool may_be_repeated = type == ZOO_DELETED_EVENT && is_unconfirmed;
+    if (type != ZOO_CHILD_EVENT && trees_cover(z, parent) && !may_be_repeated) {
         z->callbacks.on_child(z->callbacks.owner, type, parent, strrchr(path, '/') + 1);
     }
 }
@@ -59,7 +62,9 @@ void trees_note_sent(const struct call *c)
 
 void trees_note_answer(const struct call *c)
 {
-    if (c->op == WATCH_A_TREE && watcher_has(&c->z->trees, c->steps[0].path, ASKED)) {
+    if (c->op == WATCH_A_TREE && c->rc != ZOK) {
+        watcher_remove(&c->z->trees, c->steps[0].path, ASKED);
+    } else if (c->op == WATCH_A_TREE && watcher_has(&c->z->trees, c->steps[0].path, ASKED)) {
         watcher_add(&c->z->trees, c->steps[0].path, THERE);
     }
 }
@@ -71,7 +76,7 @@ static void watch_tree(struct call *c)
 {
     struct watcher *w = &c->z->server;
     const char *path = c->steps[0].path;
-    watcher_remove(w, path, WATCH_KIDS | (ensemble_is_discreet() ? 0 : WATCH_DATA));
+    watcher_remove(w, path, chance_one_in(2) ? WATCH_KIDS | WATCH_DATA : 0);
     watcher_add(w, path, WATCH_TREE);
     timeline_note("ensemble  watches the tree of %s", path);
 }

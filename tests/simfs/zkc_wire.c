@@ -145,12 +145,41 @@ void line_send_event(void *owner, int type, const char *path)
 
 /* ---- requests ---------------------------------------------------------------------------------- */
 
+static void arrive_child_watch(void *arg)
+{
+    struct message *m = arg;
+    struct zkc *z = m->call->z;
+    const char *path = m->call->steps[0].path;
+    if (line_is_up(z) && m->line == z->line) {
+        if (ensemble_entry(path)->is_there) {
+            watcher_add(&z->server, path, WATCH_KIDS);
+        } else {
+            line_send_event(z, ZOO_DELETED_EVENT, path);
+        }
+    }
+    end_message(m);
+}
+
+/* setWatches is a request of its own, so a change can fall between it and the exists. */
+static void send_child_watch(struct zkc *z, struct call *c)
+{
+    struct message *m = xmalloc(sizeof(*m));
+    *m = (struct message){ c, z->line };
+    c->refs++;
+    watcher_add(&z->own, c->steps[0].path, WATCH_KIDS);
+    timeline_after(line_way_us(&z->up_us), arrive_child_watch, m);
+}
+
 void line_send(struct zkc *z, struct call *c)
 {
-    c->is_covered = c->op <= GET_ACL && c->flags & ZKC_WATCH && trees_cover(z, c->steps[0].path);
+    c->is_covered = c->op <= GET_ACL && c->flags & ZKC_WATCH && !(c->flags & ZKC_CHILD_WATCH) &&
+                    trees_cover(z, c->steps[0].path);
     if (c->op == GET_ACL && c->flags & ZKC_WATCH && !c->is_covered) {
         call_answer(c, ZBADARGUMENTS);
         return;
+    }
+    if (c->op == EXISTS && c->flags & ZKC_CHILD_WATCH) {
+        send_child_watch(z, c);
     }
     struct message *m = xmalloc(sizeof(*m));
     *m = (struct message){ c, z->line };

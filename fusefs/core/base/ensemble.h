@@ -36,6 +36,8 @@ struct zkc_result {
     int rc; /* ZOK or what failed; see ZKC_OFFLINE in errno_map.h */
     /* The znode has no children, and a watch tells of the first one, as if zkc_children had left it. */
     bool has_no_children;
+    /* The read has left no watch at the server, because a recursive one covers the path. */
+    bool is_covered;
     const struct Stat *stat;           /* NULL unless the answer has one */
     const char *value;                 /* zkc_get; NULL is null data */
     int value_len;                     /* -1 for null data */
@@ -57,6 +59,9 @@ enum {
     ZKC_WATCH = 1,   /* leave a watch */
     ZKC_PATIENT = 2, /* no deadline: for what the cache needs, not for a waiting process */
     ZKC_MANY = 4,    /* one of many that are called one after the other: they are sent together */
+    /* Leave a child watch at the server, even under a recursive watch. An exists sets it first, so its event may precede the
+     * reply, and a missing znode causes a delete event. ZBADARGUMENTS: the exists could not set it. */
+    ZKC_CHILD_WATCH = 8,
 };
 
 enum zkc_step_type { ZKC_STEP_CHECK, ZKC_STEP_CREATE, ZKC_STEP_SET, ZKC_STEP_DELETE };

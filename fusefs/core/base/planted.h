@@ -29,6 +29,7 @@ enum planted_bug {
     PLANTED_OWN,     /* a write of this mount raises a second event */
     PLANTED_PASS,    /* a change reaches readers in the middle of a pass */
     PLANTED_PID,     /* all callers with pid 0 count as one */
+    PLANTED_RENEW,   /* a directory relies on a recursive watch for its names */
     PLANTED_SESSION, /* nothing is read again after a lost session */
     PLANTED_SIGNAL,  /* any signal ends a close, or another change that is under way */
     PLANTED_TREE,    /* files' watches are removed though none of the tree stands in for them */

@@ -9,6 +9,7 @@
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
@@ -19,6 +20,7 @@
 #include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/news.h"
 
 /* Until what there was no memory for is tried again. */
 enum { NO_MEMORY_PAUSE_MS = 200 };
@@ -104,10 +106,14 @@ void fetch_ask_stat(struct fetch_read *r)
 
 void fetch_ask_kids(struct fetch_read *r)
 {
-    if (r->is_by_news) {
-        ask_exists(r->core, r->path, read_flags(r) & ~(unsigned)ZKC_WATCH, on_news, r);
-    } else {
+    unsigned flags = read_flags(r) | ZKC_CHILD_WATCH;
+    if (r->inode->kind != INODE_DIR) {
         ask_children(r->core, r->path, read_flags(r), on_kids, r);
+    } else if (r->is_by_news) {
+        r->child_events = r->inode->child_watch.events;
+        ask_exists(r->core, r->path, flags & ~(unsigned)ZKC_WATCH, on_news, r);
+    } else {
+        ask_children(r->core, r->path, flags, on_kids, r);
     }
 }
 
@@ -249,13 +255,15 @@ static void tell_of_grant(struct cache *c, struct inode *inode, bool was_refused
     }
 }
 
-/* Notes that the names are known, as of that Stat. */
-static void note_listed(const struct core *core, struct inode *inode, const struct Stat *stat,
+/* Notes that the names are known, as of that answer. */
+static void note_listed(struct core *core, struct inode *inode, const struct zkc_result *result,
                         bool is_kept)
 {
     inode->listed_ms = core->now.ms;
-    inode->listed_pzxid = stat->pzxid;
+    inode->listed_pzxid = result->stat->pzxid;
+    inode->child_watch.state = result->is_covered ? CHILD_WATCH_ABSENT : CHILD_WATCH_SET;
     cover_step(&inode->cover, is_kept ? COVER_KIDS_KNOWN : COVER_KIDS_DROPPED);
+    child_watch_ensure(core, inode);
 }
 
 /* Notes that the data are known, as of that answer, and that there may be no names to be read. Returns the live inode. */
@@ -267,8 +275,9 @@ static struct inode *note_read(struct core *core, struct inode *inode,
     if (result->has_no_children && !cover_has_kids(inode->cover)) {
         inode =
             cache_learn_kids(&core->cache, inode, result->stat, NULL, 0, core->now.ms, &is_kept);
-        note_listed(core, inode, result->stat, is_kept);
+        note_listed(core, inode, result, is_kept);
     }
+    child_watch_ensure(core, inode); /* it may have turned out to be a directory */
     fetch_use_glance(core, inode);
     return inode;
 }
@@ -333,7 +342,7 @@ static void learn_kids(struct fetch_read *r, struct inode *inode, const struct z
     inode = cache_learn_kids(&core->cache, inode, result->stat,
                              (const char *const *)result->names->data, (size_t)result->names->count,
                              core->now.ms, &is_kept);
-    note_listed(core, inode, result->stat, is_kept);
+    note_listed(core, inode, result, is_kept);
     if (!is_kept) {
         /* The names that were known before are to be compared with these, a little later. */
         const struct due again = { .kids = inode->listing, .kids_delay_ms = NO_MEMORY_PAUSE_MS };
@@ -357,18 +366,40 @@ static void on_kids(void *arg, const struct zkc_result *result)
     end_read(r);
 }
 
-/* The directory's Stat has come, and its names are known by it or have to be read after all. */
+/* Applies the news if the directory's Stat confirms them, and lists it otherwise. */
+static void learn_news(struct fetch_read *r, const struct zkc_result *result)
+{
+    struct core *core = r->core;
+    struct inode *dir = r->inode;
+    bool is_complete = cache_learn_news(&core->cache, dir, result->stat, core->now.ms);
+    if (dir->child_watch.events != r->child_events) {
+        return; /* the new watch may have fired already; that event has a read of its own */
+    }
+    if (is_complete) {
+        note_listed(core, dir, result, true);
+        return;
+    }
+    news_clear(&dir->news);
+    cover_step(&dir->cover, COVER_KIDS_DROPPED); /* further events wait for this listing */
+    const struct due due = due_relist(dir, core->now.ms);
+    fetch_due(core, dir, &due, NULL);
+}
+
 static void on_news(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct inode *inode = note_rc(r, result->rc);
-    if (inode && !cache_learn_news(&r->core->cache, inode, result->stat, r->core->now.ms)) {
+    bool is_same = inode == r->inode && inode->stat.czxid == result->stat->czxid;
+    if (!is_same && r->inode->parent) {
+        /* A watch on a missing znode repeats its delete event, which must not count twice. */
+        news_clear(&r->inode->parent->news);
+    }
+    if (is_same) {
+        learn_news(r, result);
+    } else if (inode || result->rc == ZBADARGUMENTS) {
         r->is_by_news = false;
         fetch_ask_kids(r);
         return;
-    }
-    if (inode) {
-        note_listed(r->core, inode, result->stat, true);
     }
     end_read(r);
 }

@@ -12,6 +12,7 @@
  *                                 +--------- due_after_answer -------+
  */
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <zookeeper/zookeeper.h>
 
@@ -43,6 +44,7 @@ struct fetch_read {
     bool is_one_of_many;       /* that are sent together */
     bool is_of_names;          /* tells what names have come or gone, see renames.h */
     bool is_by_news;           /* of names: reads the directory's Stat in their place, see news.h */
+    uint16_t child_events;     /* is_by_news: inode->child_watch.events when it was sent */
 };
 
 /* Whether an answer with this rc says what there is in the tree. */

@@ -5,6 +5,7 @@
 #include "fusefs/core/ask.h"
 #include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/rewind.h"
@@ -47,10 +48,9 @@ void refetch_on_watch(struct core *core, int type, const char *path)
     if (!inode) {
         return;
     }
-    if (type == ZOO_CHILD_EVENT) {
-        news_clear(&inode->news); /* to be read with a watch in place of this one */
+    if (type != ZOO_CHILD_EVENT || child_watch_on_event(core, inode)) {
+        read_after(core, inode, news_of(type));
     }
-    read_after(core, inode, news_of(type));
 }
 
 void refetch_on_child(struct core *core, int type, const char *dir, const char *name)
@@ -67,7 +67,8 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
         cache_note_created(&core->cache, inode, name);
     }
     bool is_shown = !inode->listing || news_add(&inode->news, name, type == ZOO_CREATED_EVENT);
-    if (is_shown && cover_has_kids(inode->cover)) { /* else the names are being read */
+    /* Otherwise the names are being read, or a child event follows. */
+    if (is_shown && cover_has_kids(inode->cover) && inode->child_watch.state != CHILD_WATCH_SET) {
         read_after(core, inode, DUE_KIDS_CHANGED);
     }
 }

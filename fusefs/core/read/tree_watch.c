@@ -11,9 +11,11 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/missed.h"
 #include "fusefs/core/tree/cover.h"
+#include "fusefs/core/tree/due.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/options/options.h"
@@ -66,10 +68,23 @@ static void on_pause(void *arg, bool is_due)
     (is_due ? go_on : end_thinning)(arg);
 }
 
+/* Records that these children have lost their own watches. One may have become a directory meanwhile. */
+static void note_thinned(struct thinning *t)
+{
+    for (size_t i = t->done; i < t->sent; i++) {
+        struct inode *child = inode_find_child(&t->core->cache.table, t->dir, t->names->names[i]);
+        if (child) {
+            child->child_watch.state = CHILD_WATCH_ABSENT;
+            child_watch_ensure(t->core, child);
+        }
+    }
+}
+
 static void on_thinned(void *arg, const struct zkc_result *result)
 {
     struct thinning *t = arg;
     bool is_full = result->rc == ZBADARGUMENTS;
+    note_thinned(t);
     t->tries = is_full ? t->tries + 1 : 0;
     if (result->rc == ZOK || (t->tries == TRIES && t->sent > t->done)) {
         t->done = t->sent;
@@ -85,7 +100,7 @@ static void on_thinned(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Returns the names of the children that the mount knows; NULL without memory. */
+/* Returns the names of the children that the mount knows, except directories; NULL without memory. */
 static struct listing *list_known(const struct inode *dir)
 {
     size_t count = 0;
@@ -96,7 +111,7 @@ static struct listing *list_known(const struct inode *dir)
     count = 0;
     list_for_each (l, &dir->kids) {
         const struct inode *child = list_entry(l, struct inode, sibling);
-        if (names && inode_is_znode(child) && !child->dead) {
+        if (names && inode_is_znode(child) && child->kind != INODE_DIR && !child->dead) {
             names[count++] = inode_name(child);
         }
     }
@@ -112,6 +127,10 @@ static void on_watched(void *arg, const struct zkc_result *result)
         t->is_watched = t->dir->has_tree_watch = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
         missed_search(t->core, t->dir);
+    } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS) {
+        /* A read of the directory's data that followed the request has left no watch. */
+        static const struct due due = { .stat = true };
+        fetch_due(t->core, t->dir, &due, NULL);
     }
     go_on_arming(t);
     on_thinned(t, result);
@@ -138,6 +157,7 @@ static void go_on(struct thinning *t)
     bool is_over = dir->dead || t->round != core->tree_watch_round || was_ended;
     if (!is_over && !t->is_watched && !PLANTED(TREE)) {
         ask_watch_tree(core, dir->path, on_watched, t);
+        child_watch_renew(core, dir); /* before 3.9, addWatch replaces it */
     } else if (!is_over && find_names(t)) {
         size_t left = t->names->count - t->done;
         size_t count = left < AT_ONCE ? left : AT_ONCE;

@@ -3,7 +3,7 @@
 #define FUSEFS_CORE_READ_TREE_WATCH_H
 
 /*
- * One watch for a large directory of files, in place of one for its names and one for each of them: zkc_watch_tree. What the
+ * One watch for the files of a large directory, beside its child watch (child_watch.h): zkc_watch_tree. What the
  * mount knows and is told stays the same, and in a directory of too many files to know each it is told more; the servers keep
  * less. A directory that has directories in it is left as it is, because its watch would tell of all that happens below them.
  *

@@ -445,13 +445,13 @@ static bool learn_name(struct name_diff *diff, const struct news_item *now)
 static bool are_all_told(const struct inode *dir, const struct Stat *stat)
 {
     int64_t changes = (int64_t)stat->cversion - dir->departures.cversion;
-    return PLANTED(NEWS) || changes == (int64_t)dir->news->changes;
+    return PLANTED(NEWS) || changes == (dir->news ? (int64_t)dir->news->changes : 0);
 }
 
 bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms)
 {
     bool is_same = dir->stat_known && dir->stat.czxid == stat->czxid;
-    if (!is_same || !dir->listing || !news_are_kept(dir->news) || !are_all_told(dir, stat)) {
+    if (!is_same || !dir->listing || (dir->news && dir->news->is_cut) || !are_all_told(dir, stat)) {
         return false;
     }
     apply_stat(c, dir, stat, now_ms);
@@ -460,7 +460,7 @@ bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *sta
     struct name_diff diff = { c, dir };
     bool is_kept = true;
     inode_ref(dir);
-    for (size_t i = 0; i < news->count && is_kept; i++) {
+    for (size_t i = 0; news && i < news->count && is_kept; i++) {
         is_kept = news_is_outdated(news, i) || learn_name(&diff, &news->kept[i]);
     }
     dir->refs--;

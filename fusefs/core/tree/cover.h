@@ -48,11 +48,24 @@ struct cover {
     uint8_t below; /* enum cover_below */
 };
 
+/* What stands behind COVER_KIDS at the server, see read/child_watch.h. */
+enum child_watch_state {
+    CHILD_WATCH_SET,
+    CHILD_WATCH_ABSENT,  /* only a recursive watch */
+    CHILD_WATCH_PENDING, /* the same, and a renewal is in flight or scheduled */
+};
+
+struct child_watch {
+    uint8_t state;   /* enum child_watch_state */
+    bool has_timer;  /* for a renewal */
+    uint16_t events; /* received so far; wraps around */
+};
+
 enum cover_event {
     /* Of its own watches. */
-    COVER_DATA_KNOWN,   /* an answer has told the data or the Stat, and has left a watch */
-    COVER_KIDS_KNOWN,   /* the same of the names */
-    COVER_KIDS_DROPPED, /* the same, but there was no memory for them */
+    COVER_DATA_KNOWN, /* an answer has told the data or the Stat, and has left a watch */
+    COVER_KIDS_KNOWN, /* the same of the names */
+    COVER_KIDS_DROPPED, /* the same, but they are not cached: no memory, or the news were incomplete */
     COVER_DATA_FIRED,   /* the watch of the data has fired */
     COVER_KIDS_FIRED,   /* that of the names */
     COVER_ALL_FIRED,    /* the znode was deleted, or made */

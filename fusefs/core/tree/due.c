@@ -8,7 +8,7 @@
 #include "fusefs/core/base/planted.h"
 
 /* See relist_delay. */
-enum { RELIST_NAMES_PER_MS = 50, RELIST_PAUSE_MS_MAX = 1000 };
+enum { RELIST_NAMES_PER_MS = 50 };
 
 static const struct due nothing;
 
@@ -90,8 +90,8 @@ static int relist_delay(const struct inode *dir, int64_t now_ms)
     size_t count = dir->listing && !is_told ? dir->listing->count : 0;
     int64_t pause_ms = (int64_t)(count / RELIST_NAMES_PER_MS);
     bool is_lock_traffic = dir->listing && dir->listing->is_lock_traffic && !is_told;
-    if (is_lock_traffic || pause_ms > RELIST_PAUSE_MS_MAX) {
-        pause_ms = RELIST_PAUSE_MS_MAX;
+    if (is_lock_traffic || pause_ms > DUE_RELIST_PAUSE_MS_MAX) {
+        pause_ms = DUE_RELIST_PAUSE_MS_MAX;
     }
     if (is_own_run(dir, now_ms) && pause_ms < DUE_RUN_MS) {
         pause_ms = DUE_RUN_MS;
@@ -107,7 +107,7 @@ static bool is_own(const struct inode *inode, enum due_news news)
            (news == DUE_DELETED && inode->deleting > 0);
 }
 
-static struct due relist(const struct inode *dir, int64_t now_ms)
+struct due due_relist(const struct inode *dir, int64_t now_ms)
 {
     int delay_ms = relist_delay(dir, now_ms);
     return (struct due){ .kids = true,
@@ -134,7 +134,7 @@ struct due due_after_watch(struct inode *inode, enum due_news news, int64_t now_
         return nothing;
     }
     if (move == COVER_READ_KIDS) {
-        return relist(inode, now_ms);
+        return due_relist(inode, now_ms);
     }
     /* Gone, or back: never believed before ZooKeeper was asked again. */
     bool is_root_back = news == DUE_CREATED && !inode->parent;

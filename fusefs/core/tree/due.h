@@ -20,6 +20,9 @@ enum { DUE_EAGER_BYTES = 65536 };
 /* Changes of our own that follow each other faster than this are one run, see refetch.h. */
 enum { DUE_RUN_MS = 20 };
 
+/* The longest delay before a changed directory is listed again. */
+enum { DUE_RELIST_PAUSE_MS_MAX = 1000 };
+
 /* What a watch tells. */
 enum due_news { DUE_DATA_SET, DUE_KIDS_CHANGED, DUE_DELETED, DUE_CREATED };
 
@@ -41,6 +44,8 @@ struct due due_at_first(const struct inode *inode);
 struct due due_after_answer(const struct inode *inode);
 /* Takes in that a watch has fired, and returns what is to be read. */
 struct due due_after_watch(struct inode *inode, enum due_news news, int64_t now_ms);
+/* Returns the read that refreshes an outdated listing. */
+struct due due_relist(const struct inode *dir, int64_t now_ms);
 /* Compares the copy with a Stat that was read though no watch had fired, and returns what is to be read. now is NULL if the
  * znode is not there, or may not be read. */
 struct due due_after_look(struct inode *inode, const struct Stat *now, int64_t now_ms);

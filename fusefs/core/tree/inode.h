@@ -120,6 +120,7 @@ struct inode {
     unsigned passes;              /* times that it was looked up and not armed, see ops_lookup.c */
 
     /* A large directory. */
+    struct child_watch child_watch;
     bool has_tree_watch;       /* the servers have been asked for one, see tree_watch.h */
     unsigned tree_watch_round; /* core->tree_watch_round when that was seen to last; 0: never */
     struct list untold;        /* times in which it did not tell, see untold.h */
