@@ -100,13 +100,31 @@ static bool hand_to_writer(const struct birth *b, const struct Stat *stat)
     return has_it;
 }
 
+/* Returns the value for a file that has no writer left, with the version that it may replace; NULL without memory. Without
+ * O_TRUNC, a new file's bytes are applied to those of the znode, which has this Stat. */
+static struct value *final_value(const struct birth *b, const struct Stat *stat)
+{
+    const struct scratch *s = b->inode->scratch;
+    if (!b->is_new || !stat || s->has_own_length) {
+        return value_new(s->data, s->len, 0, -1);
+    }
+    size_t at = s->appends ? b->value->len : 0;
+    struct value *v = value_alloc(at + s->len > b->value->len ? at + s->len : b->value->len);
+    if (v) {
+        memcpy(v->bytes, b->value->bytes, b->value->len);
+        memcpy(v->bytes + at, s->len > 0 ? s->data : "", s->len);
+        v->version = stat->version;
+    }
+    return v;
+}
+
 /* Takes out of the file what the znode has not got: bytes that were written since (*newer; else NULL), and an ACL. False without
  * memory. */
 static bool take_rest(struct birth *b, const struct Stat *stat, struct value **newer)
 {
     struct scratch *s = b->inode->scratch;
     if (s->changes != b->changes && !hand_to_writer(b, stat)) {
-        *newer = scratch_value(b->inode);
+        *newer = final_value(b, stat);
         if (!*newer) {
             return false;
         }
@@ -206,8 +224,8 @@ static void end_born(struct birth *b, const struct Stat *stat)
         become_znode(b, stat);
     }
     if (newer) {
-        commit_value(b->core, b->inode, newer->bytes, (int)newer->len, -1, NULL, on_newer_stored,
-                     b);
+        commit_value(b->core, b->inode, newer->bytes, (int)newer->len, newer->version, NULL,
+                     on_newer_stored, b);
         value_unref(newer);
     } else if (b->is_strange) {
         on_newer_stored(b, ZOK);

@@ -83,6 +83,15 @@ def test_last_close_stores_what_the_opener_left(target):
     assert target.stored() == (b"late", 1)
 
 
+def test_last_close_writes_into_a_file_that_another_client_created(mount, zk):
+    fd = os.open(mount / "f", os.O_WRONLY | os.O_CREAT)
+    child = subprocess.Popen(["dd", "status=none"], stdin=subprocess.PIPE, stdout=fd)
+    os.close(fd)
+    zk.create("/f", b"their value")
+    child.communicate(b"THEIR")
+    assert mount.read("f") == b"THEIR value"
+
+
 @pytest.mark.threads
 def test_empty_file_is_stored_before_the_next_operation(target, zk):
     for number in range(20):
