@@ -20,6 +20,7 @@
 #include "fusefs/core/file/scratch.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/moves.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
@@ -315,7 +316,7 @@ static void on_multi(void *arg, const struct zkc_result *result)
 
 static void send_multi(struct away *a)
 {
-    struct zkc_step steps[2];
+    struct zkc_step steps[3];
     int count = 0;
     free(a->copy_path);
     value_unref(a->bytes);
@@ -323,7 +324,7 @@ static void send_multi(struct away *a)
     a->bytes = a->copy ? scratch_value(a->copy) : NULL;
     acl_free(&a->acl);
     int rc = a->copy && !a->bytes ? ZKC_NO_MEMORY : ZOK;
-    if (rc == ZOK && a->copy && !a->sets_copy) {
+    if (rc == ZOK && a->copy) {
         rc = scratch_copy_acl(a->copy->scratch, &a->acl);
     }
     if (rc != ZOK) {
@@ -331,8 +332,17 @@ static void send_multi(struct away *a)
         return;
     }
     if (a->copy) {
+        /* Protected bytes replace another client's znode, so that their ACL applies. */
+        bool sets = a->sets_copy && !perms_protect(a->core, &a->acl);
+        if (sets) {
+            acl_free(&a->acl);
+        } else if (a->sets_copy) {
+            steps[count++] = (struct zkc_step){
+                .type = ZKC_STEP_DELETE, .path = a->copy_path, .len = -1, .version = -1
+            };
+        }
         a->copied = a->copy->scratch->changes;
-        steps[count++] = (struct zkc_step){ .type = a->sets_copy ? ZKC_STEP_SET : ZKC_STEP_CREATE,
+        steps[count++] = (struct zkc_step){ .type = sets ? ZKC_STEP_SET : ZKC_STEP_CREATE,
                                             .path = a->copy_path,
                                             .data = a->bytes->bytes,
                                             .len = (int)a->bytes->len,

@@ -63,6 +63,12 @@ void births_init(struct births *all)
     list_init(&all->unborn);
 }
 
+/* Whether the bytes go into another client's znode. Protected bytes replace it instead, so that their ACL applies. */
+static bool keeps_znode(const struct birth *b)
+{
+    return b->sets && !perms_protect(b->core, &b->acl);
+}
+
 /* ---- the znode is there ------------------------------------------------------------------------------------------------ */
 
 /* Who has the file open and is going to close it: what has been written meanwhile is stored with what he writes next. */
@@ -129,7 +135,7 @@ static bool take_rest(struct birth *b, const struct Stat *stat, struct value **n
             return false;
         }
     }
-    b->owes_acl = scratch_has_own_acl(s) && (b->sets || !acl_is_equal(&s->acl, &b->acl));
+    b->owes_acl = scratch_has_own_acl(s) && (keeps_znode(b) || !acl_is_equal(&s->acl, &b->acl));
     if (b->owes_acl) {
         acl_free(&b->acl);
         b->acl = acl_take(&s->acl);
@@ -364,13 +370,16 @@ static void birth_create(struct birth *b)
         ask_create(b->core, b->path, b->value->bytes, (int)b->value->len, NULL, on_answer, b);
         return;
     }
-    const struct zkc_step step = { .type = ZKC_STEP_CREATE,
-                                   .path = b->path,
-                                   .data = b->value->bytes,
-                                   .len = (int)b->value->len,
-                                   .acl = &b->acl };
+    const struct zkc_step steps[] = {
+        { .type = ZKC_STEP_DELETE, .path = b->path, .len = -1, .version = -1 },
+        { .type = ZKC_STEP_CREATE,
+          .path = b->path,
+          .data = b->value->bytes,
+          .len = (int)b->value->len,
+          .acl = &b->acl },
+    };
     b->is_strange = true;
-    ask_multi(b->core, &step, 1, NULL, on_answer, b);
+    ask_multi(b->core, b->sets ? steps : steps + 1, b->sets ? 2 : 1, NULL, on_answer, b);
 }
 
 size_t birth_acl_bytes(const struct ACL_vector *acl)
@@ -413,8 +422,8 @@ static int take_bytes(struct birth *b)
         return ZKC_TOO_LARGE;
     }
     size_t acl_bytes = birth_acl_bytes(b->acl.count ? &b->acl : b->core->new_acl);
-    bool is_whole =
-        (b->sets || s->len + acl_bytes <= limit) && (!s->is_new || s->is_complete || s->len == 0);
+    bool is_whole = (keeps_znode(b) || s->len + acl_bytes <= limit) &&
+                    (!s->is_new || s->is_complete || s->len == 0);
     b->value = is_whole ? scratch_value(b->inode) : value_new("", 0, 0, 0);
     b->changes = is_whole ? s->changes : s->changes - 1; /* the bytes follow */
     return b->value ? ZOK : ZKC_NO_MEMORY;
@@ -429,7 +438,7 @@ static void birth_send(struct birth *b)
     }
     b->change.bytes = b->value->bytes;
     b->change.len = (int)b->value->len;
-    if (b->sets) {
+    if (keeps_znode(b)) {
         ask_set(b->core, b->path, b->value->bytes, (int)b->value->len, -1, NULL, on_answer, b);
     } else if (b->has_acl || !ask_for_origin(b)) {
         birth_create(b);

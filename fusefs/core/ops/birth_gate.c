@@ -78,7 +78,7 @@ static bool only_reads(const struct op *op)
     if (op->kind == OP_OPEN) {
         return !ops_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC);
     }
-    return op->kind == OP_LOOKUP || op->kind == OP_LISTXATTR;
+    return op->kind == OP_LOOKUP || op->kind == OP_LISTXATTR || op->kind == OP_ACCESS;
 }
 
 /* Whether another client has created the znode, which readers must see. */

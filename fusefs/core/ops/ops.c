@@ -132,8 +132,7 @@ void ops_count(struct core *core, const struct op *op)
 void ops_run(struct request *r, const struct op *op)
 {
     op_fn *of_helper = op->is_helper ? table[op->kind].of_helper : NULL;
-    /* ACCESS needs no znode, so a chdir must not force a deferred create. */
-    if (op->kind == OP_ACCESS || !birth_gate_holds(r, op)) {
+    if (!birth_gate_holds(r, op)) {
         (of_helper ? of_helper : table[op->kind].of_user)(r, op);
     }
     zk_assert(!request_is_open(r));

@@ -185,7 +185,7 @@ static bool stays_in_memory(const struct rename *n)
 static bool would_expose(const struct core *core, const struct ACL_vector *acl,
                          const struct ACL_vector *target)
 {
-    return acl->count > 0 && !perms_are_default(core, acl) && !perms_are_within(target, acl);
+    return perms_protect(core, acl) && !perms_are_within(target, acl);
 }
 
 /* An ACL that was set on a scratch file applies even if it is wider, since rsync -X restores ACLs that way. */

@@ -164,7 +164,7 @@ static bool has_entry(const struct core *core, const struct ACL *sent,
     return found >= wanted;
 }
 
-bool perms_are_default(const struct core *core, const struct ACL_vector *shown)
+bool perms_protect(const struct core *core, const struct ACL_vector *shown)
 {
     const struct ACL_vector *sent = core->new_acl;
     bool is_default = true;
@@ -177,7 +177,7 @@ bool perms_are_default(const struct core *core, const struct ACL_vector *shown)
             is_default = is_shown_as(core, &sent->data[i], &shown->data[k]);
         }
     }
-    return is_default;
+    return shown->count > 0 && !is_default;
 }
 
 int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out)

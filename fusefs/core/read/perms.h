@@ -33,8 +33,8 @@ bool perms_are_masked(const struct ACL_vector *acl);
  * no other. */
 bool perms_are_within(const struct ACL_vector *acl, const struct ACL_vector *limit);
 
-/* Whether shown is what the server makes of the option acl=: the ACL of a file that this mount creates. */
-bool perms_are_default(const struct core *core, const struct ACL_vector *shown);
+/* Whether the ACL has to stay with its bytes: it is neither empty nor what the server makes of the option acl=. */
+bool perms_protect(const struct core *core, const struct ACL_vector *shown);
 
 /* Copies the ACL that was shown of a file, for a copy of the file. ZOK, and the caller calls acl_free; ZNOAUTH if it is masked;
  * ZKC_NO_MEMORY. */

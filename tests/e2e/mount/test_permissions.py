@@ -126,3 +126,15 @@ def test_access_agrees_with_the_x_bits(bench, new_mount, options):
     for name in (".", "d", "d/.zk"):
         assert os.access(mount / name, os.R_OK | os.X_OK)
         bench.run(["env", "--chdir", mount / name, "true"])
+
+
+@pytest.mark.parametrize("is_saved_again", [False, True])
+def test_backup_keeps_its_acl_if_another_client_takes_its_name(mount, zk, is_saved_again):
+    acl = [make_acl("ip", "127.0.0.1", all=True)]
+    zk.create("/f", b"secret", acl=acl)
+    os.rename(mount / "f", mount / "#f#")
+    zk.create("/#f#", b"public")
+    if is_saved_again:
+        mount.write("f", b"new")
+    mount.unmount()
+    assert (zk.get("/#f#")[0], zk.get_acls("/#f#")[0]) == (b"secret", acl)
