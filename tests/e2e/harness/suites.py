@@ -32,7 +32,7 @@ SUITES: Dict[str, Callable[[Set[str]], bool]] = {
     "apache": is_apache,
     "apache-versions": lambda m: "apache_versions" in m and not m & RELEASE_ONLY,
     "tree-watch": lambda m: is_own(m) and "watches" in m,
-    "old-kernel": lambda m: is_own(m) and "old_kernel" in m,
+    "old-kernel": lambda m: is_quick(m) and "old_kernel" in m,
     "interop": lambda m: "interop" in m,
     "upgrade": lambda m: "upgrade" in m,
     "long": lambda m: "long" in m,

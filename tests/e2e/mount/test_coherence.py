@@ -234,6 +234,7 @@ READERS = [
 
 @pytest.mark.parametrize("read", READERS, ids=lambda r: r.__name__)
 @pytest.mark.settings
+@pytest.mark.old_kernel
 def test_every_way_of_reading_sees_the_current_version(new_mount, zk, read):
     zk.create("/f", b"a" * 10_000)
     mount = new_mount()
@@ -408,6 +409,7 @@ def test_open_descriptor_sees_each_new_version(mount, zk, read):
 
 
 @pytest.mark.settings
+@pytest.mark.old_kernel
 def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk):
     """In parts of any size, by descriptors that were opened before and after the file began to change."""
     old = b"".join(b"line %d\n" % number for number in range(2000))
@@ -611,6 +613,7 @@ def test_open_file_that_loses_its_name_has_its_last_version(new_mount, zk, end):
 
 
 @pytest.mark.settings
+@pytest.mark.old_kernel
 def test_file_can_be_mapped_as_soon_as_it_has_changed(new_mount, zk):
     """Shared, for reading: by who is told of the change of another host, and by who has made one."""
     zk.create("/f", b"a" * 5000)

@@ -62,6 +62,7 @@ def test_service_discovery(server, zk, new_mount):
 
 
 @pytest.mark.apache_ci
+@pytest.mark.old_kernel
 def test_set_elsewhere(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()
@@ -81,6 +82,7 @@ def test_set_elsewhere_as_the_file_itself_sees_it(zk, new_mount):
 
 
 @pytest.mark.apache_ci
+@pytest.mark.old_kernel
 def test_file_created_elsewhere(mount, zk):
     watcher = mount.watch("")
     zk.create("/f", b"1")
@@ -90,6 +92,7 @@ def test_file_created_elsewhere(mount, zk):
 
 
 @pytest.mark.apache_ci
+@pytest.mark.old_kernel
 def test_directory_created_and_deleted_elsewhere(mount, zk):
     watcher = mount.watch("", events=["create", "delete"])
     zk.create("/d", None)
@@ -102,6 +105,7 @@ def test_directory_created_and_deleted_elsewhere(mount, zk):
 
 
 @pytest.mark.apache_ci
+@pytest.mark.old_kernel
 def test_file_deleted_elsewhere(zk, new_mount):
     zk.create("/f", b"1")
     mount = new_mount()

@@ -117,6 +117,7 @@ def test_shell_is_told_of_an_append_that_nobody_took(bench, tap, new_mount, zk, 
 
 @pytest.mark.parametrize("lock", ["mkdir", "O_EXCL", "flock"])
 @pytest.mark.settings
+@pytest.mark.old_kernel
 def test_who_takes_a_lock_reads_what_the_last_holder_wrote(mount, zk, lock):
     """Also in the middle of a file that he had open before, as SQLite does."""
     zk.create("/f", b"a" * 1000)

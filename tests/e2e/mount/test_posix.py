@@ -3,6 +3,8 @@
 import subprocess
 from pathlib import Path
 
+import pytest
+
 PROJECT = Path(__file__).resolve().parents[3]
 PROGRAM = PROJECT / "tests/posix/calls.py"
 
@@ -15,6 +17,7 @@ def failures(result):
     return [line for line in result.stdout.splitlines() if line.startswith("FAIL")]
 
 
+@pytest.mark.old_kernel
 def test_mount(mount):
     result = run(mount.path)
     assert failures(result) == [] and result.returncode == 0, result.stderr

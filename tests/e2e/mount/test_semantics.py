@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The guarantees of docs/semantics.md about writes, in each setting of harness/settings.py."""
+import contextlib
 import errno
 import mmap
 import os
@@ -10,14 +11,16 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
+from harness.settings import mount_in
 from harness.waiting import wait_for
 
 from .test_files import fails_with
 
-pytestmark = [pytest.mark.settings, pytest.mark.parametrize("server_kind", ["zkserver"])]
+pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
 
 REPLACE = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 READ_ONLY = [make_acl("world", "anyone", read=True, admin=True)]
+IS_OLD_KERNEL = tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6)
 # A daemon in another PID namespace cannot identify the opener.
 OPENER_IS_KNOWN = pytest.mark.settings("host", "user", "page_cache")
 
@@ -188,12 +191,28 @@ def test_lock_of_another_process_does_not_end_a_pass(bench, mount, zk):
         assert start + file.read() == b"old value"
 
 
+@pytest.mark.parametrize("where", ["host", "pid-namespace", "user"])
+@pytest.mark.settings("host")
+def test_page_cache_is_the_default_only_where_needed_and_safe(bench, server, zk, where):
+    zk.create("/f", b"value")
+    with contextlib.closing(mount_in(where, bench, server.hosts, "mnt").start()) as mount, open(mount / "f", "rb") as file:
+        sees_callers = "cannot inspect all callers" not in mount.process.log()
+        assert where == "host" or not sees_callers
+        assert ("using page_cache" in mount.process.log()) == (IS_OLD_KERNEL and sees_callers)
+        shared = (file.fileno(), 0, mmap.MAP_SHARED, mmap.PROT_READ)
+        if IS_OLD_KERNEL and not sees_callers:
+            fails_with(errno.ENODEV, mmap.mmap, *shared)
+        else:
+            with mmap.mmap(*shared) as mapped:
+                assert mapped[:] == b"value"
+
+
 @pytest.mark.settings("host", "pid-namespace", "user")
 def test_writable_mapping_is_stored_or_refused(bench, target):
     """Another process's stat and read must not make the kernel discard dirty pages."""
     with open(target.path, "w+b") as file:
         file.truncate(8192)
-        if tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6):
+        if IS_OLD_KERNEL:
             fails_with(errno.ENODEV, mmap.mmap, file.fileno(), 8192)
             return
         with mmap.mmap(file.fileno(), 8192) as mapped:
