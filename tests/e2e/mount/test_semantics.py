@@ -193,6 +193,7 @@ def test_lock_of_another_process_does_not_end_a_pass(bench, mount, zk):
 
 @pytest.mark.parametrize("where", ["host", "pid-namespace", "user"])
 @pytest.mark.settings("host")
+@pytest.mark.usefixtures("setting")  # all three cases are to run on the old kernel
 def test_page_cache_is_the_default_only_where_needed_and_safe(bench, server, zk, where):
     zk.create("/f", b"value")
     with contextlib.closing(mount_in(where, bench, server.hosts, "mnt").start()) as mount, open(mount / "f", "rb") as file:
