@@ -102,7 +102,7 @@ static int start_threads(struct fusefs *fs)
     struct identity identity;
     transport_get_identity(&fs->options.security, &identity);
     shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_START, .identity = &identity });
-    int err = teller_start(fs);
+    int err = notifier_start(fs);
     err = err ? err : zkc_start(fs->zkc);
     if (err) {
         log_error("fusefs", "cannot start a thread: %s", strerror(-err));
@@ -116,10 +116,10 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
     const struct zkc_callbacks callbacks = ensemble_callbacks(fs);
     copy_options(&fs->options, options);
     pthread_mutex_init(&fs->lock, NULL);
-    clock_cond_init(&fs->teller_wake);
+    clock_cond_init(&fs->notifier_wake);
     clock_cond_init(&fs->settled_wake);
-    list_init(&fs->asks);
-    shift_init(&fs->shift);
+    list_init(&fs->zk_requests);
+    worker_pool_init(&fs->pool);
     sem_init(&fs->receiving, 0, 1);
     fs->zkc = zkc_new(&fs->options, &callbacks);
     fs->core = new_core(fs);
@@ -235,7 +235,7 @@ static void wind_down(void *arg)
     wait_until_settled(fs);
     zkc_drain(fs->zkc, DRAIN_MS);
     zkc_stop(fs->zkc);
-    teller_stop(fs);
+    notifier_stop(fs);
     step(fs, MOUNT_ON_CLOSED);
 }
 
@@ -279,7 +279,7 @@ void fusefs_free(struct fusefs *fs)
     zkc_free(fs->zkc);
     fusefs_options_fini(&fs->options);
     pthread_cond_destroy(&fs->settled_wake);
-    pthread_cond_destroy(&fs->teller_wake);
+    pthread_cond_destroy(&fs->notifier_wake);
     pthread_mutex_destroy(&fs->lock);
     if (fs->stop_fd >= 0) {
         close(fs->stop_fd);

@@ -5,7 +5,7 @@
 /*
  * The state of one mount; private to fusefs/core. Every function of the core runs inside a step (mount.h), so nothing changes
  * under it but by what it calls. An operation that has to wait keeps its request (request.h) and a reference on each inode
- * that it goes on with, and names the function that takes the answer in a later step (ask.h, moves.h).
+ * that it goes on with, and names the function that takes the answer in a later step (zk_request.h, action.h).
  *
  *      base/      names, values, ACLs, errors: no state of a mount
  *      tree/      what is known of the tree: inodes, listings, what watches cover
@@ -24,16 +24,16 @@
 
 #include "common/list.h"
 #include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/file/away.h"
-#include "fusefs/core/file/birth.h"
-#include "fusefs/core/file/chores.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/notice/helper_view.h"
-#include "fusefs/core/notice/idle.h"
-#include "fusefs/core/notice/notify.h"
-#include "fusefs/core/notice/renames.h"
+#include "fusefs/core/notify/eviction.h"
+#include "fusefs/core/notify/helper_view.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/notify/renames.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/recheck.h"
 #include "fusefs/core/read/refetch.h"
@@ -50,7 +50,7 @@ struct ACL_vector;
 enum core_phase {
     CORE_SERVING,
     CORE_STOPPING, /* stores what is in memory only, and tells the kernel of no more changes */
-    CORE_SETTLED,  /* has done so */
+    CORE_DRAINED,  /* has done so */
     CORE_CLOSED,   /* has no session and no teller any more */
 };
 
@@ -67,15 +67,15 @@ struct core {
     enum core_phase phase;
 
     /* Of the step that is being taken. */
-    struct mount_moves *moves;
+    struct mount_actions *actions;
     struct mount_time now;
     struct zkc_state session;
     struct identity identity;
 
     int64_t session_changes;    /* of the session's state, so far */
     int64_t expired_session_id; /* the last session that is known to be lost; 0: none */
-    /* The last change that the connection before this one has told of, see missed.h. */
-    int64_t told_zxid;
+    /* The last change that the connection before this one has told of, see rescan.h. */
+    int64_t notified_zxid;
     unsigned tree_watch_round; /* connections so far, see tree_watch.c */
     /* ZooKeeper requests that were issued, or deferred by a timer, and whose reply has not been handled. */
     size_t pending_requests;
@@ -86,15 +86,15 @@ struct core {
     struct readahead readahead;
     struct unwatch unwatch;
     struct recheck recheck;
-    struct births births;
-    struct aways aways;
-    struct list added; /* struct handle, the oldest first; see added.h */
-    struct list dirs;  /* struct dir_handle that the kernel has open */
-    struct chores chores;
-    struct notices notices;
+    struct deferred_creates creates;
+    struct deferred_unlinks unlinks;
+    struct list appenders; /* struct handle, the oldest first; see append_writeback.h */
+    struct list dirs;      /* struct dir_handle that the kernel has open */
+    struct writeback_timer writeback;
+    struct notification_queue notifications;
     struct renames renames;
     struct helper_view view;
-    struct idle idle;
+    struct eviction eviction;
     struct lock_table locks;
     struct lockers lockers;
     struct stats stats;

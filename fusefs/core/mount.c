@@ -7,22 +7,21 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/number.h"
-#include "fusefs/core/control/unborn.h"
+#include "fusefs/core/base/st_ino.h"
+#include "fusefs/core/control/control_deferred.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/away.h"
-#include "fusefs/core/file/birth.h"
-#include "fusefs/core/file/chores.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/idle.h"
-#include "fusefs/core/notice/notify.h"
-#include "fusefs/core/notice/poll.h"
-#include "fusefs/core/notice/renames.h"
+#include "fusefs/core/notify/eviction.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/notify/poll.h"
+#include "fusefs/core/notify/renames.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/perms.h"
@@ -32,6 +31,7 @@
 #include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
+#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 /* Values that are kept for readers; a value that is open is not counted. */
@@ -48,18 +48,18 @@ struct core *mount_new(const struct mount_setup *setup)
     core->is_read_only = setup->options->ro;
 
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
-    core->cache.table.drop_scratch = scratch_free;
-    core->cache.table.root_hash = number_walk(0, chroot ? chroot : "/");
+    core->cache.table.free_memfile = memfile_free;
+    core->cache.table.root_hash = st_ino_walk(0, chroot ? chroot : "/");
 
     requests_init(&core->requests);
     refetch_init(&core->refetch);
     unwatch_init(&core->unwatch);
-    births_init(&core->births);
-    aways_init(&core->aways);
-    list_init(&core->added);
+    deferred_creates_init(&core->creates);
+    deferred_unlinks_init(&core->unlinks);
+    list_init(&core->appenders);
     list_init(&core->dirs);
-    chores_init(&core->chores);
-    notices_init(&core->notices);
+    writeback_timer_init(&core->writeback);
+    notifications_init(&core->notifications);
     renames_init(&core->renames);
     lock_table_init(&core->locks, setup->host, setup->secret);
     return core;
@@ -67,7 +67,7 @@ struct core *mount_new(const struct mount_setup *setup)
 
 void mount_free(struct core *core)
 {
-    aways_fini(&core->aways);
+    deferred_unlinks_fini(&core->unlinks);
     unwatch_fini(&core->unwatch);
     cache_fini(&core->cache);
     free(core);
@@ -79,7 +79,7 @@ static void on_start(struct core *core)
 {
     core->started_ms = core->now.wall_ms;
     core->cache.new_perms = perms_of_mount(core, core->new_acl);
-    idle_start(core);
+    eviction_start(core);
     unwatch_start(core);
     recheck_start(core);
 }
@@ -90,7 +90,7 @@ static void on_op(struct core *core, const struct op *op)
     request_begin(&r, core, op);
     ops_count(core, op);
     ops_run(&r, op);
-    core->moves->waiting_id = request_is_waiting(core, r.id) ? r.id : 0;
+    core->actions->waiting_id = request_is_waiting(core, r.id) ? r.id : 0;
 }
 
 static void on_connected(struct core *core, bool is_new_session)
@@ -101,7 +101,7 @@ static void on_connected(struct core *core, bool is_new_session)
     }
     refetch_on_connected(core);
     tree_watch_on_connected(core);
-    chores_wake(core, 0);
+    writeback_timer_schedule(core, 0);
 }
 
 static void on_session(struct core *core, enum zkc_event event)
@@ -111,7 +111,7 @@ static void on_session(struct core *core, enum zkc_event event)
     } else if (event == ZKC_EXPIRED) {
         core->expired_session_id = core->session.id;
     } else if (event == ZKC_DISCONNECTED) {
-        core->told_zxid = core->session.heard_zxid;
+        core->notified_zxid = core->session.heard_zxid;
     } else if (event == ZKC_WENT_OFFLINE && core->options->offline == FUSEFS_OFFLINE_ERROR) {
         notify_forget_everything(core);
     }
@@ -127,9 +127,9 @@ static void on_closed(struct core *core)
 {
     core->phase = CORE_CLOSED;
     lock_stop(core);
-    away_stop(core);
-    unborn_stop(core);
-    idle_stop(core);
+    deferred_unlink_stop(core);
+    control_deferred_stop(core);
+    eviction_stop(core);
 }
 
 static void take_event(struct core *core, const struct mount_event *ev)
@@ -149,8 +149,8 @@ static void take_event(struct core *core, const struct mount_event *ev)
     case MOUNT_ON_SIGNAL:
         request_on_signal(core, ev->id);
         break;
-    case MOUNT_ON_ANSWER:
-        ask_on_answer(core, ev->ask, ev->result);
+    case MOUNT_ON_REPLY:
+        zk_request_on_reply(core, ev->zk_request, ev->result);
         break;
     case MOUNT_ON_WATCH:
         lock_on_watch(core, ev->path);
@@ -163,11 +163,11 @@ static void take_event(struct core *core, const struct mount_event *ev)
         on_session(core, ev->session);
         break;
     case MOUNT_ON_DONE:
-        ev->move->done(core, ev->move, ev->err);
+        ev->action->done(core, ev->action, ev->err);
         break;
-    case MOUNT_ON_TELL:
-        idle_run(core);
-        notify_tell_next(core);
+    case MOUNT_ON_NOTIFY:
+        eviction_run(core);
+        notify_deliver_next(core);
         break;
     case MOUNT_ON_DETACHED:
         ops_store_closed(core);
@@ -190,21 +190,22 @@ static void end_step(struct core *core)
 {
     refetch_own(core);
     if (core->phase == CORE_SERVING) {
-        notify_tell_quick(core);
+        notify_deliver_quick(core);
     } else if (core->phase == CORE_STOPPING) {
-        chores_finish(core);
+        writeback_timer_drain(core);
     } else if (core->phase == CORE_CLOSED) {
         notify_drop_all(core);
     }
-    int64_t notice_ms = notify_due_ms(core);
-    core->moves->tell_ms = notice_ms < core->idle.due_ms ? notice_ms : core->idle.due_ms;
+    int64_t notification_ms = notify_due_ms(core);
+    core->actions->notify_ms =
+        notification_ms < core->eviction.due_ms ? notification_ms : core->eviction.due_ms;
 }
 
-void mount_step(struct core *core, const struct mount_event *event, struct mount_moves *moves)
+void mount_step(struct core *core, const struct mount_event *event, struct mount_actions *actions)
 {
-    zk_assert(!core->moves);
-    moves_init(moves);
-    core->moves = moves;
+    zk_assert(!core->actions);
+    actions_init(actions);
+    core->actions = actions;
     core->now = event->now;
     core->cache.wall_ms = event->now.wall_ms;
     core->session = event->state;
@@ -214,7 +215,7 @@ void mount_step(struct core *core, const struct mount_event *event, struct mount
 
     take_event(core, event);
     end_step(core);
-    core->moves = NULL;
+    core->actions = NULL;
 }
 
 /* ---- questions --------------------------------------------------------------------------------------------------------- */
@@ -223,8 +224,8 @@ void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
                          void *arg)
 {
-    list_for_each (l, &core->births.files) {
-        const struct scratch *s = list_entry(l, struct scratch, link);
+    list_for_each (l, &core->creates.files) {
+        const struct memfile *s = list_entry(l, struct memfile, link);
         if (!s->inode->dead && (!s->is_new || s->is_complete || s->appends)) {
             fn(arg, s->inode->path, s->data, s->len);
         }

@@ -6,13 +6,13 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/try_alloc.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/lost.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/in_doubt.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
+#include "fusefs/core/zk_request.h"
 
 /* Nobody is kept from a signal for longer, if it can be helped. */
 enum { MOMENT_MS = 1000 };
@@ -51,7 +51,7 @@ void request_keep_at(struct request *r, struct request *to, enum request_kind ki
     zk_assert(r->open_change == 0);
     *to = *r;
     to->kind = kind;
-    to->facts = NULL;
+    to->results = NULL;
     to->on_given_up = NULL;
     /* One that was kept before keeps its places. */
     list_push_back(list_is_empty(&r->link) ? &r->core->requests.waiting : &r->link, &to->link);
@@ -81,11 +81,11 @@ bool request_is_waiting(const struct core *core, uint64_t id)
 
 /* ---- answering --------------------------------------------------------------------------------------------------------- */
 
-void reply_with(struct request *r, struct move *take)
+void reply_with(struct request *r, struct action *take)
 {
     zk_assert(request_is_open(r));
     take->req = r->req;
-    move_add(r->core, take);
+    action_add(r->core, take);
     close_request(r);
 }
 
@@ -93,7 +93,7 @@ void reply_err(struct request *r, int err)
 {
     zk_assert(err >= 0);
     if (request_is_open(r)) {
-        reply_with(r, &(struct move){ .kind = MOVE_REPLY_ERR, .number = err });
+        reply_with(r, &(struct action){ .kind = ACTION_REPLY_ERR, .number = err });
     }
 }
 
@@ -102,7 +102,7 @@ void reply_write(struct request *r, int err, size_t len)
     if (err) {
         reply_err(r, err);
     } else if (request_is_open(r)) {
-        reply_with(r, &(struct move){ .kind = MOVE_REPLY_WRITE, .number = len });
+        reply_with(r, &(struct action){ .kind = ACTION_REPLY_WRITE, .number = len });
     }
 }
 
@@ -115,7 +115,7 @@ void reply_bytes(struct request *r, const void *bytes, size_t len)
     if (len > 0 && !copy) {
         reply_err(r, ENOMEM);
     } else {
-        reply_with(r, &(struct move){ .kind = MOVE_REPLY_BYTES, .text = copy, .number = len });
+        reply_with(r, &(struct action){ .kind = ACTION_REPLY_BYTES, .text = copy, .number = len });
     }
 }
 
@@ -151,7 +151,7 @@ uint64_t request_begin_change(struct request *r)
 void request_end_change(struct request *r, int rc)
 {
     r->open_change = 0;
-    r->changes -= rc != ZOK && !lost_is_unknown(rc);
+    r->changes -= rc != ZOK && !in_doubt_is_unknown(rc);
     if (rc == ZKC_WITHDRAWN) {
         r->is_withdrawn = true;
         give_up(r);
@@ -174,7 +174,7 @@ bool request_may_end(enum request_kind kind, enum caller caller, int64_t waited_
     }
 }
 
-static void on_wish(void *arg, const struct peek *p)
+static void on_disposition(void *arg, const struct proc_query *p)
 {
     struct core *core = arg;
     struct request *r = find(core, p->id);
@@ -188,10 +188,10 @@ static void on_wish(void *arg, const struct peek *p)
     bool may_end = request_may_end(r->kind, (enum caller)p->found, waited_ms, &must_withdraw);
 
     if (must_withdraw && r->changes == 1 && r->open_change) {
-        ask_withdraw(core, r->open_change); /* its answer tells whether that was in time */
+        zk_request_cancel(core, r->open_change); /* its answer tells whether that was in time */
     }
     r->is_withdrawn = must_withdraw && r->changes == 0;
-    if (may_end || r->is_withdrawn || (PLANTED(SIGNAL) && r->kind == REQUEST_CHANGES)) {
+    if (may_end || r->is_withdrawn || (MUTANT(SIGNAL) && r->kind == REQUEST_CHANGES)) {
         give_up(r);
     }
 }
@@ -205,15 +205,17 @@ static void look_at_callers(void *arg, bool is_due)
     for (int i = 0; is_due && i < LOOKS_MAX && !list_is_empty(&all->signalled); i++) {
         struct request *r = list_entry(list_take_front(&all->signalled), struct request, signalled);
         list_push_back(&looked_at, &r->signalled);
-        move_peek(core, (struct peek){ .kind = PEEK_WISH, .thread = r->thread, .id = r->id },
-                  on_wish, core);
+        action_proc_query(
+            core,
+            (struct proc_query){ .kind = PROC_QUERY_SIGNALS, .thread = r->thread, .id = r->id },
+            on_disposition, core);
     }
     all->is_timed = !list_is_empty(&looked_at);
     while (!list_is_empty(&looked_at)) {
         list_push_back(&all->signalled, list_take_front(&looked_at));
     }
     if (all->is_timed) {
-        ask_wake(core, LOOK_EVERY_MS, look_at_callers, core);
+        zk_request_timer(core, LOOK_EVERY_MS, look_at_callers, core);
     }
 }
 
@@ -227,6 +229,6 @@ void request_on_signal(struct core *core, uint64_t id)
     list_push_back(&all->signalled, &r->signalled);
     if (!all->is_timed) {
         all->is_timed = true;
-        ask_wake(core, LOOK_EVERY_MS, look_at_callers, core);
+        zk_request_timer(core, LOOK_EVERY_MS, look_at_callers, core);
     }
 }

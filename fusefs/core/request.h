@@ -28,7 +28,7 @@
 #include "fusefs/core/mount.h"
 
 struct core;
-struct facts;
+struct query_results;
 
 enum request_kind {
     REQUEST_CHANGES, /* by asks that name it as their asker */
@@ -51,8 +51,8 @@ struct request {
     bool is_withdrawn;      /* the caller has been told that nothing is changed */
     bool is_done;           /* its keeper says: if it is given up now, it has succeeded */
     bool is_given_up;       /* the kernel has had EINTR */
-    /* What is known of its caller, while its operation is run again (held.h); else NULL. */
-    const struct facts *facts;
+    /* What is known of its caller, while its operation is run again (deferred_op.h); else NULL. */
+    const struct query_results *results;
     void (*on_given_up)(struct request *r); /* may be NULL */
 };
 
@@ -90,7 +90,7 @@ bool request_is_waiting(const struct core *core, uint64_t id);
 /* ---- answering --------------------------------------------------------------------------------------------------------- */
 
 /* Answers a request that is open with this move, whose text and more it takes over. */
-void reply_with(struct request *r, struct move *take);
+void reply_with(struct request *r, struct action *take);
 
 /* Answers with a positive errno, or with 0 for success. This and the next two do nothing if the request has been given
  * up. */
@@ -105,7 +105,7 @@ void reply_bytes(struct request *r, const void *bytes, size_t len);
 /* Takes in that the caller of the request with this id has had a signal, if it still waits. For mount_step. */
 void request_on_signal(struct core *core, uint64_t id);
 
-/* Counts a change that is asked for on behalf of the request, and returns the id of its ask. For ask.c, as the next one. */
+/* Counts a change that is asked for on behalf of the request, and returns the id of its ask. For zk_request.c, as the next one. */
 uint64_t request_begin_change(struct request *r);
 /* Takes in the answer to that change. */
 void request_end_change(struct request *r, int rc);

@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_STATS_H
 #define FUSEFS_CORE_STATS_H
 
-/* What a mount counts, and the figures of the control files that the shell prints (MOVE_PRINT). */
+/* What a mount counts, and the figures of the control files that the shell prints (ACTION_PRINT). */
 #include <stdint.h>
 
 #include <zookeeper/zookeeper.h>
@@ -63,7 +63,7 @@ struct gauges {
     uint64_t data_watches;
     uint64_t child_watches;
     uint64_t handles;
-    uint64_t notices;
+    uint64_t notifications;
     uint64_t requests; /* see core.pending_requests */
 };
 

@@ -60,7 +60,7 @@ struct fusefs_options {
     int child_watches;        /* children of a known directory that are watched too, at most */
     int tree_watch; /* files from which on a directory has one watch at the servers, see tree_watch.h; 0: never */
     int recheck_time_ms; /* how often cached znodes are looked at without a watch's word, see recheck.h; 0: never */
-    int idle_time_ms;         /* what nobody has used for so long is let go, see idle.h; 0: never */
+    int idle_time_ms;         /* what nobody has used for so long is let go, see eviction.h; 0: never */
     int announce;             /* enum fusefs_announce */
     char *scratch;            /* owned: patterns, see scratch_pattern.h; "off": no scratch files */
     char *replacers;          /* owned: programs, see replacer.h; "off": none */

@@ -24,9 +24,9 @@ static void step_with_identity(struct fusefs *fs, struct mount_event ev)
 
 static void on_answer(void *arg, const struct zkc_result *result)
 {
-    struct ask *a = arg;
-    struct mount_event ev = { .kind = MOUNT_ON_ANSWER, .ask = a, .result = result };
-    if (a->kind == ASK_GET_ACL) {
+    struct zk_request *a = arg;
+    struct mount_event ev = { .kind = MOUNT_ON_REPLY, .zk_request = a, .result = result };
+    if (a->kind == ZK_REQUEST_GET_ACL) {
         step_with_identity(a->sender, ev);
     } else {
         shell_step(a->sender, &ev);
@@ -70,53 +70,53 @@ struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
 
 /* ---- asks -------------------------------------------------------------------------------------------------------------- */
 
-static void send_ask(struct zkc *z, struct ask *a)
+static void send_request(struct zkc *z, struct zk_request *a)
 {
     switch (a->kind) {
-    case ASK_GET:
+    case ZK_REQUEST_GET:
         zkc_get(z, a->path, a->flags, on_answer, a);
         break;
-    case ASK_EXISTS:
+    case ZK_REQUEST_EXISTS:
         zkc_exists(z, a->path, a->flags, on_answer, a);
         break;
-    case ASK_CHILDREN:
+    case ZK_REQUEST_CHILDREN:
         zkc_children(z, a->path, a->flags, on_answer, a);
         break;
-    case ASK_GET_ACL:
+    case ZK_REQUEST_GET_ACL:
         zkc_get_acl(z, a->path, a->flags, on_answer, a);
         break;
-    case ASK_SET:
+    case ZK_REQUEST_SET:
         zkc_set(z, a->path, a->data, a->len, a->version, a->id, on_answer, a);
         break;
-    case ASK_SET_ACL:
+    case ZK_REQUEST_SET_ACL:
         zkc_set_acl(z, a->path, a->acl, a->version, a->id, on_answer, a);
         break;
-    case ASK_CREATE:
+    case ZK_REQUEST_CREATE:
         zkc_create(z, a->path, a->data, a->len, a->mode, a->ttl_ms, a->id, on_answer, a);
         break;
-    case ASK_DELETE:
+    case ZK_REQUEST_DELETE:
         zkc_delete(z, a->path, a->version, a->id, on_answer, a);
         break;
-    case ASK_MULTI:
+    case ZK_REQUEST_MULTI:
         zkc_multi(z, a->steps, a->count, a->id, on_answer, a);
         break;
-    case ASK_UNWATCH:
-        zkc_unwatch(z, a->path, a->flags & ASK_OF_DATA, a->flags & ASK_OF_CHILDREN, on_answer, a);
+    case ZK_REQUEST_UNWATCH:
+        zkc_unwatch(z, a->path, a->flags & UNWATCH_DATA, a->flags & UNWATCH_CHILDREN, on_answer, a);
         break;
-    case ASK_WATCH_TREE:
+    case ZK_REQUEST_WATCH_TREE:
         zkc_watch_tree(z, a->path, on_answer, a);
         break;
-    case ASK_UNWATCH_TREE:
+    case ZK_REQUEST_UNWATCH_TREE:
         zkc_unwatch_tree(z, a->path, on_answer, a);
         break;
-    case ASK_THIN_WATCHES:
+    case ZK_REQUEST_THIN_WATCHES:
         zkc_thin_watches(z, a->path, a->names, (size_t)a->count, on_answer, a);
         break;
-    case ASK_WITHDRAW:
+    case ZK_REQUEST_CANCEL:
         zkc_withdraw(z, a->id);
         on_answer(a, &(struct zkc_result){ .rc = ZOK });
         break;
-    case ASK_WAKE:
+    case ZK_REQUEST_TIMER:
         zkc_after(z, a->delay_ms, on_time, a);
         break;
     }
@@ -126,21 +126,21 @@ static void send_ask(struct zkc *z, struct ask *a)
  * an answer which zkc gives at once. */
 void ensemble_send(struct fusefs *fs)
 {
-    struct list asks;
-    list_init(&asks);
+    struct list zk_requests;
+    list_init(&zk_requests);
     pthread_mutex_lock(&fs->lock);
-    while (!fs->is_sending && !list_is_empty(&fs->asks)) {
+    while (!fs->is_sending && !list_is_empty(&fs->zk_requests)) {
         fs->is_sending = true;
-        list_move_all(&fs->asks, &asks);
+        list_move_all(&fs->zk_requests, &zk_requests);
         pthread_mutex_unlock(&fs->lock);
         zkc_cork();
-        for (struct list *l = list_pop_front(&asks); l; l = list_pop_front(&asks)) {
-            struct ask *a = list_entry(l, struct ask, link);
+        for (struct list *l = list_pop_front(&zk_requests); l; l = list_pop_front(&zk_requests)) {
+            struct zk_request *a = list_entry(l, struct zk_request, link);
             a->sender = fs;
             if (a->refusal != ZOK) {
                 on_answer(a, &(struct zkc_result){ .rc = a->refusal });
             } else {
-                send_ask(fs->zkc, a);
+                send_request(fs->zkc, a);
             }
         }
         zkc_uncork(fs->zkc);

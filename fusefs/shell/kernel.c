@@ -23,7 +23,7 @@ static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
     op->req = op->kind == OP_FORGET ? NULL : req;
     op->thread = fuse_req_ctx(req)->pid;
     op->is_helper = op->thread > 0 && op->thread == atomic_load(&fs->helper_pid);
-    op->notices = atomic_load(&fs->notices[op->ino % MOUNT_NOTICE_COUNTS]);
+    op->notifications = atomic_load(&fs->notifications[op->ino % MOUNT_NOTIFICATION_COUNTS]);
     if (fi) {
         op->has_file = true;
         op->file = *fi;
@@ -303,64 +303,64 @@ void kernel_listen(fuse_req_t req, uint64_t id)
 
 /* ---- moves ------------------------------------------------------------------------------------------------------------- */
 
-static int drop_inode(struct fusefs *fs, uint64_t ino, bool drops_pages)
+static int invalidate_inode(struct fusefs *fs, uint64_t ino, bool invalidates_pages)
 {
-    atomic_uint *count = &fs->notices[ino % MOUNT_NOTICE_COUNTS];
+    atomic_uint *count = &fs->notifications[ino % MOUNT_NOTIFICATION_COUNTS];
     atomic_fetch_add(count, 1);
-    int err = fuse_lowlevel_notify_inval_inode(fs->se, ino, drops_pages ? 0 : -1, 0);
+    int err = fuse_lowlevel_notify_inval_inode(fs->se, ino, invalidates_pages ? 0 : -1, 0);
     atomic_fetch_add(count, 1);
     return err;
 }
 
 /* Before it is mounted the kernel has nothing to be dropped. */
-static int notify(struct fusefs *fs, const struct move *m)
+static int notify(struct fusefs *fs, const struct action *m)
 {
     if (!fs->se) {
         return -ENOENT;
     }
-    if (m->kind == MOVE_DROP_NAME) {
+    if (m->kind == ACTION_INVAL_ENTRY) {
         return fuse_lowlevel_notify_inval_entry(fs->se, m->ino, m->text, strlen(m->text));
     }
-    if (m->kind == MOVE_DELETE_NAME) {
+    if (m->kind == ACTION_DELETE_ENTRY) {
         return fuse_lowlevel_notify_delete(fs->se, m->ino, m->number, m->text, strlen(m->text));
     }
-    return drop_inode(fs, m->ino, m->kind == MOVE_DROP_PAGES);
+    return invalidate_inode(fs, m->ino, m->kind == ACTION_INVAL_PAGES);
 }
 
-static int end_poll(const struct move *m)
+static int end_poll(const struct action *m)
 {
-    int err = m->kind == MOVE_WAKE_POLL ? fuse_lowlevel_notify_poll(m->poll) : 0;
+    int err = m->kind == ACTION_WAKE_POLL ? fuse_lowlevel_notify_poll(m->poll) : 0;
     fuse_pollhandle_destroy(m->poll);
     return err;
 }
 
-int kernel_carry_out(struct fusefs *fs, const struct move *m)
+int kernel_carry_out(struct fusefs *fs, const struct action *m)
 {
     switch (m->kind) {
-    case MOVE_REPLY_ERR:
+    case ACTION_REPLY_ERR:
         return fuse_reply_err(m->req, (int)m->number);
-    case MOVE_REPLY_ENTRY:
+    case ACTION_REPLY_ENTRY:
         return fuse_reply_entry(m->req, &m->entry);
-    case MOVE_REPLY_CREATE:
+    case ACTION_REPLY_CREATE:
         return fuse_reply_create(m->req, &m->entry, &m->file);
-    case MOVE_REPLY_OPEN:
+    case ACTION_REPLY_OPEN:
         return fuse_reply_open(m->req, &m->file);
-    case MOVE_REPLY_ATTR:
+    case ACTION_REPLY_ATTR:
         return fuse_reply_attr(m->req, &m->entry.attr, m->entry.attr_timeout);
-    case MOVE_REPLY_BYTES:
+    case ACTION_REPLY_BYTES:
         return fuse_reply_buf(m->req, m->text, m->number);
-    case MOVE_REPLY_WRITE:
+    case ACTION_REPLY_WRITE:
         return fuse_reply_write(m->req, m->number);
-    case MOVE_REPLY_SIZE:
+    case ACTION_REPLY_SIZE:
         return fuse_reply_xattr(m->req, m->number);
-    case MOVE_REPLY_POLL:
+    case ACTION_REPLY_POLL:
         return fuse_reply_poll(m->req, (unsigned)m->number);
-    case MOVE_REPLY_STATFS:
+    case ACTION_REPLY_STATFS:
         return fuse_reply_statfs(m->req, &m->statfs);
-    case MOVE_REPLY_LOCK:
+    case ACTION_REPLY_LOCK:
         return fuse_reply_lock(m->req, &m->range);
-    case MOVE_WAKE_POLL:
-    case MOVE_FREE_POLL:
+    case ACTION_WAKE_POLL:
+    case ACTION_FREE_POLL:
         return end_poll(m);
     default:
         return notify(fs, m);

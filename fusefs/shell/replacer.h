@@ -4,7 +4,7 @@
 
 /*
  * Programs that replace a file by deleting it and creating it again: install, cp --remove-destination, tar -x, and
- * mv from another file system. away.h has what is done for them. Any thread.
+ * mv from another file system. deferred_unlink.h has what is done for them. Any thread.
  */
 #include <stdint.h>
 #include <sys/types.h>

@@ -132,7 +132,7 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     print_metric(out, "zkfs_scratch_bytes", "gauge", g->scratch_bytes);
     print_metric(out, "zkfs_data_watches", "gauge", g->data_watches);
     print_metric(out, "zkfs_child_watches", "gauge", g->child_watches);
-    print_metric(out, "zkfs_pending_events", "gauge", g->notices);
+    print_metric(out, "zkfs_pending_events", "gauge", g->notifications);
     print_metric(out, "zkfs_pending_requests", "gauge", g->requests);
     print_metric(out, "zkfs_requests_in_flight", "gauge", info.in_flight);
     print_metric(out, "zkfs_requests_waiting_for_connection", "gauge", info.parked);

@@ -12,9 +12,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "fusefs/shell/shell.h"
 #include "fusefs/shell/session_io.h"
-#include "fusefs/shell/shift.h"
+#include "fusefs/shell/shell.h"
+#include "fusefs/shell/worker_pool.h"
 
 enum { WORKER_COUNT = 4 };
 
@@ -56,15 +56,15 @@ static int receive(struct worker *w)
 {
     struct fusefs *fs = w->server->fs;
     pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
-    if (shift_go_off(&fs->shift)) {
-        shift_rest(&fs->shift);
+    if (worker_pool_deactivate(&fs->pool)) {
+        worker_pool_park(&fs->pool);
     }
-    shift_note_waiting(&fs->shift, true);
+    worker_pool_note_waiting(&fs->pool, true);
     while (sem_wait(&fs->receiving) != 0) {
     }
     is_receiver = true;
     int got = session_io_receive(fs, &w->buf);
-    shift_note_waiting(&fs->shift, false);
+    worker_pool_note_waiting(&fs->pool, false);
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     const struct fuse_in_header *request = w->buf.mem;
     if (got <= 0 || request->opcode != FUSE_RELEASE) {
@@ -85,7 +85,7 @@ static void call_if_busy(struct worker *w)
     }
     w->caller = request->pid;
     if (poll(&(struct pollfd){ .fd = fuse_session_fd(fs->se), .events = POLLIN }, 1, 0) > 0) {
-        shift_call(&fs->shift);
+        worker_pool_unpark(&fs->pool);
     }
 }
 
@@ -94,7 +94,7 @@ static void *worker_main(void *arg)
     struct worker *w = arg;
     struct server *s = w->server;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
-    shift_join(&s->fs->shift);
+    worker_pool_join(&s->fs->pool);
     pthread_cleanup_push(worker_end, w);
     while (!fuse_session_exited(s->fs->se)) {
         int got = receive(w);
@@ -110,7 +110,7 @@ static void *worker_main(void *arg)
         }
     }
     pthread_cleanup_pop(true);
-    shift_go_away(&s->fs->shift);
+    worker_pool_begin_blocking(&s->fs->pool);
     uint64_t one = 1;
     ssize_t written = write(s->left_fd, &one, sizeof(one));
     (void)written; /* it can only be full, and then it is readable already */

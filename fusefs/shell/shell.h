@@ -10,7 +10,7 @@
  *      FUSE workers    operations of the kernel; they never wait             kernel.c
  *      zkc I/O         answers, watches, the session's state                 ensemble.c
  *      zkc keeper      times that have come, deadlines, signals              ensemble.c
- *      teller          notices for the kernel, events through the helper     teller.c
+ *      teller          notices for the kernel, events through the helper     notifier.c
  */
 #include <limits.h>
 #include <pthread.h>
@@ -24,7 +24,7 @@
 #include "common/list.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/options/options.h"
-#include "fusefs/shell/shift.h"
+#include "fusefs/shell/worker_pool.h"
 #include "fusefs/zkc/zkc.h"
 
 struct buf;
@@ -46,30 +46,31 @@ struct fusefs {
     pthread_mutex_t lock;
     struct core *core;          /* by lock */
     atomic_uint_fast64_t steps; /* taken so far */
-    struct list asks;           /* by lock: struct ask, of all steps in their order, not sent yet */
-    bool is_sending;            /* by lock: a thread is sending them */
-    int64_t tell_ms;            /* by lock: mount_moves.tell_ms of the last step */
-    bool is_teller_done;        /* by lock: it is to end */
-    pthread_cond_t teller_wake; /* one of those two has changed */
-    bool is_settled;            /* by lock: MOVE_SETTLED has come */
-    pthread_cond_t settled_wake; /* ... just now */
+    /* by lock: struct zk_request, of all steps in their order, not sent yet */
+    struct list zk_requests;
+    bool is_sending;              /* by lock: a thread is sending them */
+    int64_t notify_ms;            /* by lock: mount_moves.notify_ms of the last step */
+    bool is_notifier_done;        /* by lock: it is to end */
+    pthread_cond_t notifier_wake; /* one of those two has changed */
+    bool is_settled;              /* by lock: ACTION_DRAINED has come */
+    pthread_cond_t settled_wake;  /* ... just now */
 
     struct zkc *zkc;
     struct fuse_session *se; /* NULL until mounted */
     char *mountpoint;        /* owned */
-    struct shift shift;
+    struct worker_pool pool;
     sem_t receiving;           /* held by the one worker that reads the device, see serve.c */
     bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */
-    atomic_uint notices[MOUNT_NOTICE_COUNTS]; /* see mount_time */
-    atomic_bool init_answered;                /* see session_io.h */
+    atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS]; /* see mount_time */
+    atomic_bool init_answered;                            /* see session_io.h */
 
-    pthread_t teller;
-    bool teller_runs;
+    pthread_t notifier;
+    bool notifier_runs;
     struct event_helper *helper;
     atomic_int helper_pid;    /* 0: none; its requests are told by it from everybody else's */
     struct revivals revivals; /* the teller's */
 
-    int stop_fd; /* eventfd, readable when serving is to end */
+    int stop_fd;             /* eventfd, readable when serving is to end */
     atomic_bool is_detached; /* the kernel has closed the connection */
     atomic_bool stopping;
 };
@@ -82,27 +83,27 @@ void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
 /* kernel.c: has a signal to the caller of the request, which cannot be answered meanwhile, become MOUNT_ON_SIGNAL of this id. */
 void kernel_listen(fuse_req_t req, uint64_t id);
 /* kernel.c: carries out a move that answers the kernel or tells it something. 0 or -errno. */
-int kernel_carry_out(struct fusefs *fs, const struct move *m);
+int kernel_carry_out(struct fusefs *fs, const struct action *m);
 
 /* ensemble.c: returns zkc's callbacks, each of which is a step. */
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
 /* ensemble.c: sends all asks that wait, unless another thread is doing that. */
 void ensemble_send(struct fusefs *fs);
 
-/* teller.c: starts the thread; 0 or -errno. */
-int teller_start(struct fusefs *fs);
-/* teller.c: ends it, behind the notice at hand. */
-void teller_stop(struct fusefs *fs);
-/* teller.c: carries out MOVE_RAISE. 0 or -errno, as event_helper_raise. */
-int teller_raise(struct fusefs *fs, const struct move *m);
+/* notifier.c: starts the thread; 0 or -errno. */
+int notifier_start(struct fusefs *fs);
+/* notifier.c: ends it, behind the notice at hand. */
+void notifier_stop(struct fusefs *fs);
+/* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */
+int notifier_raise(struct fusefs *fs, const struct action *m);
 
 /* negotiate.c: handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct fusefs. */
 void negotiate_init(void *userdata, struct fuse_conn_info *conn);
 /* negotiate.c: whether shared mappings are to be allowed with direct I/O. */
 bool negotiate_maps_direct_files(const struct fusefs *fs);
 
-/* peek.c: fills in the answer of MOVE_PEEK. */
-void peek_answer(struct fusefs *fs, struct peek *p);
+/* proc_query.c: fills in the answer of ACTION_PROC_QUERY. */
+void proc_query_run(struct fusefs *fs, struct proc_query *p);
 
 /* report.c: appends the text of a control file. */
 void report_print(struct zkc *zkc, const struct report *report, struct buf *out);

@@ -12,7 +12,7 @@
 #include "fusefs/shell/shell.h"
 #include "fusefs/zkc/zkc.h"
 
-static void print(struct fusefs *fs, struct move *m)
+static void print(struct fusefs *fs, struct action *m)
 {
     struct buf text = BUF_EMPTY;
     report_print(fs->zkc, m->more, &text);
@@ -29,38 +29,38 @@ static void note_settled(struct fusefs *fs)
 }
 
 /* 0 or -errno. */
-static int carry_out(struct fusefs *fs, struct move *m)
+static int carry_out(struct fusefs *fs, struct action *m)
 {
     switch (m->kind) {
-    case MOVE_ASK:
+    case ACTION_ZK_SEND:
         ensemble_send(fs);
         return 0;
-    case MOVE_RAISE:
-        return teller_raise(fs, m);
-    case MOVE_SHRINK:
+    case ACTION_RAISE:
+        return notifier_raise(fs, m);
+    case ACTION_SHRINK:
         return event_helper_shrink(fs->helper);
-    case MOVE_PEEK:
-        peek_answer(fs, &m->peek);
+    case ACTION_PROC_QUERY:
+        proc_query_run(fs, &m->query);
         return 0;
-    case MOVE_PRINT:
+    case ACTION_PRINT:
         print(fs, m);
         return 0;
-    case MOVE_LOG:
+    case ACTION_LOG:
         if (log_is_enabled((enum log_level)m->number)) {
             log_write((enum log_level)m->number, m->module, "%s", m->text);
         }
         return 0;
-    case MOVE_SETTLED:
+    case ACTION_DRAINED:
         note_settled(fs);
         return 0;
-    case MOVE_NOTHING:
+    case ACTION_NOTHING:
         return 0;
     default:
         return kernel_carry_out(fs, m);
     }
 }
 
-static bool is_reported(struct fusefs *fs, const struct move *m, int err, uint64_t step)
+static bool is_reported(struct fusefs *fs, const struct action *m, int err, uint64_t step)
 {
     switch (m->report) {
     case REPORT_FAILURE:
@@ -74,39 +74,39 @@ static bool is_reported(struct fusefs *fs, const struct move *m, int err, uint64
 
 /* Returns the number of the step. The time and the state are read under the lock, so that neither goes back from one step to the
  * next. */
-static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct mount_moves *moves)
+static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct mount_actions *actions)
 {
     pthread_mutex_lock(&fs->lock);
     int64_t now_us = clock_now_us();
-    ev->now = (struct mount_time){ now_us, now_us / 1000, clock_wall_ms(), fs->notices };
+    ev->now = (struct mount_time){ now_us, now_us / 1000, clock_wall_ms(), fs->notifications };
     zkc_get_state(fs->zkc, &ev->state);
-    mount_step(fs->core, ev, moves);
+    mount_step(fs->core, ev, actions);
 
     uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;
-    bool wakes_teller = moves->tell_ms < fs->tell_ms;
-    fs->tell_ms = moves->tell_ms;
-    list_move_all(&moves->asks, &fs->asks);
-    if (moves->waiting_id) {
-        kernel_listen(ev->op->req, moves->waiting_id);
+    bool wakes_notifier = actions->notify_ms < fs->notify_ms;
+    fs->notify_ms = actions->notify_ms;
+    list_move_all(&actions->zk_requests, &fs->zk_requests);
+    if (actions->waiting_id) {
+        kernel_listen(ev->op->req, actions->waiting_id);
     }
     pthread_mutex_unlock(&fs->lock);
-    if (wakes_teller) {
-        pthread_cond_signal(&fs->teller_wake);
+    if (wakes_notifier) {
+        pthread_cond_signal(&fs->notifier_wake);
     }
     return step;
 }
 
 void shell_step(struct fusefs *fs, struct mount_event *ev)
 {
-    struct mount_moves moves;
-    uint64_t step = take_step(fs, ev, &moves);
+    struct mount_actions actions;
+    uint64_t step = take_step(fs, ev, &actions);
     serve_allow_next(fs);
-    for (size_t i = 0; i < moves.count; i++) {
-        struct move *m = &moves.all[i];
+    for (size_t i = 0; i < actions.count; i++) {
+        struct action *m = &actions.all[i];
         int err = carry_out(fs, m);
         if (is_reported(fs, m, err, step)) {
-            shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_DONE, .move = m, .err = err });
+            shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
         }
     }
-    mount_moves_fini(&moves);
+    mount_actions_fini(&actions);
 }

@@ -13,7 +13,7 @@
  *                       lags behind it
  *      no session       a quorum commits something now, and its zxid is less than what the mount has seen
  *
- * What a new session hears is right in any case: see rewind.h. Private to zkc*.c.
+ * What a new session hears is right in any case: see zxid_regression.h. Private to zkc*.c.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -250,7 +250,7 @@ static void note_event(struct zkc *z, const struct answer_head *head)
     dir_len = name_at > 1 ? name_at - 1 : 1;
     pthread_mutex_lock(&z->lock);
     /* Delete events before the confirmation may be those of restored watches, two for one znode. Counting both would hide
-     * another change (news.h). */
+     * another change (listing_delta.h). */
     const struct tree *t = find_locked(z, path, dir_len);
     bool is_below = (t && (t->is_there || head->event_type != ZOO_DELETED_EVENT)) ||
                     is_child_locked(z, path, dir_len);

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/mutant.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/process_model.h"
@@ -62,22 +62,22 @@ static bool passes(uint64_t seed, bool is_verbose)
 }
 
 #ifdef MOUNT_MUTANTS
-enum planted_bug planted_bug;
+enum mount_mutant mount_mutant;
 
 static bool plant(const char *name)
 {
-    static const char *const names[PLANTED_COUNT] = {
+    static const char *const names[MUTANT_COUNT] = {
         "",       "ATTR",  "BORN",    "CHILD",   "COUNTED", "CREATED", "DOUBT",  "EVENT",
         "FAILED", "GONE",  "GRANTED", "LOCKED",  "LOOK",    "LOST",    "MOVED",  "NAMES",
         "NEWS",   "OWN",   "PASS",    "PID",     "RENEW",   "SESSION", "SIGNAL", "TREE",
         "TURN",   "TWICE", "UNWATCH", "VERSION", "WATCH",
     };
-    for (int i = 1; i < PLANTED_COUNT; i++) {
+    for (int i = 1; i < MUTANT_COUNT; i++) {
         if (strcmp(name, names[i]) == 0) {
-            planted_bug = (enum planted_bug)i;
+            mount_mutant = (enum mount_mutant)i;
         }
     }
-    return planted_bug != PLANTED_NONE;
+    return mount_mutant != MUTANT_NONE;
 }
 #else
 static bool plant(const char *name)

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/base/planted.h"
-#include "fusefs/options/options.h"
 #include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/options/options.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
@@ -226,7 +226,7 @@ void call_trees(struct zkc *z, enum op op, const char *path, const char *const *
         snprintf(full, sizeof(full), "%s/%s", path, names[i]);
         set_step(&c->steps[i], ZKC_STEP_CHECK, names[i] == path ? path : full, NULL, -1, -1, 0);
     }
-    bool is_vain = op == THIN && !trees_cover(z, path) && !PLANTED(TREE);
+    bool is_vain = op == THIN && !trees_cover(z, path) && !MUTANT(TREE);
     if ((z->is_connected && !is_vain) || z->is_stopping) {
         submit(c);
     } else {

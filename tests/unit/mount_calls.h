@@ -88,24 +88,24 @@ static inline struct fuse_file_info create(uint64_t dir, const char *name, uint6
 }
 
 /* The caller of the one request that waits has had a signal, and is looked at. */
-static inline void signal_caller(enum caller wish)
+static inline void signal_caller(enum caller spec)
 {
     const struct request *r = list_entry(core->requests.waiting.next, struct request, link);
-    peeked[PEEK_WISH] = wish;
-    tell((struct mount_event){ .kind = MOUNT_ON_SIGNAL, .id = r->id });
+    query_results[PROC_QUERY_SIGNALS] = spec;
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_SIGNAL, .id = r->id });
     pass_time();
 }
 
-static inline void tell_all(void)
+static inline void drain_notifier(void)
 {
     while (notify_due_ms(core) != INT64_MAX) {
-        tell((struct mount_event){ .kind = MOUNT_ON_TELL });
+        run_notifier((struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     }
 }
 
 static inline uint64_t count_events(enum event_kind kind)
 {
-    tell_all();
+    drain_notifier();
     close_session();
     return core->stats.events[kind];
 }

@@ -16,9 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/moves.h"
 #include "fusefs/core/read/fetch.h"
 
 enum { NO_REPLY = -1, THREAD = 4711 };
@@ -32,77 +32,77 @@ static struct fusefs_options options;
 /* What the test decides. */
 static struct zkc_state session;
 static int64_t now_ms;
-static int64_t peeked[PEEK_COUNT]; /* the answer to each kind of peek */
-static int reply_failure;          /* the kernel does not take answers: -errno; 0: it does */
+static int64_t query_results[PROC_QUERY_COUNT]; /* the answer to each kind of peek */
+static int reply_failure; /* the kernel does not take answers: -errno; 0: it does */
 
 /* What the core has done. */
-static struct list questions; /* struct ask, but for timers */
-static struct list timers;    /* struct ask */
+static struct list questions; /* struct zk_request, but for timers */
+static struct list timers;    /* struct zk_request */
 static int reply; /* errno of the answer to the last operation; 0: it has succeeded; or NO_REPLY */
-static struct move replied; /* that answer, without its text */
-static int set_version;     /* of the last setData */
-static bool is_settled;     /* MOVE_SETTLED has come */
+static struct action replied; /* that answer, without its text */
+static int set_version;       /* of the last setData */
+static bool is_settled;       /* ACTION_DRAINED has come */
 
-static struct mount_moves open_step;
+static struct mount_actions open_step;
 
 /* ---- the shell ----------------------------------------------------------------------------------------------------- */
 
 static inline void take_step(struct mount_event ev);
 
-static inline void take_asks(struct list *asks)
+static inline void take_requests(struct list *zk_requests)
 {
-    for (struct list *l = list_pop_front(asks); l; l = list_pop_front(asks)) {
-        struct ask *a = list_entry(l, struct ask, link);
-        list_push_back(a->kind == ASK_WAKE ? &timers : &questions, l);
-        set_version = a->kind == ASK_SET ? a->version : set_version;
+    for (struct list *l = list_pop_front(zk_requests); l; l = list_pop_front(zk_requests)) {
+        struct zk_request *a = list_entry(l, struct zk_request, link);
+        list_push_back(a->kind == ZK_REQUEST_TIMER ? &timers : &questions, l);
+        set_version = a->kind == ZK_REQUEST_SET ? a->version : set_version;
     }
 }
 
-static inline void carry_out_move(struct move *m)
+static inline void carry_out_action(struct action *m)
 {
     int err = m->req ? reply_failure : 0;
     if (m->req) {
-        reply = m->kind == MOVE_REPLY_ERR ? (int)m->number : 0;
+        reply = m->kind == ACTION_REPLY_ERR ? (int)m->number : 0;
         replied = *m;
     }
-    if (m->kind == MOVE_PEEK) {
-        m->peek.found = peeked[m->peek.kind];
+    if (m->kind == ACTION_PROC_QUERY) {
+        m->query.found = query_results[m->query.kind];
     }
-    is_settled = is_settled || m->kind == MOVE_SETTLED;
+    is_settled = is_settled || m->kind == ACTION_DRAINED;
     if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
-        take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .move = m, .err = err });
+        take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
     }
 }
 
-static inline void carry_out_moves(struct mount_moves *moves)
+static inline void carry_out_actions(struct mount_actions *actions)
 {
-    take_asks(&moves->asks);
-    for (size_t i = 0; i < moves->count; i++) {
-        carry_out_move(&moves->all[i]);
+    take_requests(&actions->zk_requests);
+    for (size_t i = 0; i < actions->count; i++) {
+        carry_out_action(&actions->all[i]);
     }
-    mount_moves_fini(moves);
+    mount_actions_fini(actions);
 }
 
 static inline void take_step(struct mount_event ev)
 {
-    static atomic_uint notices[MOUNT_NOTICE_COUNTS];
-    struct mount_moves moves;
-    ev.now = (struct mount_time){ now_ms * 1000, now_ms, now_ms, notices };
+    static atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS];
+    struct mount_actions actions;
+    ev.now = (struct mount_time){ now_ms * 1000, now_ms, now_ms, notifications };
     ev.state = session;
-    mount_step(core, &ev, &moves);
-    carry_out_moves(&moves);
+    mount_step(core, &ev, &actions);
+    carry_out_actions(&actions);
 }
 
 static inline void close_step(void)
 {
-    core->moves = NULL;
-    carry_out_moves(&open_step);
+    core->actions = NULL;
+    carry_out_actions(&open_step);
 }
 
 static inline void reopen_step(void)
 {
-    moves_init(&open_step);
-    core->moves = &open_step;
+    actions_init(&open_step);
+    core->actions = &open_step;
 }
 
 /* Carries out what the test's own calls have made the core do. */
@@ -112,7 +112,7 @@ static inline void catch_up(void)
     reopen_step();
 }
 
-static inline void tell(struct mount_event ev)
+static inline void run_notifier(struct mount_event ev)
 {
     close_step();
     take_step(ev);
@@ -128,27 +128,27 @@ static inline void call(struct op op)
     op.req = (fuse_req_t)&request;
     op.thread = op.thread == HIDDEN ? 0 : op.thread ? op.thread : THREAD;
     reply = NO_REPLY;
-    tell((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
 }
 
 /* Returns "names /a", "data /a", "stat /a", "acl /a", "set /a" ..., until it is called again. */
-static inline const char *text_of(const struct ask *a)
+static inline const char *text_of(const struct zk_request *a)
 {
-    static const char *const words[ASK_WAKE] = {
-        [ASK_GET] = "data",
-        [ASK_EXISTS] = "stat",
-        [ASK_CHILDREN] = "names",
-        [ASK_GET_ACL] = "acl",
-        [ASK_SET] = "set",
-        [ASK_SET_ACL] = "set acl",
-        [ASK_CREATE] = "create",
-        [ASK_DELETE] = "delete",
-        [ASK_MULTI] = "multi",
-        [ASK_UNWATCH] = "unwatch",
-        [ASK_WATCH_TREE] = "watch tree",
-        [ASK_UNWATCH_TREE] = "unwatch tree",
-        [ASK_THIN_WATCHES] = "thin",
-        [ASK_WITHDRAW] = "withdraw",
+    static const char *const words[ZK_REQUEST_TIMER] = {
+        [ZK_REQUEST_GET] = "data",
+        [ZK_REQUEST_EXISTS] = "stat",
+        [ZK_REQUEST_CHILDREN] = "names",
+        [ZK_REQUEST_GET_ACL] = "acl",
+        [ZK_REQUEST_SET] = "set",
+        [ZK_REQUEST_SET_ACL] = "set acl",
+        [ZK_REQUEST_CREATE] = "create",
+        [ZK_REQUEST_DELETE] = "delete",
+        [ZK_REQUEST_MULTI] = "multi",
+        [ZK_REQUEST_UNWATCH] = "unwatch",
+        [ZK_REQUEST_WATCH_TREE] = "watch tree",
+        [ZK_REQUEST_UNWATCH_TREE] = "unwatch tree",
+        [ZK_REQUEST_THIN_WATCHES] = "thin",
+        [ZK_REQUEST_CANCEL] = "withdraw",
     };
     static char text[128];
     snprintf(text, sizeof(text), "%s %s", words[a->kind], a->steps ? a->steps[0].path : a->path);
@@ -156,29 +156,29 @@ static inline const char *text_of(const struct ask *a)
 }
 
 /* Returns the oldest question, or NULL. */
-static inline struct ask *next_question(void)
+static inline struct zk_request *next_question(void)
 {
     catch_up();
-    return list_is_empty(&questions) ? NULL : list_entry(questions.next, struct ask, link);
+    return list_is_empty(&questions) ? NULL : list_entry(questions.next, struct zk_request, link);
 }
 
-static inline void answer_ask(struct ask *a, const struct zkc_result *result)
+static inline void answer_request(struct zk_request *a, const struct zkc_result *result)
 {
     list_remove(&a->link);
-    tell((struct mount_event){ .kind = MOUNT_ON_ANSWER, .ask = a, .result = result });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_REPLY, .zk_request = a, .result = result });
 }
 
 /* Answers the oldest question, which has to be this one. */
 static inline void answer(const char *text, const struct zkc_result *result)
 {
-    struct ask *a = next_question();
+    struct zk_request *a = next_question();
     if (!a) {
         fail_msg("nothing is asked, not even %s", text);
         return;
     }
     assert_string_equal(text_of(a), text);
     assert_int_equal(a->refusal, ZOK);
-    answer_ask(a, result);
+    answer_request(a, result);
 }
 
 /* "WHAT PATH" with nothing but an rc. */
@@ -226,12 +226,12 @@ static inline void pass_time(void)
     list_init(&due);
     list_move_all(&timers, &due);
     list_for_each (l, &due) {
-        int delay_ms = list_entry(l, struct ask, link)->delay_ms;
+        int delay_ms = list_entry(l, struct zk_request, link)->delay_ms;
         longest_ms = delay_ms > longest_ms ? delay_ms : longest_ms;
     }
     now_ms += longest_ms;
     for (struct list *l = list_pop_front(&due); l; l = list_pop_front(&due)) {
-        answer_ask(list_entry(l, struct ask, link), &(struct zkc_result){ .rc = ZOK });
+        answer_request(list_entry(l, struct zk_request, link), &(struct zkc_result){ .rc = ZOK });
     }
 }
 
@@ -240,8 +240,8 @@ static inline void set_connected(bool is_connected)
 {
     session.is_connected = is_connected;
     session.lost_ms = now_ms;
-    tell((struct mount_event){ .kind = MOUNT_ON_SESSION,
-                               .session = is_connected ? ZKC_CONNECTED : ZKC_DISCONNECTED });
+    run_notifier((struct mount_event){
+        .kind = MOUNT_ON_SESSION, .session = is_connected ? ZKC_CONNECTED : ZKC_DISCONNECTED });
 }
 
 /* Everything that is asked is answered with ZCLOSING, until nothing is any more. */
@@ -251,13 +251,14 @@ static inline void close_session(void)
     for (int left = 1000; !list_is_empty(&questions) || !list_is_empty(&timers); left--) {
         struct list *first = list_is_empty(&questions) ? timers.next : questions.next;
         assert_true(left > 0);
-        answer_ask(list_entry(first, struct ask, link), &(struct zkc_result){ .rc = ZCLOSING });
+        answer_request(list_entry(first, struct zk_request, link),
+                       &(struct zkc_result){ .rc = ZCLOSING });
     }
 }
 
 static inline void expect_silence(void)
 {
-    const struct ask *a = next_question();
+    const struct zk_request *a = next_question();
     if (a) {
         fail_msg("asks for %s", text_of(a));
     }
@@ -284,15 +285,15 @@ static inline int world_begin(void **state)
                                             .seed = 7 });
     session = (struct zkc_state){ .is_connected = true, .id = 1 };
     now_ms = 10000;
-    memset(peeked, 0, sizeof(peeked));
-    peeked[PEEK_REPLACER] = peeked[PEEK_OFFSET] = -1;
+    memset(query_results, 0, sizeof(query_results));
+    query_results[PROC_QUERY_REPLACER] = query_results[PROC_QUERY_OFFSET] = -1;
     reply = NO_REPLY;
     reply_failure = 0;
     is_settled = false;
     list_init(&questions);
     list_init(&timers);
     reopen_step();
-    tell((struct mount_event){ .kind = MOUNT_ON_MOUNTED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_MOUNTED });
     return 0;
 }
 
@@ -301,9 +302,9 @@ static inline int world_end(void **state)
     (void)state;
     expect_silence();
     close_session();
-    tell((struct mount_event){ .kind = MOUNT_ON_CLOSED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_CLOSED });
     close_session();
-    tell((struct mount_event){ .kind = MOUNT_ON_UNMOUNTED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_UNMOUNTED });
     close_step();
     mount_free(core);
     fusefs_options_fini(&options);

@@ -6,12 +6,12 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/pass.h"
-#include "fusefs/core/moves.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -66,7 +66,7 @@ bool page_cache_keeps_size(const struct inode *inode)
 /* Whether a cached reader may get pages of another version. They count as gone once the kernel reads new ones. */
 static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 {
-    bool may_have_pages = inode->page_mzxid != 0 || inode->page_drops > 0;
+    bool may_have_pages = inode->page_mzxid != 0 || inode->page_invalidations > 0;
     return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, page_cache_is_used);
 }
 
@@ -83,11 +83,11 @@ bool page_cache_may_revert(const struct handle *h)
 
 static bool may_cache(const struct inode *inode, int64_t now_ms)
 {
-    bool is_calm = inode->restless_ms == 0 || now_ms - inode->restless_ms > CALM_MS;
-    return inode->kind == INODE_FILE && cache_is_covered(inode) &&
+    bool is_calm = inode->recently_changed_ms == 0 || now_ms - inode->recently_changed_ms > CALM_MS;
+    return inode->kind == INODE_FILE && cache_is_watched(inode) &&
            !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
            !handle_find(inode, page_cache_is_stale) && !handle_find(inode, page_cache_may_revert) &&
-           !handle_find(inode, handle_is_polled) && inode->telling == 0;
+           !handle_find(inode, handle_is_polled) && inode->pending_data == 0;
 }
 
 void page_cache_open(struct handle *h, struct fuse_file_info *fi)
@@ -98,13 +98,13 @@ void page_cache_open(struct handle *h, struct fuse_file_info *fi)
     }
     h->cached.is_cached = may_cache(inode, h->core->now.ms);
     fi->direct_io = !h->cached.is_cached;
-    fi->keep_cache = inode->page_mzxid == h->value->mzxid && inode->page_drops == 0;
+    fi->keep_cache = inode->page_mzxid == h->value->mzxid && inode->page_invalidations == 0;
     h->cached.paged_ms = h->core->now.ms;
     h->cached.opened_us = h->core->now.us;
     h->cached.had_no_pages = !fi->keep_cache;
     h->cached.page_reads = inode->page_reads;
     inode->page_mzxid = fi->keep_cache ? inode->page_mzxid : 0;
-    inode->page_drops = h->cached.is_cached ? 0 : inode->page_drops;
+    inode->page_invalidations = h->cached.is_cached ? 0 : inode->page_invalidations;
     inode->size_moved = inode->size_moved && !h->cached.is_cached;
 }
 
@@ -139,7 +139,7 @@ void page_cache_advance_readers(struct inode *inode)
 void page_cache_note_read(struct handle *h, off_t offset)
 {
     struct inode *inode = h->inode;
-    bool has_none = inode->page_mzxid == 0 && (offset == 0 || inode->page_drops > 0);
+    bool has_none = inode->page_mzxid == 0 && (offset == 0 || inode->page_invalidations > 0);
     bool is_first = offset == 0 && !handle_find(inode, page_cache_is_stale);
     h->cached.paged_ms = h->core->now.ms;
     inode->page_reads++;
@@ -168,7 +168,7 @@ bool page_cache_revert(struct handle *h, off_t offset)
 void page_cache_before_entry(struct core *core, struct inode *inode)
 {
     if (page_cache_keeps_size(inode)) {
-        move_drop_attr(core, inode->ino);
+        action_inval_attr(core, inode->ino);
     } else {
         inode->size_mzxid = inode->stat.mzxid;
     }
@@ -241,15 +241,16 @@ static bool continues_at(struct handle *h, off_t offset)
 }
 
 /* Returns the handle whose version is reported; NULL for the present version. */
-static const struct handle *choose(struct inode *inode, struct handle *h, const struct peek *where,
-                                   bool is_discarded, bool *is_reverted)
+static const struct handle *choose(struct inode *inode, struct handle *h,
+                                   const struct proc_query *where, bool is_discarded,
+                                   bool *is_reverted)
 {
     off_t at = where->found < 0 ? 0 : where->found; /* an unknown reader starts over */
     bool is_reading = h && h->cached.is_cached && !where->only_asks;
     *is_reverted = is_reading && page_cache_revert(h, at);
     struct handle *own = h ? h : handle_find_changed(inode, where->thread);
-    struct handle *asks = own || where->found < 0 ? own : find_for_fstat(inode, where->thread);
-    if (!asks || !handle_is_old(asks)) {
+    struct handle *subject = own || where->found < 0 ? own : find_for_fstat(inode, where->thread);
+    if (!subject || !handle_is_old(subject)) {
         return own;
     }
     bool has_new_size = inode->size_mzxid == inode->stat.mzxid;
@@ -257,8 +258,9 @@ static const struct handle *choose(struct inode *inode, struct handle *h, const 
         h->pass = (struct pass){ .has_read = true };
         return h;
     }
-    bool is_kept = is_reading ? continues_at(h, at) : keeps_version(asks, at, asks->core->now.ms);
-    return is_kept ? asks : NULL;
+    bool is_kept =
+        is_reading ? continues_at(h, at) : keeps_version(subject, at, subject->core->now.ms);
+    return is_kept ? subject : NULL;
 }
 
 /* Returns nanoseconds for the mtime that make the kernel invalidate wrong pages (FUSE_AUTO_INVAL_DATA). The true mtime is not
@@ -269,15 +271,15 @@ static long invalidating_nsec(struct inode *inode, int64_t wanted, long nsec)
     bool is_in_doubt = may_have_other_pages(inode, wanted);
     if (is_in_doubt && inode->page_mzxid != 0) {
         inode->page_mzxid = 0;
-        inode->page_drops++;
+        inode->page_invalidations++;
     } else if (!is_in_doubt && !handle_find(inode, handle_is_old)) {
-        inode->page_drops = 0;
+        inode->page_invalidations = 0;
     }
-    return nsec - nsec % NS_PER_MS + (nsec + inode->page_drops) % NS_PER_MS;
+    return nsec - nsec % NS_PER_MS + (nsec + inode->page_invalidations) % NS_PER_MS;
 }
 
 double page_cache_getattr(struct core *core, struct inode *inode, struct handle *h,
-                          const struct peek *where, bool is_discarded, struct stat *out)
+                          const struct proc_query *where, bool is_discarded, struct stat *out)
 {
     if (h && h->cached.is_cached) {
         handle_note_read(h); /* it is about to, from cached pages */
@@ -292,7 +294,7 @@ double page_cache_getattr(struct core *core, struct inode *inode, struct handle 
         out->st_mtim.tv_nsec = invalidating_nsec(inode, wanted, out->st_mtim.tv_nsec);
     }
     if (is_reverted || (!h && (is_old || page_cache_keeps_size(inode)))) {
-        move_drop_attr(core, inode->ino);
+        action_inval_attr(core, inode->ino);
     } else if (!is_discarded) {
         inode->size_mzxid = wanted;
     }

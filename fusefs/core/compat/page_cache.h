@@ -19,7 +19,7 @@ struct core;
 struct fuse_file_info;
 struct handle;
 struct inode;
-struct peek;
+struct proc_query;
 struct stat;
 struct value;
 
@@ -76,12 +76,12 @@ void page_cache_advance_readers(struct inode *inode);
 /* Call before a LOOKUP reply whose attributes are not to be cached. */
 void page_cache_before_entry(struct core *core, struct inode *inode);
 
-/* Whether a GETATTR needs the caller's offset (PEEK_OFFSET). h may be NULL. */
+/* Whether a GETATTR needs the caller's offset (PROC_QUERY_OFFSET). h may be NULL. */
 bool page_cache_needs_offset(const struct inode *inode, const struct handle *h);
 
-/* Fills in the reply to a GETATTR, and returns its timeout. where: the result of PEEK_OFFSET. is_discarded: the inode was
+/* Fills in the reply to a GETATTR, and returns its timeout. where: the result of PROC_QUERY_OFFSET. is_discarded: the inode was
  * invalidated since the request was sent, so the kernel will not apply the reply. */
 double page_cache_getattr(struct core *core, struct inode *inode, struct handle *h,
-                          const struct peek *where, bool is_discarded, struct stat *out);
+                          const struct proc_query *where, bool is_discarded, struct stat *out);
 
 #endif

@@ -9,8 +9,8 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/stats.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 static const struct {
@@ -55,16 +55,16 @@ bool control_is_name(const struct core *core, const struct inode *dir, const cha
 static struct inode *get_child(struct core *core, struct inode *dir, const char *name,
                                enum inode_kind kind)
 {
-    list_for_each (l, &dir->kids) {
-        struct inode *kid = list_entry(l, struct inode, sibling);
-        if (kid->kind == kind && !kid->dead && strcmp(inode_name(kid), name) == 0) {
-            return kid;
+    list_for_each (l, &dir->children) {
+        struct inode *child = list_entry(l, struct inode, sibling);
+        if (child->kind == kind && !child->dead && strcmp(inode_name(child), name) == 0) {
+            return child;
         }
     }
     char *path = name_join(dir->path, name);
-    struct inode *kid = inode_add(&core->cache.table, dir, path, kind);
+    struct inode *child = inode_add(&core->cache.table, dir, path, kind);
     free(path);
-    return kid;
+    return child;
 }
 
 struct inode *control_get_dir(struct core *core, struct inode *dir)
@@ -109,14 +109,14 @@ static void measure(const struct core *core, struct gauges *g)
     const struct inode_table *t = &core->cache.table;
     *g = (struct gauges){ .inodes = t->count,
                           .value_bytes = t->value_bytes,
-                          .scratch_files = t->scratch_count,
-                          .scratch_bytes = t->scratch_bytes,
-                          .notices = core->notices.count,
+                          .scratch_files = t->memfile_count,
+                          .scratch_bytes = t->memfile_bytes,
+                          .notifications = core->notifications.count,
                           .requests = core->pending_requests };
     list_for_each (l, &t->all) {
         const struct inode *inode = list_entry(l, struct inode, all);
-        g->data_watches += cover_has_data(inode->cover);
-        g->child_watches += cover_has_kids(inode->cover);
+        g->data_watches += watch_has_data(inode->watch);
+        g->child_watches += watch_has_children(inode->watch);
         list_for_each (k, &inode->handles) {
             g->handles++;
         }

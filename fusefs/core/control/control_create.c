@@ -4,9 +4,8 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_gone.h"
@@ -15,10 +14,11 @@
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/zk_request.h"
 
 struct creation {
     struct core *core;
-    struct request *asker; /* may be NULL */
+    struct request *requester; /* may be NULL */
     control_created_fn done;
     void *arg;
     enum inode_kind kind;
@@ -28,7 +28,7 @@ struct creation {
     struct value *value; /* counted; NULL: none */
     char *name;          /* owned; as it was given */
     char *path;          /* owned; in dir */
-    struct lost_change change;
+    struct in_doubt_write change;
 };
 
 bool control_is_sequential(enum inode_kind kind)
@@ -83,7 +83,7 @@ static void create_end(struct creation *c, int rc)
     if (rc != ZOK && node) {
         control_let_go(core, node, control_session(c->kind, node));
         node = NULL;
-    } else if ((rc == ZSYSTEMERROR || lost_is_unknown(rc)) && is_ephemeral(c->kind)) {
+    } else if ((rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) && is_ephemeral(c->kind)) {
         control_forsake(core, c->dir, c->name, control_is_sequential(c->kind));
     }
     c->done(c->arg, rc, node);
@@ -123,7 +123,7 @@ static void on_swept(void *arg, int rc)
 
 static void on_remains_deleted(void *arg, const struct zkc_result *result)
 {
-    on_swept(arg, lost_looks_again(result->rc) ? ZOK : result->rc);
+    on_swept(arg, in_doubt_reads_again(result->rc) ? ZOK : result->rc);
 }
 
 /* The name may be taken by the remains of an earlier try, or of a descriptor that was closed a moment ago. What this session
@@ -135,7 +135,8 @@ static void on_looked_for(void *arg, const struct zkc_result *result)
                       result->stat->ephemeralOwner == c->core->session.id &&
                       !control_is_held(c->core, c->path);
     if (is_remains) {
-        ask_delete(c->core, c->path, result->stat->version, c->asker, on_remains_deleted, c);
+        zk_request_delete(c->core, c->path, result->stat->version, c->requester, on_remains_deleted,
+                          c);
     } else {
         go_on(c, result->rc, result->stat);
     }
@@ -145,7 +146,7 @@ static void look(struct creation *c)
 {
     struct core *core = c->core;
     if (!control_is_sequential(c->kind)) {
-        ask_exists(core, c->path, 0, on_looked_for, c);
+        zk_request_exists(core, c->path, 0, on_looked_for, c);
     } else if (is_ephemeral(c->kind)) {
         control_sweep(core, c->dir, c->name, on_swept, c);
     } else {
@@ -156,10 +157,10 @@ static void look(struct creation *c)
 /* Does what is next after a create that has not succeeded, or after the look behind it. */
 static void go_on(struct creation *c, int rc, const struct Stat *stat)
 {
-    int next = lost_step(&c->change, rc, stat, NULL, -1);
-    if (next == LOST_LOOK) {
+    int next = in_doubt_step(&c->change, rc, stat, NULL, -1);
+    if (next == IN_DOUBT_READ_BACK) {
         look(c);
-    } else if (next == LOST_AGAIN) {
+    } else if (next == IN_DOUBT_RESEND) {
         create_send(c);
     } else {
         create_end(c, next);
@@ -180,25 +181,25 @@ static void on_created(void *arg, const struct zkc_result *result)
 static void create_send(struct creation *c)
 {
     int len = c->value ? (int)c->value->len : c->kind == INODE_CONTROL_CONTAINER ? -1 : 0;
-    ask_create_mode(c->core, c->path, c->value ? c->value->bytes : "", len, create_mode(c->kind),
-                    c->ttl_ms, c->asker, on_created, c);
+    zk_request_create_mode(c->core, c->path, c->value ? c->value->bytes : "", len,
+                           create_mode(c->kind), c->ttl_ms, c->requester, on_created, c);
 }
 
-void control_create(struct core *core, const struct control_wish *wish, struct request *asker,
+void control_create(struct core *core, const struct control_spec *spec, struct request *requester,
                     control_created_fn done, void *arg)
 {
     struct creation *c = xcalloc(1, sizeof(*c));
     c->core = core;
-    c->asker = asker;
+    c->requester = requester;
     c->done = done;
     c->arg = arg;
-    c->kind = wish->kind;
-    c->ttl_ms = wish->ttl_ms;
-    c->value = wish->value ? value_ref(wish->value) : NULL;
-    c->name = xstrdup(wish->name);
-    c->change.kind = is_ephemeral(c->kind) ? LOST_ENSURE : LOST_CLAIM;
+    c->kind = spec->kind;
+    c->ttl_ms = spec->ttl_ms;
+    c->value = spec->value ? value_ref(spec->value) : NULL;
+    c->name = xstrdup(spec->name);
+    c->change.kind = is_ephemeral(c->kind) ? IN_DOUBT_ENSURE : IN_DOUBT_CLAIM;
     c->change.has_forerunner = is_ephemeral(c->kind);
-    c->dir = inode_ref(wish->dir);
-    c->path = name_join(c->dir->path, wish->name);
+    c->dir = inode_ref(spec->dir);
+    c->path = name_join(c->dir->path, spec->name);
     create_send(c);
 }

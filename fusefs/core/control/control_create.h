@@ -17,7 +17,7 @@ struct request;
 struct value;
 
 /* What is to be made. */
-struct control_wish {
+struct control_spec {
     enum inode_kind kind; /* of the control directory's directory in which the name was created */
     int64_t ttl_ms;       /* -1: none */
     struct inode *dir;    /* where the znode is to be */
@@ -30,8 +30,8 @@ struct control_wish {
  * been told that there is nothing of the name. */
 typedef void (*control_created_fn)(void *arg, int rc, struct inode *take_node);
 
-/* Creates the znode, and calls done in a later step. All that the wish points to is copied or referenced. asker: see ask.h. */
-void control_create(struct core *core, const struct control_wish *wish, struct request *asker,
+/* Creates the znode, and calls done in a later step. All that the wish points to is copied or referenced. asker: see zk_request.h. */
+void control_create(struct core *core, const struct control_spec *spec, struct request *requester,
                     control_created_fn done, void *arg);
 
 /* Gives the reference and the hold back. The end of the last holder deletes an ephemeral znode of that session; 0: it is none. */

@@ -7,7 +7,7 @@
 #include <fuse_lowlevel.h>
 
 #include "common/buf.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -18,13 +18,13 @@
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/poll.h"
+#include "fusefs/core/notify/poll.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/zk_request.h"
 
 /* Opens the file with this text, and answers. */
 static void reply_text(struct request *r, struct inode *inode, const struct handle_ops *ops,
@@ -61,7 +61,7 @@ struct text_read {
     off_t offset;
 };
 
-static void on_printed(struct core *core, const struct move *m, int err)
+static void on_printed(struct core *core, const struct action *m, int err)
 {
     struct text_read *t = m->arg;
     struct value *value = value_new(m->text, m->number, 0, 0);
@@ -94,11 +94,11 @@ static void text_read(struct request *r, struct handle *h, const struct op *op)
     t->size = op->size;
     t->offset = op->offset;
     poll_mark_seen(h); /* before: what changes meanwhile is news */
-    move_add(r->core, &(struct move){ .kind = MOVE_PRINT,
-                                      .more = control_report(r->core, h->inode),
-                                      .report = REPORT_ALWAYS,
-                                      .done = on_printed,
-                                      .arg = t });
+    action_add(r->core, &(struct action){ .kind = ACTION_PRINT,
+                                          .more = control_report(r->core, h->inode),
+                                          .report = REPORT_ALWAYS,
+                                          .done = on_printed,
+                                          .arg = t });
 }
 
 static const struct handle_ops text_ops = { .read = text_read };
@@ -114,7 +114,7 @@ static void on_acl_committed(void *arg, int err)
 {
     struct acl_flush *f = arg;
     f->handle->is_dirty = f->handle->is_dirty || err != 0;
-    move_drop_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
+    action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
     reply_err(&f->r, err);
     handle_unref(f->handle);
     free(f);
@@ -140,9 +140,9 @@ static int parse_written(const struct handle *h, struct ACL_vector *out)
 static void acl_flush(struct request *r, struct handle *h)
 {
     /* A shell closes a duplicate between truncating and writing. */
-    bool has_text = h->is_dirty && !h->only_truncated && !h->spoiled;
+    bool has_text = h->is_dirty && !h->only_truncated && !h->sticky_error;
     struct ACL_vector acl = { 0, NULL };
-    int err = has_text ? parse_written(h, &acl) : h->spoiled;
+    int err = has_text ? parse_written(h, &acl) : h->sticky_error;
     if (!has_text || err) {
         reply_err(r, err);
         return;
@@ -218,7 +218,7 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
     o->inode = inode_ref(inode);
     o->fi = op->file;
     if (inode->kind == INODE_CONTROL_ACL) {
-        ask_get_acl(r->core, inode_owner(inode)->path, 0, on_acl_read, o);
+        zk_request_get_acl(r->core, inode_owner(inode)->path, 0, on_acl_read, o);
     } else {
         fetch_node(r->core, inode_owner(inode), on_stat_known, o);
     }
@@ -241,7 +241,7 @@ void control_open(struct request *r, const struct op *op, struct inode *inode)
     }
     int err = open_gate(r->core, inode, &op->file);
     bool has_old_stat = inode->kind == INODE_CONTROL_STAT &&
-                        !cache_is_covered(inode_owner(inode)) && r->core->session.is_connected;
+                        !cache_is_watched(inode_owner(inode)) && r->core->session.is_connected;
     if (err) {
         reply_err(r, err);
     } else if (inode->kind == INODE_CONTROL_ACL || has_old_stat) {

@@ -7,16 +7,16 @@
 #include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/moves.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/zk_request.h"
 
 /* ---- one znode --------------------------------------------------------------------------------------------- */
 
@@ -53,9 +53,9 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     if (rc == ZOK) {
         learn_gone(g);
     } else if (rc == ZNOAUTH) {
-        move_log(g->core, LOG_WARN, "control",
-                 "ephemeral stays until the session ends, its directory denies deletion path=%s",
-                 g->path);
+        action_log(g->core, LOG_WARN, "control",
+                   "ephemeral stays until the session ends, its directory denies deletion path=%s",
+                   g->path);
     } else if (rc != ZNONODE && rc != ZCLOSING) {
         gone_check(g); /* a lost connection, or another version by now */
         return;
@@ -73,12 +73,12 @@ static void on_checked(void *arg, const struct zkc_result *result)
         return;
     }
     g->czxid = result->stat->czxid;
-    ask_delete(g->core, g->path, result->stat->version, NULL, on_deleted, g);
+    zk_request_delete(g->core, g->path, result->stat->version, NULL, on_deleted, g);
 }
 
 static void gone_check(struct gone *g)
 {
-    ask_exists(g->core, g->path, ZKC_PATIENT, on_checked, g);
+    zk_request_exists(g->core, g->path, ZKC_PATIENT, on_checked, g);
 }
 
 void control_gone(struct core *core, struct inode *node, int64_t session_id)
@@ -130,7 +130,7 @@ static void on_remains_deleted(void *arg, const struct zkc_result *result)
     struct sweep *s = arg;
     bool is_gone = result->rc == ZOK || result->rc == ZNONODE;
     s->at += is_gone;
-    if (is_gone || lost_looks_again(result->rc)) {
+    if (is_gone || in_doubt_reads_again(result->rc)) {
         sweep_next(s);
     } else {
         sweep_end(s, result->rc);
@@ -148,7 +148,7 @@ static void on_remains_checked(void *arg, const struct zkc_result *result)
     bool is_remains = result->rc == ZOK && result->stat->ephemeralOwner == s->core->session.id &&
                       !control_is_held(s->core, path);
     if (is_remains) {
-        ask_delete(s->core, path, result->stat->version, NULL, on_remains_deleted, s);
+        zk_request_delete(s->core, path, result->stat->version, NULL, on_remains_deleted, s);
     } else {
         s->at++;
         sweep_next(s);
@@ -160,7 +160,7 @@ static void sweep_next(struct sweep *s)
     if (s->at == s->count) {
         sweep_end(s, ZOK);
     } else {
-        ask_exists(s->core, s->paths[s->at], s->flags, on_remains_checked, s);
+        zk_request_exists(s->core, s->paths[s->at], s->flags, on_remains_checked, s);
     }
 }
 
@@ -207,7 +207,7 @@ void control_sweep(struct core *core, struct inode *dir, const char *name,
                    void (*done)(void *arg, int rc), void *arg)
 {
     struct sweep *s = sweep_new(core, dir, name, done, arg);
-    ask_children(core, s->dir_path, s->flags, on_names, s);
+    zk_request_children(core, s->dir_path, s->flags, on_names, s);
 }
 
 static void on_forsaken(void *arg, int rc)
@@ -221,7 +221,7 @@ void control_forsake(struct core *core, struct inode *dir, const char *name, boo
     struct sweep *s = sweep_new(core, dir, name, on_forsaken, NULL);
     s->flags = ZKC_PATIENT;
     if (is_sequential) {
-        ask_children(core, s->dir_path, s->flags, on_names, s);
+        zk_request_children(core, s->dir_path, s->flags, on_names, s);
     } else {
         s->paths = xcalloc(1, sizeof(*s->paths));
         s->paths[s->count++] = name_join(s->dir_path, name);

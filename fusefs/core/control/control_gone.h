@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/wait_queue.h"
 
 struct core;
 struct inode;

@@ -12,10 +12,10 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
-#include "fusefs/core/control/unborn.h"
+#include "fusefs/core/control/control_deferred.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
@@ -29,7 +29,7 @@ enum { WRITE_BYTES_MAX = 255 * 4096 };
 /* Returns what every use of the descriptor fails with; 0: nothing. */
 static int handle_errno(const struct handle *h)
 {
-    return h->spoiled ? h->spoiled : handle_is_lost(h) ? ESTALE : 0;
+    return h->sticky_error ? h->sticky_error : handle_is_lost(h) ? ESTALE : 0;
 }
 
 /* The offset does not count, since writes move it too. */
@@ -66,7 +66,7 @@ static void on_written(void *arg, int rc)
     write_end(arg, errno_of_inode(rc));
 }
 
-static void on_born(void *arg, int rc)
+static void on_created(void *arg, int rc)
 {
     struct made_write *w = arg;
     int err = handle_errno(w->handle);
@@ -80,7 +80,7 @@ static void on_born(void *arg, int rc)
 }
 
 /* Its first bytes go along with the create, if both fit into one request. */
-static void write_unborn(struct made_write *w, struct unborn *u, const void *bytes)
+static void write_deferred(struct made_write *w, struct control_deferred *u, const void *bytes)
 {
     struct core *core = w->r.core;
     size_t limit =
@@ -90,17 +90,17 @@ static void write_unborn(struct made_write *w, struct unborn *u, const void *byt
         write_end(w, ENOMEM);
         return;
     }
-    if (!u->is_sent && w->len + birth_acl_bytes(core->new_acl) <= limit) {
+    if (!u->is_sent && w->len + deferred_create_acl_bytes(core->new_acl) <= limit) {
         u->first = value;
     } else {
         w->value = value;
     }
-    unborn_make(u, on_born, w);
+    control_deferred_start(u, on_created, w);
 }
 
 static void made_write(struct request *r, struct handle *h, const struct op *op)
 {
-    struct unborn *u = unborn_find(h);
+    struct control_deferred *u = control_deferred_find(h);
     int err = handle_errno(h);
     if (err || op->size > handle_limit(h) || op->size > WRITE_BYTES_MAX) {
         reply_err(r, err ? err : EFBIG);
@@ -113,7 +113,7 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
     w->len = op->size;
     w->handle = handle_ref(h);
     if (u) {
-        write_unborn(w, u, op->bytes);
+        write_deferred(w, u, op->bytes);
     } else {
         commit_announced(r->core, h->node, op->bytes, (int)op->size, &w->r, on_written, w);
     }
@@ -122,23 +122,23 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
 /* close and fsync: each write is in the ensemble already. */
 static void made_flush(struct request *r, struct handle *h)
 {
-    reply_err(r, h->spoiled);
+    reply_err(r, h->sticky_error);
 }
 
 void control_made_release(struct handle *h)
 {
-    struct unborn *u = unborn_find(h);
+    struct control_deferred *u = control_deferred_find(h);
     if (u) {
         u->is_closed = true; /* it is made, and let go, all the same */
-        unborn_make(u, NULL, NULL);
-    } else if (!h->spoiled) {
+        control_deferred_start(u, NULL, NULL);
+    } else if (!h->sticky_error) {
         control_let_go(h->core, inode_ref(h->node), h->session_id);
     }
 }
 
 static void made_abandon(struct handle *h)
 {
-    unborn_cancel(h);
+    control_deferred_cancel(h);
     control_made_release(h);
 }
 
@@ -200,7 +200,7 @@ static const struct handle *first_holder(const struct inode *made)
 {
     const struct handle *h =
         list_is_empty(&made->handles) ? NULL : list_entry(made->handles.next, struct handle, link);
-    return h && !h->spoiled ? h : NULL;
+    return h && !h->sticky_error ? h : NULL;
 }
 
 struct inode *control_made_node(const struct inode *made)

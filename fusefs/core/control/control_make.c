@@ -12,14 +12,14 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_create.h"
+#include "fusefs/core/control/control_deferred.h"
 #include "fusefs/core/control/control_made.h"
-#include "fusefs/core/control/unborn.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
-#include "fusefs/core/file/birth.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
@@ -47,7 +47,7 @@ static void making_end(struct making *m, int err)
     free(m);
 }
 
-static void on_told(struct core *core, uint64_t id)
+static void on_delivered(struct core *core, uint64_t id)
 {
     struct making *m = (struct making *)(uintptr_t)id;
     struct handle *h = control_made_new(core, m->maker, inode_name(m->node), &m->fi);
@@ -70,7 +70,7 @@ static void on_created(void *arg, int rc, struct inode *take_node)
         return;
     }
     m->node = take_node;
-    notify_after(m->r.core, on_told, (uint64_t)(uintptr_t)m);
+    notify_after(m->r.core, on_delivered, (uint64_t)(uintptr_t)m);
 }
 
 static void create_first(struct request *r, const struct op *op, struct inode *maker)
@@ -82,11 +82,11 @@ static void create_first(struct request *r, const struct op *op, struct inode *m
     m->maker = inode_ref(maker);
     m->fi = op->file;
     bool is_ttl = maker->kind == INODE_CONTROL_TTL_SECONDS;
-    const struct control_wish wish = { .kind = maker->kind,
+    const struct control_spec spec = { .kind = maker->kind,
                                        .ttl_ms = is_ttl ? control_ttl_ms(inode_name(maker)) : -1,
                                        .dir = inode_owner(maker),
                                        .name = op->name };
-    control_create(r->core, &wish, &m->r, on_created, m);
+    control_create(r->core, &spec, &m->r, on_created, m);
 }
 
 /* ---- the open file comes first ----------------------------------------------------------------------------------------- */
@@ -96,7 +96,7 @@ static void open_first(struct request *r, const struct op *op, struct inode *mak
     struct fuse_file_info opened = op->file;
     struct handle *h = control_made_new(r->core, maker, op->name, &opened);
     opened.noflush = 0; /* whoever closes it is told whether it was made */
-    unborn_add(h, r);
+    control_deferred_add(h, r);
     reply_opened(r, h, &opened);
 }
 
@@ -130,6 +130,7 @@ void control_make(struct request *r, const struct op *op, struct inode *maker)
         reply_err(r, err);
         return;
     }
-    bool may_wait = can_come_later(maker->kind) && birth_may_wait(r->core, dir, op->file.flags);
+    bool may_wait =
+        can_come_later(maker->kind) && deferred_create_is_allowed(r->core, dir, op->file.flags);
     (may_wait ? open_first : create_first)(r, op, maker);
 }

@@ -6,16 +6,16 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/times.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 enum { BLOCK_BYTES = 4096, STAT_BLOCK_BYTES = 512, NS_PER_MS = 1000000 };
@@ -46,11 +46,11 @@ static mode_t control_mode(const struct core *core, enum inode_kind kind)
 
 static nlink_t dir_links(const struct inode *dir)
 {
-    if (dir->cover.below == COVER_ARMED) {
+    if (dir->watch.below == WATCH_ARMED) {
         return 2 + dir->subdirs;
     }
     /* 1 is how file systems say that they do not count. */
-    return dir->glance ? 2 + dir->glance->subdirs : 1;
+    return dir->unwatched_listing ? 2 + dir->unwatched_listing->subdirs : 1;
 }
 
 static void set_size(struct stat *out, size_t len)
@@ -77,7 +77,7 @@ static void fill_control(const struct core *core, const struct inode *inode, str
  * vim writes in place. */
 static bool is_probe(const struct inode *inode)
 {
-    return inode->kind == INODE_SCRATCH && strcmp(inode_name(inode), "4913") == 0;
+    return inode->kind == INODE_MEMFILE && strcmp(inode_name(inode), "4913") == 0;
 }
 
 static void fill_znode(const struct core *core, const struct inode *inode, struct stat *out)
@@ -85,9 +85,9 @@ static void fill_znode(const struct core *core, const struct inode *inode, struc
     mode_t umask_bits = (mode_t)core->options->umask;
     unsigned perms = inode->perms_known ? inode->perms : PERMS_ALL;
     times_show(inode, out);
-    if (inode->scratch && !times_is_set(inode)) { /* NULL: there was no memory for it */
+    if (inode->memfile && !times_is_set(inode)) { /* NULL: there was no memory for it */
         /* Two changes in one millisecond: the kernel drops its pages by the time. */
-        out->st_mtim.tv_nsec += (long)(inode->scratch->changes % NS_PER_MS);
+        out->st_mtim.tv_nsec += (long)(inode->memfile->changes % NS_PER_MS);
     }
     if (inode->kind == INODE_DIR) {
         out->st_mode = perms_mask_mode(S_IFDIR | (0777 & ~umask_bits), perms);
@@ -97,19 +97,19 @@ static void fill_znode(const struct core *core, const struct inode *inode, struc
     out->st_mode = S_IFREG | (0666 & ~umask_bits);
     out->st_mode = is_probe(inode) ? S_IFREG | 0400 : perms_mask_mode(out->st_mode, perms);
     out->st_nlink = inode->dead ? 0 : 1;
-    set_size(out, scratch_is_new(inode) ? 0 : (size_t)inode->stat.dataLength);
+    set_size(out, memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength);
 }
 
-ino_t attr_number(const struct inode *inode)
+ino_t attr_st_ino(const struct inode *inode)
 {
-    return inode->number | inode_is_dir(inode);
+    return inode->st_ino | inode_is_dir(inode);
 }
 
 void attr_fill(const struct core *core, const struct inode *inode, const struct handle *h,
                struct stat *out)
 {
     memset(out, 0, sizeof(*out));
-    out->st_ino = attr_number(inode);
+    out->st_ino = attr_st_ino(inode);
     out->st_uid = (uid_t)core->options->uid;
     out->st_gid = (gid_t)core->options->gid;
     out->st_blksize = BLOCK_BYTES;
@@ -128,12 +128,12 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 
 double attr_timeout(const struct inode *inode)
 {
-    bool is_settled = cache_is_covered(inode) && inode->writers == 0 && !inode->closing &&
+    bool is_settled = cache_is_watched(inode) && inode->writers == 0 && !inode->closing &&
                       page_cache_is_current(inode) && !handle_find(inode, handle_is_unread_stale) &&
                       !handle_find(inode, handle_is_locked);
     bool is_complete =
-        inode->perms_known && (inode->kind != INODE_DIR || cover_is_armed(inode->cover));
-    return (is_settled && is_complete) || PLANTED(ATTR) ? ATTR_FOREVER : 0;
+        inode->perms_known && (inode->kind != INODE_DIR || watch_is_armed(inode->watch));
+    return (is_settled && is_complete) || MUTANT(ATTR) ? ATTR_FOREVER : 0;
 }
 
 bool attr_keeps_names(const struct inode *dir)
@@ -145,9 +145,9 @@ bool attr_keeps_names(const struct inode *dir)
  * directory that is not armed is looked up each time, so that whoever wants to watch it arms it. */
 static double entry_timeout(const struct inode *inode)
 {
-    bool is_told = cover_has_data(inode->cover) && !inode->dead && !inode_is_control(inode) &&
+    bool is_told = watch_has_data(inode->watch) && !inode->dead && !inode_is_control(inode) &&
                    (!inode->parent || attr_keeps_names(inode->parent));
-    return is_told && (inode->kind != INODE_DIR || cover_is_armed(inode->cover)) ? ATTR_FOREVER : 0;
+    return is_told && (inode->kind != INODE_DIR || watch_is_armed(inode->watch)) ? ATTR_FOREVER : 0;
 }
 
 void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *out)
@@ -162,7 +162,7 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     inode->nlookup++;
     inode->was_shown = true;
     inode->is_helpers = false;
-    if (inode->scratch) {
-        inode->scratch->shown_ms = core->now.ms;
+    if (inode->memfile) {
+        inode->memfile->shown_ms = core->now.ms;
     }
 }

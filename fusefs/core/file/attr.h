@@ -17,7 +17,7 @@ struct handle;
 struct inode;
 
 /* Returns the inode number that programs see. */
-ino_t attr_number(const struct inode *inode);
+ino_t attr_st_ino(const struct inode *inode);
 
 /* Fills in the published state; with the size that h sees, if h is not NULL and sees another one. */
 void attr_fill(const struct core *core, const struct inode *inode, const struct handle *h,

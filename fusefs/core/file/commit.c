@@ -7,32 +7,32 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/lost.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/in_doubt.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/commit_course.h"
+#include "fusefs/core/file/commit_sm.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/read/wait_queue.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 struct commit {
     struct core *core;
-    struct commit_course course;
-    struct list link;      /* in handle->waiters, then in node->appends */
-    struct request *asker; /* whose it is; NULL: nobody's */
-    bool is_flush;         /* the asker waits for nothing else */
-    done_fn done;          /* may be NULL */
+    struct commit_sm sm;
+    struct list link;          /* in handle->waiters, then in node->appends */
+    struct request *requester; /* whose it is; NULL: nobody's */
+    bool is_flush;             /* the asker waits for nothing else */
+    done_fn done;              /* may be NULL */
     void *arg;
     struct inode *node;    /* referenced */
     struct handle *handle; /* referenced; what has been written through it; NULL: see edit */
@@ -57,7 +57,7 @@ static int take_written(struct commit *c)
     if ((base || h->guard) && at + h->len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
     }
-    c->sent = c->course.only_adds ? handle_added_lines(h) : h->len;
+    c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->len;
     c->value = value_alloc(at + c->sent);
     if (!c->value) {
         return ZKC_NO_MEMORY;
@@ -69,7 +69,7 @@ static int take_written(struct commit *c)
         memcpy(c->value->bytes + at, h->data, c->sent);
     }
     h->is_dirty = c->sent < h->len;
-    c->course.change.version = replaced ? replaced->version : -1;
+    c->sm.change.version = replaced ? replaced->version : -1;
     return ZOK;
 }
 
@@ -80,7 +80,7 @@ static int prepare(struct commit *c)
     int rc = c->handle ? take_written(c) : ZOK;
     if (c->edit) {
         c->value = c->edit(node->value, c->param);
-        c->course.change.version = node->value->version;
+        c->sm.change.version = node->value->version;
         rc = c->value ? ZOK : ZKC_NO_MEMORY;
     }
     if (rc != ZOK) {
@@ -90,11 +90,11 @@ static int prepare(struct commit *c)
     free(c->guard);
     c->path = xstrdup(node->path);
     c->guard = c->handle && c->handle->guard ? xstrdup(c->handle->guard) : NULL;
-    c->course.change = (struct lost_change){ .kind = LOST_SET,
-                                             .version = c->course.change.version,
-                                             .mzxid = node->stat_known ? node->stat.mzxid : 0,
-                                             .bytes = c->value ? c->value->bytes : NULL,
-                                             .len = c->value ? (int)c->value->len : -1 };
+    c->sm.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
+                                            .version = c->sm.change.version,
+                                            .mzxid = node->stat_known ? node->stat.mzxid : 0,
+                                            .bytes = c->value ? c->value->bytes : NULL,
+                                            .len = c->value ? (int)c->value->len : -1 };
     node->writing++;
     return ZOK;
 }
@@ -128,7 +128,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     }
     if (!c->is_announced) {
         /* Whoever has read it because of the close may have been too early. */
-        c->node->read_early = c->node->read_early || (c->asker && c->asker->is_given_up);
+        c->node->read_early = c->node->read_early || (c->requester && c->requester->is_given_up);
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
         handle_outdate_readers(c->node);
     } else if (!c->node->dead) {
@@ -136,17 +136,19 @@ static void learn_written(struct commit *c, const struct Stat *stat)
                           core->now.ms);
     }
     /* The watch has told of it, or the server has forgotten that: docs/mount.md. */
-    cover_step(&c->node->cover, COVER_DATA_FIRED);
+    watch_state_step(&c->node->watch, WATCH_DATA_FIRED);
     if (c->handle) {
         adopt_written(c->handle, c->sent);
     }
 }
 
 /* Takes in what has become of the setData. */
-static void learn_settled(struct commit *c, const struct commit_event *ev, struct commit_moves *out)
+static void learn_settled(struct commit *c, const struct commit_event *ev,
+                          struct commit_actions *out)
 {
     struct inode *node = c->node;
-    bool is_longer = ev->answered == COMMIT_MOVE_LOOK && c->value && (int)c->value->len != ev->len;
+    bool is_longer =
+        ev->answered == COMMIT_ACTION_READ_BACK && c->value && (int)c->value->len != ev->len;
     if (out->rc == ZOK && is_longer) {
         value_unref(c->value); /* the stat that was read back is that of the bytes that were */
         c->value = value_new(ev->bytes, (size_t)ev->len, 0, 0);
@@ -159,7 +161,7 @@ static void learn_settled(struct commit *c, const struct commit_event *ev, struc
         fetch_perms(c->core, node, NULL, NULL); /* no watch has told of this ACL */
     }
     cache_write_settled(&c->core->cache, node);
-    if (!cover_has_data(node->cover)) {
+    if (!watch_has_data(node->watch)) {
         /* The watch told of somebody else's change. */
         node->own_ms = out->rc == ZOK ? node->own_ms : 0;
         refetch_note_own(c->core, node, node);
@@ -175,7 +177,7 @@ static void take_step(struct commit *c, struct commit_event *ev);
 
 static void commit_start(struct commit *c)
 {
-    take_step(c, &(struct commit_event){ .answered = COMMIT_MOVE_END });
+    take_step(c, &(struct commit_event){ .answered = COMMIT_ACTION_END });
 }
 
 /* Lets the next append begin; all of them if there may be no server, so that they wait for it at the same time. */
@@ -205,10 +207,10 @@ static void commit_end(struct commit *c, int rc)
     struct handle *h = c->handle;
     if (h) {
         /* Deleted here meanwhile, it lives on with what was written: orphan.h. */
-        rc = scratch_is(h->node) ? ZOK : rc;
+        rc = memfile_is(h->node) ? ZOK : rc;
         h->is_dirty = h->is_dirty || rc != ZOK;
     }
-    if (h && c->course.has_turn) {
+    if (h && c->sm.has_turn) {
         end_turn(c->core, h->node, rc);
     }
     if (h && rc == ZOK) {
@@ -230,7 +232,7 @@ static void commit_end(struct commit *c, int rc)
 
 /* ---- its steps --------------------------------------------------------------------------------------------------------- */
 
-static void take_answer(struct commit *c, enum commit_move to, const struct zkc_result *result)
+static void take_answer(struct commit *c, enum commit_action to, const struct zkc_result *result)
 {
     take_step(c, &(struct commit_event){ .answered = to,
                                          .rc = result->rc,
@@ -241,12 +243,12 @@ static void take_answer(struct commit *c, enum commit_move to, const struct zkc_
 
 static void on_read(void *arg, int rc)
 {
-    take_step(arg, &(struct commit_event){ .answered = COMMIT_MOVE_READ, .rc = rc });
+    take_step(arg, &(struct commit_event){ .answered = COMMIT_ACTION_READ, .rc = rc });
 }
 
 static void on_set(void *arg, const struct zkc_result *result)
 {
-    take_answer(arg, COMMIT_MOVE_SEND, result);
+    take_answer(arg, COMMIT_ACTION_SEND, result);
 }
 
 static void on_guarded(void *arg, const struct zkc_result *result)
@@ -262,15 +264,15 @@ static void on_guarded(void *arg, const struct zkc_result *result)
 
 static void on_looked(void *arg, const struct zkc_result *result)
 {
-    take_answer(arg, COMMIT_MOVE_LOOK, result);
+    take_answer(arg, COMMIT_ACTION_READ_BACK, result);
 }
 
 static void send_set(struct commit *c)
 {
-    const struct lost_change *set = &c->course.change;
+    const struct in_doubt_write *set = &c->sm.change;
     if (!c->guard) {
-        ask_set(c->core, c->path, set->bytes, set->len, PLANTED(VERSION) ? -1 : set->version,
-                c->asker, on_set, c);
+        zk_request_set(c->core, c->path, set->bytes, set->len, MUTANT(VERSION) ? -1 : set->version,
+                       c->requester, on_set, c);
         return;
     }
     const struct zkc_step steps[] = {
@@ -281,24 +283,24 @@ static void send_set(struct commit *c)
           .len = set->len,
           .version = set->version },
     };
-    ask_multi(c->core, steps, 2, c->asker, on_guarded, c);
+    zk_request_multi(c->core, steps, 2, c->requester, on_guarded, c);
 }
 
-static void carry_out(struct commit *c, const struct commit_moves *out)
+static void carry_out(struct commit *c, const struct commit_actions *out)
 {
     int rc = ZOK;
-    switch (out->move) {
-    case COMMIT_MOVE_WAIT:
+    switch (out->action) {
+    case COMMIT_ACTION_WAIT:
         list_push_back(&c->handle->waiters, &c->link);
         break;
-    case COMMIT_MOVE_WAIT_TURN:
+    case COMMIT_ACTION_WAIT_TURN:
         list_push_back(&c->node->appends, &c->link);
         break;
-    case COMMIT_MOVE_READ:
+    case COMMIT_ACTION_READ:
         c->node->is_appending = c->node->is_appending || c->handle;
         fetch_value(c->core, c->node, on_read, c);
         break;
-    case COMMIT_MOVE_SET:
+    case COMMIT_ACTION_SET:
         rc = prepare(c);
         if (rc == ZOK) {
             send_set(c);
@@ -306,13 +308,13 @@ static void carry_out(struct commit *c, const struct commit_moves *out)
             commit_end(c, rc);
         }
         break;
-    case COMMIT_MOVE_SEND:
+    case COMMIT_ACTION_SEND:
         send_set(c);
         break;
-    case COMMIT_MOVE_LOOK:
-        ask_get(c->core, c->path, 0, on_looked, c);
+    case COMMIT_ACTION_READ_BACK:
+        zk_request_get(c->core, c->path, 0, on_looked, c);
         break;
-    case COMMIT_MOVE_END:
+    case COMMIT_ACTION_END:
         commit_end(c, out->rc);
         break;
     }
@@ -327,18 +329,18 @@ static void look_around(const struct commit *c, struct commit_event *ev)
     ev->is_change = h ? h->is_append : c->edit != NULL;
     if (h) {
         ev->is_busy = h->committing;
-        ev->is_clean = c->course.only_adds ? handle_added_lines(h) == 0 : !h->is_dirty;
+        ev->is_clean = c->sm.only_adds ? handle_appended_lines(h) == 0 : !h->is_dirty;
         ev->is_forbidden = !handle_is_lock_in_order(h);
         ev->is_appending = c->node->is_appending;
     }
 }
 
-/* Takes the step that commit_course.h says, and carries it out. */
+/* Takes the step that commit_sm.h says, and carries it out. */
 static void take_step(struct commit *c, struct commit_event *ev)
 {
-    struct commit_moves out;
+    struct commit_actions out;
     look_around(c, ev);
-    commit_step(&c->course, ev, &out);
+    commit_step(&c->sm, ev, &out);
     if (out.is_settled) {
         learn_settled(c, ev, &out);
     }
@@ -347,19 +349,19 @@ static void take_step(struct commit *c, struct commit_event *ev)
     }
     if (c->is_flush) {
         /* While another one is under way, that may carry out what this one is for. */
-        c->asker->kind = out.move == COMMIT_MOVE_WAIT ? REQUEST_STANDS : REQUEST_CHANGES;
+        c->requester->kind = out.action == COMMIT_ACTION_WAIT ? REQUEST_STANDS : REQUEST_CHANGES;
     }
     carry_out(c, &out);
 }
 
 /* ---- what is to be stored ---------------------------------------------------------------------------------------------- */
 
-static struct commit *commit_new(struct core *core, struct inode *node, struct request *asker,
+static struct commit *commit_new(struct core *core, struct inode *node, struct request *requester,
                                  done_fn done, void *arg)
 {
     struct commit *c = xmalloc(sizeof(*c));
     *c = (struct commit){
-        .core = core, .node = inode_ref(node), .asker = asker, .done = done, .arg = arg
+        .core = core, .node = inode_ref(node), .requester = requester, .done = done, .arg = arg
     };
     return c;
 }
@@ -367,7 +369,7 @@ static struct commit *commit_new(struct core *core, struct inode *node, struct r
 /* Stores these data; null data if len is -1. */
 static void start_with(struct commit *c, const void *data, int len, int32_t version)
 {
-    c->course.change.version = version;
+    c->sm.change.version = version;
     c->value = len < 0 ? NULL : value_new(data, (size_t)len, 0, 0);
     if (len >= 0 && !c->value) {
         commit_end(c, ZKC_NO_MEMORY);
@@ -377,24 +379,24 @@ static void start_with(struct commit *c, const void *data, int len, int32_t vers
 }
 
 void commit_value(struct core *core, struct inode *inode, const void *data, int len,
-                  int32_t version, struct request *asker, done_fn done, void *arg)
+                  int32_t version, struct request *requester, done_fn done, void *arg)
 {
-    start_with(commit_new(core, inode, asker, done, arg), data, len, version);
+    start_with(commit_new(core, inode, requester, done, arg), data, len, version);
 }
 
 void commit_announced(struct core *core, struct inode *inode, const void *data, int len,
-                      struct request *asker, done_fn done, void *arg)
+                      struct request *requester, done_fn done, void *arg)
 {
-    struct commit *c = commit_new(core, inode, asker, done, arg);
+    struct commit *c = commit_new(core, inode, requester, done, arg);
     c->is_announced = true;
     start_with(c, data, len, -1);
 }
 
 void commit_edit(struct core *core, struct inode *inode, commit_edit_fn edit, int64_t param,
-                 struct request *asker, done_fn done, void *arg)
+                 struct request *requester, done_fn done, void *arg)
 {
-    struct commit *c = commit_new(core, inode, asker, done, arg);
-    c->course.has_turn = true;
+    struct commit *c = commit_new(core, inode, requester, done, arg);
+    c->sm.has_turn = true;
     c->edit = edit;
     c->param = param;
     commit_start(c);
@@ -402,9 +404,10 @@ void commit_edit(struct core *core, struct inode *inode, commit_edit_fn edit, in
 
 /* ---- what was written through a handle --------------------------------------------------------------------------------- */
 
-static struct commit *commit_of(struct handle *h, struct request *asker, done_fn done, void *arg)
+static struct commit *commit_of(struct handle *h, struct request *requester, done_fn done,
+                                void *arg)
 {
-    struct commit *c = commit_new(h->core, h->node, asker, done, arg);
+    struct commit *c = commit_new(h->core, h->node, requester, done, arg);
     c->handle = handle_ref(h);
     return c;
 }
@@ -419,7 +422,7 @@ void commit_handle(struct request *r, struct handle *h)
 {
     int err = handle_store_errno(h);
     if (err && h->is_append && !h->committing) {
-        handle_drop_added(h); /* what is added after this is whole again */
+        handle_discard_appended(h); /* what is added after this is whole again */
     }
     if (err || (!h->is_dirty && !h->committing)) {
         reply_err(r, err);
@@ -433,10 +436,10 @@ void commit_handle(struct request *r, struct handle *h)
     }
 }
 
-void commit_before(struct handle *h, struct request *asker, done_fn done, void *arg)
+void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg)
 {
-    if ((h->is_dirty ? !h->only_truncated : h->committing) && !h->spoiled) {
-        commit_start(commit_of(h, asker, done, arg));
+    if ((h->is_dirty ? !h->only_truncated : h->committing) && !h->sticky_error) {
+        commit_start(commit_of(h, requester, done, arg));
     } else {
         done(arg, ZOK);
     }
@@ -445,15 +448,15 @@ void commit_before(struct handle *h, struct request *asker, done_fn done, void *
 void commit_lines(struct handle *h)
 {
     struct commit *c = commit_of(h, NULL, NULL, NULL);
-    c->course.only_adds = true;
+    c->sm.only_adds = true;
     commit_start(c);
 }
 
 void commit_log_lost(struct core *core, const struct inode *inode, int err)
 {
-    move_log(core, LOG_WARN, "commit",
-             "cannot store after the last close; the writer got no error path=%s: %s", inode->path,
-             strerror(err));
+    action_log(core, LOG_WARN, "commit",
+               "cannot store after the last close; the writer got no error path=%s: %s",
+               inode->path, strerror(err));
 }
 
 static void on_released(void *arg, int rc)
@@ -467,7 +470,7 @@ static void on_released(void *arg, int rc)
 
 void commit_release(struct handle *h)
 {
-    if (h->is_dirty && !h->is_flushed && !h->spoiled) {
+    if (h->is_dirty && !h->is_flushed && !h->sticky_error) {
         h->node->closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }

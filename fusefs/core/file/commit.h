@@ -4,13 +4,13 @@
 
 /*
  * Writing values: one setData, the cache brought up to date with it, and certainty about its outcome, also if the
- * connection was lost under it. commit_course.h decides what is done when.
+ * connection was lost under it. commit_sm.h decides what is done when.
  *
- * done gets ZOK or the rc of what failed, perhaps before the function returns. It may be NULL. asker: see ask.h.
+ * done gets ZOK or the rc of what failed, perhaps before the function returns. It may be NULL. asker: see zk_request.h.
  */
 #include <stdint.h>
 
-#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/wait_queue.h"
 
 struct core;
 struct handle;
@@ -20,25 +20,25 @@ struct value;
 
 /* Sets the data of the inode's znode, if that still has this version (-1: any). The bytes are copied; len -1 is null data. */
 void commit_value(struct core *core, struct inode *inode, const void *data, int len,
-                  int32_t version, struct request *asker, done_fn done, void *arg);
+                  int32_t version, struct request *requester, done_fn done, void *arg);
 
 /* Sets the data at any version, for a writer who has not opened the file itself. Its watchers in this kernel are told, as of
  * anybody's change. */
 void commit_announced(struct core *core, struct inode *inode, const void *data, int len,
-                      struct request *asker, done_fn done, void *arg);
+                      struct request *requester, done_fn done, void *arg);
 
 /* Returns a new value that is made of the present one, or NULL without memory. */
 typedef struct value *(*commit_edit_fn)(const struct value *now, int64_t param);
 /* Changes the value to what edit makes of it, again if somebody else is faster. For truncate and touch. */
 void commit_edit(struct core *core, struct inode *inode, commit_edit_fn edit, int64_t param,
-                 struct request *asker, done_fn done, void *arg);
+                 struct request *requester, done_fn done, void *arg);
 
 /* Answers a flush or an fsync when what was written through the handle is in ZooKeeper, or with the errno of why it is not. It
  * stays in the handle then, and the next flush tries again. */
 void commit_handle(struct request *r, struct handle *h);
 
 /* Stores what was written through the handle, before something else happens. A mere truncation is not worth it. */
-void commit_before(struct handle *h, struct request *asker, done_fn done, void *arg);
+void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg);
 
 /* Stores the whole lines that were appended through the handle. If that fails they stay in it. */
 void commit_lines(struct handle *h);

@@ -4,16 +4,16 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/zk_request.h"
 
 struct acl_write {
     struct core *core;
@@ -22,8 +22,8 @@ struct acl_write {
     struct ACL_vector acl;
     int32_t aversion; /* of the ACL that is replaced */
     bool announces;
-    struct lost_change change;
-    struct request *asker;
+    struct in_doubt_write change;
+    struct request *requester;
     void (*done)(void *arg, int err);
     void *arg;
 };
@@ -47,13 +47,13 @@ static void on_acl_read(void *arg, const struct zkc_result *result);
 static void on_acl_set(void *arg, const struct zkc_result *result)
 {
     struct acl_write *w = arg;
-    int rc = lost_step(&w->change, result->rc, NULL, NULL, -1);
-    if (rc == LOST_LOOK) {
-        ask_get_acl(w->core, w->path, 0, on_acl_read, w);
+    int rc = in_doubt_step(&w->change, result->rc, NULL, NULL, -1);
+    if (rc == IN_DOUBT_READ_BACK) {
+        zk_request_get_acl(w->core, w->path, 0, on_acl_read, w);
     } else if (rc != ZOK) {
         acl_write_end(w, errno_from_zk(rc));
     } else {
-        if (!w->announces && !(w->asker && w->asker->is_given_up)) {
+        if (!w->announces && !(w->requester && w->requester->is_given_up)) {
             cache_acl_was_set(&w->core->cache, w->inode, w->aversion);
         }
         fetch_node(w->core, w->inode, on_known, w); /* no watch tells of a new ACL */
@@ -65,19 +65,19 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     struct acl_write *w = arg;
     fetch_learn_acl(w->core, w->inode, result);
     if (result->rc != ZOK && result->rc != ZNONODE) {
-        acl_write_end(w, errno_from_zk(lost_failure(&w->change, result->rc)));
+        acl_write_end(w, errno_from_zk(in_doubt_failure(&w->change, result->rc)));
     } else if (result->rc != ZOK || !result->acl || !result->stat) {
         acl_write_end(w, errno_of_inode(result->rc));
     } else if (acl_is_equal(result->acl, &w->acl)) {
         fetch_node(w->core, w->inode, on_known, w);
     } else {
         w->aversion = result->stat->aversion;
-        ask_set_acl(w->core, w->path, &w->acl, w->aversion, w->asker, on_acl_set, w);
+        zk_request_set_acl(w->core, w->path, &w->acl, w->aversion, w->requester, on_acl_set, w);
     }
 }
 
 void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_acl, bool announces,
-                struct request *asker, void (*done)(void *arg, int err), void *arg)
+                struct request *requester, void (*done)(void *arg, int err), void *arg)
 {
     struct acl_write *w = xmalloc(sizeof(*w));
     *w = (struct acl_write){ .core = core,
@@ -85,9 +85,9 @@ void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_
                              .path = xstrdup(inode->path),
                              .acl = acl_take(take_acl),
                              .announces = announces,
-                             .change.kind = LOST_AFTER_LOOK,
-                             .asker = asker,
+                             .change.kind = IN_DOUBT_AFTER_READ,
+                             .requester = requester,
                              .done = done,
                              .arg = arg };
-    ask_get_acl(w->core, w->path, 0, on_acl_read, w);
+    zk_request_get_acl(w->core, w->path, 0, on_acl_read, w);
 }

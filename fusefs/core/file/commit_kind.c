@@ -5,15 +5,15 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/zk_request.h"
 
 struct turn {
     struct request r;
@@ -21,7 +21,7 @@ struct turn {
     char *path;          /* owned */
     int64_t czxid;       /* of the life that is meant; 0: not known yet */
     enum inode_kind kind;
-    struct lost_change change;
+    struct in_doubt_write change;
 };
 
 static void turn_end(struct turn *t, int err)
@@ -49,8 +49,8 @@ static void on_set(void *arg, const struct zkc_result *result)
 {
     struct turn *t = arg;
     struct core *core = t->r.core;
-    int rc = lost_step(&t->change, result->rc, NULL, NULL, -1);
-    if (rc == LOST_LOOK) {
+    int rc = in_doubt_step(&t->change, result->rc, NULL, NULL, -1);
+    if (rc == IN_DOUBT_READ_BACK) {
         fetch_value(core, t->inode, on_read, t);
         return;
     }
@@ -70,7 +70,7 @@ static void on_read(void *arg, int rc)
     struct inode *live = rc == ZOK ? find_live(t) : NULL;
     if (!live) {
         bool is_gone = rc == ZOK || rc == ZNONODE;
-        turn_end(t, is_gone ? ESTALE : errno_from_zk(lost_failure(&t->change, rc)));
+        turn_end(t, is_gone ? ESTALE : errno_from_zk(in_doubt_failure(&t->change, rc)));
     } else if (live->kind == t->kind) {
         turn_end(t, 0);
     } else if (!live->parent) {
@@ -81,8 +81,8 @@ static void on_read(void *arg, int rc)
         cache_turn_into_file(&core->cache, live, &live->stat, NULL, -1, core->now.ms);
         turn_end(t, 0);
     } else {
-        ask_set(core, t->path, "", t->kind == INODE_DIR ? -1 : 0, live->stat.version, &t->r, on_set,
-                t);
+        zk_request_set(core, t->path, "", t->kind == INODE_DIR ? -1 : 0, live->stat.version, &t->r,
+                       on_set, t);
     }
 }
 
@@ -94,7 +94,7 @@ void commit_kind(struct request *r, struct inode *inode, enum inode_kind kind)
         t->path = xstrdup(inode->path);
         t->czxid = inode->stat_known ? inode->stat.czxid : 0;
         t->kind = kind;
-        t->change = (struct lost_change){ .kind = LOST_AFTER_LOOK };
+        t->change = (struct in_doubt_write){ .kind = IN_DOUBT_AFTER_READ };
         fetch_value(t->r.core, inode, on_read, t);
     }
 }

@@ -12,12 +12,12 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/action.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/pass.h"
-#include "fusefs/core/file/scratch.h"
-#include "fusefs/core/moves.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -52,7 +52,7 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     h->seen = node->stat.mzxid;
     inode->told = list_is_empty(&inode->handles) ? h->seen : inode->told;
     list_init(&h->waiters);
-    list_init(&h->added);
+    list_init(&h->appenders);
     list_push_back(&inode->handles, &h->link);
     inode->writers += h->is_writable;
     return h;
@@ -70,10 +70,10 @@ void handle_start_new(struct handle *h, struct value *made)
 void handle_release(struct handle *h)
 {
     list_remove(&h->link);
-    list_remove(&h->added);
+    list_remove(&h->appenders);
     h->inode->writers -= h->is_writable;
     if (h->inode->dead && list_is_empty(&h->inode->handles)) {
-        scratch_free(&h->core->cache.table, h->inode);
+        memfile_free(&h->core->cache.table, h->inode);
     }
     handle_unref(h);
 }
@@ -82,8 +82,8 @@ void handle_abandon(struct handle *h)
 {
     if (h->ops && h->ops->abandon) {
         h->ops->abandon(h);
-    } else if (h->is_writable && scratch_is_new(h->inode)) {
-        birth_now(h->core, h->inode, NULL, NULL);
+    } else if (h->is_writable && memfile_is_new(h->inode)) {
+        deferred_create_start(h->core, h->inode, NULL, NULL);
     }
     handle_release(h);
 }
@@ -112,7 +112,7 @@ void handle_unref(struct handle *h)
     if (!h || --h->refs > 0) {
         return;
     }
-    move_free_poll(h->core, h->poll);
+    action_free_poll(h->core, h->poll);
     value_unref(h->value);
     value_unref(h->cached.left);
     core_unref(h->core, h->node);
@@ -170,7 +170,7 @@ void handle_take_present(struct handle *h)
 /* Nobody will write it any more. */
 static bool is_gone(const struct inode *node)
 {
-    return node->dead && !scratch_is(node);
+    return node->dead && !memfile_is(node);
 }
 
 bool handle_is_stranded(const struct handle *h)
@@ -292,7 +292,7 @@ static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return can_move_on(h) && ((!h->cached.is_cached && handle_is_continued(h)) || PLANTED(PASS) ||
+    return can_move_on(h) && ((!h->cached.is_cached && handle_is_continued(h)) || MUTANT(PASS) ||
                               !goes_on(h, offset, now_ms));
 }
 
@@ -303,7 +303,7 @@ static void forget(struct handle *h)
     h->value = NULL;
     h->has_data = false;
     h->len = 0;
-    h->spoiled = 0;
+    h->sticky_error = 0;
     h->is_dirty = false;
     h->is_append = h->is_append || h->is_at_end;
     h->is_at_end = false;
@@ -318,12 +318,12 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
 
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len)
 {
-    if (scratch_is(h->inode) && h->value && !goes_on(h, offset, now_ms)) {
+    if (memfile_is(h->inode) && h->value && !goes_on(h, offset, now_ms)) {
         forget(h);
     }
-    if (scratch_is(h->inode) && !h->value) {
+    if (memfile_is(h->inode) && !h->value) {
         *len = handle_size(h);
-        return *len ? h->inode->scratch->data : "";
+        return *len ? h->inode->memfile->data : "";
     }
     if (h->node->value && handle_moves_on(h, offset, now_ms)) {
         handle_take_present(h);
@@ -399,7 +399,7 @@ struct handle *handle_find_changed(const struct inode *inode, pid_t changer)
 
 bool handle_has_unstored(const struct handle *h)
 {
-    return h->is_dirty || h->committing || (h->is_writable && scratch_is_new(h->inode));
+    return h->is_dirty || h->committing || (h->is_writable && memfile_is_new(h->inode));
 }
 
 bool handle_is_mapped_writer(const struct handle *h)
@@ -416,7 +416,7 @@ bool handle_is_unread_stale(const struct handle *h)
 const struct handle *handle_find_for_size(const struct inode *inode, pid_t thread)
 {
     const struct handle *found = NULL;
-    size_t size = scratch_is_new(inode) ? 0 : (size_t)inode->stat.dataLength;
+    size_t size = memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength;
     list_for_each (l, &inode->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         bool is_writer = handle_has_unstored(h);
@@ -437,13 +437,13 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 
 int handle_write_errno(const struct handle *h)
 {
-    return h->node->scratch ? h->node->scratch->error : is_gone(h->node) ? ESTALE : 0;
+    return h->node->memfile ? h->node->memfile->error : is_gone(h->node) ? ESTALE : 0;
 }
 
 int handle_store_errno(const struct handle *h)
 {
-    bool has_bytes = h->is_writable && (h->is_dirty || h->node->scratch);
-    return h->spoiled ? h->spoiled : has_bytes ? handle_write_errno(h) : 0;
+    bool has_bytes = h->is_writable && (h->is_dirty || h->node->memfile);
+    return h->sticky_error ? h->sticky_error : has_bytes ? handle_write_errno(h) : 0;
 }
 
 int handle_make_private(struct handle *h)
@@ -521,7 +521,7 @@ int handle_truncate(struct handle *h, size_t len)
         return ENOMEM;
     }
     if (len == 0) {
-        h->spoiled = 0; /* any other length would keep the hole of a failed write */
+        h->sticky_error = 0; /* any other length would keep the hole of a failed write */
         /* Who has not looked at the old value replaces it; who has, changes it. */
         h->any_version = !h->was_read;
         h->only_truncated = true;
@@ -539,16 +539,16 @@ int handle_truncate(struct handle *h, size_t len)
     return 0;
 }
 
-void handle_drop_added(struct handle *h)
+void handle_discard_appended(struct handle *h)
 {
     h->len = 0;
-    h->spoiled = 0;
+    h->sticky_error = 0;
     h->is_dirty = false;
 }
 
-size_t handle_added_lines(const struct handle *h)
+size_t handle_appended_lines(const struct handle *h)
 {
-    if (!h->is_append || h->len == 0 || h->spoiled) {
+    if (!h->is_append || h->len == 0 || h->sticky_error) {
         return 0;
     }
     const char *last = memrchr(h->data, '\n', h->len);
@@ -580,8 +580,8 @@ bool handle_has_own_size(const struct handle *h)
 
 size_t handle_size(const struct handle *h)
 {
-    if (h->inode->scratch && !h->value) {
-        return h->inode->scratch->is_new && !h->is_writable ? 0 : h->inode->scratch->len;
+    if (h->inode->memfile && !h->value) {
+        return h->inode->memfile->is_new && !h->is_writable ? 0 : h->inode->memfile->len;
     }
     if (h->has_data && !h->is_append) {
         return h->len;

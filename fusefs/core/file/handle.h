@@ -42,13 +42,13 @@ struct handle {
     struct inode *node;  /* referenced; whose znode it is: the same, or the directory of .zk/data */
     const struct handle_ops *ops; /* NULL: a znode's */
     struct opener opener;
-    bool is_fresh;                /* nothing has been done with it */
-    bool is_text;                 /* value is generated text, not a version of a znode */
+    bool is_fresh; /* nothing has been done with it */
+    bool is_text;  /* value is generated text, not a version of a znode */
 
     /* Reading. */
     struct value *value; /* counted; the version that is read or changed; NULL: not loaded yet */
     struct pass pass;
-    uint64_t last_lock;  /* of who reads, see lockers.h, when he read last */
+    uint64_t last_lock; /* of who reads, see lockers.h, when he read last */
 
     bool has_filled_pages; /* for a mapping or sendfile */
     struct cached_reader cached;
@@ -68,14 +68,15 @@ struct handle {
     bool has_one_write;  /* is_dirty by the last write alone */
     bool only_truncated; /* dirty, but nothing has been written */
     bool is_flushed;     /* not written since a close that stored it, or reported why not */
-    int spoiled;     /* errno of a write that is missing: nothing is committed; 0: none is */
-    int64_t used_ms; /* monotonic time of the open, or of the last write */
-    int64_t made_ms; /* monotonic time when this open made the znode; 0: it was there */
-    pid_t changer;   /* thread that wrote or truncated last */
-    bool committing; /* a commit is on its way */
+    int sticky_error;    /* errno of a write that is missing: nothing is committed; 0: none is */
+    int64_t used_ms;     /* monotonic time of the open, or of the last write */
+    int64_t made_ms;     /* monotonic time when this open made the znode; 0: it was there */
+    pid_t changer;       /* thread that wrote or truncated last */
+    bool committing;     /* a commit is on its way */
     struct list waiters; /* struct commit, for the next one */
-    struct list added;   /* in core->added, while lines wait there to be stored: added.h */
-    int64_t added_ms;    /* monotonic time of the first of them */
+    /* in core->added, while lines wait there to be stored: append_writeback.h */
+    struct list appenders;
+    int64_t appended_ms; /* monotonic time of the first of them */
 
     /* A lock that is held through it. */
     char *guard;           /* owned; path of the lock's entry; NULL: none is held */
@@ -244,9 +245,9 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset);
 int handle_truncate(struct handle *h, size_t len);
 
 /* Returns the bytes of the whole lines that were appended through it and are not in the znode yet. */
-size_t handle_added_lines(const struct handle *h);
+size_t handle_appended_lines(const struct handle *h);
 /* Gives up all that was appended, since one write of it is missing. */
-void handle_drop_added(struct handle *h);
+void handle_discard_appended(struct handle *h);
 /* Takes the last write of an append back, which had this length and was reported as failed: it must not reach the file later. */
 void handle_take_back(struct handle *h, size_t len);
 /* Takes the last write back, which had this length and was called back before anything of it was sent. */

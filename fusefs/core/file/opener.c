@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/opener.h"
 
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/mutant.h"
 
 static void learn_owner(struct opener *o, pid_t thread, uint64_t owner)
 {
-    if (owner != 0 && (PLANTED(PID) ? thread == o->thread : thread_is_same(thread, o->thread))) {
+    if (owner != 0 && (MUTANT(PID) ? thread == o->thread : thread_is_same(thread, o->thread))) {
         o->owner = owner;
     }
 }
@@ -38,5 +38,5 @@ bool opener_close_stores(const struct opener *o, enum closer closer, uint64_t ow
     if (closer == CLOSER_UNKNOWN) {
         return opener_may_have_written(o, owner);
     }
-    return (closer == CLOSER_IS_OPENER || PLANTED(CHILD)) && o->is_written;
+    return (closer == CLOSER_IS_OPENER || MUTANT(CHILD)) && o->is_written;
 }

@@ -7,12 +7,12 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/tree/inode.h"
 
 bool orphan_is(const struct inode *inode)
 {
-    return inode->dead && scratch_is(inode) && !list_is_empty(&inode->handles);
+    return inode->dead && memfile_is(inode) && !list_is_empty(&inode->handles);
 }
 
 bool orphan_needs_value(const struct inode *inode)
@@ -22,7 +22,7 @@ bool orphan_needs_value(const struct inode *inode)
 }
 
 /* What was written through the handle and is not in the ensemble. */
-static bool has_news(const struct handle *h)
+static bool has_unstored_bytes(const struct handle *h)
 {
     return h->is_writable && (h->is_dirty || h->committing);
 }
@@ -36,7 +36,7 @@ static struct value *compose(const struct inode *inode, struct value *last)
     list_for_each (l, &inode->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         size_t kept = h->is_append && whole ? whole->len : 0;
-        if (!has_news(h) || (h->is_append && !whole)) {
+        if (!has_unstored_bytes(h) || (h->is_append && !whole)) {
             continue;
         }
         struct value *next = value_alloc(kept + h->len);
@@ -61,12 +61,12 @@ void orphan_keep(struct core *core, struct inode *inode, struct value *last)
         return;
     }
     struct Stat stat = inode->stat;
-    uint64_t number = inode->number;
+    uint64_t st_ino = inode->st_ino;
     struct value *whole = compose(inode, last);
-    if (whole && scratch_start(core, inode, whole->bytes, whole->len, 0) == 0) {
+    if (whole && memfile_start(core, inode, whole->bytes, whole->len, 0) == 0) {
         stat.dataLength = (int32_t)whole->len;
         inode_set_stat(&core->cache.table, inode, &stat);
-        inode->number = number; /* by which those know it who have it open */
+        inode->st_ino = st_ino; /* by which those know it who have it open */
         list_for_each (l, &inode->handles) {
             handle_share(list_entry(l, struct handle, link), whole, core->now.ms);
         }

@@ -12,8 +12,8 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/lock/lock_course.h"
 #include "fusefs/core/lock/lock_run.h"
+#include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -30,7 +30,7 @@ struct lock *lock_find_granted(const struct core *core, const struct inode *inod
 {
     list_for_each (i, &core->locks.all) {
         struct lock *l = list_entry(i, struct lock, link);
-        if (lock_course_is_granted(&l->course) && l->inode == inode && l->owner == owner &&
+        if (lock_sm_is_granted(&l->sm) && l->inode == inode && l->owner == owner &&
             l->is_flock == is_flock) {
             return l;
         }
@@ -38,9 +38,9 @@ struct lock *lock_find_granted(const struct core *core, const struct inode *inod
     return NULL;
 }
 
-struct lock *lock_find_held(const struct lock_wish *wish)
+struct lock *lock_find_held(const struct lock_spec *spec)
 {
-    return lock_find_granted(wish->handle->core, wish->handle->node, wish->owner, wish->is_flock);
+    return lock_find_granted(spec->handle->core, spec->handle->node, spec->owner, spec->is_flock);
 }
 
 char *lock_queue_path(const struct inode *inode)
@@ -59,11 +59,11 @@ static void make_guid(const struct lock_table *t, struct lock *l)
     for (size_t i = 0; i < sizeof(l->id); i++) {
         unique[4 + i] ^= (uint8_t)(l->id >> 8 * i);
     }
-    lock_name_guid(unique, l->course.guid);
+    lock_name_guid(unique, l->sm.guid);
 }
 
 /* NULL without memory. */
-static struct lock *lock_new(struct core *core, const struct lock_wish *wish)
+static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
 {
     struct lock *l = try_calloc(1, sizeof(*l));
     if (!l) {
@@ -72,16 +72,16 @@ static struct lock *lock_new(struct core *core, const struct lock_wish *wish)
     l->id = ++core->locks.last_id;
     l->core = core;
     l->refs = 1;
-    l->inode = inode_ref(wish->handle->node);
-    l->handle = wish->handle;
-    l->owner = wish->owner;
-    l->is_flock = wish->is_flock;
-    l->pid = wish->pid;
+    l->inode = inode_ref(spec->handle->node);
+    l->handle = spec->handle;
+    l->owner = spec->owner;
+    l->is_flock = spec->is_flock;
+    l->pid = spec->pid;
     snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks.host, (int)l->pid);
     l->queue = lock_queue_path(l->inode);
-    l->course.blocks = wish->blocks;
-    l->course.mode = wish->mode;
-    l->course.is_dir = l->inode->kind == INODE_DIR;
+    l->sm.blocks = spec->blocks;
+    l->sm.mode = spec->mode;
+    l->sm.is_dir = l->inode->kind == INODE_DIR;
     make_guid(&core->locks, l);
     list_push_back(&core->locks.all, &l->link);
     return l;
@@ -90,14 +90,14 @@ static struct lock *lock_new(struct core *core, const struct lock_wish *wish)
 /* The process has been told EINTR, or is dead. */
 static void on_given_up(struct request *r)
 {
-    lock_take_plain(list_entry(r, struct lock, asker), LOCK_ON_LEAVE);
+    lock_take_plain(list_entry(r, struct lock, requester), LOCK_ON_LEAVE);
 }
 
 /* Makes a new lock. If it is to take the place of a shared one that is held: flock(2) gives that up first, so two who do this do
  * not wait for each other; fcntl(2) keeps it until then. */
-static void contend(struct request *r, const struct lock_wish *wish, struct lock *held)
+static void contend(struct request *r, const struct lock_spec *spec, struct lock *held)
 {
-    struct lock *l = lock_new(r->core, wish);
+    struct lock *l = lock_new(r->core, spec);
     if (!l) {
         reply_err(r, ENOMEM);
         return;
@@ -105,41 +105,41 @@ static void contend(struct request *r, const struct lock_wish *wish, struct lock
     if (held && l->is_flock) {
         lock_take_plain(held, LOCK_ON_LEAVE);
     } else if (held) {
-        l->course.holds_shared = true;
-        memcpy(l->course.guid, held->course.guid, sizeof(l->course.guid));
+        l->sm.holds_shared = true;
+        memcpy(l->sm.guid, held->sm.guid, sizeof(l->sm.guid));
     }
-    request_keep_at(r, &l->asker, REQUEST_READS); /* it is given back */
-    l->asker.on_given_up = on_given_up;
+    request_keep_at(r, &l->requester, REQUEST_READS); /* it is given back */
+    l->requester.on_given_up = on_given_up;
     lock_take_plain(l, LOCK_ON_ASKED);
 }
 
-void lock_acquire(struct request *r, const struct lock_wish *wish)
+void lock_acquire(struct request *r, const struct lock_spec *spec)
 {
-    struct lock *held = lock_find_held(wish);
-    if (held && held->course.mode == wish->mode) {
+    struct lock *held = lock_find_held(spec);
+    if (held && held->sm.mode == spec->mode) {
         reply_err(r, 0);
-    } else if (!held || held->course.mode != LOCK_EXCLUSIVE) {
-        contend(r, wish, held);
-    } else if (held->course.ask != LOCK_ASK_NOTHING) {
+    } else if (!held || held->sm.mode != LOCK_EXCLUSIVE) {
+        contend(r, spec, held);
+    } else if (held->sm.pending != LOCK_PENDING_NOTHING) {
         reply_err(r, EAGAIN); /* another thread is just making it a shared one, or unlocking it */
     } else {
-        request_keep_at(r, &held->asker, REQUEST_STANDS);
+        request_keep_at(r, &held->requester, REQUEST_STANDS);
         lock_take_plain(held, LOCK_ON_LESS);
     }
 }
 
 /* ---- release ----------------------------------------------------------------------------------------------------------- */
 
-void lock_release(struct request *r, const struct lock_wish *wish)
+void lock_release(struct request *r, const struct lock_spec *spec)
 {
-    struct lock *l = lock_find_held(wish);
-    if (!l || l->course.ask != LOCK_ASK_NOTHING) {
+    struct lock *l = lock_find_held(spec);
+    if (!l || l->sm.pending != LOCK_PENDING_NOTHING) {
         reply_err(r, 0);
         return;
     }
-    request_keep_at(r, &l->asker, REQUEST_STANDS);
-    lock_take_plain(l, LOCK_ON_UNLOCK); /* its move is LOCK_MOVE_COMMIT, of this handle */
-    commit_before(wish->handle, NULL, lock_on_committed, l);
+    request_keep_at(r, &l->requester, REQUEST_STANDS);
+    lock_take_plain(l, LOCK_ON_UNLOCK); /* its move is LOCK_ACTION_COMMIT, of this handle */
+    commit_before(spec->handle, NULL, lock_on_committed, l);
 }
 
 void lock_drop_owner(struct handle *h, uint64_t owner)

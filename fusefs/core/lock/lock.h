@@ -4,7 +4,7 @@
 
 /*
  * Locks that hold in the whole cluster: flock(2) and whole-file fcntl(2) locks, each with entries in a queue in ZooKeeper.
- * lock_course.h decides what a lock does next; here that is carried out.
+ * lock_sm.h decides what a lock does next; here that is carried out.
  *
  * The owner of a flock lock is the open file description, that of an fcntl lock the process; the kernel gives a number for
  * either.
@@ -17,7 +17,7 @@
 #include "common/list.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
-#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/request.h"
 
 struct core;
@@ -37,8 +37,8 @@ struct lock_table {
 };
 
 struct lock {
-    struct request asker; /* of the process that is to be answered, if that is open */
-    struct list link;     /* in lock_table.all */
+    struct request requester; /* of the process that is to be answered, if that is open */
+    struct list link;         /* in lock_table.all */
     uint64_t id;
     struct core *core;
     unsigned refs;         /* one until it is over, one for each ask, and one during a step of it */
@@ -50,14 +50,14 @@ struct lock {
     char identity
         [LOCK_IDENTITY_BYTES]; /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
     char *queue;               /* owned; path of the znode whose children are the entries */
-    struct lock_course course;
+    struct lock_sm sm;
 };
 
 void lock_table_init(struct lock_table *t, const char *host,
                      const uint8_t secret[LOCK_SECRET_BYTES]);
 
 /* What a process asks for, through a descriptor. */
-struct lock_wish {
+struct lock_spec {
     struct handle *handle;
     uint64_t owner;
     bool is_flock;
@@ -67,16 +67,16 @@ struct lock_wish {
 };
 
 /* Takes the lock, or changes the mode of one that the owner holds, and answers the request when that is done. */
-void lock_acquire(struct request *r, const struct lock_wish *wish);
+void lock_acquire(struct request *r, const struct lock_spec *spec);
 
 /* Stores what was written through the handle, gives the owner's lock back, and answers the request. */
-void lock_release(struct request *r, const struct lock_wish *wish);
+void lock_release(struct request *r, const struct lock_spec *spec);
 
 /* Answers F_GETLK with the lock that would be in the way. */
-void lock_query(struct request *r, const struct lock_wish *wish);
+void lock_query(struct request *r, const struct lock_spec *spec);
 
 /* Returns the lock that the owner holds of the handle's file, and has been told of; NULL: none. */
-struct lock *lock_find_held(const struct lock_wish *wish);
+struct lock *lock_find_held(const struct lock_spec *spec);
 
 /* Ends the fcntl lock of a process that has closed a descriptor of the file. */
 void lock_drop_owner(struct handle *h, uint64_t owner);

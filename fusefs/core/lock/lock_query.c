@@ -4,20 +4,20 @@
 #include <string.h>
 
 #include "common/list.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/lock/lock_course.h"
 #include "fusefs/core/lock/lock_queue.h"
 #include "fusefs/core/lock/lock_run.h"
+#include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/zk_request.h"
 
 struct query {
     struct request r;
@@ -31,7 +31,7 @@ static pid_t pid_of(const struct core *core, const struct lock_entry *entry)
     pid_t pid = 0;
     list_for_each (i, &core->locks.all) {
         const struct lock *l = list_entry(i, struct lock, link);
-        pid = strcmp(l->course.guid, entry->guid) == 0 ? l->pid : pid;
+        pid = strcmp(l->sm.guid, entry->guid) == 0 ? l->pid : pid;
     }
     return pid;
 }
@@ -54,24 +54,24 @@ static void on_queried(void *arg, const struct zkc_result *result)
     if (result->rc != ZOK && result->rc != ZNONODE) {
         reply_err(&q->r, errno_from_zk(result->rc));
     } else if (request_is_open(&q->r)) {
-        reply_with(&q->r, &(struct move){ .kind = MOVE_REPLY_LOCK, .range = answer });
+        reply_with(&q->r, &(struct action){ .kind = ACTION_REPLY_LOCK, .range = answer });
     }
     free(q);
 }
 
-void lock_query(struct request *r, const struct lock_wish *wish)
+void lock_query(struct request *r, const struct lock_spec *spec)
 {
     struct query *q = request_keep(r, sizeof(*q), REQUEST_READS);
     if (!q) {
         return;
     }
-    const struct lock *held = lock_find_held(wish);
-    q->mode = wish->mode;
+    const struct lock *held = lock_find_held(spec);
+    q->mode = spec->mode;
     if (held) {
-        memcpy(q->mine, held->course.guid, sizeof(q->mine));
+        memcpy(q->mine, held->sm.guid, sizeof(q->mine));
     }
-    char *queue = lock_queue_path(wish->handle->node);
-    ask_children(q->r.core, queue, 0, on_queried, q);
+    char *queue = lock_queue_path(spec->handle->node);
+    zk_request_children(q->r.core, queue, 0, on_queried, q);
     free(queue);
 }
 
@@ -80,13 +80,13 @@ int64_t lock_fence(const struct core *core, const struct inode *inode, pid_t pid
     int64_t fence = 0;
     list_for_each (i, &core->locks.all) {
         const struct lock *l = list_entry(i, struct lock, link);
-        if (!lock_course_is_granted(&l->course) || l->inode != inode) {
+        if (!lock_sm_is_granted(&l->sm) || l->inode != inode) {
             continue;
         }
         if (l->pid == pid) {
-            return l->course.fence;
+            return l->sm.fence;
         }
-        fence = l->course.fence > fence ? l->course.fence : fence;
+        fence = l->sm.fence > fence ? l->sm.fence : fence;
     }
     return fence;
 }

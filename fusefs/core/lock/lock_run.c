@@ -6,19 +6,19 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/log.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
+#include "fusefs/core/zk_request.h"
 
 /* Binds what is written through the handle (NULL: none) to a lock that is held through it. */
 static void mark_handle(struct core *core, struct handle *h)
@@ -30,8 +30,8 @@ static void mark_handle(struct core *core, struct handle *h)
     h->guard = NULL;
     list_for_each (i, &core->locks.all) {
         const struct lock *l = list_entry(i, struct lock, link);
-        if (!h->guard && l->handle == h && lock_course_binds(&l->course)) {
-            h->guard = name_join(l->queue, l->course.names[LOCK_FORM_KAZOO]);
+        if (!h->guard && l->handle == h && lock_sm_binds(&l->sm)) {
+            h->guard = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
         }
     }
     h->is_lock_doubtful = h->guard && h->is_lock_doubtful;
@@ -40,7 +40,7 @@ static void mark_handle(struct core *core, struct handle *h)
 static void lose(struct lock *l)
 {
     if (l->handle) {
-        move_log(l->core, LOG_WARN, "lock", "lost queue=%s pid=%d", l->queue, (int)l->pid);
+        action_log(l->core, LOG_WARN, "lock", "lost queue=%s pid=%d", l->queue, (int)l->pid);
         l->handle->is_lock_lost = true;
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     }
@@ -54,7 +54,7 @@ static void hold(struct lock *l)
     if (l->handle && handle_start_over(l->handle)) {
         notify_pages(l->core, l->handle->inode);
     }
-    lock_tell(l);
+    lock_notify_owner(l);
 }
 
 void lock_unref(struct lock *l)
@@ -63,52 +63,52 @@ void lock_unref(struct lock *l)
     if (--l->refs > 0) {
         return;
     }
-    zk_assert(!request_is_open(&l->asker));
-    if (!l->course.is_dir && core->locks.has_no_containers) {
+    zk_assert(!request_is_open(&l->requester));
+    if (!l->sm.is_dir && core->locks.has_no_containers) {
         /* Most likely somebody else has entries in it. */
-        ask_delete(core, l->queue, -1, NULL, NULL, NULL);
+        zk_request_delete(core, l->queue, -1, NULL, NULL, NULL);
     }
     list_remove(&l->link);
     core_unref(core, l->inode);
-    lock_course_free(&l->course);
+    lock_sm_free(&l->sm);
     free(l->queue);
     free(l);
 }
 
 /* Takes the step, and does all of it but for the answer to the lock's asker, and the asks. */
-static void step(struct lock *l, const struct lock_event *ev, struct lock_moves *moves)
+static void step(struct lock *l, const struct lock_event *ev, struct lock_actions *actions)
 {
-    bool bound = lock_course_binds(&l->course);
-    bool was_over = l->course.phase == LOCK_OVER;
-    enum lock_mode mode = l->course.mode;
+    bool bound = lock_sm_binds(&l->sm);
+    bool was_over = l->sm.phase == LOCK_OVER;
+    enum lock_mode mode = l->sm.mode;
     l->refs++;
-    lock_step(&l->course, ev, moves);
-    if (moves->is_lost) {
+    lock_step(&l->sm, ev, actions);
+    if (actions->is_lost) {
         lose(l);
     }
-    if (moves->is_held) {
+    if (actions->is_held) {
         hold(l);
     }
-    if (bound != lock_course_binds(&l->course) || mode != l->course.mode) {
+    if (bound != lock_sm_binds(&l->sm) || mode != l->sm.mode) {
         mark_handle(l->core, l->handle);
     }
-    if (l->course.phase == LOCK_WAITING) {
-        l->asker.kind = REQUEST_QUEUES;
+    if (l->sm.phase == LOCK_WAITING) {
+        l->requester.kind = REQUEST_QUEUES;
     }
-    l->refs -= l->course.phase == LOCK_OVER && !was_over;
+    l->refs -= l->sm.phase == LOCK_OVER && !was_over;
 }
 
 /* Does the rest, and gives the step's reference back or hands it to its ask. */
-static void end_step(struct lock *l, const struct lock_moves *moves)
+static void end_step(struct lock *l, const struct lock_actions *actions)
 {
-    if (moves->answers) {
-        reply_err(&l->asker, moves->err);
+    if (actions->answers) {
+        reply_err(&l->requester, actions->err);
     }
-    for (size_t i = 0; i < moves->extra_count; i++) {
-        lock_send_delete_extra(l, moves->extra[i]);
+    for (size_t i = 0; i < actions->extra_count; i++) {
+        lock_send_delete_extra(l, actions->extra[i]);
     }
-    if (moves->request != LOCK_MOVE_NONE) {
-        lock_send(l, moves->request, moves->name);
+    if (actions->request != LOCK_ACTION_NONE) {
+        lock_send(l, actions->request, actions->name);
     } else {
         lock_unref(l);
     }
@@ -116,9 +116,9 @@ static void end_step(struct lock *l, const struct lock_moves *moves)
 
 void lock_take(struct lock *l, const struct lock_event *ev)
 {
-    struct lock_moves moves;
-    step(l, ev, &moves);
-    end_step(l, &moves);
+    struct lock_actions actions;
+    step(l, ev, &actions);
+    end_step(l, &actions);
 }
 
 void lock_take_plain(struct lock *l, enum lock_event_type type)
@@ -140,7 +140,7 @@ static struct lock *find(const struct core *core, uint64_t id)
 }
 
 /* Nobody has taken the answer. */
-static void on_unheard(struct core *core, const struct move *m, int err)
+static void on_unheard(struct core *core, const struct action *m, int err)
 {
     struct lock *l = find(core, m->ino);
     (void)err;
@@ -155,7 +155,7 @@ static void on_unheard(struct core *core, const struct move *m, int err)
 static void on_granted(struct core *core, uint64_t id)
 {
     struct lock *l = find(core, id);
-    if (l && core->locks.is_doubtful && !l->course.blocks) {
+    if (l && core->locks.is_doubtful && !l->sm.blocks) {
         lock_take_plain(l, LOCK_ON_LEAVE);
         return;
     }
@@ -163,25 +163,25 @@ static void on_granted(struct core *core, uint64_t id)
         return;
     }
     struct lock *old = lock_find_granted(core, l->inode, l->owner, l->is_flock);
-    struct lock_moves moves;
-    step(l, &(struct lock_event){ .type = LOCK_ON_GRANTED }, &moves);
-    if (moves.answers && request_is_open(&l->asker)) {
+    struct lock_actions actions;
+    step(l, &(struct lock_event){ .type = LOCK_ON_GRANTED }, &actions);
+    if (actions.answers && request_is_open(&l->requester)) {
         if (old) {
             lock_take_plain(old, LOCK_ON_LEAVE);
         }
         if (l->handle && l->handle->cached.is_cached) {
             /* Each read under the lock is to ask: see handle_is_locked. */
-            move_drop_attr(core, l->handle->inode->ino);
+            action_inval_attr(core, l->handle->inode->ino);
         }
-        reply_with(&l->asker, &(struct move){ .kind = MOVE_REPLY_ERR,
-                                              .ino = id,
-                                              .report = REPORT_FAILURE,
-                                              .done = on_unheard });
+        reply_with(&l->requester, &(struct action){ .kind = ACTION_REPLY_ERR,
+                                                    .ino = id,
+                                                    .report = REPORT_FAILURE,
+                                                    .done = on_unheard });
     }
-    end_step(l, &moves);
+    end_step(l, &actions);
 }
 
-void lock_tell(struct lock *l)
+void lock_notify_owner(struct lock *l)
 {
     notify_after(l->core, on_granted, l->id);
 }

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fusefs/core/lock/lock_course.h"
+#include "fusefs/core/lock/lock_sm.h"
 
 struct core;
 struct inode;
@@ -22,7 +22,7 @@ void lock_take_plain(struct lock *l, enum lock_event_type type);
 void lock_unref(struct lock *l);
 
 /* Tells whoever has the lock so, as soon as the kernel knows all that happened before. */
-void lock_tell(struct lock *l);
+void lock_notify_owner(struct lock *l);
 
 /* Returns the lock that this owner holds of the file, and has been told of; NULL: none. */
 struct lock *lock_find_granted(const struct core *core, const struct inode *inode, uint64_t owner,
@@ -35,9 +35,9 @@ char *lock_queue_path(const struct inode *inode);
 
 /* Asks the ensemble, and takes the step of the answer, which gives a reference on the lock back. name: of the entry that a WATCH
  * or a CHECK looks at. */
-void lock_send(struct lock *l, enum lock_move request, const char *name);
+void lock_send(struct lock *l, enum lock_action request, const char *name);
 
-/* Takes the step of the answer to LOCK_MOVE_COMMIT. */
+/* Takes the step of the answer to LOCK_ACTION_COMMIT. */
 void lock_on_committed(void *lock, int rc);
 
 /* Deletes an entry of a create that was sent twice. */

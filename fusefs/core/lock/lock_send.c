@@ -4,18 +4,18 @@
 
 #include "common/list.h"
 #include "common/log.h"
-#include "fusefs/core/ask.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/lock/lock_course.h"
 #include "fusefs/core/lock/lock_run.h"
-#include "fusefs/core/moves.h"
+#include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/zk_request.h"
 
 /* ---- answers ------------------------------------------------------------------------------------------------------ */
 
@@ -30,7 +30,7 @@ static size_t collect_mine(const struct lock *l, const char *mine[MINE_MAX])
         const struct lock *other = list_entry(i, struct lock, link);
         if (other->inode == l->inode && other->owner == l->owner &&
             other->is_flock == l->is_flock && count < MINE_MAX) {
-            mine[count++] = other->course.guid;
+            mine[count++] = other->sm.guid;
         }
     }
     return count;
@@ -41,7 +41,7 @@ static void take_answer(struct lock *l, struct lock_event *ev)
     const char *mine[MINE_MAX];
     ev->type = LOCK_ON_ANSWER;
     ev->session_id = l->core->session.id;
-    if (ev->move == LOCK_MOVE_LOOK) {
+    if (ev->action == LOCK_ACTION_LOOK) {
         ev->mine = mine;
         ev->mine_count = collect_mine(l, mine);
     }
@@ -49,9 +49,9 @@ static void take_answer(struct lock *l, struct lock_event *ev)
     lock_unref(l); /* the ask has kept it until now */
 }
 
-static struct lock_event answer_to(enum lock_move move, const struct zkc_result *result)
+static struct lock_event answer_to(enum lock_action action, const struct zkc_result *result)
 {
-    struct lock_event ev = { .move = move, .rc = result->rc, .err = errno_from_zk(result->rc) };
+    struct lock_event ev = { .action = action, .rc = result->rc, .err = errno_from_zk(result->rc) };
     if (result->rc == ZOK && result->names) {
         ev.names = (const char *const *)result->names->data;
         ev.count = (size_t)result->names->count;
@@ -62,11 +62,11 @@ static struct lock_event answer_to(enum lock_move move, const struct zkc_result 
 static void on_created(void *arg, const struct zkc_result *result)
 {
     struct lock *l = arg;
-    struct lock_event ev = answer_to(LOCK_MOVE_CREATE, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_CREATE, result);
     const char *names[LOCK_FORM_COUNT] = { NULL };
     int count = 0;
     for (enum lock_form form = 0; form < LOCK_FORM_COUNT && result->rc == ZOK; form++) {
-        if (lock_course_uses(&l->course, l->course.mode, form)) {
+        if (lock_sm_uses(&l->sm, l->sm.mode, form)) {
             names[form] = name_base(result->results[count++].value);
         }
     }
@@ -80,28 +80,28 @@ static void on_queue_made(void *arg, const struct zkc_result *result)
     bool must_do_without = result->rc == ZUNIMPLEMENTED && !l->core->locks.has_no_containers;
     l->core->locks.has_no_containers |= must_do_without;
     if (must_do_without) {
-        lock_send(l, LOCK_MOVE_MAKE_QUEUE, NULL);
+        lock_send(l, LOCK_ACTION_MAKE_QUEUE, NULL);
         return;
     }
-    struct lock_event ev = answer_to(LOCK_MOVE_MAKE_QUEUE, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_MAKE_QUEUE, result);
     take_answer(l, &ev);
 }
 
 static void on_listed(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_MOVE_LOOK, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_LOOK, result);
     take_answer(arg, &ev);
 }
 
 static void on_watched(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_MOVE_WATCH, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_WATCH, result);
     take_answer(arg, &ev);
 }
 
 static void on_own(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_MOVE_CHECK, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_CHECK, result);
     if (result->rc == ZOK) {
         ev.owner = result->stat->ephemeralOwner;
         ev.czxid = result->stat->czxid;
@@ -111,37 +111,37 @@ static void on_own(void *arg, const struct zkc_result *result)
 
 static void on_less(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_MOVE_LESS, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_LESS, result);
     take_answer(arg, &ev);
 }
 
 static void on_less_listed(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_MOVE_LESS_LOOK, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_LESS_LOOK, result);
     take_answer(arg, &ev);
 }
 
 void lock_on_committed(void *lock, int rc)
 {
-    struct lock_event ev = { .move = LOCK_MOVE_COMMIT, .rc = rc, .err = errno_from_zk(rc) };
+    struct lock_event ev = { .action = LOCK_ACTION_COMMIT, .rc = rc, .err = errno_from_zk(rc) };
     take_answer(lock, &ev);
 }
 
 static void on_deleted(void *arg, const struct zkc_result *result)
 {
     const struct lock *l = arg;
-    struct lock_event ev = answer_to(LOCK_MOVE_DELETE, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_DELETE, result);
     if (result->rc == ZNOAUTH) {
-        move_log(l->core, LOG_WARN, "lock",
-                 "cannot delete the entries, which end with the session queue=%s: %s", l->queue,
-                 zerror(result->rc));
+        action_log(l->core, LOG_WARN, "lock",
+                   "cannot delete the entries, which end with the session queue=%s: %s", l->queue,
+                   zerror(result->rc));
     }
     take_answer(arg, &ev);
 }
 
 static void on_swept(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_MOVE_SWEEP, result);
+    struct lock_event ev = answer_to(LOCK_ACTION_SWEEP, result);
     take_answer(arg, &ev);
 }
 
@@ -182,7 +182,7 @@ static void add_create(struct entries *e, const struct lock *l, const char *name
 /* All or none of them. */
 static void send_entries(struct lock *l, struct entries *e, zkc_done_fn done)
 {
-    ask_multi(l->core, e->steps, e->count, NULL, done, l);
+    zk_request_multi(l->core, e->steps, e->count, NULL, done, l);
     for (int i = 0; i < e->count; i++) {
         free(e->paths[i]);
     }
@@ -193,8 +193,8 @@ static void send_create(struct lock *l)
     struct entries e = { .count = 0 };
     for (enum lock_form form = 0; form < LOCK_FORM_COUNT; form++) {
         char prefix[LOCK_NAME_SIZE];
-        if (lock_course_uses(&l->course, l->course.mode, form)) {
-            lock_name_prefix(form, l->course.mode, l->course.guid, prefix);
+        if (lock_sm_uses(&l->sm, l->sm.mode, form)) {
+            lock_name_prefix(form, l->sm.mode, l->sm.guid, prefix);
             add_create(&e, l, prefix, ZOO_EPHEMERAL_SEQUENTIAL);
         }
     }
@@ -205,10 +205,10 @@ static void send_less(struct lock *l)
 {
     struct entries e = { .count = 0 };
     char shared[LOCK_FORM_COUNT][LOCK_NAME_SIZE];
-    lock_course_name_shared(&l->course, shared);
+    lock_sm_name_shared(&l->sm, shared);
     for (int i = 0; i < LOCK_FORM_COUNT; i++) {
-        if (l->course.names[i]) {
-            add_delete(&e, l, l->course.names[i]);
+        if (l->sm.names[i]) {
+            add_delete(&e, l, l->sm.names[i]);
         }
         if (shared[i][0]) {
             add_create(&e, l, shared[i], ZOO_EPHEMERAL);
@@ -221,8 +221,8 @@ static void send_delete(struct lock *l)
 {
     struct entries e = { .count = 0 };
     for (int i = 0; i < LOCK_FORM_COUNT; i++) {
-        if (l->course.names[i]) {
-            add_delete(&e, l, l->course.names[i]);
+        if (l->sm.names[i]) {
+            add_delete(&e, l, l->sm.names[i]);
         }
     }
     send_entries(l, &e, on_deleted);
@@ -232,50 +232,51 @@ static void send_delete(struct lock *l)
 static void send_get(struct lock *l, const char *name, zkc_done_fn done)
 {
     char *path = name_join(l->queue, name);
-    ask_get(l->core, path, ZKC_WATCH | ZKC_PATIENT, done, l);
+    zk_request_get(l->core, path, ZKC_WATCH | ZKC_PATIENT, done, l);
     free(path);
 }
 
 void lock_send_delete_extra(struct lock *l, const char *name)
 {
     char *path = name_join(l->queue, name);
-    ask_delete(l->core, path, -1, NULL, NULL, NULL); /* what is left of it ends with the session */
+    zk_request_delete(l->core, path, -1, NULL, NULL,
+                      NULL); /* what is left of it ends with the session */
     free(path);
 }
 
-void lock_send(struct lock *l, enum lock_move request, const char *name)
+void lock_send(struct lock *l, enum lock_action request, const char *name)
 {
     switch (request) {
-    case LOCK_MOVE_CREATE:
+    case LOCK_ACTION_CREATE:
         send_create(l);
         break;
-    case LOCK_MOVE_MAKE_QUEUE:
-        ask_create_mode(l->core, l->queue, NULL, -1,
-                        l->core->locks.has_no_containers ? 0 : ZOO_CONTAINER, -1, NULL,
-                        on_queue_made, l);
+    case LOCK_ACTION_MAKE_QUEUE:
+        zk_request_create_mode(l->core, l->queue, NULL, -1,
+                               l->core->locks.has_no_containers ? 0 : ZOO_CONTAINER, -1, NULL,
+                               on_queue_made, l);
         break;
-    case LOCK_MOVE_LOOK:
+    case LOCK_ACTION_LOOK:
         /* A process that waits for its turn sits out a lost connection; one that does not is told. */
-        ask_children(l->core, l->queue, l->course.blocks ? ZKC_PATIENT : 0, on_listed, l);
+        zk_request_children(l->core, l->queue, l->sm.blocks ? ZKC_PATIENT : 0, on_listed, l);
         break;
-    case LOCK_MOVE_WATCH:
+    case LOCK_ACTION_WATCH:
         send_get(l, name, on_watched);
         break;
-    case LOCK_MOVE_CHECK:
+    case LOCK_ACTION_CHECK:
         refetch_own_now(l->core);
         send_get(l, name, on_own);
         break;
-    case LOCK_MOVE_LESS:
+    case LOCK_ACTION_LESS:
         send_less(l);
         break;
-    case LOCK_MOVE_LESS_LOOK:
-        ask_children(l->core, l->queue, ZKC_PATIENT, on_less_listed, l);
+    case LOCK_ACTION_LESS_LOOK:
+        zk_request_children(l->core, l->queue, ZKC_PATIENT, on_less_listed, l);
         break;
-    case LOCK_MOVE_DELETE:
+    case LOCK_ACTION_DELETE:
         send_delete(l);
         break;
-    case LOCK_MOVE_SWEEP:
-        ask_children(l->core, l->queue, ZKC_PATIENT, on_swept, l);
+    case LOCK_ACTION_SWEEP:
+        zk_request_children(l->core, l->queue, ZKC_PATIENT, on_swept, l);
         break;
     default:
         break; /* COMMIT is asked for by lock_release, which knows the handle */

@@ -4,14 +4,14 @@
 #include "common/list.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/lock/lock_course.h"
 #include "fusefs/core/lock/lock_run.h"
-#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/lock/lock_sm.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/tree/cache.h"
 
 /* Whether the znode is an entry of the lock's queue. */
@@ -41,12 +41,12 @@ void lock_on_watch(struct core *core, const char *path)
  * afterwards. */
 static void set_doubtful(struct lock *l, bool is_doubtful)
 {
-    bool is_granted = lock_course_is_granted(&l->course);
+    bool is_granted = lock_sm_is_granted(&l->sm);
     if (is_granted && l->handle && l->handle->is_lock_doubtful != is_doubtful) {
         l->handle->is_lock_doubtful = is_doubtful;
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
-    } else if (!is_granted && l->course.phase == LOCK_HELD && !is_doubtful) {
-        lock_tell(l);
+    } else if (!is_granted && l->sm.phase == LOCK_HELD && !is_doubtful) {
+        lock_notify_owner(l);
     }
 }
 
@@ -57,10 +57,10 @@ void lock_on_state(struct core *core, enum zkc_event event)
                                       .session_id = is_new ? core->session.id : 0 };
     bool was_doubtful = core->locks.is_doubtful;
     core->locks.is_doubtful =
-        !core->session.is_connected && !PLANTED(DOUBT) && (event == ZKC_DOUBTFUL || was_doubtful);
+        !core->session.is_connected && !MUTANT(DOUBT) && (event == ZKC_DOUBTFUL || was_doubtful);
     list_for_each_safe (i, next, &core->locks.all) {
         struct lock *l = list_entry(i, struct lock, link);
-        int64_t was = l->course.session_id;
+        int64_t was = l->sm.session_id;
         if (core->locks.is_doubtful != was_doubtful) {
             set_doubtful(l, core->locks.is_doubtful);
         }
@@ -78,7 +78,7 @@ size_t lock_watch_bytes(const struct core *core)
     list_for_each (i, &core->locks.all) {
         const struct lock *l = list_entry(i, struct lock, link);
         size_t entry = core_path_bytes(core, l->queue) + LOCK_NAME_SIZE;
-        bytes += l->course.predecessor ? 2 * entry + 4 : entry;
+        bytes += l->sm.predecessor ? 2 * entry + 4 : entry;
     }
     return bytes;
 }

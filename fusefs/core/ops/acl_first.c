@@ -4,18 +4,18 @@
 #include <stdlib.h>
 
 #include "common/list.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/zk_request.h"
 
 struct taking_back {
     struct request r;
@@ -34,9 +34,9 @@ static void on_deleted(void *arg, const struct zkc_result *result)
         if (inode->parent->listing) {
             listing_remove(&inode->parent->listing, inode_name(inode));
         }
-        err = scratch_start(t->r.core, inode, "", 0, t->maker);
+        err = memfile_start(t->r.core, inode, "", 0, t->maker);
         if (!err) {
-            scratch_set_acl(inode->scratch, &t->acl);
+            memfile_set_acl(inode->memfile, &t->acl);
         }
     }
     reply_err(&t->r, err);
@@ -60,11 +60,11 @@ bool acl_first_set(struct request *r, const struct op *op, struct inode *inode,
     int64_t started_ms = -1;
     int64_t maker = 0;
     if ((perms_of_mount(core, acl) & (unsigned)ZOO_PERM_WRITE) || !is_blank(inode) ||
-        !scratch_has_room(core, 0)) {
+        !memfile_has_room(core, 0)) {
         return false;
     }
-    if (!held_knows_plain(r, op, PEEK_REPLACER, &started_ms) ||
-        !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
+    if (!deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &started_ms) ||
+        !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &maker)) {
         return true;
     }
     if (started_ms < 0 || inode->parent->own_ms < started_ms) {
@@ -76,7 +76,7 @@ bool acl_first_set(struct request *r, const struct op *op, struct inode *inode,
         t->acl = acl_take(acl);
         t->maker = (pid_t)maker;
         inode->deleting++;
-        ask_delete(core, inode->path, 0, &t->r, on_deleted, t);
+        zk_request_delete(core, inode->path, 0, &t->r, on_deleted, t);
     }
     return true;
 }

@@ -5,7 +5,7 @@
 /*
  * tar makes a file, gives it its attributes, and only then opens it to write. On a local disk no attribute keeps it out;
  * here the ACL of a read-only znode would. So a file that such a program has just made, and closes to itself, goes back
- * into memory (scratch.h): its znode is deleted, and made again with the first bytes and the ACL in one create.
+ * into memory (memfile.h): its znode is deleted, and made again with the first bytes and the ACL in one create.
  */
 #include <stdbool.h>
 

@@ -3,34 +3,34 @@
  * Deleting one znode on behalf of a request. After a lost connection it is looked for, and so is whether it is
  * still the same one: what can be settled that way is, the rest is EIO.
  *
- * A file that is deleted by a program that is going to create it again (PEEK_REPLACER) keeps its znode: the ensemble
- * is only asked whether it would delete it, and the znode is away until then (away.h). Unless the program may have
+ * A file that is deleted by a program that is going to create it again (PROC_QUERY_REPLACER) keeps its znode: the ensemble
+ * is only asked whether it would delete it, and the znode is away until then (deferred_unlink.h). Unless the program may have
  * read it: mv and tar --remove-files read what they delete for good.
  */
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/lock_name.h"
-#include "fusefs/core/base/lost.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 /* How often a directory is tried again after queues of locks in it were deleted. */
 enum { CLEARINGS_MAX = 3 };
@@ -40,7 +40,7 @@ struct gone {
     struct inode *dir;   /* referenced */
     struct inode *inode; /* referenced; what is to be deleted, if that is known */
     char *path;          /* owned */
-    struct lost_change change;
+    struct in_doubt_write change;
     bool has_successor; /* a look has found another znode of its name */
     int clearings;      /* how often queues of locks in it were deleted */
     /* Monotonic time when the caller began, if he is one who replaces files; else -1. */
@@ -78,7 +78,7 @@ static void gone_end(struct gone *g, int err)
         g->inode->deleting--;
         /* If the answer was lost, a read may have found it gone, and queued a notice. */
         g->inode->deleted_here = g->inode->deleted_here || is_own;
-        if (!is_own && !g->inode->dead && !cover_has_data(g->inode->cover)) {
+        if (!is_own && !g->inode->dead && !watch_has_data(g->inode->watch)) {
             fetch_value(core, g->inode, NULL, NULL); /* what its watch has told is news */
         }
     }
@@ -95,7 +95,7 @@ static void on_gone(void *arg, const struct zkc_result *result);
 static void gone_send(void *arg)
 {
     struct gone *g = arg;
-    ask_delete(g->r.core, g->path, -1, &g->r, on_gone, g);
+    zk_request_delete(g->r.core, g->path, -1, &g->r, on_gone, g);
 }
 
 /* A directory in which there is nothing but queues of files' locks that nobody holds is empty. Whether all of them are gone shows
@@ -114,7 +114,7 @@ static void on_gone_listed(void *arg, const struct zkc_result *result)
     }
     for (int i = 0; is_empty && i < result->names->count; i++) {
         char *path = name_join(g->path, result->names->data[i]);
-        ask_delete(g->r.core, path, -1, NULL, NULL, NULL);
+        zk_request_delete(g->r.core, path, -1, NULL, NULL, NULL);
         free(path);
     }
     if (is_empty) {
@@ -127,14 +127,14 @@ static void on_gone_listed(void *arg, const struct zkc_result *result)
 static void on_gone(void *arg, const struct zkc_result *result)
 {
     struct gone *g = arg;
-    g->has_successor = g->change.is_looking && result->rc == ZOK;
-    int rc = lost_step(&g->change, result->rc, result->stat, NULL, -1);
-    if (rc == LOST_LOOK) {
-        ask_exists(g->r.core, g->path, 0, on_gone, g);
-    } else if (rc == LOST_AGAIN) {
+    g->has_successor = g->change.is_reading_back && result->rc == ZOK;
+    int rc = in_doubt_step(&g->change, result->rc, result->stat, NULL, -1);
+    if (rc == IN_DOUBT_READ_BACK) {
+        zk_request_exists(g->r.core, g->path, 0, on_gone, g);
+    } else if (rc == IN_DOUBT_RESEND) {
         gone_send(g);
     } else if (rc == ZNOTEMPTY && g->not_empty == ENOTEMPTY) {
-        ask_children(g->r.core, g->path, 0, on_gone_listed, g);
+        zk_request_children(g->r.core, g->path, 0, on_gone_listed, g);
     } else {
         gone_end(g, rc == ZNOTEMPTY ? g->not_empty : errno_from_zk(rc));
     }
@@ -154,7 +154,7 @@ static void on_tried(void *arg, const struct zkc_result *result)
         return;
     }
     /* The inode dies as with any deletion, but its name stays in the directory's listing: nothing is missing there. */
-    away_add(core, g->path, &g->old, NULL, g->r.thread);
+    deferred_unlink_add(core, g->path, &g->old, NULL, g->r.thread);
     orphan_keep(core, g->inode, g->value);
     inode_kill(&core->cache.table, g->inode);
     gone_end(g, 0);
@@ -170,7 +170,7 @@ static void gone_try(struct gone *g)
         { .type = ZKC_STEP_DELETE, .path = g->path, .len = -1, .version = -1 },
         { .type = ZKC_STEP_CHECK, .path = g->path, .len = -1, .version = INT32_MAX },
     };
-    ask_multi(g->r.core, steps, 3, &g->r, on_tried, g);
+    zk_request_multi(g->r.core, steps, 3, &g->r, on_tried, g);
 }
 
 /* Whether the deletion of the inode could be put off. Not of what belongs to a session, or has a time to live, nor of what
@@ -188,7 +188,7 @@ static void gone_start(struct gone *g)
         !handle_may_have_read(g->inode, g->r.thread, g->replacer_ms)) {
         gone_try(g);
     } else {
-        away_settle(g->r.core, g->path, gone_send, g);
+        deferred_unlink_flush(g->r.core, g->path, gone_send, g);
     }
 }
 
@@ -206,12 +206,12 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
     struct core *core = r->core;
     struct inode *inode = inode_find_child(&core->cache.table, dir, op->name);
     int64_t replacer_ms = -1;
-    if (inode && inode->scratches > 0) {
+    if (inode && inode->memfiles > 0) {
         reply_err(r, not_empty);
         return;
     }
     if (op->kind == OP_UNLINK && can_be_replaced(core, inode) &&
-        !held_knows_plain(r, op, PEEK_REPLACER, &replacer_ms)) {
+        !deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &replacer_ms)) {
         return;
     }
     struct gone *g = request_keep(r, sizeof(*g), REQUEST_CHANGES);
@@ -222,9 +222,10 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
     g->path = name_join(dir->path, op->name);
     g->not_empty = not_empty;
     g->replacer_ms = replacer_ms;
-    g->change = (struct lost_change){ .kind = LOST_DELETE,
-                                      .version = -1,
-                                      .czxid = inode && inode->stat_known ? inode->stat.czxid : 0 };
+    g->change =
+        (struct in_doubt_write){ .kind = IN_DOUBT_DELETE,
+                                 .version = -1,
+                                 .czxid = inode && inode->stat_known ? inode->stat.czxid : 0 };
     if (inode) {
         g->inode = inode_ref(inode);
         inode->deleting++;

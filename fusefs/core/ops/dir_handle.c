@@ -6,13 +6,13 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/away.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 enum {
@@ -38,7 +38,8 @@ static bool names_now(struct core *core, struct inode *dir, struct listing **out
         return true;
     }
     struct listing *names = dir->listing ? listing_ref(dir->listing) : listing_new(NULL, 0);
-    if (!names || !scratch_add_names(dir, &names) || !away_hide_names(core, dir, &names)) {
+    if (!names || !memfile_add_names(dir, &names) ||
+        !deferred_unlink_hide_names(core, dir, &names)) {
         listing_unref(names);
         return false;
     }
@@ -60,7 +61,9 @@ struct dir_handle *dir_handle_new(struct core *core, struct inode *dir)
     }
     list_push_back(&core->dirs, &d->link);
     d->dir = inode_ref(dir);
-    d->glance = cover_is_armed(dir->cover) || !dir->glance ? NULL : glance_ref(dir->glance);
+    d->unwatched_listing = watch_is_armed(dir->watch) || !dir->unwatched_listing
+                               ? NULL
+                               : unwatched_listing_ref(dir->unwatched_listing);
     d->shows_control = d->names && core->options->control == FUSEFS_CONTROL_VISIBLE;
     return d;
 }
@@ -92,7 +95,7 @@ void dir_handle_unref(struct core *core, struct dir_handle *d)
         core_unref(core, d->held[i]);
     }
     listing_unref(d->names);
-    glance_unref(d->glance);
+    unwatched_listing_unref(d->unwatched_listing);
     core_unref(core, d->dir);
     free(d->held);
     free(d);
@@ -149,7 +152,7 @@ static void read_ahead(struct core *core, struct dir_handle *d)
     if (!d->names || d->is_reading) {
         return;
     }
-    bool is_walk = d->glance && !cover_is_armed(d->dir->cover);
+    bool is_walk = d->unwatched_listing && !watch_is_armed(d->dir->watch);
     bool can_read = !d->dir->dead && core->session.is_connected && !is_walk;
     if (can_read && !d->held) {
         d->held = try_calloc(HELD_NAMES, sizeof(*d->held));

@@ -18,18 +18,19 @@
 #include "common/list.h"
 
 struct core;
-struct glance;
 struct inode;
 struct listing;
+struct unwatched_listing;
 
 struct dir_handle {
     struct list link;      /* in core->dirs until released */
     unsigned refs;         /* the kernel's, each request's, the burst's */
     struct inode *dir;     /* referenced */
     struct listing *names; /* counted; NULL: a control directory */
-    struct glance *glance; /* counted; tells what they are until the directory is armed; or NULL */
-    bool shows_control;    /* lists the control directory too */
-    bool was_read;         /* from its beginning, at least once */
+    /* counted; tells what they are until the directory is armed; or NULL */
+    struct unwatched_listing *unwatched_listing;
+    bool shows_control; /* lists the control directory too */
+    bool was_read;      /* from its beginning, at least once */
 
     size_t at;    /* index of the first name that was wanted last */
     size_t known; /* names before it have been read */

@@ -7,16 +7,15 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
-#include "fusefs/core/file/away.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
@@ -26,6 +25,7 @@
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/zk_request.h"
 
 struct make {
     struct request r;
@@ -33,10 +33,11 @@ struct make {
     struct inode *node; /* referenced, once known */
     char *path;         /* owned */
     enum inode_kind kind;
-    struct lost_change change; /* LOST_CLAIM: it must not be there yet */
+    struct in_doubt_write change; /* IN_DOUBT_CLAIM: it must not be there yet */
     bool opens;
-    bool is_new;   /* we made it */
-    bool was_away; /* renamed away a moment ago: its znode gets the new bytes, see away.h */
+    bool is_new; /* we made it */
+    /* renamed away a moment ago: its znode gets the new bytes, see deferred_unlink.h */
+    bool was_hidden;
     struct fuse_file_info fi;
 };
 
@@ -65,7 +66,7 @@ static void open_made(struct make *m, struct inode *node)
     h->used_ms = m->r.core->now.ms;
     h->made_ms = m->is_new ? h->used_ms : 0;
     h->value = node->value ? value_ref(node->value) : NULL;
-    bool is_emptied = (m->fi.flags & O_TRUNC) || m->was_away;
+    bool is_emptied = (m->fi.flags & O_TRUNC) || m->was_hidden;
     if (is_emptied && h->is_writable && !m->is_new) {
         (void)handle_truncate(h, 0);
     }
@@ -94,8 +95,8 @@ static void on_known(void *arg, int rc)
 {
     struct make *m = arg;
     struct core *core = m->r.core;
-    if (rc == ZNONODE && m->was_away) {
-        m->was_away = false; /* deleted elsewhere meanwhile */
+    if (rc == ZNONODE && m->was_hidden) {
+        m->was_hidden = false; /* deleted elsewhere meanwhile */
         make_send(m);
         return;
     }
@@ -106,8 +107,8 @@ static void on_known(void *arg, int rc)
         attr_fill_entry(core, node, &e);
         /* If it is as we would have made it, a read that came first has queued a notice of our own doing. */
         node->made_here =
-            m->change.was_lost && node->stat.version == 0 && node->stat.dataLength == 0;
-        if (m->is_new && m->change.kind == LOST_CLAIM) {
+            m->change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
+        if (m->is_new && m->change.kind == IN_DOUBT_CLAIM) {
             lockers_note(&core->lockers, m->r.thread);
         }
         if (m->opens) {
@@ -152,7 +153,7 @@ static void open_existing(struct make *m)
 {
     struct core *core = m->r.core;
     hold_node(m, inode_get_child(&core->cache.table, m->dir, name_base(m->path), INODE_UNKNOWN));
-    if (m->was_away && !(m->opens && ops_is_for_writing(&m->fi))) {
+    if (m->was_hidden && !(m->opens && ops_is_for_writing(&m->fi))) {
         commit_value(core, m->node, "", 0, -1, &m->r, on_emptied, m);
     } else {
         fetch_node(core, m->node, on_known, m);
@@ -162,12 +163,12 @@ static void open_existing(struct make *m)
 static void on_made(void *arg, const struct zkc_result *result)
 {
     struct make *m = arg;
-    int rc = lost_step(&m->change, result->rc, result->stat, NULL, -1);
-    if (rc == LOST_LOOK) {
-        ask_exists(m->r.core, m->path, 0, on_made, m);
-    } else if (rc == LOST_AGAIN) {
+    int rc = in_doubt_step(&m->change, result->rc, result->stat, NULL, -1);
+    if (rc == IN_DOUBT_READ_BACK) {
+        zk_request_exists(m->r.core, m->path, 0, on_made, m);
+    } else if (rc == IN_DOUBT_RESEND) {
         make_send(m);
-    } else if (rc == ZNODEEXISTS && m->change.kind == LOST_ENSURE) {
+    } else if (rc == ZNODEEXISTS && m->change.kind == IN_DOUBT_ENSURE) {
         open_existing(m);
     } else if (rc != ZOK) {
         make_end(m, errno_from_zk(rc));
@@ -180,7 +181,7 @@ static void on_made(void *arg, const struct zkc_result *result)
 static void make_send(void *arg)
 {
     struct make *m = arg;
-    ask_create(m->r.core, m->path, "", m->kind == INODE_DIR ? -1 : 0, &m->r, on_made, m);
+    zk_request_create(m->r.core, m->path, "", m->kind == INODE_DIR ? -1 : 0, &m->r, on_made, m);
 }
 
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
@@ -193,13 +194,13 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
     m->dir = inode_ref(dir);
     m->path = name_join(dir->path, op->name);
     m->kind = kind;
-    m->change.kind = is_exclusive ? LOST_CLAIM : LOST_ENSURE;
+    m->change.kind = is_exclusive ? IN_DOUBT_CLAIM : IN_DOUBT_ENSURE;
     m->opens = op->has_file;
     m->fi = op->file;
-    m->was_away = kind == INODE_FILE && away_take(r->core, m->path);
-    if (m->was_away) {
+    m->was_hidden = kind == INODE_FILE && deferred_unlink_cancel(r->core, m->path);
+    if (m->was_hidden) {
         open_existing(m);
     } else {
-        away_settle(r->core, m->path, make_send, m);
+        deferred_unlink_flush(r->core, m->path, make_send, m);
     }
 }

@@ -8,21 +8,21 @@
 #include <fuse_lowlevel.h>
 
 #include "common/assert.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/action.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/notify.h"
-#include "fusefs/core/ops/birth_gate.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/ops/create_barrier.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 /* ---- operations that need no file of their own ------------------------------------------------------------------------- */
@@ -61,7 +61,7 @@ static void ops_statfs(struct request *r, const struct op *op)
                                  .f_ffree = FREE_BLOCKS,
                                  .f_favail = FREE_BLOCKS };
     (void)op;
-    reply_with(r, &(struct move){ .kind = MOVE_REPLY_STATFS, .statfs = out });
+    reply_with(r, &(struct action){ .kind = ACTION_REPLY_STATFS, .statfs = out });
 }
 
 /* access(2) and chdir(2), unless the kernel checks modes itself. As on other calls, only a file's x bits are enforced here: reading
@@ -132,7 +132,7 @@ void ops_count(struct core *core, const struct op *op)
 void ops_run(struct request *r, const struct op *op)
 {
     op_fn *of_helper = op->is_helper ? table[op->kind].of_helper : NULL;
-    if (!birth_gate_holds(r, op)) {
+    if (!create_barrier_defers(r, op)) {
         (of_helper ? of_helper : table[op->kind].of_user)(r, op);
     }
     zk_assert(!request_is_open(r));
@@ -162,7 +162,7 @@ int ops_open_write_gate(const struct core *core)
 
 bool ops_is_usable(const struct inode *inode)
 {
-    return !inode->dead || orphan_is(inode) || PLANTED(GONE);
+    return !inode->dead || orphan_is(inode) || MUTANT(GONE);
 }
 
 struct inode *ops_find(struct request *r, uint64_t ino, int err)
@@ -183,9 +183,9 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
     if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode->closing) {
         return false;
     }
-    bool is_covered = inode->kind == INODE_DIR
-                          ? cover_is_armed(inode->cover) || glance_lasts(inode, core->now.ms)
-                          : cache_is_covered(inode);
+    bool is_covered = inode->kind == INODE_DIR ? watch_is_armed(inode->watch) ||
+                                                     unwatched_listing_lasts(inode, core->now.ms)
+                                               : cache_is_watched(inode);
     return is_covered || !core->session.is_connected;
 }
 
@@ -200,7 +200,7 @@ void ops_give_back(struct core *core, uint64_t ino, uint64_t count)
 {
     struct inode *inode = inode_find(&core->cache.table, ino);
     if (inode) {
-        inode_forget(&core->cache.table, inode, count - (PLANTED(COUNTED) && count > 1));
+        inode_forget(&core->cache.table, inode, count - (MUTANT(COUNTED) && count > 1));
     }
 }
 
@@ -224,12 +224,12 @@ void ops_entry_sent(struct core *core, const struct fuse_entry_param *e, int err
     }
 }
 
-static void on_sent(struct core *core, const struct move *m, int err)
+static void on_sent(struct core *core, const struct action *m, int err)
 {
-    if (err && m->kind != MOVE_REPLY_ENTRY && m->file.fh != HANDLE_HELPER_FH) {
+    if (err && m->kind != ACTION_REPLY_ENTRY && m->file.fh != HANDLE_HELPER_FH) {
         handle_abandon(handle_from_fh(m->file.fh));
     }
-    if (m->kind != MOVE_REPLY_OPEN) {
+    if (m->kind != ACTION_REPLY_OPEN) {
         ops_entry_sent(core, &m->entry, err);
     }
 }
@@ -237,10 +237,10 @@ static void on_sent(struct core *core, const struct move *m, int err)
 void ops_reply_made(struct request *r, const struct fuse_entry_param *e,
                     const struct fuse_file_info *opened)
 {
-    struct move m = { .kind = opened ? MOVE_REPLY_CREATE : MOVE_REPLY_ENTRY,
-                      .entry = *e,
-                      .report = e->attr_timeout > 0 ? REPORT_DOUBT : REPORT_FAILURE,
-                      .done = on_sent };
+    struct action m = { .kind = opened ? ACTION_REPLY_CREATE : ACTION_REPLY_ENTRY,
+                        .entry = *e,
+                        .report = e->attr_timeout > 0 ? REPORT_DOUBT : REPORT_FAILURE,
+                        .done = on_sent };
     if (opened) {
         m.file = *opened;
     }
@@ -262,8 +262,8 @@ void ops_reply_open(struct request *r, struct handle *h, const struct fuse_file_
         reply_err(r, ESTALE);
         return;
     }
-    struct move m = {
-        .kind = MOVE_REPLY_OPEN, .file = *fi, .report = REPORT_FAILURE, .done = on_sent
+    struct action m = {
+        .kind = ACTION_REPLY_OPEN, .file = *fi, .report = REPORT_FAILURE, .done = on_sent
     };
     m.file.fh = handle_to_fh(h);
     reply_with(r, &m);
@@ -271,6 +271,6 @@ void ops_reply_open(struct request *r, struct handle *h, const struct fuse_file_
 
 void ops_reply_attr(struct request *r, const struct stat *attr, double timeout)
 {
-    reply_with(r, &(struct move){ .kind = MOVE_REPLY_ATTR,
-                                  .entry = { .attr = *attr, .attr_timeout = timeout } });
+    reply_with(r, &(struct action){ .kind = ACTION_REPLY_ATTR,
+                                    .entry = { .attr = *attr, .attr_timeout = timeout } });
 }

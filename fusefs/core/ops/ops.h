@@ -6,9 +6,9 @@
  * The kernel's operations. Each takes its request and its arguments, and answers the request or keeps it (request.h). The inode
  * that an operation names is held by the kernel for the step; one that waits takes a reference.
  *
- *      ops_run --> birth_gate.h: has it to wait for a new file? --> the helper's (ops_helper.c), or a user's (ops_*.c)
+ *      ops_run --> create_barrier.h: has it to wait for a new file? --> the helper's (ops_helper.c), or a user's (ops_*.c)
  *         ^                        |                                                                   |
- *         +-- held.h: runs it again when the file is there, or when a fact about its caller is known --+
+ *         +-- deferred_op.h: runs it again when the file is there, or when a fact about its caller is known --+
  */
 #include <fcntl.h>
 #include <stdbool.h>
@@ -35,17 +35,17 @@ void ops_run(struct request *r, const struct op *op);
 
 typedef void op_fn(struct request *r, const struct op *op);
 
-op_fn ops_lookup, ops_forget;                                           /* ops_lookup.c */
-op_fn ops_getattr;                                                      /* ops_getattr.c */
-op_fn ops_setattr;                                                      /* ops_setattr.c */
-op_fn ops_mknod, ops_mkdir, ops_create, ops_unlink, ops_rmdir;          /* ops_dir.c */
-op_fn ops_rename;                                                       /* ops_rename.c */
-op_fn ops_open;                                                         /* ops_open.c */
-op_fn ops_read, ops_write, ops_poll;                                    /* ops_file.c */
-op_fn ops_flush, ops_fsync, ops_release;                                /* ops_close.c */
-op_fn ops_opendir, ops_readdir, ops_releasedir;                         /* ops_readdir.c */
-op_fn ops_getxattr, ops_setxattr, ops_listxattr, ops_removexattr;       /* ops_xattr.c */
-op_fn ops_getlk, ops_setlk, ops_flock;                                  /* ops_lock.c */
+op_fn ops_lookup, ops_forget;                                     /* ops_lookup.c */
+op_fn ops_getattr;                                                /* ops_getattr.c */
+op_fn ops_setattr;                                                /* ops_setattr.c */
+op_fn ops_mknod, ops_mkdir, ops_create, ops_unlink, ops_rmdir;    /* ops_dir.c */
+op_fn ops_rename;                                                 /* ops_rename.c */
+op_fn ops_open;                                                   /* ops_open.c */
+op_fn ops_read, ops_write, ops_poll;                              /* ops_file.c */
+op_fn ops_flush, ops_fsync, ops_release;                          /* ops_close.c */
+op_fn ops_opendir, ops_readdir, ops_releasedir;                   /* ops_readdir.c */
+op_fn ops_getxattr, ops_setxattr, ops_listxattr, ops_removexattr; /* ops_xattr.c */
+op_fn ops_getlk, ops_setlk, ops_flock;                            /* ops_lock.c */
 /* The event helper's are answered from what helper_view.h shows, never by a request to the ensemble. */
 op_fn ops_helper_lookup, ops_helper_attr, ops_helper_create, ops_helper_delete, ops_helper_rename,
     ops_helper_open;
@@ -60,12 +60,12 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
 /* delete.c: deletes the znode of op->name in dir, and answers. One that has children stays, and not_empty is the errno. */
 void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty);
 
-/* ops_scratch.c: creates op->name in dir as a scratch file (scratch.h), or as a new file that is born a moment later (birth.h).
+/* ops_memfile.c: creates op->name in dir as a scratch file (memfile.h), or as a new file that is born a moment later (deferred_create.h).
  * False: it is to be neither, and nothing has been done. */
-bool scratch_make(struct request *r, const struct op *op, struct inode *dir);
+bool ops_memfile_create(struct request *r, const struct op *op, struct inode *dir);
 
-/* ops_scratch.c: opens a file that is in memory, and fills in what the kernel is to do. */
-struct handle *scratch_open(struct request *r, struct inode *inode, struct fuse_file_info *fi);
+/* ops_memfile.c: opens a file that is in memory, and fills in what the kernel is to do. */
+struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct fuse_file_info *fi);
 
 /* ops_open.c: whether the ACL has to be read before a file is opened for write, or is truncated by that open. */
 bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates);

@@ -4,38 +4,41 @@
 #include <fuse_lowlevel.h>
 
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/birth.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/opener.h"
-#include "fusefs/core/file/scratch.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/ops/birth_gate.h"
-#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/create_barrier.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
 
 /* Identifies the closing process. False: the operation is deferred until /proc has been queried. */
 static bool knows_closer(struct request *r, struct handle *h, const struct op *op, enum closer *out)
 {
-    const struct peek query = { .kind = PEEK_IS_SAME_PROCESS, .opener = h->opener.thread };
-    int64_t is_same = PEEK_UNKNOWN;
+    const struct proc_query query = { .kind = PROC_QUERY_IS_SAME_PROCESS,
+                                      .opener = h->opener.thread };
+    int64_t is_same = PROC_QUERY_UNKNOWN;
     *out = opener_note_close(&h->opener, op->thread, op->file.lock_owner);
     if (*out != CLOSER_UNKNOWN || !h->opener.is_written || !op->thread || !h->opener.thread) {
         return true;
     }
-    if (!held_knows(r, op, query, &is_same)) {
+    if (!deferred_op_query(r, op, query, &is_same)) {
         return false;
     }
-    *out = is_same == PEEK_UNKNOWN ? CLOSER_UNKNOWN : is_same ? CLOSER_IS_OPENER : CLOSER_IS_OTHER;
+    *out = is_same == PROC_QUERY_UNKNOWN ? CLOSER_UNKNOWN
+           : is_same                     ? CLOSER_IS_OPENER
+                                         : CLOSER_IS_OTHER;
     return true;
 }
 
 /* An append is complete by itself, and a change under a lock must be stored before the lock is released. */
 static bool does_any_close_store(struct handle *h, uint64_t owner)
 {
-    bool unlocks = lock_find_held(&(struct lock_wish){ .handle = h, .owner = owner });
+    bool unlocks = lock_find_held(&(struct lock_spec){ .handle = h, .owner = owner });
     return unlocks || (h->opener.is_written && (h->is_append || h->guard));
 }
 
@@ -43,19 +46,20 @@ static bool does_any_close_store(struct handle *h, uint64_t owner)
  * `cat > f`. So its close verifies that a server, the znode and the permission exist. If not, the file is never stored. */
 static void close_without_storing(struct request *r, struct handle *h, const struct op *op)
 {
-    bool is_new = scratch_is_new(h->inode);
+    bool is_new = memfile_is_new(h->inode);
     struct inode *node = is_new ? h->inode->parent : h->node;
     bool has_written =
         (is_new || h->is_dirty) && opener_may_have_written(&h->opener, op->file.lock_owner);
     int rc = ZOK;
     if (has_written && !handle_store_errno(h)) {
-        if (!held_knows_acl(r, op, node, &rc)) {
+        if (!deferred_op_query_acl(r, op, node, &rc)) {
             return;
         }
-        h->spoiled = ops_acl_errno(r->core, node, is_new ? ZOO_PERM_CREATE : ZOO_PERM_WRITE, rc);
+        h->sticky_error =
+            ops_acl_errno(r->core, node, is_new ? ZOO_PERM_CREATE : ZOO_PERM_WRITE, rc);
     }
-    h->spoiled = handle_store_errno(h);
-    reply_err(r, h->spoiled);
+    h->sticky_error = handle_store_errno(h);
+    reply_err(r, h->sticky_error);
 }
 
 static void flush_file(struct request *r, struct handle *h, const struct op *op)
@@ -68,7 +72,7 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
     }
     if (!stores && !opener_close_stores(&h->opener, closer, owner)) {
         close_without_storing(r, h, op);
-    } else if (!birth_gate_holds_close(r, op, h->inode)) {
+    } else if (!create_barrier_defers_close(r, op, h->inode)) {
         h->is_flushed = true;
         commit_handle(r, h); /* sent before the lock is released */
         lock_drop_owner(h, owner);
@@ -97,8 +101,8 @@ static void store_rest(struct handle *h)
 {
     if (h->ops && h->ops->release) {
         h->ops->release(h);
-    } else if (h->is_writable && scratch_is_new(h->inode)) {
-        birth_complete(h->core, h->inode, NULL, NULL);
+    } else if (h->is_writable && memfile_is_new(h->inode)) {
+        deferred_create_complete(h->core, h->inode, NULL, NULL);
     } else {
         commit_release(h);
     }

@@ -7,7 +7,7 @@
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_make.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
@@ -46,7 +46,7 @@ void ops_mknod(struct request *r, const struct op *op)
         return;
     }
     struct inode *dir = begin_change(r, op, EEXIST);
-    if (dir && !scratch_make(r, op, dir)) {
+    if (dir && !ops_memfile_create(r, op, dir)) {
         make_node(r, op, dir, INODE_FILE, true);
     }
 }
@@ -59,7 +59,7 @@ void ops_create(struct request *r, const struct op *op)
         return;
     }
     struct inode *dir = begin_change(r, op, EISDIR);
-    if (dir && !scratch_make(r, op, dir)) {
+    if (dir && !ops_memfile_create(r, op, dir)) {
         make_node(r, op, dir, INODE_FILE, op->file.flags & O_EXCL);
     }
 }
@@ -69,7 +69,7 @@ void ops_unlink(struct request *r, const struct op *op)
     struct inode_table *t = &r->core->cache.table;
     struct inode *dir = begin_change(r, op, EPERM);
     struct inode *inode = dir ? inode_find_child(t, dir, op->name) : NULL;
-    if (inode && scratch_is(inode)) {
+    if (inode && memfile_is(inode)) {
         inode_kill(t, inode);
         inode_reap(t, inode);
         reply_err(r, 0);

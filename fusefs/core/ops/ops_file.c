@@ -9,27 +9,27 @@
 #include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/added.h"
+#include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
-#include "fusefs/core/file/commit_course.h"
+#include "fusefs/core/file/commit_sm.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/notify.h"
-#include "fusefs/core/notice/poll.h"
-#include "fusefs/core/ops/held.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/notify/poll.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
 
 /* ---- read -------------------------------------------------------------------------------------------------------------- */
 
@@ -70,7 +70,7 @@ void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offse
     h->pass.from = at;
     h->pass.to = at + copied;
     handle_note_read(h);
-    reply_with(r, &(struct move){ .kind = MOVE_REPLY_BYTES, .text = out, .number = copied });
+    reply_with(r, &(struct action){ .kind = ACTION_REPLY_BYTES, .text = out, .number = copied });
 }
 
 /* ---- write ------------------------------------------------------------------------------------------------------------- */
@@ -92,21 +92,22 @@ static int copy_in(struct handle *h, const struct op *op)
     /* A dirty page of a shared mapping has an offset, which an append cannot honour. */
     int err = op->file.writepage && (h->is_append || h->is_at_end) ? EINVAL : handle_write_errno(h);
     if (err) {
-        h->spoiled = err;
+        h->sticky_error = err;
         return err;
     }
-    if (scratch_is(h->inode)) {
-        size_t at = h->is_append ? h->inode->scratch->len : (size_t)op->offset;
-        return h->spoiled ? h->spoiled : scratch_write(h->core, h->inode, op->bytes, op->size, at);
+    if (memfile_is(h->inode)) {
+        size_t at = h->is_append ? h->inode->memfile->len : (size_t)op->offset;
+        return h->sticky_error ? h->sticky_error
+                               : memfile_write(h->core, h->inode, op->bytes, op->size, at);
     }
     err = check_size(h, op->size, op->offset);
     err = err ? err : handle_make_private(h);
     err = err ? err : handle_write(h, op->bytes, op->size, op->offset);
     /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
-    bool is_over = !err && h->is_append && h->spoiled == EFBIG && !h->inode->dead;
-    h->spoiled = err > 0 ? err : is_over ? 0 : h->spoiled;
+    bool is_over = !err && h->is_append && h->sticky_error == EFBIG && !h->inode->dead;
+    h->sticky_error = err > 0 ? err : is_over ? 0 : h->sticky_error;
     h->inode->size_moved = true;
-    added_note(h);
+    append_writeback_note(h);
     return err;
 }
 
@@ -136,7 +137,7 @@ static void end_write(struct request *r, struct handle *h, const struct op *op, 
 {
     bool is_doubtful = h->is_append && !r->core->session.is_connected;
     bool is_synchronous = is_doubtful || (op->file.flags & O_DSYNC); /* O_SYNC includes it */
-    if (err || !is_synchronous || op->size == 0 || scratch_is(h->inode)) {
+    if (err || !is_synchronous || op->size == 0 || memfile_is(h->inode)) {
         reply_write(r, err == HANDLE_NOT_LOADED ? ESTALE : err, op->size);
         return;
     }
@@ -151,8 +152,8 @@ static void end_write(struct request *r, struct handle *h, const struct op *op, 
 /* ---- a read or a write that needs the value first ---------------------------------------------------------------------- */
 
 struct load {
-    struct held *held;     /* owned */
-    struct handle *handle; /* referenced */
+    struct deferred_op *deferred; /* owned */
+    struct handle *handle;        /* referenced */
     int tries;
 };
 
@@ -183,21 +184,21 @@ static void on_loaded(void *arg, int rc)
         }
         rc = h->value || has_none ? ZOK : ZKC_NO_MEMORY;
     }
-    if (request_is_open(&l->held->r)) {
-        end_loaded(&l->held->r, h, &l->held->op, rc);
+    if (request_is_open(&l->deferred->r)) {
+        end_loaded(&l->deferred->r, h, &l->deferred->op, rc);
     }
     handle_unref(h);
-    free(l->held);
+    free(l->deferred);
     free(l);
 }
 
 /* The bytes of a write are only taken over when the value has come. */
 static void load_first(struct request *r, struct handle *h, const struct op *op)
 {
-    struct held *held = held_new(r, op, REQUEST_READS);
-    if (held) {
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_READS);
+    if (deferred) {
         struct load *l = xmalloc(sizeof(*l));
-        *l = (struct load){ .held = held, .handle = handle_ref(h) };
+        *l = (struct load){ .deferred = deferred, .handle = handle_ref(h) };
         fetch_value(r->core, h->node, on_loaded, l);
     }
 }
@@ -205,7 +206,7 @@ static void load_first(struct request *r, struct handle *h, const struct op *op)
 /* Whether the reader has no value yet, or moves on to the present one, which is not kept. */
 static bool must_load(const struct handle *h, off_t offset)
 {
-    if (h->is_text || scratch_is(h->inode) || (h->has_data && !h->is_append)) {
+    if (h->is_text || memfile_is(h->inode) || (h->has_data && !h->is_append)) {
         return false;
     }
     if (!h->value || ops_is_lock_uncertain(h) || h->node->closing) {
@@ -223,12 +224,12 @@ static bool must_renew(struct handle *h, const struct op *op)
     bool may_renew = op->thread != 0 || !pass_is_sequential(&h->pass, (size_t)op->offset);
     uint64_t last_lock = may_renew ? lockers_last(&h->core->lockers, op->thread) : 0;
     if (last_lock <= h->last_lock || h->is_text || h->is_dirty || h->committing ||
-        scratch_is(h->inode)) {
+        memfile_is(h->inode)) {
         return false;
     }
     h->last_lock = last_lock;
     h->pass.is_over = true;
-    return !(cover_has_data(h->node->cover) && h->node->value) && h->core->session.is_connected;
+    return !(watch_has_data(h->node->watch) && h->node->value) && h->core->session.is_connected;
 }
 
 /* Returns the handle that serves the read. Without a lock owner it fills pages, for a mapping or sendfile. All descriptors share
@@ -281,13 +282,13 @@ void ops_poll(struct request *r, const struct op *op)
 {
     struct handle *h = handle_from_fh(op->file.fh);
     if (op->poll) {
-        move_free_poll(r->core, h->poll);
+        action_free_poll(r->core, h->poll);
         h->poll = op->poll;
     }
     if (!h->is_polled && page_cache_is_stale(h)) {
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
     h->is_polled = true;
-    unsigned events = POLLIN | POLLOUT | POLLRDNORM | POLLWRNORM | poll_tell(h);
-    reply_with(r, &(struct move){ .kind = MOVE_REPLY_POLL, .number = events });
+    unsigned events = POLLIN | POLLOUT | POLLRDNORM | POLLWRNORM | poll_report(h);
+    reply_with(r, &(struct action){ .kind = ACTION_REPLY_POLL, .number = events });
 }

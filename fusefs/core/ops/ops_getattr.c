@@ -7,25 +7,25 @@
 #include <sys/stat.h>
 
 #include "common/list.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
-#include "fusefs/core/tree/due.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/refresh_plan.h"
 
 struct getattr {
     struct request r;
-    struct inode *inode;   /* referenced */
-    struct handle *handle; /* referenced; NULL: none given */
-    unsigned notices;      /* notify_count when it was asked for */
+    struct inode *inode;    /* referenced */
+    struct handle *handle;  /* referenced; NULL: none given */
+    unsigned notifications; /* notify_count when it was asked for */
 };
 
 /* ---- the answer -------------------------------------------------------------------------------------------------------- */
@@ -40,19 +40,19 @@ static double fill_direct(struct request *r, struct inode *inode, const struct h
     }
     if (seen_by && !h && handle_size(seen_by) < (size_t)inode->stat.dataLength) {
         /* The kernel then passes the reply on without applying it, which would cut mappings and sendfile short. */
-        move_drop_attr(r->core, inode->ino);
+        action_inval_attr(r->core, inode->ino);
     }
     attr_fill(r->core, inode, seen_by, out);
     return attr_timeout(inode);
 }
 
-/* where: the result of PEEK_OFFSET, or NULL. */
-static void answer(struct request *r, struct inode *inode, struct handle *h, unsigned notices,
-                   const struct peek *where)
+/* where: the result of PROC_QUERY_OFFSET, or NULL. */
+static void answer(struct request *r, struct inode *inode, struct handle *h, unsigned notifications,
+                   const struct proc_query *where)
 {
     struct core *core = r->core;
-    const struct peek nowhere = { .thread = r->thread, .found = PEEK_UNKNOWN };
-    bool is_discarded = notify_count(core, inode->ino) != notices;
+    const struct proc_query nowhere = { .thread = r->thread, .found = PROC_QUERY_UNKNOWN };
+    bool is_discarded = notify_count(core, inode->ino) != notifications;
     struct stat attr;
     double timeout =
         core->options->page_cache
@@ -68,21 +68,21 @@ static bool needs_offset(const struct core *core, const struct inode *inode, con
     return core->options->page_cache && page_cache_needs_offset(inode, h);
 }
 
-static void getattr_end(struct getattr *g, int err, const struct peek *where)
+static void getattr_end(struct getattr *g, int err, const struct proc_query *where)
 {
     if (g->handle && !handle_is_lock_in_order(g->handle)) {
         reply_err(&g->r, EIO); /* lost while it waited */
     } else if (err) {
         reply_err(&g->r, err);
     } else if (request_is_open(&g->r)) {
-        answer(&g->r, g->inode, g->handle, g->notices, where);
+        answer(&g->r, g->inode, g->handle, g->notifications, where);
     }
     handle_unref(g->handle);
     core_unref(g->r.core, g->inode);
     free(g);
 }
 
-static void on_offset(void *arg, const struct peek *p)
+static void on_offset(void *arg, const struct proc_query *p)
 {
     getattr_end(arg, 0, p);
 }
@@ -94,11 +94,11 @@ static void on_fetched(void *arg, int rc)
     bool is_shown = (rc == ZNONODE && is_open) || rc == ZNOAUTH;
     int err = g->inode->dead && !is_open ? ESTALE : is_shown ? 0 : errno_from_zk(rc);
     if (!err && needs_offset(g->r.core, g->inode, g->handle)) {
-        const struct peek question = { .kind = PEEK_OFFSET,
-                                       .thread = g->r.thread,
-                                       .st_ino = attr_number(g->inode),
-                                       .by_descriptor = g->handle };
-        move_peek(g->r.core, question, on_offset, g);
+        const struct proc_query question = { .kind = PROC_QUERY_OFFSET,
+                                             .thread = g->r.thread,
+                                             .st_ino = attr_st_ino(g->inode),
+                                             .by_descriptor = g->handle };
+        action_proc_query(g->r.core, question, on_offset, g);
     } else {
         getattr_end(g, err, NULL);
     }
@@ -111,7 +111,7 @@ static void getattr_read(struct getattr *g, bool is_current)
     struct inode *inode = g->inode;
     if (is_current) {
         if (inode->kind == INODE_FILE && !inode->value &&
-            inode->stat.dataLength <= DUE_EAGER_BYTES) {
+            inode->stat.dataLength <= REFRESH_EAGER_BYTES) {
             fetch_value(core, inode, NULL, NULL);
         }
         fetch_perms(core, inode, on_fetched, g);
@@ -153,7 +153,7 @@ void ops_getattr(struct request *r, const struct op *op)
     bool is_current = ops_is_current(core, inode) && !ops_is_lock_uncertain(h);
     bool is_known = inode->dead || (is_current && has_perms);
     if (is_known && !needs_offset(core, inode, h)) {
-        answer(r, inode, h, op->notices, NULL);
+        answer(r, inode, h, op->notifications, NULL);
         return;
     }
     struct getattr *g = request_keep(r, sizeof(*g), REQUEST_READS);
@@ -162,7 +162,7 @@ void ops_getattr(struct request *r, const struct op *op)
     }
     g->inode = inode_ref(inode);
     g->handle = h ? handle_ref(h) : NULL;
-    g->notices = op->notices;
+    g->notifications = op->notifications;
     if (is_known) {
         on_fetched(g, ZOK);
     } else {

@@ -5,15 +5,15 @@
 
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/notice/helper_view.h"
-#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notify/helper_view.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
@@ -98,7 +98,7 @@ static struct fuse_file_info open_nothing(const struct op *op)
 
 void ops_helper_open(struct request *r, const struct op *op)
 {
-    reply_with(r, &(struct move){ .kind = MOVE_REPLY_OPEN, .file = open_nothing(op) });
+    reply_with(r, &(struct action){ .kind = ACTION_REPLY_OPEN, .file = open_nothing(op) });
 }
 
 void ops_helper_create(struct request *r, const struct op *op)
@@ -181,7 +181,7 @@ void ops_helper_attr(struct request *r, const struct op *op)
     }
     allow_helper(core, &attr, &timeout);
     if (!is_set && page_cache_keeps_size(inode)) {
-        move_drop_attr(core, op->ino);
+        action_inval_attr(core, op->ino);
     }
     ops_reply_attr(r, &attr, timeout);
 }

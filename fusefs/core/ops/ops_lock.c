@@ -4,13 +4,13 @@
 #include <sys/file.h>
 
 #include "common/log.h"
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/request.h"
 #include "fusefs/core/tree/inode.h"
@@ -20,18 +20,18 @@ static bool can_be_locked(const struct handle *h)
 {
     enum inode_kind kind = h->inode->kind;
     return kind == INODE_CONTROL_LOCK || kind == INODE_CONTROL_DATA ||
-           !(inode_is_control(h->inode) || scratch_is(h->inode));
+           !(inode_is_control(h->inode) || memfile_is(h->inode));
 }
 
-static void acquire(struct request *r, const struct lock_wish *wish)
+static void acquire(struct request *r, const struct lock_spec *spec)
 {
-    int err = !can_be_locked(wish->handle) ? ENOLCK
-              : wish->handle->is_lock_lost ? EIO
+    int err = !can_be_locked(spec->handle) ? ENOLCK
+              : spec->handle->is_lock_lost ? EIO
                                            : ops_write_gate(r->core);
     if (err) {
         reply_err(r, err);
     } else {
-        lock_acquire(r, wish);
+        lock_acquire(r, spec);
     }
 }
 
@@ -46,18 +46,18 @@ static void refuse_range(struct request *r, const struct handle *h)
 {
     struct core *core = r->core;
     if (!core->locks.has_refused_range) {
-        move_log(core, LOG_INFO, "lock",
-                 "refused path=%s: a file can be locked as a whole, not some of its bytes; "
-                 "SQLite takes ?vfs=unix-dotfile",
-                 h->inode->path);
+        action_log(core, LOG_INFO, "lock",
+                   "refused path=%s: a file can be locked as a whole, not some of its bytes; "
+                   "SQLite takes ?vfs=unix-dotfile",
+                   h->inode->path);
     }
     core->locks.has_refused_range = true;
     reply_err(r, ENOLCK);
 }
 
-static struct lock_wish posix_wish(const struct op *op)
+static struct lock_spec posix_spec(const struct op *op)
 {
-    return (struct lock_wish){ .handle = handle_from_fh(op->file.fh),
+    return (struct lock_spec){ .handle = handle_from_fh(op->file.fh),
                                .owner = op->file.lock_owner,
                                .pid = op->range.l_pid,
                                .mode = op->range.l_type == F_RDLCK ? LOCK_SHARED : LOCK_EXCLUSIVE,
@@ -66,43 +66,43 @@ static struct lock_wish posix_wish(const struct op *op)
 
 void ops_getlk(struct request *r, const struct op *op)
 {
-    const struct lock_wish wish = posix_wish(op);
+    const struct lock_spec spec = posix_spec(op);
     if (!is_whole_file(&op->range)) {
-        refuse_range(r, wish.handle);
-    } else if (!can_be_locked(wish.handle)) {
+        refuse_range(r, spec.handle);
+    } else if (!can_be_locked(spec.handle)) {
         reply_err(r, ENOLCK);
     } else {
-        lock_query(r, &wish);
+        lock_query(r, &spec);
     }
 }
 
 void ops_setlk(struct request *r, const struct op *op)
 {
-    const struct lock_wish wish = posix_wish(op);
+    const struct lock_spec spec = posix_spec(op);
     bool is_whole = is_whole_file(&op->range);
     if (op->range.l_type == F_UNLCK && is_whole) {
-        lock_release(r, &wish);
+        lock_release(r, &spec);
     } else if (op->range.l_type == F_UNLCK) {
         /* Part of a lock cannot be given back; of none, everything can. */
-        reply_err(r, lock_find_held(&wish) ? ENOLCK : 0);
+        reply_err(r, lock_find_held(&spec) ? ENOLCK : 0);
     } else if (is_whole) {
-        acquire(r, &wish);
+        acquire(r, &spec);
     } else {
-        refuse_range(r, wish.handle);
+        refuse_range(r, spec.handle);
     }
 }
 
 void ops_flock(struct request *r, const struct op *op)
 {
-    const struct lock_wish wish = { .handle = handle_from_fh(op->file.fh),
+    const struct lock_spec spec = { .handle = handle_from_fh(op->file.fh),
                                     .owner = op->file.lock_owner,
                                     .is_flock = true,
                                     .pid = op->thread,
                                     .mode = op->flags & LOCK_SH ? LOCK_SHARED : LOCK_EXCLUSIVE,
                                     .blocks = !(op->flags & LOCK_NB) };
     if (op->flags & LOCK_UN) {
-        lock_release(r, &wish);
+        lock_release(r, &spec);
     } else {
-        acquire(r, &wish);
+        acquire(r, &spec);
     }
 }

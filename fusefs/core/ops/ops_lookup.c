@@ -5,24 +5,24 @@
 
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
-#include "fusefs/core/file/away.h"
+#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/request.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 struct lookup {
@@ -67,13 +67,13 @@ static struct inode *hold_child(struct lookup *l, struct inode *child)
 
 /* ---- a directory that is not armed ------------------------------------------------------------------------------------- */
 
-static void on_walker_seen(void *arg, const struct peek *p)
+static void on_walker_seen(void *arg, const struct proc_query *p)
 {
     struct lookup *l = arg;
-    (p->found ? fetch_glance : fetch_arm)(l->r.core, l->child, on_fetched, l);
+    (p->found ? fetch_unwatched : fetch_arm)(l->r.core, l->child, on_fetched, l);
 }
 
-static void on_passer_seen(void *arg, const struct peek *p)
+static void on_passer_seen(void *arg, const struct proc_query *p)
 {
     struct lookup *l = arg;
     if (p->found) {
@@ -93,16 +93,17 @@ static void arm_child(struct lookup *l)
 {
     struct core *core = l->r.core;
     struct inode *dir = l->child;
-    struct peek question = { .kind = PEEK_CANNOT_WATCH, .thread = l->r.thread };
+    struct proc_query question = { .kind = PROC_QUERY_CANNOT_WATCH, .thread = l->r.thread };
     size_t slot = (unsigned)l->r.thread % CORE_USERS_MAX;
     if (core->walkers[slot] == l->r.thread && core->users[slot] != l->r.thread) {
-        question.kind = glance_lasts(dir, core->now.ms) ? PEEK_ONLY_READS : PEEK_CANNOT_WATCH;
-        move_peek(core, question, on_walker_seen, l);
+        question.kind = unwatched_listing_lasts(dir, core->now.ms) ? PROC_QUERY_ONLY_READS
+                                                                   : PROC_QUERY_CANNOT_WATCH;
+        action_proc_query(core, question, on_walker_seen, l);
     } else if ((dir->passes + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
         dir->passes++;
         /* To open the directory itself arms it, unless a walk has been there. */
-        question.kind = dir->glance ? PEEK_CANNOT_WATCH : PEEK_ONLY_READS;
-        move_peek(core, question, on_passer_seen, l);
+        question.kind = dir->unwatched_listing ? PROC_QUERY_CANNOT_WATCH : PROC_QUERY_ONLY_READS;
+        action_proc_query(core, question, on_passer_seen, l);
     } else {
         fetch_arm(core, dir, on_fetched, l);
     }
@@ -112,8 +113,8 @@ static void arm_child(struct lookup *l)
 static bool ends_walk(const struct lookup *l)
 {
     const struct inode *dir = l->dir;
-    const struct glance_entry *seen = glance_find(dir->glance, l->name);
-    return dir->glance && !cover_is_armed(dir->cover) && !l->was_dir_armed &&
+    const struct unwatched_entry *seen = unwatched_listing_find(dir->unwatched_listing, l->name);
+    return dir->unwatched_listing && !watch_is_armed(dir->watch) && !l->was_dir_armed &&
            !(seen && seen->kind == INODE_DIR);
 }
 
@@ -143,7 +144,7 @@ static void go_on_found(struct lookup *l, struct inode *child)
 {
     struct core *core = l->r.core;
     bool is_connected = core->session.is_connected;
-    bool is_unarmed = child->kind == INODE_DIR && !cover_is_armed(child->cover);
+    bool is_unarmed = child->kind == INODE_DIR && !watch_is_armed(child->watch);
     if (is_unarmed && is_connected && !l->was_armed) {
         l->was_armed = true;
         hold_child(l, child);
@@ -170,7 +171,7 @@ static void lookup_go_on(struct lookup *l)
     struct core *core = l->r.core;
     struct inode *dir = l->dir;
     bool is_connected = core->session.is_connected;
-    if (!request_is_open(&l->r) || away_is(core, dir, l->name)) {
+    if (!request_is_open(&l->r) || deferred_unlink_is_pending(core, dir, l->name)) {
         end_absent(l, false);
         return;
     }
@@ -185,7 +186,7 @@ static void lookup_go_on(struct lookup *l)
     bool is_listed = !dir->listing || listing_has(dir->listing, l->name);
     bool is_unknown = !child || child->kind == INODE_UNKNOWN;
     if (is_unknown && (l->was_read || (!is_connected && !is_listed))) {
-        end_absent(l, !is_listed && cover_has_kids(dir->cover) && attr_keeps_names(dir) &&
+        end_absent(l, !is_listed && watch_has_children(dir->watch) && attr_keeps_names(dir) &&
                           !l->was_refused && !lock_name_is_hidden(l->name));
         return;
     }

@@ -10,21 +10,21 @@
 
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/moves.h"
-#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
 
 static bool is_refused(const struct inode *node, int perm)
 {
@@ -36,7 +36,7 @@ static bool is_refused(const struct inode *node, int perm)
 bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates)
 {
     /* What was just set here is watched again a little later. */
-    bool is_there = node->perms_known && (cover_has_data(node->cover) || node->own_ms > 0);
+    bool is_there = node->perms_known && (watch_has_data(node->watch) || node->own_ms > 0);
     return is_refused(node, ZOO_PERM_WRITE) ||
            (truncates && !(is_there && core->session.is_connected));
 }
@@ -55,7 +55,7 @@ int ops_acl_errno(const struct core *core, const struct inode *node, int perm, i
 static bool has_current_value(const struct core *core, const struct inode *node)
 {
     return node->value && !node->dead && !node->closing &&
-           (cover_has_data(node->cover) || !core->session.is_connected);
+           (watch_has_data(node->watch) || !core->session.is_connected);
 }
 
 /* NULL if the value has gone meanwhile. A directory's null data read as empty. */
@@ -73,9 +73,9 @@ static struct handle *make_reader(struct request *r, struct inode *inode, struct
         fi->direct_io = 1;
         fi->noflush = 1;
     }
-    if (inode->telling > 0) {
+    if (inode->pending_data > 0) {
         /* The kernel shows the size of an older version until it asks. */
-        move_drop_attr(r->core, inode->ino);
+        action_inval_attr(r->core, inode->ino);
     }
     return h;
 }
@@ -102,7 +102,7 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
-    struct handle *h = scratch_is(inode) && ops_is_usable(inode) ? scratch_open(r, inode, &fi)
+    struct handle *h = memfile_is(inode) && ops_is_usable(inode) ? ops_memfile_open(r, inode, &fi)
                        : ops_is_for_writing(&fi)                 ? make_writer(r, inode, &fi)
                                                                  : make_reader(r, inode, &fi);
     ops_reply_open(r, h, &fi);
@@ -148,20 +148,20 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
 
 static void on_truncated(void *arg, int rc)
 {
-    struct held *held = arg;
+    struct deferred_op *deferred = arg;
     if (rc != ZOK) {
-        reply_err(&held->r, errno_of_inode(rc));
+        reply_err(&deferred->r, errno_of_inode(rc));
     }
-    held_resume(held);
+    deferred_op_resume(deferred);
 }
 
 /* O_RDONLY | O_TRUNC: no write can follow. */
 static void truncate_first(struct request *r, const struct op *op, struct inode *node)
 {
-    struct held *held = held_new(r, op, REQUEST_CHANGES);
-    if (held) {
-        held->op.file.flags &= ~O_TRUNC;
-        commit_value(r->core, node, "", 0, -1, &held->r, on_truncated, held);
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);
+    if (deferred) {
+        deferred->op.file.flags &= ~O_TRUNC;
+        commit_value(r->core, node, "", 0, -1, &deferred->r, on_truncated, deferred);
     }
 }
 
@@ -176,7 +176,7 @@ void ops_open(struct request *r, const struct op *op)
         control_open(r, op, inode);
         return;
     }
-    if (scratch_is(inode)) {
+    if (memfile_is(inode)) {
         reply_opened(r, inode, op->file);
         return;
     }

@@ -19,11 +19,11 @@
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/times.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 /* ---- opening them ------------------------------------------------------------------------------ */
@@ -33,7 +33,7 @@ static struct dir_handle *dir_from_fh(uint64_t fh)
     return (struct dir_handle *)(uintptr_t)fh;
 }
 
-static void on_opendir_unheard(struct core *core, const struct move *m, int err)
+static void on_opendir_unheard(struct core *core, const struct action *m, int err)
 {
     (void)err;
     dir_handle_release(core, dir_from_fh(m->file.fh));
@@ -47,17 +47,18 @@ static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file
         return;
     }
     fi.fh = (uint64_t)(uintptr_t)d;
-    reply_with(r, &(struct move){ .kind = MOVE_REPLY_OPEN,
-                                  .file = fi,
-                                  .report = REPORT_FAILURE,
-                                  .done = on_opendir_unheard });
+    reply_with(r, &(struct action){ .kind = ACTION_REPLY_OPEN,
+                                    .file = fi,
+                                    .report = REPORT_FAILURE,
+                                    .done = on_opendir_unheard });
 }
 
 static bool has_current_names(const struct core *core, const struct inode *dir)
 {
-    return inode_is_control(dir) || (cover_is_armed(dir->cover) && cover_has_kids(dir->cover)) ||
+    return inode_is_control(dir) ||
+           (watch_is_armed(dir->watch) && watch_has_children(dir->watch)) ||
            (dir->listing && !core->session.is_connected) ||
-           (glance_is_fresh(dir, core->now.ms) && !dir->glance->is_used);
+           (unwatched_listing_is_fresh(dir, core->now.ms) && !dir->unwatched_listing->is_used);
 }
 
 struct opendir {
@@ -94,7 +95,7 @@ void ops_opendir(struct request *r, const struct op *op)
     if (o) {
         o->dir = inode_ref(dir);
         o->fi = op->file;
-        (cover_is_armed(dir->cover) ? fetch_node : fetch_dir)(core, dir, on_opendir_fetched, o);
+        (watch_is_armed(dir->watch) ? fetch_node : fetch_dir)(core, dir, on_opendir_fetched, o);
     }
 }
 
@@ -154,11 +155,11 @@ static struct inode *entry_inode(struct core *core, const struct dir_handle *d, 
 static void fill_seen(const struct core *core, const struct dir_handle *d, const char *name,
                       struct stat *out)
 {
-    const struct glance_entry *seen = glance_find(d->glance, name);
+    const struct unwatched_entry *seen = unwatched_listing_find(d->unwatched_listing, name);
     if (seen && seen->kind != INODE_UNKNOWN) {
         bool is_dir = seen->kind == INODE_DIR;
         char *path = name_join(d->dir->path, name);
-        out->st_ino = times_find_number(&core->cache.table, path, seen->stat.czxid) | is_dir;
+        out->st_ino = times_find_st_ino(&core->cache.table, path, seen->stat.czxid) | is_dir;
         out->st_mode = is_dir ? S_IFDIR : S_IFREG;
         free(path);
     }
@@ -175,7 +176,7 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
     told->attr.st_ino = (ino_t)-1; /* not known; 0 would hide the name */
     if (at < 2) {
         struct inode *parent = rd->d->dir->parent ? rd->d->dir->parent : rd->d->dir;
-        told->attr.st_ino = attr_number(at == 0 ? rd->d->dir : parent);
+        told->attr.st_ino = attr_st_ino(at == 0 ? rd->d->dir : parent);
         told->attr.st_mode = S_IFDIR;
     } else if (inode && (!rd->plus || handle_find(inode, page_cache_is_stale))) {
         attr_fill(core, inode, NULL, &told->attr);
@@ -203,7 +204,7 @@ static void readdir_free(struct readdir *rd)
 }
 
 /* more: the entries that the kernel was given a reference for, up to one whose ino is 0. */
-static void on_entries_sent(struct core *core, const struct move *m, int err)
+static void on_entries_sent(struct core *core, const struct action *m, int err)
 {
     for (const struct fuse_entry_param *told = m->more; told->ino; told++) {
         ops_entry_sent(core, told, err);
@@ -241,12 +242,12 @@ static void readdir_reply(struct readdir *rd)
         used += need;
         told_count += told[told_count].ino != 0;
     }
-    reply_with(&rd->r, &(struct move){ .kind = MOVE_REPLY_BYTES,
-                                       .text = buf,
-                                       .number = used,
-                                       .more = told,
-                                       .report = REPORT_DOUBT,
-                                       .done = on_entries_sent });
+    reply_with(&rd->r, &(struct action){ .kind = ACTION_REPLY_BYTES,
+                                         .text = buf,
+                                         .number = used,
+                                         .more = told,
+                                         .report = REPORT_DOUBT,
+                                         .done = on_entries_sent });
 }
 
 static void on_entries_known(struct dir_waiter *w)
@@ -288,7 +289,7 @@ static void rewind_names(struct readdir *rd)
     if (has_current_names(core, dir)) {
         on_names_read(rd, ZOK);
     } else {
-        (dir->glance ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
+        (dir->unwatched_listing ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
     }
 }
 
@@ -305,8 +306,8 @@ void ops_readdir(struct request *r, const struct op *op)
     rd->plus = op->kind == OP_READDIRPLUS;
     rd->waiter.go_on = on_entries_known;
     d->was_read = true;
-    if (d->glance) {
-        d->glance->is_used = true;
+    if (d->unwatched_listing) {
+        d->unwatched_listing->is_used = true;
     }
     (is_rewound ? rewind_names : fill_buffer)(rd);
 }

@@ -10,7 +10,7 @@
  * see plan_acls.
  *
  * A scratch file that is renamed to an ordinary name becomes a znode: the multi has no source to delete. A file
- * that is renamed to a scratch file's name is put away, see away.h; and scratch files among themselves
+ * that is renamed to a scratch file's name is put away, see deferred_unlink.h; and scratch files among themselves
  * are renamed in memory.
  */
 #include <errno.h>
@@ -19,7 +19,6 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -27,11 +26,11 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/away.h"
-#include "fusefs/core/file/birth.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/ops/held.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/ops/rename.h"
 #include "fusefs/core/ops/subtree.h"
@@ -41,6 +40,7 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/zk_request.h"
 
 void rename_end(struct rename *n, int err)
 {
@@ -70,10 +70,10 @@ static void rename_in_memory(struct rename *n)
     if (!n->from_scratch) {
         struct Stat stat = from->stat;
         zk_assert(n->from_value); /* check_files has seen it */
-        err = scratch_start(core, from, n->from_value->bytes, n->from_value->len, n->maker);
+        err = memfile_start(core, from, n->from_value->bytes, n->from_value->len, n->maker);
         if (!err) {
-            scratch_inherit_acl(from->scratch, &n->from_acl);
-            away_add(core, from->path, &stat, from, n->r.thread);
+            memfile_inherit_acl(from->memfile, &n->from_acl);
+            deferred_unlink_add(core, from->path, &stat, from, n->r.thread);
         }
     }
     if (!err) {
@@ -97,7 +97,7 @@ static int check_dirs(struct rename *n)
     const struct listing *names = n->to->listing;
     bool has_names = names && (names->count > 0 || names->lock_entries > 0);
     n->to_has_queues = names && !has_names && n->to->stat.numChildren > 0;
-    bool is_full = has_names || n->to->scratches > 0 || (!names && n->to->stat.numChildren > 0);
+    bool is_full = has_names || n->to->memfiles > 0 || (!names && n->to->stat.numChildren > 0);
     return is_full ? ENOTEMPTY : 0;
 }
 
@@ -105,7 +105,8 @@ static int check_dirs(struct rename *n)
 static size_t replacement_bytes(const struct core *core, const struct inode *inode,
                                 const struct ACL_vector *acl)
 {
-    return birth_acl_bytes(acl) + MULTI_OVERHEAD_BYTES + core_path_bytes(core, inode->path);
+    return deferred_create_acl_bytes(acl) + MULTI_OVERHEAD_BYTES +
+           core_path_bytes(core, inode->path);
 }
 
 /* Whether the bytes fit the multi. */
@@ -118,7 +119,8 @@ static bool fits(const struct rename *n)
     if (n->flags & RENAME_EXCHANGE) {
         used += n->to_value ? n->to_value->len : 0;
     } else if (n->from_scratch && !n->to_exists) {
-        used += birth_acl_bytes(n->from_acl.count > 0 ? &n->from_acl : n->r.core->new_acl);
+        used +=
+            deferred_create_acl_bytes(n->from_acl.count > 0 ? &n->from_acl : n->r.core->new_acl);
     }
     used += n->replaces_to ? replacement_bytes(n->r.core, n->to, &n->from_acl) : 0;
     used += n->replaces_from ? replacement_bytes(n->r.core, n->from, &n->to_acl) : 0;
@@ -127,7 +129,7 @@ static bool fits(const struct rename *n)
 
 static int check_files(const struct rename *n)
 {
-    bool any_scratch = n->from_scratch || scratch_is(n->to);
+    bool any_scratch = n->from_scratch || memfile_is(n->to);
     if (!n->from_scratch && n->from->stat.ephemeralOwner > 0) {
         return EPERM; /* it belongs to the session that made it */
     }
@@ -152,7 +154,7 @@ static int check_rename(struct rename *n)
     if (n->from->dead) {
         return ENOENT;
     }
-    if (n->to_exists && !n->to_was_away && (n->flags & RENAME_NOREPLACE)) {
+    if (n->to_exists && !n->to_was_hidden && (n->flags & RENAME_NOREPLACE)) {
         return EEXIST;
     }
     return n->is_dir ? check_dirs(n) : check_files(n);
@@ -167,8 +169,8 @@ static bool is_denied(const struct inode *dir, int perm)
  * is being written, one too large for the memory. What an ACL seems to deny goes to the ensemble, which decides. */
 static bool stays_in_memory(const struct rename *n)
 {
-    bool is_name = scratch_is(n->to) || (!n->to_exists && scratch_is_name(n->r.core, n->to_name));
-    if (!is_name || n->is_dir || (n->flags & RENAME_EXCHANGE) || n->to_was_away ||
+    bool is_name = memfile_is(n->to) || (!n->to_exists && scratch_is_name(n->r.core, n->to_name));
+    if (!is_name || n->is_dir || (n->flags & RENAME_EXCHANGE) || n->to_was_hidden ||
         is_denied(n->to_dir, ZOO_PERM_CREATE)) {
         return false;
     }
@@ -177,7 +179,7 @@ static bool stays_in_memory(const struct rename *n)
     }
     const struct value *v = n->from->value;
     return v && n->from_acl.count > 0 && n->from->writers == 0 &&
-           !is_denied(n->from_dir, ZOO_PERM_DELETE) && scratch_has_room(n->r.core, v->len);
+           !is_denied(n->from_dir, ZOO_PERM_DELETE) && memfile_has_room(n->r.core, v->len);
 }
 
 /* Whether bytes with this ACL must not go into a znode with the target's. A plain copy has no ACL, or the default one, and
@@ -191,7 +193,7 @@ static bool would_expose(const struct core *core, const struct ACL_vector *acl,
 /* An ACL that was set on a scratch file applies even if it is wider, since rsync -X restores ACLs that way. */
 static bool must_replace_target(const struct rename *n)
 {
-    if (n->from_scratch && scratch_has_own_acl(n->from->scratch)) {
+    if (n->from_scratch && memfile_has_own_acl(n->from->memfile)) {
         bool may_write = perms_of_mount(n->r.core, &n->from_acl) & (unsigned)ZOO_PERM_WRITE;
         return !may_write || !acl_is_equal(&n->from_acl, &n->to_acl);
     }
@@ -203,7 +205,7 @@ static int plan_acls(struct rename *n)
 {
     bool is_exchange = n->flags & RENAME_EXCHANGE;
     if (n->from_scratch) {
-        const struct ACL_vector *acl = &n->from->scratch->acl;
+        const struct ACL_vector *acl = &n->from->memfile->acl;
         acl_free(&n->from_acl);
         if (acl->count > 0 && acl_copy(acl, &n->from_acl) != 0) {
             return ENOMEM;
@@ -222,7 +224,7 @@ static int plan_acls(struct rename *n)
 /* Whether both ACLs are needed, as far as is known: a file that has one is renamed over a znode. */
 static bool compares_acls(const struct rename *n)
 {
-    const struct scratch *s = n->from->scratch;
+    const struct memfile *s = n->from->memfile;
     bool has_acl = s ? s->acl.count > 0 : n->from->kind == INODE_FILE;
     return has_acl && inode_is_znode(n->to) && !n->to->dead && n->to->stat_known;
 }
@@ -258,9 +260,9 @@ static bool may_be_done(const struct rename *n)
 /* Both have been read. */
 static void rename_decide(struct rename *n)
 {
-    n->from_scratch = scratch_is(n->from);
+    n->from_scratch = memfile_is(n->from);
     if (n->rc == ZOK && may_be_done(n)) {
-        rename_settle(n);
+        rename_resolve(n);
         return;
     }
     int err = n->rc == ZOK ? check_rename(n) : errno_from_zk(n->rc);
@@ -273,11 +275,11 @@ static void rename_decide(struct rename *n)
     }
     if (!err) {
         value_unref(n->from_value);
-        n->from_value = n->from_scratch  ? scratch_value(n->from)
+        n->from_value = n->from_scratch  ? memfile_value(n->from)
                         : n->from->value ? value_ref(n->from->value)
                                          : NULL;
         n->to_scratch = stays_in_memory(n);
-        n->to_exists = n->to_exists && !scratch_is(n->to); /* from here on: in the ensemble */
+        n->to_exists = n->to_exists && !memfile_is(n->to); /* from here on: in the ensemble */
         err = n->from_scratch && !n->from_value ? ENOMEM : n->to_scratch ? 0 : plan_acls(n);
         n->from_stat = n->from->stat;
         value_unref(n->to_value);
@@ -369,13 +371,13 @@ void rename_read(struct rename *n)
         fetch_node(core, n->to, on_rename_read, n);
     }
     if (reads_from_acl) {
-        ask_get_acl(core, n->from->path, 0, on_source_acl, n);
+        zk_request_get_acl(core, n->from->path, 0, on_source_acl, n);
     }
     if (reads_to_acl) {
-        ask_get_acl(core, n->to->path, 0, on_target_acl, n);
+        zk_request_get_acl(core, n->to->path, 0, on_target_acl, n);
     }
     if (reads_dir_acl) {
-        ask_get_acl(core, n->to_dir->path, 0, on_dir_acl, n);
+        zk_request_get_acl(core, n->to_dir->path, 0, on_dir_acl, n);
     }
     on_rename_read(n, ZOK);
 }
@@ -403,7 +405,7 @@ static void on_target_settled(void *arg)
 static void on_source_settled(void *arg)
 {
     struct rename *n = arg;
-    away_settle(n->r.core, n->to->path, on_target_settled, n);
+    deferred_unlink_flush(n->r.core, n->to->path, on_target_settled, n);
 }
 
 static void rename_start(struct request *r, const struct op *op, struct inode *from,
@@ -411,10 +413,10 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
 {
     struct core *core = r->core;
     const struct inode *to = inode_find_child(&core->cache.table, to_dir, op->new_name);
-    bool has_scratch_name = (to && scratch_is(to)) || scratch_is_name(core, op->new_name);
-    bool may_be_put_away = from->kind == INODE_FILE && has_scratch_name;
+    bool has_scratch_name = (to && memfile_is(to)) || scratch_is_name(core, op->new_name);
+    bool may_defer_unlink = from->kind == INODE_FILE && has_scratch_name;
     int64_t maker = 0;
-    if (may_be_put_away && !held_knows_plain(r, op, PEEK_PROCESS, &maker)) {
+    if (may_defer_unlink && !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &maker)) {
         return;
     }
     struct rename *n = request_keep(r, sizeof(*n), REQUEST_CHANGES);
@@ -430,8 +432,8 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     n->maker = (pid_t)maker;
     n->to_has_scratch_name = has_scratch_name;
     /* A directory cannot take the place of its znode: that is settled first. */
-    n->to_was_away = from->kind != INODE_DIR && away_take(core, n->to->path);
-    away_settle(core, from->path, on_source_settled, n);
+    n->to_was_hidden = from->kind != INODE_DIR && deferred_unlink_cancel(core, n->to->path);
+    deferred_unlink_flush(core, from->path, on_source_settled, n);
 }
 
 void ops_rename(struct request *r, const struct op *op)

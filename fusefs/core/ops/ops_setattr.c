@@ -12,7 +12,7 @@
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
@@ -237,8 +237,8 @@ static int setattr_at_once(struct core *core, struct inode *inode, struct handle
     if (core->options->strict && ((to_set & unstorable) || (is_mtime_given(to_set) && !is_told))) {
         return EPERM;
     }
-    if (scratch_is(inode)) {
-        int err = scratch_setattr(core, inode, &op->attr, to_set);
+    if (memfile_is(inode)) {
+        int err = memfile_setattr(core, inode, &op->attr, to_set);
         return err ? err : set_times(core, inode, &op->attr, to_set);
     }
     if (inode->kind == INODE_CONTROL_LOCK || (!is_told && inode_is_control(inode))) {
@@ -293,7 +293,7 @@ void ops_setattr(struct request *r, const struct op *op)
     if (h && op->has_file && is_truncate) {
         opener_note_write(&h->opener, op->thread, 0);
     }
-    bool is_of_open = h && !op->has_file && is_truncate && !h->is_text && !scratch_is(inode);
+    bool is_of_open = h && !op->has_file && is_truncate && !h->is_text && !memfile_is(inode);
     bool must_ask = is_of_open && write_check_must_ask(core, h->node, true);
     err = must_ask ? NEEDS_ENSEMBLE : setattr_at_once(core, inode, h, op);
     if (err >= 0) {

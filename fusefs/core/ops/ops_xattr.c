@@ -8,7 +8,6 @@
 #include <fuse_lowlevel.h>
 
 #include "common/buf.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -16,15 +15,16 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/commit_kind.h"
-#include "fusefs/core/file/scratch.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/acl_first.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/request.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 static const char prefix[] = "user.zk.";
@@ -105,7 +105,7 @@ static void reply_text(struct request *r, int err, struct buf *take_text, size_t
     } else if (size > 0) {
         reply_bytes(r, buf_head(take_text), len);
     } else if (request_is_open(r)) {
-        reply_with(r, &(struct move){ .kind = MOVE_REPLY_SIZE, .number = len });
+        reply_with(r, &(struct action){ .kind = ACTION_REPLY_SIZE, .number = len });
     }
     buf_fini(take_text);
 }
@@ -162,7 +162,7 @@ static void on_stat_known(void *arg, int rc)
 
 static void get_of_znode(struct request *r, struct inode *inode, const char *attribute, size_t size)
 {
-    if (!is_acl(attribute) && ops_is_current(r->core, inode) && cover_has_data(inode->cover)) {
+    if (!is_acl(attribute) && ops_is_current(r->core, inode) && watch_has_data(inode->watch)) {
         struct buf text = BUF_EMPTY;
         print_attribute(inode, attribute, &text);
         reply_text(r, 0, &text, size);
@@ -176,14 +176,14 @@ static void get_of_znode(struct request *r, struct inode *inode, const char *att
     g->size = size;
     g->attribute = attribute;
     if (is_acl(attribute)) {
-        ask_get_acl(r->core, inode->path, 0, on_acl, g);
+        zk_request_get_acl(r->core, inode->path, 0, on_acl, g);
     } else {
         fetch_value(r->core, inode, on_stat_known, g);
     }
 }
 
 /* A scratch file has only the ACL that its znode is to get. */
-static void get_from_memory(struct request *r, const struct scratch *s, const char *attribute,
+static void get_from_memory(struct request *r, const struct memfile *s, const char *attribute,
                             size_t size)
 {
     struct buf text = BUF_EMPTY;
@@ -226,8 +226,8 @@ void ops_getxattr(struct request *r, const struct op *op)
         get_fence(r, inode, op->size);
     } else if (!bearer) {
         reply_err(r, ENODATA);
-    } else if (scratch_is(bearer) && !bearer->dead) {
-        get_from_memory(r, bearer->scratch, attribute, op->size);
+    } else if (memfile_is(bearer) && !bearer->dead) {
+        get_from_memory(r, bearer->memfile, attribute, op->size);
     } else {
         get_of_znode(r, bearer, attribute, op->size);
     }
@@ -240,7 +240,7 @@ void ops_listxattr(struct request *r, const struct op *op)
         return;
     }
     struct buf names = BUF_EMPTY;
-    for (int i = 0; bearer_of(inode) && !scratch_is(inode) && i < ATTRIBUTE_COUNT; i++) {
+    for (int i = 0; bearer_of(inode) && !memfile_is(inode) && i < ATTRIBUTE_COUNT; i++) {
         buf_append_str(&names, prefix);
         buf_append(&names, attributes[i], strlen(attributes[i]) + 1);
     }
@@ -269,8 +269,8 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
     int err = -acl_parse(op->bytes, op->size, &acl);
     if (err) {
         reply_err(r, err);
-    } else if (scratch_is(inode)) {
-        scratch_set_acl(inode->scratch, &acl);
+    } else if (memfile_is(inode)) {
+        memfile_set_acl(inode->memfile, &acl);
         reply_err(r, 0);
     } else if (!acl_first_set(r, op, inode, &acl)) {
         struct setxattr *s = request_keep(r, sizeof(*s), REQUEST_CHANGES);
@@ -285,7 +285,7 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
 static void set_kind(struct request *r, const struct op *op, struct inode *inode)
 {
     bool is_file = is_word(op->bytes, op->size, "file");
-    if (scratch_is(inode)) {
+    if (memfile_is(inode)) {
         reply_err(r, is_file ? 0 : EOPNOTSUPP);
     } else if (is_file || is_word(op->bytes, op->size, "directory")) {
         commit_kind(r, inode, is_file ? INODE_FILE : INODE_DIR);

@@ -35,11 +35,11 @@ struct rename {
     char *to_name;          /* owned */
     unsigned flags;
     pid_t maker; /* process of the scratch file that it may come to; 0: none to be seen */
-    struct value *from_value; /* counted; what the multi is made from; NULL: null data */
+    struct value *from_value;   /* counted; what the multi is made from; NULL: null data */
     struct ACL_vector from_acl; /* owned; empty: not read, or a scratch file has none */
     struct ACL_vector to_acl;   /* owned; empty: not read */
-    struct value *to_value; /* counted; RENAME_EXCHANGE */
-    char **queues;          /* owned, each too; to be deleted before the target */
+    struct value *to_value;     /* counted; RENAME_EXCHANGE */
+    char **queues;              /* owned, each too; to be deleted before the target */
     size_t queue_count;
     struct subtree *tree;  /* owned; the whole source, if it gets a new znode; or NULL */
     struct Stat from_stat; /* as the multi is for */
@@ -47,7 +47,7 @@ struct rename {
     bool to_has_scratch_name;
     bool to_exists;
     bool to_has_queues; /* an empty directory, but for queues of locks, which go first */
-    bool to_was_away;   /* exists, but nobody here has seen it */
+    bool to_was_hidden; /* exists, but nobody here has seen it */
     bool is_dir;
     bool from_scratch;  /* there is no znode yet */
     bool to_scratch;    /* there will be none */
@@ -63,7 +63,7 @@ struct rename {
 /* rename_send.c: sends the multi of a rename that has been checked. */
 void rename_send(struct rename *n);
 /* Reads both ends back, since an earlier multi may have come to pass, and goes on from there. */
-void rename_settle(struct rename *n);
+void rename_resolve(struct rename *n);
 /* Returns the errno for a multi that does not fit a request. EXDEV makes mv copy, which would not carry an ACL. */
 int rename_too_large(const struct rename *n);
 void rename_free_queues(struct rename *n);

@@ -8,26 +8,26 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/lock_name.h"
-#include "fusefs/core/base/lost.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/orphan.h"
-#include "fusefs/core/file/scratch.h"
-#include "fusefs/core/notice/notify.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/rename.h"
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 /* ---- what is here now --------------------------------------------------------------------------------------- */
 
@@ -86,19 +86,19 @@ static void on_moved_known(void *arg, int rc)
 static void add_moved(struct renamed *rn, struct inode *inode)
 {
     rn->moved = xrealloc(rn->moved, (rn->count + 1) * sizeof(*rn->moved));
-    rn->moved[rn->count++] = (struct moved){ rn, inode_ref(inode), cover_is_armed(inode->cover) };
+    rn->moved[rn->count++] = (struct moved){ rn, inode_ref(inode), watch_is_armed(inode->watch) };
     rn->pending++;
 }
 
 /* All that was below a directory has its new path already, but stands for new znodes. */
 static void forget_below(struct core *core, struct renamed *rn, struct inode *dir)
 {
-    list_for_each (l, &dir->kids) {
-        struct inode *kid = list_entry(l, struct inode, sibling);
-        if (inode_is_znode(kid) && !kid->dead) {
-            add_moved(rn, kid);
-            notify_on_change(core, CHANGE_ATTR, kid);
-            cache_forget(&core->cache, kid);
+    list_for_each (l, &dir->children) {
+        struct inode *child = list_entry(l, struct inode, sibling);
+        if (inode_is_znode(child) && !child->dead) {
+            add_moved(rn, child);
+            notify_on_change(core, CHANGE_ATTR, child);
+            cache_forget(&core->cache, child);
         }
     }
 }
@@ -134,7 +134,7 @@ static void rename_apply(struct rename *n)
         add_moved(rn, n->to);
     } else {
         if (n->from_scratch) {
-            scratch_end(&core->cache.table, n->from);
+            memfile_end(&core->cache.table, n->from);
         }
         orphan_keep(core, n->to, n->to_value);
         char *taken = n->has_successor ? xstrdup(inode_name(n->from)) : NULL;
@@ -152,19 +152,19 @@ static void rename_apply(struct rename *n)
 
 /* ---- after a lost connection: has it happened? ---------------------------------------------------------------- */
 
-static struct lost_change lost_set(int64_t mzxid, const struct value *v)
+static struct in_doubt_write in_doubt_set(int64_t mzxid, const struct value *v)
 {
-    return (struct lost_change){ .kind = mzxid ? LOST_SET : LOST_CREATE,
-                                 .version = -1,
-                                 .mzxid = mzxid,
-                                 .bytes = v ? v->bytes : NULL,
-                                 .len = v ? (int)v->len : -1 };
+    return (struct in_doubt_write){ .kind = mzxid ? IN_DOUBT_SET : IN_DOUBT_CREATE,
+                                    .version = -1,
+                                    .mzxid = mzxid,
+                                    .bytes = v ? v->bytes : NULL,
+                                    .len = v ? (int)v->len : -1 };
 }
 
 /* One end has been read back, and says rc. Both have to say the same. */
 static void leave_settling(struct rename *n, int rc)
 {
-    n->rc = n->rc == LOST_LOOK || n->rc == rc ? rc : ZSYSTEMERROR;
+    n->rc = n->rc == IN_DOUBT_READ_BACK || n->rc == rc ? rc : ZSYSTEMERROR;
     bool is_heard_of = n->from->dead; /* both ends have been read anew since */
     if (--n->pending > 0) {
         return;
@@ -173,7 +173,7 @@ static void leave_settling(struct rename *n, int rc)
         rename_end(n, 0);
     } else if (n->rc == ZOK) {
         rename_apply(n);
-    } else if (n->rc == LOST_AGAIN && ++n->tries < RENAME_TRIES_MAX) {
+    } else if (n->rc == IN_DOUBT_RESEND && ++n->tries < RENAME_TRIES_MAX) {
         n->was_resent = true;
         rename_read(n);
     } else {
@@ -184,11 +184,13 @@ static void leave_settling(struct rename *n, int rc)
 static void on_source_read_back(void *arg, const struct zkc_result *now)
 {
     struct rename *n = arg;
-    struct lost_change source = { .kind = LOST_DELETE, .version = -1, .czxid = n->from_stat.czxid };
+    struct in_doubt_write source = { .kind = IN_DOUBT_DELETE,
+                                     .version = -1,
+                                     .czxid = n->from_stat.czxid };
     if (n->flags & RENAME_EXCHANGE) {
-        source = lost_set(n->from_stat.mzxid, n->to_value);
+        source = in_doubt_set(n->from_stat.mzxid, n->to_value);
     }
-    int rc = lost_settle(&source, now->rc, now->stat, now->value, now->value_len);
+    int rc = in_doubt_resolve(&source, now->rc, now->stat, now->value, now->value_len);
     n->has_successor = rc == ZOK && now->rc == ZOK;
     leave_settling(n, rc);
 }
@@ -196,20 +198,20 @@ static void on_source_read_back(void *arg, const struct zkc_result *now)
 static void on_target_read_back(void *arg, const struct zkc_result *now)
 {
     struct rename *n = arg;
-    struct lost_change target = lost_set(n->to_mzxid, n->from_value);
-    leave_settling(n, lost_settle(&target, now->rc, now->stat, now->value, now->value_len));
+    struct in_doubt_write target = in_doubt_set(n->to_mzxid, n->from_value);
+    leave_settling(n, in_doubt_resolve(&target, now->rc, now->stat, now->value, now->value_len));
 }
 
 /* Both at once: so they are answered before all that is read because a watch tells of the rename, which would take its
  * inode for deleted. */
-void rename_settle(struct rename *n)
+void rename_resolve(struct rename *n)
 {
     n->pending = n->from_scratch ? 1 : 2;
-    n->rc = LOST_LOOK;
+    n->rc = IN_DOUBT_READ_BACK;
     if (!n->from_scratch) {
-        ask_get(n->r.core, n->from->path, 0, on_source_read_back, n);
+        zk_request_get(n->r.core, n->from->path, 0, on_source_read_back, n);
     }
-    ask_get(n->r.core, n->to->path, 0, on_target_read_back, n);
+    zk_request_get(n->r.core, n->to->path, 0, on_target_read_back, n);
 }
 
 /* ---- the multi -------------------------------------------------------------------------------------------------- */
@@ -235,7 +237,7 @@ static void on_refused(struct rename *n, int rc)
     bool is_race = rc == ZBADVERSION || rc == ZNONODE || (rc == ZNOTEMPTY && n->is_dir) ||
                    (rc == ZNODEEXISTS && !(n->flags & RENAME_NOREPLACE));
     if (is_race && n->was_resent) {
-        rename_settle(n); /* by ourselves, perhaps */
+        rename_resolve(n); /* by ourselves, perhaps */
     } else if (is_race && ++n->tries < RENAME_TRIES_MAX) {
         rename_read(n);
     } else {
@@ -249,7 +251,7 @@ static void on_multi(void *arg, const struct zkc_result *result)
     if (result->rc == ZOK) {
         rename_apply(n);
     } else if (result->rc == ZCONNECTIONLOSS) {
-        rename_settle(n);
+        rename_resolve(n);
     } else {
         on_refused(n, result->rc);
     }
@@ -299,7 +301,7 @@ static void send_exchange(struct rename *n)
                                 n->replaces_to ? &n->from_acl : NULL);
     count += overwrite_steps(steps + count, n->from->path, n->from_stat.version, n->to_value,
                              n->replaces_from ? &n->to_acl : NULL);
-    ask_multi(n->r.core, steps, count, &n->r, on_multi, n);
+    zk_request_multi(n->r.core, steps, count, &n->r, on_multi, n);
 }
 
 /* The target is overwritten, or what was in memory gets a znode. */
@@ -316,7 +318,7 @@ static void send_value(struct rename *n)
     if (!n->from_scratch) {
         steps[count++] = delete_step(n->from->path, n->from_stat.version);
     }
-    ask_multi(n->r.core, steps, count, &n->r, on_multi, n);
+    zk_request_multi(n->r.core, steps, count, &n->r, on_multi, n);
 }
 
 static void send_tree(struct rename *n)
@@ -333,7 +335,7 @@ static void send_tree(struct rename *n)
             steps[count++] = delete_step(n->to->path, -1);
         }
         memcpy(steps + count, tree_steps, moves * sizeof(*steps));
-        ask_multi(n->r.core, steps, (int)(count + moves), &n->r, on_multi, n);
+        zk_request_multi(n->r.core, steps, (int)(count + moves), &n->r, on_multi, n);
     } else {
         rename_end(n, ENOMEM);
     }
@@ -417,7 +419,7 @@ void rename_send(struct rename *n)
     } else if (n->from_scratch || (n->to_exists && !n->is_dir)) {
         send_value(n);
     } else if (n->to_has_queues) {
-        ask_children(n->r.core, n->to->path, 0, on_queues, n);
+        zk_request_children(n->r.core, n->to->path, 0, on_queues, n);
     } else {
         rename_free_queues(n); /* of an earlier try */
         move_tree(n);

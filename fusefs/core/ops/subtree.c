@@ -6,7 +6,6 @@
 
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -15,6 +14,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/zk_request.h"
 
 /* Of a create and a delete in a multi: two headers, lengths, flags, versions. */
 enum { MOVE_OVERHEAD_BYTES = 64, ACL_OVERHEAD_BYTES = 16 };
@@ -153,9 +153,9 @@ static void read_node(struct reading *r, const char *path)
     t->nodes[t->count++] = node;
     t->bytes += MOVE_OVERHEAD_BYTES + 2 * core_path_bytes(r->core, path) + r->longer;
     r->pending += 3;
-    ask_get(r->core, path, 0, on_data, node_read_new(r, node));
-    ask_get_acl(r->core, path, 0, on_acl, node_read_new(r, node));
-    ask_children(r->core, path, 0, on_names, node_read_new(r, node));
+    zk_request_get(r->core, path, 0, on_data, node_read_new(r, node));
+    zk_request_get_acl(r->core, path, 0, on_acl, node_read_new(r, node));
+    zk_request_children(r->core, path, 0, on_names, node_read_new(r, node));
 }
 
 void subtree_read(struct core *core, const char *path, size_t longer, subtree_done_fn done,

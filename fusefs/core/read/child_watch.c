@@ -4,14 +4,14 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch_read.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/due.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/tree/news.h"
+#include "fusefs/core/tree/listing_delta.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 struct renewal {
     struct core *core;
@@ -20,16 +20,16 @@ struct renewal {
 
 void child_watch_renew(struct core *core, struct inode *dir)
 {
-    static const struct due due = { .kids = true, .kids_by_news = true };
+    static const struct refresh_plan plan = { .children = true, .children_by_delta = true };
     dir->child_watch.state = CHILD_WATCH_PENDING;
-    if (!PLANTED(RENEW)) {
-        fetch_due(core, dir, &due, NULL);
+    if (!MUTANT(RENEW)) {
+        fetch_planned(core, dir, &plan, NULL);
     }
 }
 
 static bool is_watched_dir(const struct inode *inode)
 {
-    return inode->kind == INODE_DIR && cover_has_kids(inode->cover);
+    return inode->kind == INODE_DIR && watch_has_children(inode->watch);
 }
 
 void child_watch_ensure(struct core *core, struct inode *inode)
@@ -55,7 +55,7 @@ bool child_watch_on_event(struct core *core, struct inode *inode)
 {
     struct child_watch *watch = &inode->child_watch;
     watch->events++;
-    if (!is_watched_dir(inode) || !inode->news || inode->news->count > 0) {
+    if (!is_watched_dir(inode) || !inode->delta || inode->delta->count > 0) {
         return true;
     }
     watch->state = CHILD_WATCH_PENDING;
@@ -63,7 +63,7 @@ bool child_watch_on_event(struct core *core, struct inode *inode)
         struct renewal *r = xmalloc(sizeof(*r));
         *r = (struct renewal){ core, inode_ref(inode) };
         watch->has_timer = true;
-        ask_wake(core, DUE_RELIST_PAUSE_MS_MAX, on_pause, r);
+        zk_request_timer(core, REFRESH_RELIST_PAUSE_MS_MAX, on_pause, r);
     }
     return false;
 }

@@ -6,39 +6,39 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/read/awaited.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/due.h"
-#include "fusefs/core/tree/glance.h"
+#include "fusefs/core/read/wait_queue.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 void fetch_node(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
     struct fetch_batch *b = fetch_batch_new(done, arg);
-    const struct due due = due_at_first(inode);
-    fetch_due(core, inode, &due, b)->decides = true;
+    const struct refresh_plan plan = refresh_plan_at_first(inode);
+    fetch_planned(core, inode, &plan, b)->decides = true;
     fetch_batch_leave(b);
 }
 
 /* Makes one read of the node, whose result is that of the whole. */
-static void fetch_one(struct core *core, struct inode *inode, void (*ask)(struct fetch_read *r),
+static void fetch_one(struct core *core, struct inode *inode, void (*request)(struct fetch_read *r),
                       done_fn done, void *arg)
 {
     struct fetch_batch *b = fetch_batch_new(done, arg);
     struct fetch_read *read = fetch_read_new(core, inode, b);
     read->decides = true;
-    ask(read);
+    request(read);
     fetch_batch_leave(b);
 }
 
 void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
-    fetch_one(core, inode, fetch_ask_value, done, arg);
+    fetch_one(core, inode, fetch_request_value, done, arg);
 }
 
 /* What is read once for all who wait in a list of the inode. */
@@ -63,16 +63,17 @@ static void shared_fetch_free(struct shared_fetch *f)
 static void on_perms_fetched(void *arg, int rc)
 {
     struct shared_fetch *f = arg;
-    awaited_tell(&f->inode->perms_waiters, rc);
+    wait_queue_wake(&f->inode->perms_waiters, rc);
     shared_fetch_free(f);
 }
 
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
     bool is_first = list_is_empty(&inode->perms_waiters);
-    awaited_add(&inode->perms_waiters, done, arg);
+    wait_queue_add(&inode->perms_waiters, done, arg);
     if (is_first) {
-        fetch_one(core, inode, fetch_ask_perms, on_perms_fetched, shared_fetch_new(core, inode));
+        fetch_one(core, inode, fetch_request_perms, on_perms_fetched,
+                  shared_fetch_new(core, inode));
     }
 }
 
@@ -92,11 +93,11 @@ void fetch_inodes(struct core *core, struct inode *const *inodes, size_t count, 
 bool fetch_is_partial(struct core *core, struct inode *dir)
 {
     bool has_many = dir->listing->count > (size_t)core->options->child_watches;
-    if (has_many && cover_step(&dir->cover, COVER_TOO_MANY) == COVER_LET_GO) {
+    if (has_many && watch_state_step(&dir->watch, WATCH_TOO_MANY) == WATCH_RELEASE_CHILDREN) {
         core->stats.partial_dirs++;
-        inode_reap_kids(&core->cache.table, dir);
+        inode_reap_children(&core->cache.table, dir);
     }
-    return has_many || cover_has_too_many(dir->cover);
+    return has_many || watch_has_too_many(dir->watch);
 }
 
 void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *arming)
@@ -110,7 +111,7 @@ void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *ar
         struct inode *child =
             inode_get_child(&core->cache.table, dir, dir->listing->names[i], INODE_UNKNOWN);
         if (inode_is_znode(child)) {
-            fetch_look(core, child, !child->stat_known || !cover_has_data(child->cover), arming);
+            fetch_look(core, child, !child->stat_known || !watch_has_data(child->watch), arming);
         }
     }
 }
@@ -133,20 +134,20 @@ static void on_armed(void *arg, int rc)
     if (is_known) {
         tree_watch_check(core, dir);
     }
-    enum cover_move move =
-        cover_step(&dir->cover, is_known ? COVER_CHILDREN_KNOWN : COVER_CHILDREN_FAILED);
-    if (cover_is_armed(dir->cover)) {
-        glance_unref(dir->glance);
-        dir->glance = NULL;
+    enum watch_action action =
+        watch_state_step(&dir->watch, is_known ? WATCH_ARMING_DONE : WATCH_ARMING_FAILED);
+    if (watch_is_armed(dir->watch)) {
+        unwatched_listing_unref(dir->unwatched_listing);
+        dir->unwatched_listing = NULL;
         tree_watch_later(core, dir);
     }
-    if (move == COVER_READ_EACH) {
+    if (action == WATCH_READ_EACH) {
         start_arming(core, dir);
     } else {
         if (!fetch_is_answer(rc) && !dir->dead) {
             refetch_note_unarmed(core, dir);
         }
-        awaited_tell(&dir->arm_waiters, rc);
+        wait_queue_wake(&dir->arm_waiters, rc);
         if ((rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE) && core->session.is_connected) {
             refetch_on_connected(core); /* which has come before this answer */
         }
@@ -158,31 +159,31 @@ static void start_arming(struct core *core, struct inode *dir)
 {
     struct fetch_batch *b = fetch_batch_new(on_armed, shared_fetch_new(core, dir));
     b->is_arming = true;
-    if (!cover_has_data(dir->cover)) {
+    if (!watch_has_data(dir->watch)) {
         struct fetch_read *value = fetch_read_new(core, dir, b);
         value->is_alone = true;
-        fetch_ask_value(value);
+        fetch_request_value(value);
     }
-    if (cover_has_kids(dir->cover) && dir->listing) {
+    if (watch_has_children(dir->watch) && dir->listing) {
         fetch_below(core, dir, b);
     } else {
-        struct fetch_read *kids = fetch_read_new(core, dir, b);
-        kids->arms = kids->decides = true;
-        fetch_ask_kids(kids);
+        struct fetch_read *children = fetch_read_new(core, dir, b);
+        children->arms = children->decides = true;
+        fetch_request_children(children);
     }
     fetch_batch_leave(b);
 }
 
 void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg)
 {
-    if (cover_is_armed(dir->cover)) {
+    if (watch_is_armed(dir->watch)) {
         if (done) {
             done(arg, ZOK);
         }
         return;
     }
-    awaited_add(&dir->arm_waiters, done, arg);
-    if (cover_step(&dir->cover, COVER_WANTED) == COVER_READ_EACH) {
+    wait_queue_add(&dir->arm_waiters, done, arg);
+    if (watch_state_step(&dir->watch, WATCH_WANTED) == WATCH_READ_EACH) {
         start_arming(core, dir);
     }
 }

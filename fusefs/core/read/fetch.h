@@ -12,7 +12,7 @@
  */
 #include <stddef.h>
 
-#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/wait_queue.h"
 
 struct core;
 struct inode;
@@ -28,16 +28,16 @@ void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg
 /* Reads the ACL only, for the mode bits. All who want it at a time share one request. */
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg);
 
-/* Takes in an answer of ask_get_acl about the inode's znode. */
+/* Takes in an answer of zk_request_get_acl about the inode's znode. */
 void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_result *result);
 
 /* Arms a directory: reads its children, each with a watch, up to the option child_watches. From then on nothing that happens in
  * it is missed. */
 void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Reads enough of a directory for a program that only walks through it (glance.h). Arms it for one that comes back. done must be
+/* Reads enough of a directory for a program that only walks through it (unwatched_listing.h). Arms it for one that comes back. done must be
  * given, here and for fetch_dir. */
-void fetch_glance(struct core *core, struct inode *dir, done_fn done, void *arg);
+void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *arg);
 
 /* Prepares a directory that has been looked up and is used now: glances again if a walk's glance has grown old, else arms it. */
 void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg);

@@ -4,33 +4,33 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/read/awaited.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
+#include "fusefs/core/read/wait_queue.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/due.h"
-#include "fusefs/core/tree/glance.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/news.h"
+#include "fusefs/core/tree/listing_delta.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 /* Until what there was no memory for is tried again. */
 enum { NO_MEMORY_PAUSE_MS = 200 };
 
 static void on_value(void *arg, const struct zkc_result *result);
 static void on_stat(void *arg, const struct zkc_result *result);
-static void on_kids(void *arg, const struct zkc_result *result);
+static void on_children(void *arg, const struct zkc_result *result);
 static void on_perms(void *arg, const struct zkc_result *result);
 static void on_look(void *arg, const struct zkc_result *result);
-static void on_news(void *arg, const struct zkc_result *result);
+static void on_delta(void *arg, const struct zkc_result *result);
 
 struct fetch_batch *fetch_batch_new(done_fn done, void *arg)
 {
@@ -94,75 +94,76 @@ static unsigned read_flags(const struct fetch_read *r)
     return ZKC_WATCH | (r->is_one_of_many ? ZKC_MANY : 0);
 }
 
-void fetch_ask_value(struct fetch_read *r)
+void fetch_request_value(struct fetch_read *r)
 {
-    ask_get(r->core, r->path, read_flags(r), on_value, r);
+    zk_request_get(r->core, r->path, read_flags(r), on_value, r);
 }
 
-void fetch_ask_stat(struct fetch_read *r)
+void fetch_request_stat(struct fetch_read *r)
 {
-    ask_exists(r->core, r->path, read_flags(r), on_stat, r);
+    zk_request_exists(r->core, r->path, read_flags(r), on_stat, r);
 }
 
-void fetch_ask_kids(struct fetch_read *r)
+void fetch_request_children(struct fetch_read *r)
 {
     unsigned flags = read_flags(r) | ZKC_CHILD_WATCH;
     if (r->inode->kind != INODE_DIR) {
-        ask_children(r->core, r->path, read_flags(r), on_kids, r);
-    } else if (r->is_by_news) {
+        zk_request_children(r->core, r->path, read_flags(r), on_children, r);
+    } else if (r->is_by_delta) {
         r->child_events = r->inode->child_watch.events;
-        ask_exists(r->core, r->path, flags & ~(unsigned)ZKC_WATCH, on_news, r);
+        zk_request_exists(r->core, r->path, flags & ~(unsigned)ZKC_WATCH, on_delta, r);
     } else {
-        ask_children(r->core, r->path, flags, on_kids, r);
+        zk_request_children(r->core, r->path, flags, on_children, r);
     }
 }
 
-void fetch_ask_perms(struct fetch_read *r)
+void fetch_request_perms(struct fetch_read *r)
 {
-    ask_get_acl(r->core, r->path, r->is_one_of_many ? ZKC_MANY : 0, on_perms, r);
+    zk_request_get_acl(r->core, r->path, r->is_one_of_many ? ZKC_MANY : 0, on_perms, r);
 }
 
-static void on_kids_due(void *arg, bool is_due)
+static void on_children_due(void *arg, bool is_due)
 {
     if (is_due) {
-        fetch_ask_kids(arg);
+        fetch_request_children(arg);
     } else {
         end_read(arg);
     }
 }
 
-static struct fetch_read *due_read_new(struct core *core, struct inode *inode,
-                                       const struct due *due, struct fetch_batch *batch)
+static struct fetch_read *planned_read_new(struct core *core, struct inode *inode,
+                                           const struct refresh_plan *plan,
+                                           struct fetch_batch *batch)
 {
     struct fetch_read *r = fetch_read_new(core, inode, batch);
-    r->is_alone = !due->leads_on;
-    r->is_of_names = due->is_of_names;
-    r->is_by_news = due->kids_by_news;
+    r->is_alone = !plan->leads_on;
+    r->is_of_names = plan->is_of_names;
+    r->is_by_delta = plan->children_by_delta;
     core->renames.reads += r->is_of_names;
     return r;
 }
 
 /* The names come first, so that the value is covered as soon as it is there; the ACL last, since it is of no use before the
  * Stat. */
-struct fetch_read *fetch_due(struct core *core, struct inode *inode, const struct due *due,
-                             struct fetch_batch *batch)
+struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
+                                 const struct refresh_plan *plan, struct fetch_batch *batch)
 {
     struct fetch_read *value = NULL;
-    if (due->kids && due->kids_delay_ms > 0) {
-        ask_defer_read(core, due->kids_delay_ms, on_kids_due,
-                       due_read_new(core, inode, due, batch));
-    } else if (due->kids) {
-        fetch_ask_kids(due_read_new(core, inode, due, batch));
+    if (plan->children && plan->children_delay_ms > 0) {
+        zk_request_defer_read(core, plan->children_delay_ms, on_children_due,
+                              planned_read_new(core, inode, plan, batch));
+    } else if (plan->children) {
+        fetch_request_children(planned_read_new(core, inode, plan, batch));
     }
-    if (due->value) {
-        value = due_read_new(core, inode, due, batch);
-        fetch_ask_value(value);
+    if (plan->value) {
+        value = planned_read_new(core, inode, plan, batch);
+        fetch_request_value(value);
     }
-    if (due->stat) {
-        fetch_ask_stat(due_read_new(core, inode, due, batch));
+    if (plan->stat) {
+        fetch_request_stat(planned_read_new(core, inode, plan, batch));
     }
-    if (due->perms) {
-        fetch_ask_perms(due_read_new(core, inode, due, batch));
+    if (plan->perms) {
+        fetch_request_perms(planned_read_new(core, inode, plan, batch));
     }
     return value;
 }
@@ -177,19 +178,19 @@ static struct fetch_read *look_new(struct core *core, struct inode *inode,
 
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch)
 {
-    const struct glance_entry *seen = glance_find_inode(inode);
+    const struct unwatched_entry *seen = unwatched_listing_find_inode(inode);
     bool wants_perms = !inode->perms_known && !(seen && seen->perms_known);
     if (wants_stat && wants_perms && inode->parent && inode->parent->has_tree_watch) {
         /* An ACL comes with the Stat, and the directory's watch covers it. */
         struct fetch_read *r = look_new(core, inode, batch);
-        ask_get_acl(core, r->path, read_flags(r), on_look, r);
+        zk_request_get_acl(core, r->path, read_flags(r), on_look, r);
         return;
     }
     if (wants_stat) {
-        fetch_ask_stat(look_new(core, inode, batch));
+        fetch_request_stat(look_new(core, inode, batch));
     }
     if (wants_perms) {
-        fetch_ask_perms(look_new(core, inode, batch));
+        fetch_request_perms(look_new(core, inode, batch));
     }
 }
 
@@ -223,9 +224,9 @@ static struct inode *note_rc(struct fetch_read *r, int rc)
 static void follow_up(struct fetch_read *r, struct inode *live)
 {
     if (!r->is_alone) {
-        struct due due = due_after_answer(live);
-        due.is_of_names = r->is_of_names;
-        fetch_due(r->core, live, &due, r->batch);
+        struct refresh_plan plan = refresh_plan_after_answer(live);
+        plan.is_of_names = r->is_of_names;
+        fetch_planned(r->core, live, &plan, r->batch);
     }
 }
 
@@ -247,7 +248,7 @@ static bool end_refusal(struct inode *inode)
 }
 
 /* Tells whoever has seen an empty file without permissions that there is more to see. */
-static void tell_of_grant(struct cache *c, struct inode *inode, bool was_refused)
+static void notify_grant(struct cache *c, struct inode *inode, bool was_refused)
 {
     if (was_refused) {
         c->on_change(c->owner, CHANGE_ACL, inode);
@@ -262,7 +263,7 @@ static void note_listed(struct core *core, struct inode *inode, const struct zkc
     inode->listed_ms = core->now.ms;
     inode->listed_pzxid = result->stat->pzxid;
     inode->child_watch.state = result->is_covered ? CHILD_WATCH_ABSENT : CHILD_WATCH_SET;
-    cover_step(&inode->cover, is_kept ? COVER_KIDS_KNOWN : COVER_KIDS_DROPPED);
+    watch_state_step(&inode->watch, is_kept ? WATCH_CHILDREN_KNOWN : WATCH_CHILDREN_DROPPED);
     child_watch_ensure(core, inode);
 }
 
@@ -271,14 +272,14 @@ static struct inode *note_read(struct core *core, struct inode *inode,
                                const struct zkc_result *result)
 {
     bool is_kept;
-    cover_step(&inode->cover, COVER_DATA_KNOWN);
-    if (result->has_no_children && !cover_has_kids(inode->cover)) {
-        inode =
-            cache_learn_kids(&core->cache, inode, result->stat, NULL, 0, core->now.ms, &is_kept);
+    watch_state_step(&inode->watch, WATCH_DATA_KNOWN);
+    if (result->has_no_children && !watch_has_children(inode->watch)) {
+        inode = cache_learn_children(&core->cache, inode, result->stat, NULL, 0, core->now.ms,
+                                     &is_kept);
         note_listed(core, inode, result, is_kept);
     }
     child_watch_ensure(core, inode); /* it may have turned out to be a directory */
-    fetch_use_glance(core, inode);
+    fetch_use_unwatched(core, inode);
     return inode;
 }
 
@@ -295,7 +296,7 @@ static void on_value(void *arg, const struct zkc_result *result)
         bool was_refused = end_refusal(inode);
         inode =
             cache_learn_value(&core->cache, inode, result->stat, result->value, len, core->now.ms);
-        tell_of_grant(&core->cache, inode, was_refused);
+        notify_grant(&core->cache, inode, was_refused);
         inode = note_read(core, inode, result);
         if (len >= 0 && !inode->value && inode->stat.mzxid == result->stat->mzxid) {
             note_no_memory(r);
@@ -305,7 +306,7 @@ static void on_value(void *arg, const struct zkc_result *result)
         struct fetch_read *stat = fetch_read_new(core, r->inode, is_unreadable ? r->batch : NULL);
         stat->is_alone = true;
         stat->is_unreadable = is_unreadable;
-        fetch_ask_stat(stat);
+        fetch_request_stat(stat);
     }
     end_read(r);
 }
@@ -318,7 +319,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
     if (inode) {
         bool was_refused = end_refusal(inode);
         inode = cache_learn_stat(&core->cache, inode, result->stat, core->now.ms);
-        tell_of_grant(&core->cache, inode, was_refused);
+        notify_grant(&core->cache, inode, was_refused);
         if (r->is_unreadable) {
             inode = cache_learn_unreadable(&core->cache, inode);
         }
@@ -335,43 +336,45 @@ static void on_stat(void *arg, const struct zkc_result *result)
     end_read(r);
 }
 
-static void learn_kids(struct fetch_read *r, struct inode *inode, const struct zkc_result *result)
+static void learn_children(struct fetch_read *r, struct inode *inode,
+                           const struct zkc_result *result)
 {
     struct core *core = r->core;
     bool is_kept = true;
-    inode = cache_learn_kids(&core->cache, inode, result->stat,
-                             (const char *const *)result->names->data, (size_t)result->names->count,
-                             core->now.ms, &is_kept);
+    inode = cache_learn_children(&core->cache, inode, result->stat,
+                                 (const char *const *)result->names->data,
+                                 (size_t)result->names->count, core->now.ms, &is_kept);
     note_listed(core, inode, result, is_kept);
     if (!is_kept) {
         /* The names that were known before are to be compared with these, a little later. */
-        const struct due again = { .kids = inode->listing, .kids_delay_ms = NO_MEMORY_PAUSE_MS };
+        const struct refresh_plan again = { .children = inode->listing,
+                                            .children_delay_ms = NO_MEMORY_PAUSE_MS };
         note_no_memory(r);
-        fetch_due(core, inode, &again, NULL);
+        fetch_planned(core, inode, &again, NULL);
     } else if (r->arms && inode == r->inode && inode->listing) {
         fetch_below(core, inode, r->batch);
-    } else if (cover_is_armed(inode->cover) && inode->listing) {
+    } else if (watch_is_armed(inode->watch) && inode->listing) {
         fetch_is_partial(core, inode);
         tree_watch_later(core, inode);
     }
 }
 
-static void on_kids(void *arg, const struct zkc_result *result)
+static void on_children(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct inode *inode = note_rc(r, result->rc);
     if (inode) {
-        learn_kids(r, inode, result);
+        learn_children(r, inode, result);
     }
     end_read(r);
 }
 
 /* Applies the news if the directory's Stat confirms them, and lists it otherwise. */
-static void learn_news(struct fetch_read *r, const struct zkc_result *result)
+static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
 {
     struct core *core = r->core;
     struct inode *dir = r->inode;
-    bool is_complete = cache_learn_news(&core->cache, dir, result->stat, core->now.ms);
+    bool is_complete = cache_learn_delta(&core->cache, dir, result->stat, core->now.ms);
     if (dir->child_watch.events != r->child_events) {
         return; /* the new watch may have fired already; that event has a read of its own */
     }
@@ -379,26 +382,27 @@ static void learn_news(struct fetch_read *r, const struct zkc_result *result)
         note_listed(core, dir, result, true);
         return;
     }
-    news_clear(&dir->news);
-    cover_step(&dir->cover, COVER_KIDS_DROPPED); /* further events wait for this listing */
-    const struct due due = due_relist(dir, core->now.ms);
-    fetch_due(core, dir, &due, NULL);
+    listing_delta_clear(&dir->delta);
+    watch_state_step(&dir->watch,
+                     WATCH_CHILDREN_DROPPED); /* further events wait for this listing */
+    const struct refresh_plan plan = refresh_plan_relist(dir, core->now.ms);
+    fetch_planned(core, dir, &plan, NULL);
 }
 
-static void on_news(void *arg, const struct zkc_result *result)
+static void on_delta(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct inode *inode = note_rc(r, result->rc);
     bool is_same = inode == r->inode && inode->stat.czxid == result->stat->czxid;
     if (!is_same && r->inode->parent) {
         /* A watch on a missing znode repeats its delete event, which must not count twice. */
-        news_clear(&r->inode->parent->news);
+        listing_delta_clear(&r->inode->parent->delta);
     }
     if (is_same) {
-        learn_news(r, result);
+        learn_delta(r, result);
     } else if (inode || result->rc == ZBADARGUMENTS) {
-        r->is_by_news = false;
-        fetch_ask_kids(r);
+        r->is_by_delta = false;
+        fetch_request_children(r);
         return;
     }
     end_read(r);
@@ -430,8 +434,8 @@ static void on_look(void *arg, const struct zkc_result *result)
     struct fetch_read *r = arg;
     if (result->rc == ZBADARGUMENTS || result->rc == ZNOAUTH) {
         /* The directory's watch is gone, or the ACL may not be read. */
-        fetch_ask_stat(r);
-        fetch_ask_perms(look_new(r->core, r->inode, r->batch));
+        fetch_request_stat(r);
+        fetch_request_perms(look_new(r->core, r->inode, r->batch));
     } else {
         on_stat(r, result);
     }

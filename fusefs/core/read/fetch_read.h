@@ -7,20 +7,20 @@
  * a batch, which somebody waits for, or is made in the background because a watch fired. An answer may show that more has to be
  * read, which the same batch then waits for.
  *
- *      fetch.c, refetch.c --> fetch_due --> ask --> answer --> cache_learn_...
+ *      fetch.c, refetch.c --> fetch_planned --> ask --> answer --> cache_learn_...
  *                                 ^                                  |
- *                                 +--------- due_after_answer -------+
+ *                                 +--------- refresh_plan_after_answer -------+
  */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/read/awaited.h"
+#include "fusefs/core/read/wait_queue.h"
 
 struct core;
-struct due;
 struct inode;
+struct refresh_plan;
 
 /* Several reads that end in one call of done. */
 struct fetch_batch {
@@ -43,8 +43,8 @@ struct fetch_read {
     bool is_unreadable;        /* the data was refused: the stat is all there is */
     bool is_one_of_many;       /* that are sent together */
     bool is_of_names;          /* tells what names have come or gone, see renames.h */
-    bool is_by_news;           /* of names: reads the directory's Stat in their place, see news.h */
-    uint16_t child_events;     /* is_by_news: inode->child_watch.events when it was sent */
+    bool is_by_delta; /* of names: reads the directory's Stat in their place, see listing_delta.h */
+    uint16_t child_events; /* is_by_delta: inode->child_watch.events when it was sent */
 };
 
 /* Whether an answer with this rc says what there is in the tree. */
@@ -66,14 +66,14 @@ struct fetch_read *fetch_read_new(struct core *core, struct inode *inode,
 
 /* Asks for the data. This and the next three leave a watch, unless the read is of the ACL, and the answer frees the
  * read. */
-void fetch_ask_value(struct fetch_read *r);
-void fetch_ask_stat(struct fetch_read *r);
-void fetch_ask_kids(struct fetch_read *r);
-void fetch_ask_perms(struct fetch_read *r);
+void fetch_request_value(struct fetch_read *r);
+void fetch_request_stat(struct fetch_read *r);
+void fetch_request_children(struct fetch_read *r);
+void fetch_request_perms(struct fetch_read *r);
 
 /* Asks for the reads that are due, as part of the batch or in the background. Returns that of the value, or NULL. */
-struct fetch_read *fetch_due(struct core *core, struct inode *inode, const struct due *due,
-                             struct fetch_batch *batch);
+struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
+                                 const struct refresh_plan *plan, struct fetch_batch *batch);
 
 /* Asks for what ls -l needs of a node: its Stat if wants_stat, and its ACL unless that is known. */
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch);
@@ -88,9 +88,9 @@ void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *ar
  * looks at are let go. */
 bool fetch_is_partial(struct core *core, struct inode *dir);
 
-/* ---- fetch_glance.c ---------------------------------------------------------------------------------------------------- */
+/* ---- fetch_unwatched.c ---------------------------------------------------------------------------------------------------- */
 
 /* Takes over what a glance has seen of the inode's ACL, if its Stat says that this is still right. */
-void fetch_use_glance(struct core *core, struct inode *inode);
+void fetch_use_unwatched(struct core *core, struct inode *inode);
 
 #endif

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/read/readahead.h"
 
-#include "fusefs/core/ask.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 /* Names read in one burst, and how near its end the next one starts. */
 enum { BURST_NAMES = 256, MARGIN_NAMES = 128 };
@@ -23,7 +23,7 @@ static void on_time(void *arg, bool is_due)
     r->is_timed = is_due && r->is_in_use;
     r->is_in_use = false;
     if (r->is_timed) {
-        ask_wake(core, HOLD_MS, on_time, core);
+        zk_request_timer(core, HOLD_MS, on_time, core);
         return;
     }
     for (size_t i = 0; i < READAHEAD_HELD; i++) {
@@ -43,14 +43,14 @@ static void hold(struct core *core, struct inode *inode)
     r->is_in_use = true;
     if (!r->is_timed) {
         r->is_timed = true;
-        ask_wake(core, HOLD_MS, on_time, core);
+        zk_request_timer(core, HOLD_MS, on_time, core);
     }
 }
 
 /* Where the next burst starts and ends; false: none is due. */
 static bool plan_burst(struct inode *dir, const char *name, size_t *start, size_t *end)
 {
-    if (!cover_has_too_many(dir->cover) || !dir->listing) {
+    if (!watch_has_too_many(dir->watch) || !dir->listing) {
         return false;
     }
     size_t at = listing_index(dir->listing, name);

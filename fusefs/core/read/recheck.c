@@ -2,13 +2,13 @@
 #include "fusefs/core/read/recheck.h"
 
 #include "common/list.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background_stat.h"
 #include "fusefs/core/read/fetch_read.h"
-#include "fusefs/core/read/look.h"
-#include "fusefs/core/tree/due.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 /* Inodes that are passed in one step. */
@@ -17,9 +17,9 @@ enum { PASSED_MOST = 10 * RECHECK_MOST };
 static void on_look(struct core *core, struct inode *inode, const struct zkc_result *result)
 {
     if (fetch_is_answer(result->rc)) {
-        const struct due due =
-            due_after_look(inode, result->rc == ZOK ? result->stat : NULL, core->now.ms);
-        fetch_due(core, inode, &due, NULL);
+        const struct refresh_plan plan =
+            refresh_plan_after_stat(inode, result->rc == ZOK ? result->stat : NULL, core->now.ms);
+        fetch_planned(core, inode, &plan, NULL);
     }
 }
 
@@ -36,7 +36,7 @@ static void look_at_next(struct core *core)
         l = l->next == all ? all->next : l->next;
         const struct inode *inode = list_entry(l, struct inode, all);
         if (inode_is_znode(inode) && inode_is_needed(inode)) {
-            look_at(core, inode->path, on_look);
+            background_stat(core, inode->path, on_look);
             looks++;
         }
     }
@@ -62,6 +62,6 @@ static void on_round(void *arg, bool is_due)
 void recheck_start(struct core *core)
 {
     if (core->options->recheck_time_ms > 0) {
-        ask_wake(core, core->options->recheck_time_ms, on_round, core);
+        zk_request_timer(core, core->options->recheck_time_ms, on_round, core);
     }
 }

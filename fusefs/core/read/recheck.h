@@ -7,7 +7,7 @@
  * session that may not read the znode when it changes, and tells nobody of a new ACL: without a look the old value would be
  * shown for ever, also when the znode may be read again.
  *
- *      recheck_time= --> exists of the next RECHECK_MOST znodes --> due_after_look --> what differs is read again
+ *      recheck_time= --> exists of the next RECHECK_MOST znodes --> refresh_plan_after_stat --> what differs is read again
  *
  * So a mount that knows no more of them notices after one such time, and no mount asks for more than that many in it.
  */

@@ -2,18 +2,18 @@
 #include "fusefs/core/read/refetch.h"
 
 #include "common/list.h"
-#include "fusefs/core/ask.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
-#include "fusefs/core/read/rewind.h"
+#include "fusefs/core/read/zxid_regression.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/due.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/tree/news.h"
+#include "fusefs/core/tree/listing_delta.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 void refetch_init(struct refetch *r)
 {
@@ -24,21 +24,21 @@ void refetch_init(struct refetch *r)
 
 /* ---- watches ----------------------------------------------------------------------------------------------------------- */
 
-static enum due_news news_of(int type)
+static enum refresh_trigger trigger_of(int type)
 {
     if (type == ZOO_CHILD_EVENT) {
-        return DUE_KIDS_CHANGED;
+        return REFRESH_CHILDREN_CHANGED;
     }
     if (type == ZOO_CHANGED_EVENT) {
-        return DUE_DATA_SET;
+        return REFRESH_DATA_SET;
     }
-    return type == ZOO_CREATED_EVENT ? DUE_CREATED : DUE_DELETED;
+    return type == ZOO_CREATED_EVENT ? REFRESH_CREATED : REFRESH_DELETED;
 }
 
-static void read_after(struct core *core, struct inode *inode, enum due_news news)
+static void read_after(struct core *core, struct inode *inode, enum refresh_trigger trigger)
 {
-    const struct due due = due_after_watch(inode, news, core->now.ms);
-    fetch_due(core, inode, &due, NULL);
+    const struct refresh_plan plan = refresh_plan_after_watch(inode, trigger, core->now.ms);
+    fetch_planned(core, inode, &plan, NULL);
 }
 
 void refetch_on_watch(struct core *core, int type, const char *path)
@@ -49,7 +49,7 @@ void refetch_on_watch(struct core *core, int type, const char *path)
         return;
     }
     if (type != ZOO_CHILD_EVENT || child_watch_on_event(core, inode)) {
-        read_after(core, inode, news_of(type));
+        read_after(core, inode, trigger_of(type));
     }
 }
 
@@ -66,17 +66,19 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
     if (type == ZOO_CREATED_EVENT) {
         cache_note_created(&core->cache, inode, name);
     }
-    bool is_shown = !inode->listing || news_add(&inode->news, name, type == ZOO_CREATED_EVENT);
+    bool is_shown =
+        !inode->listing || listing_delta_add(&inode->delta, name, type == ZOO_CREATED_EVENT);
     /* Otherwise the names are being read, or a child event follows. */
-    if (is_shown && cover_has_kids(inode->cover) && inode->child_watch.state != CHILD_WATCH_SET) {
-        read_after(core, inode, DUE_KIDS_CHANGED);
+    if (is_shown && watch_has_children(inode->watch) &&
+        inode->child_watch.state != CHILD_WATCH_SET) {
+        read_after(core, inode, REFRESH_CHILDREN_CHANGED);
     }
 }
 
 void refetch_listed(struct core *core, struct inode *inode)
 {
-    static const struct due due = { .stat = true, .leads_on = true, .is_of_names = true };
-    fetch_due(core, inode, &due, NULL);
+    static const struct refresh_plan plan = { .stat = true, .leads_on = true, .is_of_names = true };
+    fetch_planned(core, inode, &plan, NULL);
 }
 
 void refetch_successor(struct core *core, struct inode *dir, const char *name)
@@ -91,7 +93,7 @@ size_t refetch_watch_bytes(const struct core *core)
     size_t bytes = 0;
     list_for_each (l, &core->cache.table.all) {
         const struct inode *inode = list_entry(l, struct inode, all);
-        size_t watches = (size_t)cover_has_data(inode->cover) + cover_has_kids(inode->cover);
+        size_t watches = (size_t)watch_has_data(inode->watch) + watch_has_children(inode->watch);
         bytes += watches > 0 ? watches * (core_path_bytes(core, inode->path) + 4) : 0;
     }
     return bytes;
@@ -101,7 +103,7 @@ size_t refetch_watch_bytes(const struct core *core)
 
 void refetch_note_own(struct core *core, struct inode *inode, struct inode *changed)
 {
-    bool is_run = due_note_own_change(changed, core->now.ms);
+    bool is_run = refresh_plan_note_own_change(changed, core->now.ms);
     if (list_is_empty(&inode->unwatched)) {
         list_push_back(is_run ? &core->refetch.later : &core->refetch.now, &inode->unwatched);
     }
@@ -120,8 +122,8 @@ static void watch_again(struct core *core, struct list *inodes)
 {
     for (struct list *l = list_pop_front(inodes); l; l = list_pop_front(inodes)) {
         struct inode *inode = list_entry(l, struct inode, unwatched);
-        const struct due due = due_after_own_change(inode);
-        fetch_due(core, inode, &due, NULL);
+        const struct refresh_plan plan = refresh_plan_after_own_change(inode);
+        fetch_planned(core, inode, &plan, NULL);
     }
 }
 
@@ -148,7 +150,7 @@ void refetch_own(struct core *core)
     }
     if (!r->is_timed && !list_is_empty(&r->later)) {
         r->is_timed = true;
-        ask_defer_read(core, DUE_RUN_MS, on_own_pause, core);
+        zk_request_defer_read(core, REFRESH_RUN_MS, on_own_pause, core);
     }
 }
 
@@ -175,17 +177,17 @@ void refetch_on_connected(struct core *core)
 
 void refetch_everything(struct core *core)
 {
-    if (PLANTED(SESSION)) {
+    if (MUTANT(SESSION)) {
         return;
     }
     list_for_each (l, &core->cache.table.all) {
         struct inode *inode = list_entry(l, struct inode, all);
-        const struct due due = due_after_session(inode);
-        if (due.value || due.stat) {
-            rewind_look(core, inode->path);
+        const struct refresh_plan plan = refresh_plan_after_session(inode);
+        if (plan.value || plan.stat) {
+            zxid_regression_check(core, inode->path);
         } else if (inode_is_znode(inode) && inode->stat_known && !inode->dead) {
             cache_forget(&core->cache, inode);
         }
-        fetch_due(core, inode, &due, NULL);
+        fetch_planned(core, inode, &plan, NULL);
     }
 }

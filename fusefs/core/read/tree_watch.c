@@ -6,18 +6,18 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch_read.h"
-#include "fusefs/core/read/missed.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/due.h"
+#include "fusefs/core/read/rescan.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 /* Files in one request. Where the line has no room for that, it is tried again a few times: their names may be too long. */
@@ -89,12 +89,12 @@ static void on_thinned(void *arg, const struct zkc_result *result)
     if (result->rc == ZOK || (t->tries == TRIES && t->sent > t->done)) {
         t->done = t->sent;
         if (t->is_again) {
-            ask_wake(t->core, PAUSE_AGAIN_MS, on_pause, t);
+            zk_request_timer(t->core, PAUSE_AGAIN_MS, on_pause, t);
         } else {
             go_on(t);
         }
     } else if (is_full && t->tries < TRIES) {
-        ask_wake(t->core, PAUSE_MS, on_pause, t);
+        zk_request_timer(t->core, PAUSE_MS, on_pause, t);
     } else {
         end_thinning(t);
     }
@@ -104,12 +104,12 @@ static void on_thinned(void *arg, const struct zkc_result *result)
 static struct listing *list_known(const struct inode *dir)
 {
     size_t count = 0;
-    list_for_each (l, &dir->kids) {
+    list_for_each (l, &dir->children) {
         count++;
     }
     const char **names = try_calloc(count + 1, sizeof(*names));
     count = 0;
-    list_for_each (l, &dir->kids) {
+    list_for_each (l, &dir->children) {
         const struct inode *child = list_entry(l, struct inode, sibling);
         if (names && inode_is_znode(child) && child->kind != INODE_DIR && !child->dead) {
             names[count++] = inode_name(child);
@@ -126,11 +126,11 @@ static void on_watched(void *arg, const struct zkc_result *result)
     if (result->rc == ZOK) {
         t->is_watched = t->dir->has_tree_watch = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
-        missed_search(t->core, t->dir);
+        rescan_start(t->core, t->dir);
     } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS) {
         /* A read of the directory's data that followed the request has left no watch. */
-        static const struct due due = { .stat = true };
-        fetch_due(t->core, t->dir, &due, NULL);
+        static const struct refresh_plan plan = { .stat = true };
+        fetch_planned(t->core, t->dir, &plan, NULL);
     }
     go_on_arming(t);
     on_thinned(t, result);
@@ -141,7 +141,7 @@ static void on_watched(void *arg, const struct zkc_result *result)
 static bool find_names(struct thinning *t)
 {
     struct inode *dir = t->dir;
-    if (!t->names && cover_has_too_many(dir->cover)) {
+    if (!t->names && watch_has_too_many(dir->watch)) {
         t->names = list_known(dir);
     } else if (!t->names && dir->listing) {
         t->names = listing_ref(dir->listing);
@@ -155,15 +155,15 @@ static void go_on(struct thinning *t)
     struct inode *dir = t->dir;
     bool was_ended = t->is_watched && !dir->has_tree_watch;
     bool is_over = dir->dead || t->round != core->tree_watch_round || was_ended;
-    if (!is_over && !t->is_watched && !PLANTED(TREE)) {
-        ask_watch_tree(core, dir->path, on_watched, t);
+    if (!is_over && !t->is_watched && !MUTANT(TREE)) {
+        zk_request_watch_tree(core, dir->path, on_watched, t);
         child_watch_renew(core, dir); /* before 3.9, addWatch replaces it */
     } else if (!is_over && find_names(t)) {
         size_t left = t->names->count - t->done;
         size_t count = left < AT_ONCE ? left : AT_ONCE;
         t->sent = t->done + count;
-        ask_thin_watches(core, dir->path, (const char *const *)t->names->names + t->done, count,
-                         on_thinned, t);
+        zk_request_thin_watches(core, dir->path, (const char *const *)t->names->names + t->done,
+                                count, on_thinned, t);
     } else {
         end_thinning(t);
     }
@@ -181,13 +181,13 @@ static void on_child(void *arg, const struct zkc_result *result)
 }
 
 /* Goes on if there seem to be no directories in it. It has at least one name. */
-static void ask_children_first(struct thinning *t)
+static void request_children_first(struct thinning *t)
 {
     const struct listing *names = t->dir->listing;
     for (; t->asked < ASKED_MAX && (size_t)t->asked < names->count; t->asked++) {
         char *path =
             name_join(t->dir->path, names->names[names->count / ASKED_MAX * (size_t)t->asked]);
-        ask_exists(t->core, path, ZKC_PATIENT | ZKC_MANY, on_child, t);
+        zk_request_exists(t->core, path, ZKC_PATIENT | ZKC_MANY, on_child, t);
         free(path);
     }
 }
@@ -200,7 +200,7 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
     int least = core->options->tree_watch;
     /* One that has had too many goes on without knowing each, however few are left. */
     bool is_large =
-        dir->listing && (dir->listing->count >= (size_t)least || cover_has_too_many(dir->cover));
+        dir->listing && (dir->listing->count >= (size_t)least || watch_has_too_many(dir->watch));
     bool wants = least > 0 && is_large && !dir->dead && inode_is_znode(dir) && dir->subdirs == 0 &&
                  dir->tree_watch_round != core->tree_watch_round;
     if (!wants) {
@@ -216,7 +216,7 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
 /* Only asks: nothing is freed before an answer has come. */
 static void start(struct thinning *t, bool has_too_many)
 {
-    (has_too_many && t->dir->listing->count > 0 ? ask_children_first : go_on)(t);
+    (has_too_many && t->dir->listing->count > 0 ? request_children_first : go_on)(t);
 }
 
 bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *arming)
@@ -235,21 +235,21 @@ void tree_watch_later(struct core *core, struct inode *dir)
 {
     struct thinning *t = thinning_new(core, dir);
     if (t) {
-        start(t, cover_has_too_many(dir->cover));
+        start(t, watch_has_too_many(dir->watch));
     }
 }
 
 void tree_watch_check(struct core *core, struct inode *dir)
 {
-    if (!dir->has_tree_watch || dir->subdirs == 0 || cover_has_too_many(dir->cover)) {
+    if (!dir->has_tree_watch || dir->subdirs == 0 || watch_has_too_many(dir->watch)) {
         return;
     }
     /* A watch that is left goes with the connection. */
-    ask_unwatch_tree(core, dir->path, NULL, NULL);
+    zk_request_unwatch_tree(core, dir->path, NULL, NULL);
     dir->has_tree_watch = false;
-    cover_step(&dir->cover, COVER_FORGOTTEN);
-    list_for_each (l, &dir->kids) {
-        cover_step(&list_entry(l, struct inode, sibling)->cover, COVER_ALL_FIRED);
+    watch_state_step(&dir->watch, WATCH_FORGOTTEN);
+    list_for_each (l, &dir->children) {
+        watch_state_step(&list_entry(l, struct inode, sibling)->watch, WATCH_ALL_FIRED);
     }
 }
 
@@ -258,14 +258,14 @@ void tree_watch_on_connected(struct core *core)
     core->tree_watch_round++;
     list_for_each (l, &core->cache.table.all) {
         struct inode *dir = list_entry(l, struct inode, all);
-        struct thinning *t = cover_is_armed(dir->cover) ? thinning_new(core, dir) : NULL;
+        struct thinning *t = watch_is_armed(dir->watch) ? thinning_new(core, dir) : NULL;
         if (!t) {
             continue;
         }
         t->is_again = true;
-        if (cover_has_too_many(dir->cover) && dir->has_tree_watch) {
-            missed_note(core, dir);
+        if (watch_has_too_many(dir->watch) && dir->has_tree_watch) {
+            rescan_note_gap(core, dir);
         }
-        start(t, cover_has_too_many(dir->cover));
+        start(t, watch_has_too_many(dir->watch));
     }
 }

@@ -5,16 +5,16 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
-#include "fusefs/core/ask.h"
 #include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/lock_name.h"
-#include "fusefs/core/base/lost.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/base/planted.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/refetch.h"
-#include "fusefs/core/tree/cover.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/zk_request.h"
 
 enum { REST_MS = 1000, PAUSE_MS = 20, AT_ONCE = 256 };
 
@@ -58,15 +58,15 @@ static void on_removed(void *arg, const struct zkc_result *result)
     u->in_flight--;
     u->is_unsupported = u->is_unsupported || result->rc == ZUNIMPLEMENTED;
     u->is_supported = u->is_supported || result->rc == ZOK || result->rc == ZNOWATCHER;
-    if (lost_is_unknown(result->rc)) {
+    if (in_doubt_is_unknown(result->rc)) {
         list_push_back(&u->rested, &d->link);
         return;
     }
     const struct inode *inode = core_find_path(core, d->path);
-    if (inode && d->data && cover_has_data(inode->cover)) {
+    if (inode && d->data && watch_has_data(inode->watch)) {
         refetch_on_watch(core, ZOO_CHANGED_EVENT, d->path);
     }
-    if (inode && d->kids && cover_has_kids(inode->cover)) {
+    if (inode && d->children && watch_has_children(inode->watch)) {
         refetch_on_watch(core, ZOO_CHILD_EVENT, d->path);
     }
     dropped_watch_free(d);
@@ -86,13 +86,13 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
     }
     struct removal *r = xmalloc(sizeof(*r));
     *r = (struct removal){ core, take };
-    bool has_own = take->data || take->kids;
+    bool has_own = take->data || take->children;
     core->unwatch.in_flight++;
     if (take->tree) {
-        ask_unwatch_tree(core, take->path, has_own ? NULL : on_removed, r);
+        zk_request_unwatch_tree(core, take->path, has_own ? NULL : on_removed, r);
     }
     if (has_own) {
-        ask_unwatch(core, take->path, take->data, take->kids, on_removed, r);
+        zk_request_unwatch(core, take->path, take->data, take->children, on_removed, r);
     }
 }
 
@@ -103,7 +103,7 @@ static void on_tick(void *arg, bool is_due)
     if (!is_due) {
         return;
     }
-    if (u->is_unsupported || PLANTED(UNWATCH)) {
+    if (u->is_unsupported || MUTANT(UNWATCH)) {
         free_all(&u->rested);
     } else if (u->in_flight == 0 && core->session.is_connected) {
         unsigned most = u->is_supported ? AT_ONCE : 1;
@@ -116,10 +116,10 @@ static void on_tick(void *arg, bool is_due)
     if (is_done) {
         list_move_all(&core->cache.table.dropped, &u->rested);
     }
-    ask_wake(core, is_done ? REST_MS : PAUSE_MS, on_tick, core);
+    zk_request_timer(core, is_done ? REST_MS : PAUSE_MS, on_tick, core);
 }
 
 void unwatch_start(struct core *core)
 {
-    ask_wake(core, REST_MS, on_tick, core);
+    zk_request_timer(core, REST_MS, on_tick, core);
 }

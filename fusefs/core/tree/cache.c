@@ -4,15 +4,15 @@
 #include <stdlib.h>
 
 #include "common/assert.h"
-#include "fusefs/core/tree/departure.h"
-#include "fusefs/core/tree/glance.h"
-#include "fusefs/core/tree/listing.h"
 #include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/tree/news.h"
-#include "fusefs/core/base/planted.h"
+#include "fusefs/core/tree/deletion_record.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/times.h"
-#include "fusefs/core/tree/untold.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_gap.h"
 
 void cache_init(struct cache *c, uint64_t seed, size_t value_bytes_max,
                 void (*on_change)(void *owner, enum change change, struct inode *inode),
@@ -90,8 +90,8 @@ static bool is_older(const struct Stat *stat, const struct Stat *known)
 
 static struct inode *first_below(struct inode *at)
 {
-    while (!list_is_empty(&at->kids)) {
-        at = list_entry(at->kids.next, struct inode, sibling);
+    while (!list_is_empty(&at->children)) {
+        at = list_entry(at->children.next, struct inode, sibling);
     }
     return at;
 }
@@ -101,10 +101,10 @@ static struct inode *first_below(struct inode *at)
 static void kill_and_report(struct cache *c, struct inode *top)
 {
     for (struct inode *i = first_below(top); i != top;) {
-        bool is_last = i->sibling.next == &i->parent->kids;
+        bool is_last = i->sibling.next == &i->parent->children;
         if (!i->dead && !i->announce && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
             report(c, CHANGE_DELETED, i);
-        } else if (!i->dead && i->kind == INODE_SCRATCH) {
+        } else if (!i->dead && i->kind == INODE_MEMFILE) {
             report(c, CHANGE_DROPPED, i);
         }
         i = is_last ? i->parent : first_below(list_entry(i->sibling.next, struct inode, sibling));
@@ -128,14 +128,15 @@ static struct inode *replace(struct cache *c, struct inode *inode)
 
 static void note_change(struct inode *inode, int64_t now_ms)
 {
-    inode->restless_ms =
-        inode->changed_ms > inode->restless_ms ? inode->changed_ms : inode->restless_ms;
+    inode->recently_changed_ms = inode->changed_ms > inode->recently_changed_ms
+                                     ? inode->changed_ms
+                                     : inode->recently_changed_ms;
     inode->changed_ms = now_ms;
 }
 
 static void report_acl(struct cache *c, struct inode *inode, const struct Stat *old)
 {
-    if (inode->stat.aversion != old->aversion && !PLANTED(GRANTED)) {
+    if (inode->stat.aversion != old->aversion && !MUTANT(GRANTED)) {
         times_attr_changed(inode, c->wall_ms);
         inode->perms_known = false;
         report(c, CHANGE_ACL, inode);
@@ -172,18 +173,18 @@ static void report_put_off_change(struct cache *c, struct inode *inode)
 
 /* There is nothing to compare it with, so a change is known only if the directory says so. */
 static void apply_first_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
-                             bool is_untold, int64_t now_ms)
+                             bool is_in_gap, int64_t now_ms)
 {
     if (inode->nlookup > 0 && stat->dataLength != inode->stat.dataLength) {
         /* The kernel has another size, as of a file that could not be read. */
-        inode->restless_ms = now_ms;
+        inode->recently_changed_ms = now_ms;
     }
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
     if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
         times_entry_read(inode->parent, stat->ctime);
     }
-    inode->has_changed = inode->has_changed || is_untold;
+    inode->has_changed = inode->has_changed || is_in_gap;
     if (inode->kind != INODE_UNKNOWN && inode->writing == 0) {
         report_put_off_change(c, inode);
     }
@@ -194,9 +195,9 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
 {
     zk_assert(!inode->dead);
     struct inode *dir = inode->parent;
-    bool is_untold = dir && untold_take(&dir->untold, inode_name(inode), stat->mzxid);
+    bool is_in_gap = dir && watch_gap_take(&dir->gaps, inode_name(inode), stat->mzxid);
     if (!inode->stat_known) {
-        apply_first_stat(c, inode, stat, is_untold, now_ms);
+        apply_first_stat(c, inode, stat, is_in_gap, now_ms);
         return inode;
     }
     if (is_older(stat, &inode->stat)) {
@@ -222,14 +223,14 @@ static void announce(struct cache *c, struct inode *inode)
 {
     inode->announce = false;
     report(c, CHANGE_CREATED, inode);
-    if (PLANTED(TWICE)) {
+    if (MUTANT(TWICE)) {
         report(c, CHANGE_DATA, inode);
     }
 }
 
 static void note_name_come(struct cache *c, struct inode *dir)
 {
-    dir->departures.come++;
+    dir->deletions.come++;
     dir->own_ms = 0;
     times_entries_changed(dir, c->wall_ms);
 }
@@ -322,9 +323,9 @@ void cache_learn_perms(struct cache *c, struct inode *inode, unsigned perms, int
 
 void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *stat, unsigned perms)
 {
-    bool is_news = inode->stat_known && stat->czxid == inode->stat.czxid &&
-                   stat->aversion > inode->stat.aversion;
-    if (is_news) {
+    bool is_changed = inode->stat_known && stat->czxid == inode->stat.czxid &&
+                      stat->aversion > inode->stat.aversion;
+    if (is_changed) {
         struct Stat newer = inode->stat;
         newer.aversion = stat->aversion;
         apply_stat(c, inode, &newer, inode->changed_ms);
@@ -371,7 +372,7 @@ static void on_name_removed(void *arg, const char *name)
         return; /* hides it */
     }
     inode_ref(child);
-    departure_note(child);
+    deletion_record_note(child);
     kill_and_report(diff->c, child);
     inode_unref(&diff->c->table, child);
 }
@@ -392,9 +393,9 @@ static void on_name_added(void *arg, const char *name)
     }
 }
 
-struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struct Stat *stat,
-                               const char *const *names, size_t count, int64_t now_ms,
-                               bool *is_kept)
+struct inode *cache_learn_children(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                   const char *const *names, size_t count, int64_t now_ms,
+                                   bool *is_kept)
 {
     *is_kept = true;
     struct inode *live = apply_stat(c, inode, stat, now_ms);
@@ -421,14 +422,14 @@ struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struc
         listing_unref(old);
         live->refs--;
     }
-    news_clear(&live->news);
-    departure_date(&c->table, live, stat);
+    listing_delta_clear(&live->delta);
+    deletion_record_resolve(&c->table, live, stat);
     times_names_read(live, stat->pzxid, old != NULL, c->wall_ms);
     return live;
 }
 
 /* Brings the listing up to date with one name. False without memory. */
-static bool learn_name(struct name_diff *diff, const struct news_item *now)
+static bool learn_name(struct name_diff *diff, const struct listing_delta_item *now)
 {
     struct listing **names = &diff->dir->listing;
     if (listing_has(*names, now->name) == now->has_come) {
@@ -444,29 +445,30 @@ static bool learn_name(struct name_diff *diff, const struct news_item *now)
 /* Whether no change of the names that the Stat counts is missing in the news. */
 static bool are_all_told(const struct inode *dir, const struct Stat *stat)
 {
-    int64_t changes = (int64_t)stat->cversion - dir->departures.cversion;
-    return PLANTED(NEWS) || changes == (dir->news ? (int64_t)dir->news->changes : 0);
+    int64_t changes = (int64_t)stat->cversion - dir->deletions.cversion;
+    return MUTANT(NEWS) || changes == (dir->delta ? (int64_t)dir->delta->changes : 0);
 }
 
-bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms)
+bool cache_learn_delta(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms)
 {
     bool is_same = dir->stat_known && dir->stat.czxid == stat->czxid;
-    if (!is_same || !dir->listing || (dir->news && dir->news->is_cut) || !are_all_told(dir, stat)) {
+    if (!is_same || !dir->listing || (dir->delta && dir->delta->is_cut) ||
+        !are_all_told(dir, stat)) {
         return false;
     }
     apply_stat(c, dir, stat, now_ms);
-    struct news *news = dir->news;
-    dir->news = NULL;
+    struct listing_delta *delta = dir->delta;
+    dir->delta = NULL;
     struct name_diff diff = { c, dir };
     bool is_kept = true;
     inode_ref(dir);
-    for (size_t i = 0; news && i < news->count && is_kept; i++) {
-        is_kept = news_is_outdated(news, i) || learn_name(&diff, &news->kept[i]);
+    for (size_t i = 0; delta && i < delta->count && is_kept; i++) {
+        is_kept = listing_delta_is_outdated(delta, i) || learn_name(&diff, &delta->kept[i]);
     }
     dir->refs--;
-    news_clear(&news);
+    listing_delta_clear(&delta);
     if (is_kept) {
-        departure_date(&c->table, dir, stat);
+        deletion_record_resolve(&c->table, dir, stat);
         times_names_read(dir, stat->pzxid, true, c->wall_ms);
     }
     return is_kept;
@@ -475,7 +477,7 @@ bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *sta
 /* Whether the name is listed in a directory of too many to know each. */
 static bool is_one_of_too_many(const struct inode *dir, const char *name)
 {
-    bool is_partial = cover_is_armed(dir->cover) && cover_has_too_many(dir->cover);
+    bool is_partial = watch_is_armed(dir->watch) && watch_has_too_many(dir->watch);
     return is_partial && dir->listing && listing_has(dir->listing, name);
 }
 
@@ -509,7 +511,7 @@ void cache_learn_gone(struct cache *c, struct inode *inode)
     }
     struct inode *dir = inode->parent;
     const char *name = inode_name(inode);
-    departure_note(inode);
+    deletion_record_note(inode);
     bool was_shown = inode->nlookup > 0 || (dir->listing && listing_has(dir->listing, name));
     if (dir->listing) {
         listing_remove(&dir->listing, name);
@@ -537,7 +539,7 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
     note_change(inode, now_ms);
     keep_value(c, inode, value ? value_ref(value) : NULL);
     /* The kernel raised MODIFY when it was written: who read at once, and got the old data, is called again. */
-    report(c, inode->read_early || PLANTED(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
+    report(c, inode->read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
     inode->read_early = false;
     inode->has_changed = false;
 }
@@ -629,12 +631,12 @@ void cache_forget(struct cache *c, struct inode *inode)
     inode->announce = false;
     inode->page_mzxid = 0;
     inode->perms_known = false;
-    cover_step(&inode->cover, COVER_FORGOTTEN);
+    watch_state_step(&inode->watch, WATCH_FORGOTTEN);
     listing_unref(inode->listing);
     inode->listing = NULL;
-    news_clear(&inode->news);
-    glance_unref(inode->glance);
-    inode->glance = NULL;
+    listing_delta_clear(&inode->delta);
+    unwatched_listing_unref(inode->unwatched_listing);
+    inode->unwatched_listing = NULL;
 }
 
 void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const char *name)
@@ -673,16 +675,17 @@ void cache_exchanged(struct cache *c, struct inode *a, struct inode *b)
     cache_forget(c, b);
 }
 
-bool cache_covers_kids(const struct inode *inode)
+bool cache_watches_children(const struct inode *inode)
 {
-    return cover_has_kids(inode->cover) || (inode->stat_known && inode->stat.ephemeralOwner > 0);
+    return watch_has_children(inode->watch) ||
+           (inode->stat_known && inode->stat.ephemeralOwner > 0);
 }
 
-bool cache_is_covered(const struct inode *inode)
+bool cache_is_watched(const struct inode *inode)
 {
     if (inode_is_control(inode)) {
         return false;
     }
-    return inode->stat_known && !inode->dead && cover_has_data(inode->cover) &&
-           cache_covers_kids(inode);
+    return inode->stat_known && !inode->dead && watch_has_data(inode->watch) &&
+           cache_watches_children(inode);
 }

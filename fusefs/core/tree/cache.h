@@ -13,13 +13,13 @@
  * on_change is called in the middle of a comparison, and must not change the cache.
  *
  * Without memory a value is not kept, and has to be read when somebody wants it; names that cannot
- * be kept are as if they had not been read (cache_learn_kids).
+ * be kept are as if they had not been read (cache_learn_children).
  */
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fusefs/core/tree/inode.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/tree/inode.h"
 
 enum change {
     CHANGE_CREATED, /* a znode of known kind has appeared in a directory whose names were known */
@@ -54,12 +54,12 @@ struct inode *cache_learn_value(struct cache *c, struct inode *inode, const stru
                                 const void *data, int len, int64_t now_ms);
 /* Takes in the names of the children with their Stat. *is_kept is false if there is no memory for them; the listing stays as
  * it was then. */
-struct inode *cache_learn_kids(struct cache *c, struct inode *inode, const struct Stat *stat,
-                               const char *const *names, size_t count, int64_t now_ms,
-                               bool *is_kept);
+struct inode *cache_learn_children(struct cache *c, struct inode *inode, const struct Stat *stat,
+                                   const char *const *names, size_t count, int64_t now_ms,
+                                   bool *is_kept);
 /* Brings the listing up to date from dir->news, without the names being read. False: the Stat counts changes that the news
  * lack, or there is no memory, and the names have to be read. */
-bool cache_learn_news(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms);
+bool cache_learn_delta(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms);
 /* Takes in that the data of a child have changed. If the directory has too many to know each, and this one has no Stat yet,
  * it is read and the change reported; else its own watch tells. */
 void cache_note_changed(struct cache *c, struct inode *dir, const char *name);
@@ -105,7 +105,7 @@ void cache_renamed(struct cache *c, struct inode *inode, struct inode *dir, cons
 
 /* Drops the copy of an inode that stands for another znode now. */
 void cache_forget(struct cache *c, struct inode *inode);
-/* Moves a file that is in memory only (scratch.h) to name in dir. What stood there is dead. */
+/* Moves a file that is in memory only (memfile.h) to name in dir. What stood there is dead. */
 void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const char *name);
 
 /* Takes in that this mount has exchanged the data of two znodes. Each inode goes with its data. */
@@ -114,9 +114,9 @@ void cache_exchanged(struct cache *c, struct inode *a, struct inode *b);
 /* Marks a kept value as just used. */
 void cache_touch_value(struct cache *c, struct inode *inode);
 /* Whether a watch tells when the znode gets children, or it can get none, as an ephemeral. */
-bool cache_covers_kids(const struct inode *inode);
+bool cache_watches_children(const struct inode *inode);
 /* Whether watches cover all of the copy. */
-bool cache_is_covered(const struct inode *inode);
+bool cache_is_watched(const struct inode *inode);
 
 /* Returns what a znode with this Stat is, as far as the Stat tells; see docs/mount.md. */
 enum inode_kind cache_kind_of(const struct Stat *stat);

@@ -6,14 +6,14 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "fusefs/core/tree/glance.h"
-#include "fusefs/core/tree/listing.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/tree/news.h"
-#include "fusefs/core/base/number.h"
-#include "fusefs/core/tree/times.h"
-#include "fusefs/core/tree/untold.h"
+#include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/listing_delta.h"
+#include "fusefs/core/tree/times.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_gap.h"
 
 static struct inode *from_ino_link(struct hlink *l)
 {
@@ -65,21 +65,21 @@ void inode_table_init(struct inode_table *t, uint64_t seed)
     inode_ref(t->root);
 }
 
-static void drop_scratch(struct inode_table *t, struct inode *inode)
+static void free_memfile(struct inode_table *t, struct inode *inode)
 {
-    if (inode->scratch) {
-        t->drop_scratch(t, inode);
+    if (inode->memfile) {
+        t->free_memfile(t, inode);
     }
 }
 
 static void destroy(struct inode_table *t, struct inode *inode)
 {
-    drop_scratch(t, inode);
+    free_memfile(t, inode);
     value_unref(inode->value);
     listing_unref(inode->listing);
-    untold_free_all(&inode->untold);
-    news_clear(&inode->news);
-    glance_unref(inode->glance);
+    watch_gap_free_all(&inode->gaps);
+    listing_delta_clear(&inode->delta);
+    unwatched_listing_unref(inode->unwatched_listing);
     free(inode->times);
     free(inode->path);
     free(inode);
@@ -112,23 +112,23 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     inode->path = xstrdup(path);
     inode->parent = parent;
     list_init(&inode->sibling);
-    list_init(&inode->kids);
+    list_init(&inode->children);
     list_init(&inode->lru);
     list_init(&inode->unwatched);
     list_init(&inode->to_arm);
-    list_init(&inode->untold);
+    list_init(&inode->gaps);
     list_init(&inode->arm_waiters);
     list_init(&inode->perms_waiters);
     list_init(&inode->handles);
     list_init(&inode->appends);
     if (parent) {
-        list_push_back(&parent->kids, &inode->sibling);
+        list_push_back(&parent->children, &inode->sibling);
     }
     list_push_back(&t->all, &inode->all);
     htable_insert(&t->by_ino, &inode->by_ino, hash_u64(inode->ino, t->seed));
     t->count++;
     inode_set_kind(inode, kind);
-    inode->number = inode_is_znode(inode) ? 0 : number_of_node(inode->ino, t->seed);
+    inode->st_ino = inode_is_znode(inode) ? 0 : st_ino_of_node(inode->ino, t->seed);
     if (kind == INODE_CONTROL_DIR) {
         parent->control = inode;
     }
@@ -182,8 +182,8 @@ void inode_set_kind(struct inode *inode, enum inode_kind kind)
     if (inode->parent && !inode->dead) {
         inode->parent->subdirs +=
             (unsigned)(kind == INODE_DIR) - (unsigned)(inode->kind == INODE_DIR);
-        inode->parent->scratches +=
-            (unsigned)(kind == INODE_SCRATCH) - (unsigned)(inode->kind == INODE_SCRATCH);
+        inode->parent->memfiles +=
+            (unsigned)(kind == INODE_MEMFILE) - (unsigned)(inode->kind == INODE_MEMFILE);
     }
     inode->kind = kind;
 }
@@ -204,7 +204,7 @@ static void kill_one(struct inode_table *t, struct inode *inode)
     }
     if (inode->parent) {
         inode->parent->subdirs -= inode->kind == INODE_DIR;
-        inode->parent->scratches -= inode->kind == INODE_SCRATCH;
+        inode->parent->memfiles -= inode->kind == INODE_MEMFILE;
         if (inode->parent->control == inode) {
             inode->parent->control = NULL;
         }
@@ -213,19 +213,19 @@ static void kill_one(struct inode_table *t, struct inode *inode)
     take_from_path_table(t, inode);
     inode->dead = true;
     if (list_is_empty(&inode->handles)) {
-        drop_scratch(t, inode); /* the kernel may remember the inode for long */
+        free_memfile(t, inode); /* the kernel may remember the inode for long */
     }
-    cover_step(&inode->cover, COVER_DEAD);
+    watch_state_step(&inode->watch, WATCH_DEAD);
 }
 
 /* The next inode of a walk that visits what is below a node after the node itself; NULL at its end. */
 static struct inode *next_below(struct inode *at, const struct inode *top)
 {
-    if (!list_is_empty(&at->kids)) {
-        return list_entry(at->kids.next, struct inode, sibling);
+    if (!list_is_empty(&at->children)) {
+        return list_entry(at->children.next, struct inode, sibling);
     }
     while (at != top) {
-        if (at->sibling.next != &at->parent->kids) {
+        if (at->sibling.next != &at->parent->children) {
             return list_entry(at->sibling.next, struct inode, sibling);
         }
         at = at->parent;
@@ -240,7 +240,7 @@ void inode_kill(struct inode_table *t, struct inode *inode)
     list_init(&orphans);
     for (struct inode *i = inode; i; i = next_below(i, inode)) {
         kill_one(t, i);
-        if (i != inode && i->kind == INODE_SCRATCH) {
+        if (i != inode && i->kind == INODE_MEMFILE) {
             list_push_back(&orphans, &i->lru);
         }
     }
@@ -251,12 +251,13 @@ void inode_kill(struct inode_table *t, struct inode *inode)
     inode->refs--;
 }
 
-static void drop_watches(struct inode_table *t, char *take_path, bool data, bool kids, bool tree)
+static void drop_watches(struct inode_table *t, char *take_path, bool data, bool children,
+                         bool tree)
 {
     struct dropped_watch *d = xcalloc(1, sizeof(*d));
     d->path = take_path;
     d->data = data;
-    d->kids = kids;
+    d->children = children;
     d->tree = tree;
     list_push_back(&t->dropped, &d->link);
 }
@@ -281,7 +282,7 @@ void inode_move(struct inode_table *t, struct inode *inode, struct inode *dir, c
     enum inode_kind kind = inode->kind;
     inode_set_kind(inode, INODE_UNKNOWN);
     list_remove(&inode->sibling);
-    list_push_back(&dir->kids, &inode->sibling);
+    list_push_back(&dir->children, &inode->sibling);
     inode->parent = dir;
     inode_set_kind(inode, kind);
     set_path(t, inode, path);
@@ -333,7 +334,7 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count)
 
 static bool is_held(const struct inode *inode)
 {
-    bool is_only_copy = inode->kind == INODE_SCRATCH && !inode->dead;
+    bool is_only_copy = inode->kind == INODE_MEMFILE && !inode->dead;
     return inode->nlookup > 0 || inode->refs > 0 || is_only_copy;
 }
 
@@ -346,13 +347,13 @@ bool inode_is_needed(const struct inode *inode)
         return true;
     }
     const struct inode *dir = inode->parent;
-    return inode_is_znode(inode) && cover_keeps_children(dir->cover);
+    return inode_is_znode(inode) && watch_keeps_children(dir->watch);
 }
 
-void inode_reap_kids(struct inode_table *t, struct inode *dir)
+void inode_reap_children(struct inode_table *t, struct inode *dir)
 {
     dir->refs++; /* reaping the last child must not take the list's head away */
-    list_for_each_safe (l, next, &dir->kids) {
+    list_for_each_safe (l, next, &dir->children) {
         inode_reap(t, list_entry(l, struct inode, sibling));
     }
     dir->refs--;
@@ -361,28 +362,28 @@ void inode_reap_kids(struct inode_table *t, struct inode *dir)
 /* Nobody looks at the directory any more: its children need not be watched for its sake. */
 static void disarm(struct inode_table *t, struct inode *dir)
 {
-    if (!cover_is_armed(dir->cover) && !dir->listing) {
+    if (!watch_is_armed(dir->watch) && !dir->listing) {
         return;
     }
-    cover_step(&dir->cover, COVER_UNUSED);
+    watch_state_step(&dir->watch, WATCH_UNUSED);
     listing_unref(dir->listing);
     dir->listing = NULL;
-    untold_free_all(&dir->untold);
-    news_clear(&dir->news);
-    glance_unref(dir->glance);
-    dir->glance = NULL;
-    inode_reap_kids(t, dir);
+    watch_gap_free_all(&dir->gaps);
+    listing_delta_clear(&dir->delta);
+    unwatched_listing_unref(dir->unwatched_listing);
+    dir->unwatched_listing = NULL;
+    inode_reap_children(t, dir);
 }
 
 static bool is_free(const struct inode *inode)
 {
-    return !is_held(inode) && list_is_empty(&inode->kids) && inode->parent &&
+    return !is_held(inode) && list_is_empty(&inode->children) && inode->parent &&
            !inode_is_needed(inode);
 }
 
-void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool kids)
+void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool children)
 {
-    drop_watches(t, take_path, data, kids, false);
+    drop_watches(t, take_path, data, children, false);
 }
 
 void inode_reap(struct inode_table *t, struct inode *inode)
@@ -394,8 +395,8 @@ void inode_reap(struct inode_table *t, struct inode *inode)
     while (inode && is_free(inode)) {
         struct inode *parent = inode->parent;
         times_detach(t, inode);
-        bool has_data = cover_has_data(inode->cover);
-        bool has_kids = cover_has_kids(inode->cover) || cover_has_stray(inode->cover);
+        bool has_data = watch_has_data(inode->watch);
+        bool has_children = watch_has_children(inode->watch) || watch_has_stray(inode->watch);
         kill_one(t, inode);
         list_remove(&inode->sibling);
         list_remove(&inode->all);
@@ -404,8 +405,8 @@ void inode_reap(struct inode_table *t, struct inode *inode)
         htable_remove(&t->by_ino, &inode->by_ino);
         t->count--;
         t->value_bytes -= inode->value ? inode->value->len : 0;
-        if (has_data || has_kids || inode->has_tree_watch) {
-            drop_watches(t, inode->path, has_data, has_kids, inode->has_tree_watch);
+        if (has_data || has_children || inode->has_tree_watch) {
+            drop_watches(t, inode->path, has_data, has_children, inode->has_tree_watch);
             inode->path = NULL;
         }
         destroy(t, inode);
@@ -423,7 +424,7 @@ void inode_reap_successor(struct inode_table *t, const struct inode *held)
 
 bool inode_is_znode(const struct inode *inode)
 {
-    return inode->kind < INODE_SCRATCH;
+    return inode->kind < INODE_MEMFILE;
 }
 
 bool inode_is_control(const struct inode *inode)

@@ -26,15 +26,15 @@
 
 #include "common/htable.h"
 #include "common/list.h"
-#include "fusefs/core/tree/cover.h"
-#include "fusefs/core/tree/departure.h"
+#include "fusefs/core/tree/deletion_record.h"
+#include "fusefs/core/tree/watch_state.h"
 
-struct value;
 struct listing;
-struct scratch;
+struct listing_delta;
+struct memfile;
 struct times;
-struct glance;
-struct news;
+struct unwatched_listing;
+struct value;
 
 enum { INODE_ROOT = 1 };
 
@@ -45,7 +45,7 @@ enum inode_kind {
     INODE_UNKNOWN, /* listed by its parent, not read yet */
     INODE_FILE,
     INODE_DIR,
-    INODE_SCRATCH, /* a file in memory, see scratch.h; no znode, as all that follow */
+    INODE_MEMFILE, /* a file in memory, see memfile.h; no znode, as all that follow */
     /* The control directory, its directories and its files; no znodes of their own, not found by path. */
     INODE_CONTROL_DIR,
     INODE_CONTROL_EPHEMERAL, /* a name created in this one and the next ones makes a znode */
@@ -75,7 +75,7 @@ struct inode {
     struct list sibling;  /* in parent->kids */
     struct inode *parent; /* counted by being in its kids; NULL for the root */
     uint64_t ino;         /* node id, between the kernel and us */
-    uint64_t number;      /* that programs see, see number.h; 0 until there is a znode */
+    uint64_t st_ino;      /* that programs see, see st_ino.h; 0 until there is a znode */
     char *path;           /* owned; of the znode, or of the control file as shown */
     enum inode_kind kind;
     bool dead;        /* the znode is gone, or not this inode's any more */
@@ -84,16 +84,16 @@ struct inode {
     unsigned refs;    /* references of handles, and of what waits */
 
     /* The copy of the znode, see cache.h. */
-    struct cover cover; /* what watches tell of it */
-    struct Stat stat;   /* zero until stat_known; set by inode_set_stat */
+    struct watch_state watch; /* what watches tell of it */
+    struct Stat stat;         /* zero until stat_known; set by inode_set_stat */
     bool stat_known;
     bool perms_known;          /* perms are those of the ACL at stat.aversion */
     unsigned perms;            /* ZOO_PERM_ bits that the ACL grants to this session */
-    struct list perms_waiters; /* not empty while the ACL is being read; see awaited.h */
+    struct list perms_waiters; /* not empty while the ACL is being read; see wait_queue.h */
     struct value *value;       /* counted; the bytes of stat.mzxid, NULL if not kept */
     struct list lru;           /* in inode_table.lru while value is kept */
     struct times *times;       /* owned; NULL: the znode has them all. See times.h */
-    struct scratch *scratch;   /* owned; INODE_SCRATCH only */
+    struct memfile *memfile;   /* owned; INODE_MEMFILE only */
     int64_t changed_ms;        /* monotonic time of the last change of the data seen; 0: none */
 
     /* Changes of our own, see refetch.h. */
@@ -105,25 +105,26 @@ struct inode {
     struct list unwatched; /* in a list of core->refetch until its watches are set again */
 
     /* A directory. */
-    struct list kids;
-    struct inode *control;        /* the live control directory among them, or NULL */
-    unsigned subdirs;             /* live children that are directories */
-    unsigned scratches;           /* live children that are scratch files */
-    struct listing *listing;      /* counted; names of the children, NULL if not known */
-    int64_t listed_ms;            /* monotonic time when the names were read last; 0: never */
-    int64_t listed_pzxid;         /* the last change that they show */
-    struct news *news;            /* owned; what has come or gone since; NULL: not known */
-    struct departures departures; /* names in it that have gone */
-    struct glance *glance;        /* counted; what a walk has seen of them, NULL: nothing */
-    struct list arm_waiters;      /* of fetch_arm */
-    struct list to_arm;           /* in core->refetch.to_arm, with a reference */
-    unsigned passes;              /* times that it was looked up and not armed, see ops_lookup.c */
+    struct list children;
+    struct inode *control;            /* the live control directory among them, or NULL */
+    unsigned subdirs;                 /* live children that are directories */
+    unsigned memfiles;                /* live children that are scratch files */
+    struct listing *listing;          /* counted; names of the children, NULL if not known */
+    int64_t listed_ms;                /* monotonic time when the names were read last; 0: never */
+    int64_t listed_pzxid;             /* the last change that they show */
+    struct listing_delta *delta;      /* owned; what has come or gone since; NULL: not known */
+    struct deletion_record deletions; /* names in it that have gone */
+    /* counted; what a walk has seen of them, NULL: nothing */
+    struct unwatched_listing *unwatched_listing;
+    struct list arm_waiters; /* of fetch_arm */
+    struct list to_arm;      /* in core->refetch.to_arm, with a reference */
+    unsigned passes;         /* times that it was looked up and not armed, see ops_lookup.c */
 
     /* A large directory. */
     struct child_watch child_watch;
     bool has_tree_watch;       /* the servers have been asked for one, see tree_watch.h */
     unsigned tree_watch_round; /* core->tree_watch_round when that was seen to last; 0: never */
-    struct list untold;        /* times in which it did not tell, see untold.h */
+    struct list gaps;          /* times in which it did not tell, see watch_gap.h */
     size_t last_looked_up;     /* index of a name, see readahead.h */
     size_t read_ahead;         /* index up to which names are read ahead; 0: none are */
 
@@ -131,7 +132,7 @@ struct inode {
     struct list handles;
     unsigned writers;       /* handles open for write */
     unsigned holders;       /* open files of the control directory that made it: control_made.h */
-    bool is_appending;      /* it is an append's turn, see commit_course.h */
+    bool is_appending;      /* it is an append's turn, see commit_sm.h */
     struct list appends;    /* struct commit, whose turn is to come */
     pid_t reader;           /* thread that opened it for reading last; 0: none has */
     int64_t read_ms;        /* monotonic time of that */
@@ -142,27 +143,28 @@ struct inode {
     /* What the kernel has cached of a file. */
     /* Monotonic time from which on it is read directly for a moment: of its last change but one, or when the kernel turned out
      * to have a wrong size. 0: none. */
-    int64_t restless_ms;
+    int64_t recently_changed_ms;
     int64_t page_mzxid;  /* version that its pages were filled from; 0: none, or PAGES_UNSURE */
     int64_t size_mzxid;  /* version whose size it has, as far as it took over what it was told */
     bool size_moved;     /* written here since a reader came: the size is not that of his pages */
     unsigned page_reads; /* how often it has asked for pages */
-    unsigned page_drops; /* times that it was told to drop wrong ones; 0: there is one version */
+    /* times that it was told to drop wrong ones; 0: there is one version */
+    unsigned page_invalidations;
 
     /* What watchers are to be told, see notify.h. */
-    bool announce;       /* raise CREATE once the kind is known */
-    bool has_changed;    /* raise MODIFY once the node is known, or our own setData is settled */
-    bool create_queued;  /* a notice of its creation waits in the queue */
-    bool event_queued;   /* ... one of new data */
-    bool attr_queued;    /* ... one of other attributes */
-    bool create_skipped; /* it was gone again before its creation was announced */
-    bool was_shown;      /* to somebody, by a look-up or a listing */
-    bool made_here;      /* the kernel has raised CREATE by itself, behind the notice of that */
-    bool deleted_here;   /* ... DELETE */
-    unsigned telling;    /* notices of new data that the kernel has not been told of yet */
-    unsigned leaving;    /* names in it whose deletion waits to be announced: see attr.c */
-    bool is_told_late;   /* its directory's watch had fired when its own told that it has gone */
-    int64_t gone_zxid;   /* of a dead one: the txn that has deleted it; 0: not known */
+    bool announce;         /* raise CREATE once the kind is known */
+    bool has_changed;      /* raise MODIFY once the node is known, or our own setData is settled */
+    bool create_queued;    /* a notice of its creation waits in the queue */
+    bool event_queued;     /* ... one of new data */
+    bool attr_queued;      /* ... one of other attributes */
+    bool create_skipped;   /* it was gone again before its creation was announced */
+    bool was_shown;        /* to somebody, by a look-up or a listing */
+    bool made_here;        /* the kernel has raised CREATE by itself, behind the notice of that */
+    bool deleted_here;     /* ... DELETE */
+    unsigned pending_data; /* notices of new data that the kernel has not been told of yet */
+    unsigned leaving;      /* names in it whose deletion waits to be announced: see attr.c */
+    bool is_told_late;     /* its directory's watch had fired when its own told that it has gone */
+    int64_t gone_zxid;     /* of a dead one: the txn that has deleted it; 0: not known */
 };
 
 /* The watches that a freed inode has left at the server, or a look at what was not there. */
@@ -170,7 +172,7 @@ struct dropped_watch {
     struct list link;
     char *path; /* owned */
     bool data;
-    bool kids;
+    bool children;
     bool tree; /* one of all below it, see tree_watch.h */
 };
 
@@ -181,22 +183,22 @@ struct inode_table {
     struct list lru;      /* inodes that keep a value, longest unused first */
     size_t value_bytes;   /* kept in them */
     uint64_t data_bytes;  /* of all live files and znodes that are known */
-    size_t scratch_bytes; /* taken by scratch files */
-    size_t scratch_count;
+    size_t memfile_bytes; /* taken by scratch files */
+    size_t memfile_count;
     uint64_t next_ino;
     uint64_t seed;
-    uint64_t root_hash; /* number_walk of what the mount shows as its root */
+    uint64_t root_hash; /* st_ino_walk of what the mount shows as its root */
     size_t count;
     struct inode *root;  /* always there, a directory */
     struct htable times; /* struct times, of znodes that have no inode */
     struct list dropped; /* struct dropped_watch, whoever takes them out frees them: unwatch.c */
     /* Frees inode->scratch, which is not NULL, and sets it to NULL. */
-    void (*drop_scratch)(struct inode_table *t, struct inode *inode);
+    void (*free_memfile)(struct inode_table *t, struct inode *inode);
 };
 
 void dropped_watch_free(struct dropped_watch *d);
 /* Notes watches at the path that no inode needs any more, for unwatch.h. */
-void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool kids);
+void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool children);
 
 void inode_table_init(struct inode_table *t, uint64_t seed);
 void inode_table_fini(struct inode_table *t);
@@ -237,7 +239,7 @@ void inode_reap(struct inode_table *t, struct inode *inode);
 /* Reaps the inode that a read has put in the place of this one, if the caller is the last who holds it and might go on with that. */
 void inode_reap_successor(struct inode_table *t, const struct inode *held);
 /* Frees the children of a directory that nobody needs. */
-void inode_reap_kids(struct inode_table *t, struct inode *dir);
+void inode_reap_children(struct inode_table *t, struct inode *dir);
 
 /* Whether its copy has to be kept equal to the ensemble. */
 bool inode_is_needed(const struct inode *inode);

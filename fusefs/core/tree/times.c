@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
+#include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/base/number.h"
 
 #define SET_FOR_NEXT (-1)
 
@@ -64,7 +64,7 @@ static struct times *from_link(struct hlink *l)
 
 static uint64_t znode_of(const struct inode_table *t, const struct inode *inode)
 {
-    return number_of_znode(number_walk(t->root_hash, inode->path), inode->stat.czxid);
+    return st_ino_of_znode(st_ino_walk(t->root_hash, inode->path), inode->stat.czxid);
 }
 
 void times_attach(struct inode_table *t, struct inode *inode)
@@ -72,22 +72,22 @@ void times_attach(struct inode_table *t, struct inode *inode)
     if (inode->times && inode->times->set_mzxid == SET_FOR_NEXT) {
         inode->times->set_mzxid = inode->stat.mzxid;
     }
-    if (inode->dead && inode->number) {
+    if (inode->dead && inode->st_ino) {
         return; /* who has it open still knows it by that number */
     }
     if (!inode_is_znode(inode)) {
-        inode->number = number_of_node(inode->ino, t->seed); /* until it is stored */
+        inode->st_ino = st_ino_of_node(inode->ino, t->seed); /* until it is stored */
         return;
     }
-    if (number_is_znode(inode->number)) {
+    if (st_ino_is_znode(inode->st_ino)) {
         return;
     }
-    uint64_t znode = inode->number = znode_of(t, inode);
+    uint64_t znode = inode->st_ino = znode_of(t, inode);
     for (struct hlink *l = htable_first(&t->times, znode); l; l = hlink_next(l, znode)) {
         if (!inode->times && from_link(l)->znode == znode) {
             htable_remove(&t->times, l);
             inode->times = from_link(l);
-            inode->number = inode->times->number;
+            inode->st_ino = inode->times->st_ino;
             return;
         }
     }
@@ -101,23 +101,23 @@ void times_detach(struct inode_table *t, struct inode *inode)
     }
     inode->times = NULL;
     uint64_t znode = znode_of(t, inode);
-    bool has_news = own->has_moved || own->attr_ms || inode->number != znode;
+    bool has_unstored_bytes = own->has_moved || own->attr_ms || inode->st_ino != znode;
     bool has_room = t->times.count < TIMES_KEPT_MAX;
-    if (inode->dead || !inode->stat_known || !has_news || !has_room) {
+    if (inode->dead || !inode->stat_known || !has_unstored_bytes || !has_room) {
         free(own);
         return;
     }
     own->znode = znode;
-    own->number = inode->number;
+    own->st_ino = inode->st_ino;
     htable_insert(&t->times, &own->by_znode, znode);
 }
 
-uint64_t times_find_number(const struct inode_table *t, const char *path, int64_t czxid)
+uint64_t times_find_st_ino(const struct inode_table *t, const char *path, int64_t czxid)
 {
-    uint64_t znode = number_of_znode(number_walk(t->root_hash, path), czxid);
+    uint64_t znode = st_ino_of_znode(st_ino_walk(t->root_hash, path), czxid);
     for (struct hlink *l = htable_first(&t->times, znode); l; l = hlink_next(l, znode)) {
         if (from_link(l)->znode == znode) {
-            return from_link(l)->number;
+            return from_link(l)->st_ino;
         }
     }
     return znode;
@@ -158,7 +158,7 @@ void times_names_read(struct inode *dir, int64_t pzxid, bool are_compared, int64
 
 void times_entry_read(struct inode *dir, int64_t ctime_ms)
 {
-    bool is_shown = cover_is_armed(dir->cover) || (dir->times && dir->times->has_moved);
+    bool is_shown = watch_is_armed(dir->watch) || (dir->times && dir->times->has_moved);
     if (!is_shown && ctime_ms > real_mtime(dir)) {
         need(dir)->entries_ms = ctime_ms;
     }
@@ -179,7 +179,7 @@ void times_data_changed(struct inode *inode)
 /* A file that was in memory until now, and has no time but that of its writing, takes the znode's. */
 static bool is_just_stored(const struct inode *inode, int64_t now_ms)
 {
-    return !number_is_znode(inode->number) && !times_is_set(inode) &&
+    return !st_ino_is_znode(inode->st_ino) && !times_is_set(inode) &&
            llabs(inode->stat.mtime - now_ms) < JUST_MS;
 }
 

@@ -32,8 +32,8 @@ int64_t times_to_ms(const struct timespec *t);
 
 struct times {
     struct hlink by_znode;
-    uint64_t znode;        /* number_of_znode, while no inode has them */
-    uint64_t number;       /* the inode's, which a rename has kept */
+    uint64_t znode;        /* st_ino_of_znode, while no inode has them */
+    uint64_t st_ino;       /* the inode's, which a rename has kept */
     int64_t entries_ms;    /* an entry came or went; 0: not known */
     int64_t entries_zxid;  /* pzxid for which that is true; 0: not known */
     bool has_moved;        /* that was seen here, and cannot be learned again from the entries */
@@ -50,7 +50,7 @@ void times_attach(struct inode_table *t, struct inode *inode);
 void times_detach(struct inode_table *t, struct inode *inode);
 void times_fini(struct inode_table *t);
 /* Returns the inode number of a znode that no inode stands for. */
-uint64_t times_find_number(const struct inode_table *t, const char *path, int64_t czxid);
+uint64_t times_find_st_ino(const struct inode_table *t, const char *path, int64_t czxid);
 
 /* Moves the directory's time, because an entry has come or gone at about now_ms. */
 void times_entries_changed(struct inode *dir, int64_t now_ms);

@@ -11,8 +11,8 @@
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/untold.h"
-#include "fusefs/core/tree/news.h"
+#include "fusefs/core/tree/listing_delta.h"
+#include "fusefs/core/tree/watch_gap.h"
 #include "tests/lib/alloc_fault.h"
 
 static struct cache cache;
@@ -57,7 +57,7 @@ static void list(int64_t pzxid, size_t count, const char *const *names)
 {
     struct Stat s = dir_stat(pzxid, (int)count);
     bool is_kept = false;
-    cache_learn_kids(&cache, dir, &s, names, count, 0, &is_kept);
+    cache_learn_children(&cache, dir, &s, names, count, 0, &is_kept);
     assert_true(is_kept);
 }
 
@@ -67,7 +67,7 @@ static int set_up(void **state)
     cache_init(&cache, 7, 100, on_change, NULL);
     dir = inode_add(&cache.table, cache.table.root, "/d", INODE_UNKNOWN);
     dir->nlookup = 1;
-    dir->cover.below = COVER_ARMED;
+    dir->watch.below = WATCH_ARMED;
     list(1, 0, NULL);
     struct Stat s = dir_stat(1, 0);
     cache_learn_value(&cache, dir, &s, NULL, -1, 0);
@@ -259,7 +259,7 @@ static void test_names_without_memory_are_as_if_not_read(void **state)
     for (int64_t nth = 1; !is_kept; nth++) {
         seen[0] = '\0';
         alloc_fault_set(nth);
-        cache_learn_kids(&cache, dir, &s, after, 2, 0, &is_kept);
+        cache_learn_children(&cache, dir, &s, after, 2, 0, &is_kept);
         assert_int_equal(dir->listing->count, is_kept ? 2 : 1);
     }
     alloc_fault_set(0);
@@ -267,14 +267,14 @@ static void test_names_without_memory_are_as_if_not_read(void **state)
 }
 
 /* Tells of each, "+a" or "-a", and then shows the Stat, which counts so many changes since the names were read. */
-static bool learn_news(int64_t pzxid, int counted, size_t count, const char *const *news)
+static bool learn_delta(int64_t pzxid, int counted, size_t count, const char *const *delta)
 {
     struct Stat s = dir_stat(pzxid, 1);
-    s.cversion = dir->departures.cversion + counted;
+    s.cversion = dir->deletions.cversion + counted;
     for (size_t i = 0; i < count; i++) {
-        news_add(&dir->news, news[i] + 1, news[i][0] == '+');
+        listing_delta_add(&dir->delta, delta[i] + 1, delta[i][0] == '+');
     }
-    return cache_learn_news(&cache, dir, &s, 0);
+    return cache_learn_delta(&cache, dir, &s, 0);
 }
 
 static void test_news_are_as_good_as_the_names(void **state)
@@ -284,15 +284,15 @@ static void test_news_are_as_good_as_the_names(void **state)
     const char *names[] = { "a", "b" };
     list(20, 2, names);
     seen[0] = '\0';
-    const char *news[] = { "+c", "-a" };
-    assert_true(learn_news(22, 2, 2, news));
+    const char *delta[] = { "+c", "-a" };
+    assert_true(learn_delta(22, 2, 2, delta));
     expect("ATTR /d;LISTED /d/c;DELETED /d/a;");
     assert_int_equal(dir->listing->count, 2);
     assert_true(listing_has(dir->listing, "b") && listing_has(dir->listing, "c"));
-    assert_null(dir->news);
+    assert_null(dir->delta);
     /* What is as it was is no difference. */
     const char *back[] = { "-b", "+b", "+d", "-d" };
-    assert_true(learn_news(26, 4, 4, back));
+    assert_true(learn_delta(26, 4, 4, back));
     expect("ATTR /d;");
 }
 
@@ -303,15 +303,15 @@ static void test_news_that_are_not_all(void **state)
     const char *names[] = { "a", "b" };
     list(20, 2, names);
     seen[0] = '\0';
-    const char *news[] = { "-a" };
-    assert_false(learn_news(22, 2, 1, news));
-    assert_false(learn_news(22, 0, 0, news));
+    const char *delta[] = { "-a" };
+    assert_false(learn_delta(22, 2, 1, delta));
+    assert_false(learn_delta(22, 0, 0, delta));
     expect("");
     assert_int_equal(dir->listing->count, 2);
     const char *after[] = { "a" };
     list(22, 1, after);
     expect("ATTR /d;DELETED /d/b;");
-    assert_null(dir->news);
+    assert_null(dir->delta);
 }
 
 static void test_more_news_than_are_kept(void **state)
@@ -319,24 +319,24 @@ static void test_more_news_than_are_kept(void **state)
     (void)state;
     const char *names[] = { "a" };
     list(20, 1, names);
-    for (int i = 0; i < NEWS_KEPT_MAX + 1; i++) {
-        assert_int_equal(news_are_kept(dir->news), i > 0);
-        assert_true(news_add(&dir->news, i % 2 ? "a" : "b", i % 2));
+    for (int i = 0; i < LISTING_DELTA_KEPT_MAX + 1; i++) {
+        assert_int_equal(listing_delta_is_complete(dir->delta), i > 0);
+        assert_true(listing_delta_add(&dir->delta, i % 2 ? "a" : "b", i % 2));
     }
-    assert_false(news_are_kept(dir->news));
-    assert_false(learn_news(22, NEWS_KEPT_MAX + 1, 0, NULL));
+    assert_false(listing_delta_is_complete(dir->delta));
+    assert_false(learn_delta(22, LISTING_DELTA_KEPT_MAX + 1, 0, NULL));
 }
 
-static void test_news_without_memory(void **state)
+static void test_delta_without_memory(void **state)
 {
     (void)state;
     const char *names[] = { "a" };
     list(20, 1, names);
     seen[0] = '\0';
-    const char *news[] = { "+b" };
+    const char *delta[] = { "+b" };
     struct listing *open_directory = listing_ref(dir->listing);
     alloc_fault_set(1);
-    assert_false(learn_news(21, 1, 1, news));
+    assert_false(learn_delta(21, 1, 1, delta));
     alloc_fault_set(0);
     const char *after[] = { "a", "b" };
     list(21, 2, after);
@@ -354,8 +354,8 @@ static void test_change_of_a_file_that_is_not_known(void **state)
     inode_reap(&cache.table, inode_find_path(&cache.table, "/d/a"));
     cache_note_changed(&cache, dir, "a");
     expect("ATTR /d;LISTED /d/a;"); /* the names of before: each child is kept */
-    dir->cover.below = COVER_ARMED_MANY;
-    inode_reap_kids(&cache.table, dir);
+    dir->watch.below = WATCH_ARMED_MANY;
+    inode_reap_children(&cache.table, dir);
     assert_null(inode_find_path(&cache.table, "/d/a"));
     cache_note_changed(&cache, dir, "b");
     expect("");
@@ -375,8 +375,8 @@ static void list_too_many(void)
 {
     const char *names[] = { "a" };
     list(20, 1, names);
-    dir->cover.below = COVER_ARMED_MANY;
-    inode_reap_kids(&cache.table, dir);
+    dir->watch.below = WATCH_ARMED_MANY;
+    inode_reap_children(&cache.table, dir);
     expect("ATTR /d;LISTED /d/a;");
 }
 
@@ -414,20 +414,20 @@ static void test_first_look_finds_what_was_missed_once(void **state)
 {
     (void)state;
     list_too_many();
-    untold_open(&dir->untold, dir->listing, 30);
+    watch_gap_open(&dir->gaps, dir->listing, 30);
     look_at_a(30);
     expect("");
-    untold_open(&dir->untold, dir->listing, 40); /* the line is lost again at once */
+    watch_gap_open(&dir->gaps, dir->listing, 40); /* the line is lost again at once */
     look_at_a(31);
     expect("DATA /d/a;");
     look_at_a(31);
-    assert_non_null(untold_close(&dir->untold, 50));
-    assert_false(untold_take(&dir->untold, "a", 31)); /* as the search asks */
-    assert_false(untold_take(&dir->untold, "b", 45));
+    assert_non_null(watch_gap_close(&dir->gaps, 50));
+    assert_false(watch_gap_take(&dir->gaps, "a", 31)); /* as the search asks */
+    assert_false(watch_gap_take(&dir->gaps, "b", 45));
     look_at_a(51);
     expect("");
-    assert_true(untold_take(&dir->untold, "a", 50));
-    assert_null(untold_close(&dir->untold, 60));
+    assert_true(watch_gap_take(&dir->gaps, "a", 50));
+    assert_null(watch_gap_close(&dir->gaps, 60));
 }
 
 static void test_own_create_and_delete_are_not_announced(void **state)
@@ -504,7 +504,7 @@ static void test_file_that_gains_a_child_is_a_new_directory(void **state)
     s.numChildren = 1;
     const char *names[] = { "child" };
     bool is_kept = false;
-    struct inode *next = cache_learn_kids(&cache, f, &s, names, 1, 0, &is_kept);
+    struct inode *next = cache_learn_children(&cache, f, &s, names, 1, 0, &is_kept);
     assert_true(f->dead);
     assert_int_equal(next->kind, INODE_DIR);
     expect("ATTR /d/f;DELETED /d/f;ATTR /d;CREATED /d/f;");
@@ -581,7 +581,7 @@ static void test_name_that_is_seen_early_is_listed_and_announced_once(void **sta
 
     list(11, 2, (const char *[]){ "a", "b" });
     expect("ATTR /d;");
-    assert_int_equal(dir->departures.come, 0);
+    assert_int_equal(dir->deletions.come, 0);
 }
 
 int main(void)
@@ -602,7 +602,7 @@ int main(void)
         TEST(test_news_are_as_good_as_the_names),
         TEST(test_news_that_are_not_all),
         TEST(test_more_news_than_are_kept),
-        TEST(test_news_without_memory),
+        TEST(test_delta_without_memory),
         TEST(test_change_of_a_file_that_is_not_known),
         TEST(test_change_of_a_file_that_is_being_looked_up),
         TEST(test_file_that_is_not_known_is_made_anew),

@@ -18,7 +18,7 @@ static const struct Stat *after(int changes)
 
 static void expect_child_watch(void)
 {
-    const struct ask *a = next_question();
+    const struct zk_request *a = next_question();
     assert_true(a && a->flags & ZKC_CHILD_WATCH);
 }
 
@@ -63,7 +63,7 @@ static void test_a_reported_name_needs_no_listing(void **state)
     delete_remotely("a");
     answer_renewal(1);
     assert_int_equal(dir->listing->count, 2);
-    assert_true(cover_has_kids(dir->cover));
+    assert_true(watch_has_children(dir->watch));
 }
 
 static void test_unreported_names_share_one_listing(void **state)
@@ -82,9 +82,9 @@ static void test_a_watch_that_fires_before_the_reply_is_renewed(void **state)
     delete_remotely("a");
     delete_remotely("b");
     answer_renewal(2);
-    assert_false(cover_has_kids(dir->cover));
+    assert_false(watch_has_children(dir->watch));
     answer_renewal(2);
-    assert_true(cover_has_kids(dir->cover));
+    assert_true(watch_has_children(dir->watch));
 }
 
 static void test_a_failed_renewal_falls_back_to_a_listing(void **state)
@@ -130,7 +130,7 @@ static void test_a_refused_add_watch_leaves_both_watches(void **state)
     tree_watch_later(core, dir);
     answer_rc("watch tree /d", ZUNIMPLEMENTED);
     answer_renewal(0);
-    const struct ask *a = next_question();
+    const struct zk_request *a = next_question();
     assert_true(a && a->flags & ZKC_WATCH);
     answer_stat("stat /d", after(0));
 }

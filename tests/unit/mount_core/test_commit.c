@@ -14,7 +14,7 @@ static int set_up(void **state)
     file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
     cache_learn_value(&core->cache, file, &old, "old", 3, 0);
-    file->cover.own = COVER_KIDS; /* the write uses the other one up */
+    file->watch.own = WATCH_CHILDREN; /* the write uses the other one up */
     return 0;
 }
 

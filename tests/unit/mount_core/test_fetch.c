@@ -84,7 +84,7 @@ static void test_a_directory_that_could_not_be_armed_is_once_there_is_a_connecti
     answer_acl("acl /a/x", &file_stat);
     answer_names("names /a/x", &file_stat, "");
     expect_silence();
-    assert_true(cover_is_armed(dir->cover));
+    assert_true(watch_is_armed(dir->watch));
 }
 
 static void test_what_cannot_be_read_any_more_is_let_go(void **state)
@@ -102,7 +102,7 @@ static void test_nobody_reads_the_names_of_a_directory_that_was_left(void **stat
 {
     (void)state;
     struct inode *dir = add_dir("/a");
-    core->cache.table.root->cover.below = COVER_ARMED;
+    core->cache.table.root->watch.below = WATCH_ARMED;
     fetch_arm(core, dir, NULL, NULL);
     answer_arming("/a");
     answer_names("names /a/x", &file_stat, "");
@@ -128,7 +128,7 @@ static void test_the_successor_of_what_nobody_needs_is_not_kept(void **state)
     inode_forget(&core->cache.table, file, 1);
     inode_forget(&core->cache.table, dir, 1);
     answer_data("data /a/x", &anew, "ab");
-    tell((struct mount_event){ .kind = MOUNT_ON_TELL });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     assert_null(core_find_path(core, "/a/x"));
     core_unref(core, dir);
 }

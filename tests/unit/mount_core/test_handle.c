@@ -39,7 +39,7 @@ static int set_up(void **state)
     core->cache.on_change = on_change;
     file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_UNKNOWN);
     file->nlookup = 1;
-    file->cover.own = COVER_BOTH;
+    file->watch.own = WATCH_BOTH;
     change("abc", 1, 0);
     return 0;
 }
@@ -70,7 +70,7 @@ static void assert_reads(struct handle *h, off_t offset, const char *expected)
     assert_memory_equal(bytes, expected, len);
 }
 
-static off_t getattr_size(struct handle *h, struct peek where)
+static off_t getattr_size(struct handle *h, struct proc_query where)
 {
     struct stat attr;
     page_cache_getattr(core, file, h, &where, false, &attr);
@@ -80,7 +80,7 @@ static off_t getattr_size(struct handle *h, struct peek where)
 /* Whether a cached reader stays in its old version when it is about to read at this offset. */
 static bool continues_at(struct handle *h, off_t offset)
 {
-    getattr_size(h, (struct peek){ .found = offset });
+    getattr_size(h, (struct proc_query){ .found = offset });
     return handle_is_old(h);
 }
 
@@ -88,14 +88,14 @@ static bool continues_at(struct handle *h, off_t offset)
 static bool keeps_version(struct handle *h, off_t offset, int64_t at_ms)
 {
     core->now.ms = at_ms;
-    return getattr_size(h, (struct peek){ .found = offset, .only_asks = true }) ==
+    return getattr_size(h, (struct proc_query){ .found = offset, .only_asks = true }) ==
            (off_t)h->value->len;
 }
 
 /* fstat by a thread that has read one byte. */
 static off_t size_for(pid_t thread)
 {
-    return getattr_size(NULL, (struct peek){ .thread = thread, .found = 1 });
+    return getattr_size(NULL, (struct proc_query){ .thread = thread, .found = 1 });
 }
 
 static struct handle *find_truncated(pid_t thread)
@@ -129,7 +129,7 @@ static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
 {
     (void)state;
     struct fuse_file_info fi;
-    file->telling = 1;
+    file->pending_data = 1;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
     handle_release(h);
@@ -197,7 +197,7 @@ static void test_uncovered_file_is_read_directly(void **state)
 {
     (void)state;
     struct fuse_file_info fi;
-    file->cover.own = COVER_KIDS;
+    file->watch.own = WATCH_CHILDREN;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
     handle_release(h);

@@ -107,7 +107,7 @@ static void test_children_are_kept_while_their_directory_is_armed(void **state)
 {
     (void)state;
     struct inode *dir = add_known(table.root, "/a", INODE_DIR);
-    dir->cover.below = COVER_ARMED;
+    dir->watch.below = WATCH_ARMED;
     struct inode *child = inode_add(&table, dir, "/a/c", INODE_FILE);
     uint64_t ino = child->ino;
     inode_reap(&table, child);
@@ -122,7 +122,7 @@ static void test_children_of_a_partly_watched_directory_are_not_kept(void **stat
 {
     (void)state;
     struct inode *dir = add_known(table.root, "/a", INODE_DIR);
-    dir->cover.below = COVER_ARMED_MANY;
+    dir->watch.below = WATCH_ARMED_MANY;
     inode_reap(&table, inode_add(&table, dir, "/a/c", INODE_FILE));
     assert_null(inode_find_path(&table, "/a/c"));
 }
@@ -162,7 +162,7 @@ static void expect_dropped(const char *expected)
         struct dropped_watch *d = list_entry(l, struct dropped_watch, link);
         size_t used = strlen(text);
         snprintf(text + used, sizeof(text) - used, "%s%s%s;", d->path, d->data ? " data" : "",
-                 d->kids ? " kids" : "");
+                 d->children ? " kids" : "");
         dropped_watch_free(d);
     }
     assert_string_equal(text, expected);
@@ -175,9 +175,9 @@ static void test_watches_of_freed_inodes_are_told(void **state)
     struct inode *armed = inode_add(&table, dir, "/d/armed", INODE_FILE);
     struct inode *gone = add_known(table.root, "/gone", INODE_FILE);
     struct inode *unwatched = add_known(table.root, "/unwatched", INODE_FILE);
-    dir->cover = (struct cover){ COVER_BOTH, COVER_ARMED };
-    armed->cover.own = COVER_DATA;
-    gone->cover.own = COVER_BOTH;
+    dir->watch = (struct watch_state){ WATCH_BOTH, WATCH_ARMED };
+    armed->watch.own = WATCH_DATA;
+    gone->watch.own = WATCH_BOTH;
     inode_kill(&table, gone); /* its watches have fired */
     inode_forget(&table, gone, 1);
     inode_forget(&table, unwatched, 1);

@@ -24,7 +24,7 @@ static void call_as_child(enum op_kind kind, struct fuse_file_info fi, const cha
 
 static void expect_stored(const char *text)
 {
-    const struct ask *set = next_question();
+    const struct zk_request *set = next_question();
     struct Stat stat = saved;
     stat.dataLength = (int32_t)strlen(text);
     assert_non_null(set);
@@ -61,7 +61,7 @@ static void test_the_close_of_the_opener_stores_what_a_child_wrote(void **state)
 static void test_another_thread_of_the_opener_stores(void **state)
 {
     (void)state;
-    peeked[PEEK_IS_SAME_PROCESS] = true;
+    query_results[PROC_QUERY_IS_SAME_PROCESS] = true;
     write_as_child();
     expect_stored("new");
 }
@@ -69,7 +69,7 @@ static void test_another_thread_of_the_opener_stores(void **state)
 static void test_a_writer_that_cannot_be_inspected_stores(void **state)
 {
     (void)state;
-    peeked[PEEK_IS_SAME_PROCESS] = PEEK_UNKNOWN;
+    query_results[PROC_QUERY_IS_SAME_PROCESS] = PROC_QUERY_UNKNOWN;
     write_as_child();
     expect_stored("new");
 }
@@ -144,7 +144,7 @@ static void test_an_unmount_stores_what_was_closed_and_not_released(void **state
     (void)state;
     write_as_child();
     answer_acl("acl /f", &old);
-    tell((struct mount_event){ .kind = MOUNT_ON_DETACHED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_DETACHED });
     expect_stored("new");
 }
 
@@ -157,8 +157,8 @@ static void test_an_unmount_stores_no_file_that_is_still_being_written(void **st
     call_on(OP_WRITE, ino, new, "half");
     call_on(OP_WRITE, file, fi, "half");
     call_as_child(OP_FLUSH, fi, NULL);
-    tell((struct mount_event){ .kind = MOUNT_ON_DETACHED });
-    tell((struct mount_event){ .kind = MOUNT_ON_STOP });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_DETACHED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_STOP });
     expect_silence();
     assert_true(is_settled);
 }
@@ -179,7 +179,8 @@ static void test_a_read_keeps_its_version_and_a_page_fill_gets_the_present_one(v
     const struct fuse_file_info fi = open_file(O_RDONLY);
     assert_true(fi.direct_io);
     call_on(OP_READ, file, fi, NULL);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
     answer_data("data /f", &saved, "new");
     assert_int_equal(read_on(fi, THREAD), old.dataLength - 1);
     assert_int_equal(read_on(fi, 0), saved.dataLength - 1);

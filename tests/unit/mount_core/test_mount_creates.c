@@ -28,16 +28,18 @@ static void expect_a_listed_directory_to_refuse_the_open(const char *name)
     const struct Stat dir = { .czxid = 9, .mzxid = 9, .pzxid = 10, .numChildren = 1 };
     char names[32];
     snprintf(names, sizeof(names), "f,%s", name);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_names("names /", &grown, names);
     call_create(FUSE_ROOT_ID, name);
-    for (struct ask *a; reply == NO_REPLY && (a = next_question()) != NULL;) {
+    for (struct zk_request *a; reply == NO_REPLY && (a = next_question()) != NULL;) {
         const struct String_vector below = { 1, (char *[]){ (char[]){ "x" } } };
-        answer_ask(a, &(struct zkc_result){ .rc = a->kind == ASK_CREATE ? ZNODEEXISTS : ZOK,
-                                            .stat = &dir,
-                                            .value_len = -1,
-                                            .names = &below,
-                                            .acl = &ZOO_OPEN_ACL_UNSAFE });
+        answer_request(a,
+                       &(struct zkc_result){ .rc = a->kind == ZK_REQUEST_CREATE ? ZNODEEXISTS : ZOK,
+                                             .stat = &dir,
+                                             .value_len = -1,
+                                             .names = &below,
+                                             .acl = &ZOO_OPEN_ACL_UNSAFE });
     }
     assert_int_equal(reply, EISDIR);
     close_session();
@@ -144,15 +146,15 @@ static void test_a_new_file_that_is_read_late_raises_no_event(void **state)
     (void)state;
     uint64_t ino;
     const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
-    const struct Stat born = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
+    const struct Stat created = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
     call_on(OP_WRITE, ino, fi, "x");
     call_on(OP_FLUSH, ino, fi, NULL);
     answer_rc("create /n", ZCONNECTIONLOSS);
-    answer_data("data /n", &born, "x");
+    answer_data("data /n", &created, "x");
     answer_rc("names /n", ZOPERATIONTIMEOUT);
     answer_rc("data /n", ZOPERATIONTIMEOUT);
     answer_rc("acl /n", ZOPERATIONTIMEOUT);
-    answer_names("names /n", &born, "");
+    answer_names("names /n", &created, "");
     assert_int_equal(count_events(EVENT_FILE_CHANGED), 0);
 }
 
@@ -167,7 +169,7 @@ static void test_a_second_write_waits_for_the_znode_of_the_first(void **state)
     call_on(OP_WRITE, ino, fi, "2");
     answer("create /s", &(struct zkc_result){ .rc = ZOK, .name = "/s", .stat = &made });
     answer_data("data /s", &made, "1");
-    tell_all();
+    drain_notifier();
     assert_memory_equal(next_question()->data, "2", 1);
     answer_rc("set /s", ZBADARGUMENTS);
     assert_int_equal(reply, EINVAL);
@@ -176,12 +178,12 @@ static void test_a_second_write_waits_for_the_znode_of_the_first(void **state)
 /* Answers all pending reads with this file. */
 static void answer_reads(const struct Stat *stat, const char *text)
 {
-    for (struct ask *a; (a = next_question()) != NULL && a->kind != ASK_SET;) {
-        answer_ask(a, &(struct zkc_result){ .stat = stat,
-                                            .value = text,
-                                            .value_len = (int)strlen(text),
-                                            .names = &(struct String_vector){ 0 },
-                                            .acl = &ZOO_OPEN_ACL_UNSAFE });
+    for (struct zk_request *a; (a = next_question()) != NULL && a->kind != ZK_REQUEST_SET;) {
+        answer_request(a, &(struct zkc_result){ .stat = stat,
+                                                .value = text,
+                                                .value_len = (int)strlen(text),
+                                                .names = &(struct String_vector){ 0 },
+                                                .acl = &ZOO_OPEN_ACL_UNSAFE });
     }
 }
 
@@ -204,7 +206,7 @@ static void expect_empty_create_after_500_ms(const char *kind)
     pass_time();
     assert_int_equal(now_ms - opened_ms, 500);
     assert_non_null(next_question());
-    assert_int_equal(next_question()->kind, ASK_CREATE);
+    assert_int_equal(next_question()->kind, ZK_REQUEST_CREATE);
     assert_int_equal(next_question()->len, 0);
     close_session();
 }
@@ -324,7 +326,8 @@ static void test_an_open_new_file_does_not_hide_the_znode_of_another_client(void
     const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
     const struct Stat theirs = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 6 };
     create_log(&ino);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_names("names /", &root, "f,n");
     call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true });
     answer_rc("create /n", ZNODEEXISTS);

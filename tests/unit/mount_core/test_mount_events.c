@@ -15,9 +15,9 @@ static uint64_t events_of_lost_save(const char *found)
     fetch_value(core, core_find_path(core, "/f"), NULL, NULL);
     answer_rc("set /f", ZCONNECTIONLOSS);
     answer_data("data /f", &now, found);
-    tell_all();
+    drain_notifier();
     answer_data("data /f", &now, found);
-    tell_all();
+    drain_notifier();
     close_session();
     return core->stats.events[EVENT_FILE_CHANGED];
 }
@@ -45,7 +45,7 @@ static void test_a_deletion_that_is_found_again_raises_no_event(void **state)
     answer_rc("data /f", ZNONODE);
     answer_rc("stat /f", ZNONODE);
     assert_int_equal(reply, 0);
-    tell_all();
+    drain_notifier();
     assert_int_equal(core->stats.events[EVENT_FILE_DELETED], 0);
 }
 
@@ -60,7 +60,8 @@ static void test_a_creation_that_is_found_again_raises_no_event(void **state)
                       .flags = 0644,
                       .has_file = true,
                       .file.flags = O_WRONLY | O_CREAT | O_SYNC });
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_rc("create /g", ZCONNECTIONLOSS);
     answer_names("names /", &root, "f,g");
     answer_stat("stat /g", &empty);
@@ -69,7 +70,7 @@ static void test_a_creation_that_is_found_again_raises_no_event(void **state)
     answer_data("data /g", &empty, "");
     answer_acl("acl /g", &empty);
     assert_int_equal(reply, 0);
-    tell_all();
+    drain_notifier();
     assert_int_equal(core->stats.events[EVENT_FILE_CREATED], 0);
     close_session();
 }
@@ -81,7 +82,8 @@ static void test_a_name_that_is_taken_again_behind_a_lost_deletion_is_listed(voi
     const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 1 };
     const struct Stat anew = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_rc("delete /f", ZCONNECTIONLOSS);
     answer_names("names /", &root, "f");
     answer_stat("stat /f", &anew);
@@ -96,7 +98,8 @@ static uint64_t events_of_brief_file(bool is_looked_at)
 {
     const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
     const struct Stat brief = { .czxid = 9, .mzxid = 9, .ephemeralOwner = 2, .dataLength = 1 };
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_names("names /", &root, "f,g");
     answer_stat("stat /g", &brief);
     struct inode *g = core_find_path(core, "/g");
@@ -127,11 +130,11 @@ static void test_a_directory_that_times_out_on_a_good_line_is_armed_again(void *
     (void)state;
     struct inode *dir = inode_add(&core->cache.table, core->cache.table.root, "/d", INODE_DIR);
     dir->nlookup = 1;
-    cover_step(&dir->cover, COVER_DATA_KNOWN);
+    watch_state_step(&dir->watch, WATCH_DATA_KNOWN);
     fetch_arm(core, dir, NULL, NULL);
     answer_rc("names /d", ZOPERATIONTIMEOUT);
     answer_names("names /d", &made, "");
-    assert_true(cover_is_armed(dir->cover));
+    assert_true(watch_is_armed(dir->watch));
 }
 
 static void test_a_successor_that_is_gone_at_once_is_freed(void **state)
@@ -142,7 +145,7 @@ static void test_a_successor_that_is_gone_at_once_is_freed(void **state)
     fetch_value(core, first, NULL, NULL);
     uint64_t successor = cache_learn_stat(&core->cache, first, &next, now_ms)->ino;
     answer_rc("data /f", ZNONODE);
-    tell_all();
+    drain_notifier();
     close_session();
     assert_null(inode_find(&core->cache.table, successor));
 }

@@ -6,15 +6,16 @@
 static int64_t store_delay_ms(const char *name)
 {
     uint64_t ino;
-    peeked[PEEK_PROCESS] = THREAD;
-    peeked[PEEK_IS_ALIVE] = false;
+    query_results[PROC_QUERY_PROCESS] = THREAD;
+    query_results[PROC_QUERY_IS_ALIVE] = false;
     const struct fuse_file_info fi = create(FUSE_ROOT_ID, name, &ino);
     call_on(OP_WRITE, ino, fi, "x");
     call_on(OP_RELEASE, ino, fi, NULL);
     int64_t delay_ms = 0;
     for (; !next_question() && delay_ms < 5000; delay_ms++) {
-        if (++now_ms >= core->chores.due_ms) {
-            answer_ask(list_entry(timers.prev, struct ask, link), &(struct zkc_result){ 0 });
+        if (++now_ms >= core->writeback.due_ms) {
+            answer_request(list_entry(timers.prev, struct zk_request, link),
+                           &(struct zkc_result){ 0 });
         }
     }
     close_session();
@@ -46,8 +47,9 @@ static void test_a_scratch_file_is_not_stored_right_behind_a_look(void **state)
         assert_in_range(now_ms - closed_ms, 0, 2000); /* however often it is looked at */
         now_ms += 50;
         look_up(FUSE_ROOT_ID, "g.tmp");
-        if (now_ms >= core->chores.due_ms) {
-            answer_ask(list_entry(timers.next, struct ask, link), &(struct zkc_result){ 0 });
+        if (now_ms >= core->writeback.due_ms) {
+            answer_request(list_entry(timers.next, struct zk_request, link),
+                           &(struct zkc_result){ 0 });
         }
     }
     assert_string_equal(text_of(next_question()), "acl /g"); /* which its create is to get */
@@ -56,7 +58,7 @@ static void test_a_scratch_file_is_not_stored_right_behind_a_look(void **state)
 }
 
 /* mv has renamed /f to /f~, and ended. The mount looks at /f before it does the same. */
-static void rename_away(void)
+static void rename_to_backup(void)
 {
     call((struct op){ .kind = OP_RENAME,
                       .ino = FUSE_ROOT_ID,
@@ -78,7 +80,7 @@ static void test_an_acl_that_is_set_while_the_rename_is_sent_follows_it(void **s
 {
     (void)state;
     static const char acl[] = "ip:127.0.0.1:r";
-    rename_away();
+    rename_to_backup();
     answer_stat("stat /f", &old);
     call((struct op){ .kind = OP_SETXATTR,
                       .ino = file,
@@ -98,23 +100,23 @@ static void test_a_put_off_rename_spares_a_znode_that_was_made_anew(void **state
     (void)state;
     struct Stat other = old;
     other.czxid = other.mzxid = 20;
-    rename_away();
+    rename_to_backup();
     answer_stat("stat /f", &other);
-    assert_true(list_is_empty(&core->aways.all));
+    assert_true(list_is_empty(&core->unlinks.all));
     list_for_each (l, &questions) {
-        assert_int_not_equal(list_entry(l, struct ask, link)->kind, ASK_MULTI);
+        assert_int_not_equal(list_entry(l, struct zk_request, link)->kind, ZK_REQUEST_MULTI);
     }
     close_session();
 }
 
 /* install has deleted /f, and is expected to make it again. */
-static void put_away(void)
+static void defer_unlink(void)
 {
     static const struct zoo_op_result would_do[] = { { .err = ZOK },
                                                      { .err = ZOK },
                                                      { .err = ZNONODE } };
-    peeked[PEEK_REPLACER] = now_ms;
-    peeked[PEEK_IS_ALIVE] = true;
+    query_results[PROC_QUERY_REPLACER] = now_ms;
+    query_results[PROC_QUERY_IS_ALIVE] = true;
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
     answer("multi /f", &(struct zkc_result){ .rc = ZNONODE, .results = would_do });
     assert_int_equal(reply, 0);
@@ -125,11 +127,11 @@ static void put_away(void)
 static void test_umount_waits_for_what_is_put_off(void **state)
 {
     (void)state;
-    put_away();
+    defer_unlink();
     call((struct op){ .kind = OP_STATFS, .ino = FUSE_ROOT_ID });
     assert_int_equal(reply, 0); /* df does not */
 
-    peeked[PEEK_IS_UMOUNT] = true;
+    query_results[PROC_QUERY_IS_UMOUNT] = true;
     call((struct op){ .kind = OP_STATFS, .ino = FUSE_ROOT_ID });
     answer_stat("stat /f", &old);
     assert_int_equal(reply, NO_REPLY);
@@ -140,9 +142,9 @@ static void test_umount_waits_for_what_is_put_off(void **state)
 static void test_umount_does_not_wait_for_a_server(void **state)
 {
     (void)state;
-    put_away();
+    defer_unlink();
     set_connected(false);
-    peeked[PEEK_IS_UMOUNT] = true;
+    query_results[PROC_QUERY_IS_UMOUNT] = true;
     call((struct op){ .kind = OP_STATFS, .ino = FUSE_ROOT_ID });
     assert_int_equal(reply, 0);
 }
@@ -150,8 +152,8 @@ static void test_umount_does_not_wait_for_a_server(void **state)
 static void test_a_mount_that_stops_is_settled_when_all_is_stored(void **state)
 {
     (void)state;
-    put_away();
-    tell((struct mount_event){ .kind = MOUNT_ON_STOP });
+    defer_unlink();
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_STOP });
     answer_stat("stat /f", &old);
     assert_false(is_settled);
     answer_rc("multi /f", ZOK);

@@ -21,12 +21,12 @@ static void test_a_change_that_waits_for_a_server_is_called_back(void **state)
 {
     (void)state;
     call((struct op){ .kind = OP_MKDIR, .ino = FUSE_ROOT_ID, .name = "d" });
-    struct ask *create = next_question();
+    struct zk_request *create = next_question();
     signal_caller(CALLER_DIES);
-    struct ask *withdraw = list_entry(questions.prev, struct ask, link);
-    assert_int_equal(withdraw->kind, ASK_WITHDRAW);
+    struct zk_request *withdraw = list_entry(questions.prev, struct zk_request, link);
+    assert_int_equal(withdraw->kind, ZK_REQUEST_CANCEL);
     assert_int_equal(withdraw->id, create->id);
-    answer_ask(withdraw, &(struct zkc_result){ .rc = ZOK });
+    answer_request(withdraw, &(struct zkc_result){ .rc = ZOK });
     assert_int_equal(reply, NO_REPLY); /* it may have been sent */
     answer_rc("create /d", ZKC_WITHDRAWN);
     assert_int_equal(reply, EINTR);
@@ -54,7 +54,7 @@ static void test_who_is_told_that_nothing_is_changed_changes_nothing(void **stat
     assert_int_equal(reply, EINTR);
     answer_data("data /f", &old, "old text");
     assert_int_equal(next_question()->refusal, ZKC_WITHDRAWN);
-    answer_ask(next_question(), &(struct zkc_result){ .rc = ZKC_WITHDRAWN });
+    answer_request(next_question(), &(struct zkc_result){ .rc = ZKC_WITHDRAWN });
 }
 
 /* The caller of the request that waits is killed. The kernel takes his call for failed, and raises no event. */
@@ -63,9 +63,9 @@ static void kill_caller(void)
     now_ms += 5000;
     signal_caller(CALLER_DIES);
     assert_int_equal(reply, EINTR);
-    struct ask *withdrawal = list_entry(questions.prev, struct ask, link);
-    assert_int_equal(withdrawal->kind, ASK_WITHDRAW);
-    answer_ask(withdrawal, &(struct zkc_result){ .rc = ZOK }); /* too late */
+    struct zk_request *withdrawal = list_entry(questions.prev, struct zk_request, link);
+    assert_int_equal(withdrawal->kind, ZK_REQUEST_CANCEL);
+    answer_request(withdrawal, &(struct zkc_result){ .rc = ZOK }); /* too late */
 }
 
 static void test_the_save_of_who_was_killed_is_told(void **state)
@@ -86,7 +86,8 @@ static void test_the_deletion_of_who_was_killed_is_told(void **state)
     (void)state;
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
     kill_caller();
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
     answer_rc("delete /f", ZOK);
     answer_rc("data /f", ZNONODE);
     assert_int_equal(count_events(EVENT_FILE_DELETED), 1);
@@ -143,7 +144,8 @@ static void test_the_rename_of_who_was_killed_is_left_to_the_watches(void **stat
     begin_rename();
     kill_caller();
     answer_rc("multi /g", ZOK);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
     answer_rc("data /f", ZNONODE);
     assert_int_equal(count_events(EVENT_FILE_DELETED), 1);
 }

@@ -18,16 +18,16 @@ static void test_what_is_cached_takes_one_step_and_one_move(void **state)
                                .has_file = true,
                                .file = fi,
                                .size = 100 };
-        struct mount_moves moves;
+        struct mount_actions actions;
         mount_step(core,
                    &(struct mount_event){
                        .kind = MOUNT_ON_OP, .now = core->now, .state = session, .op = &op },
-                   &moves);
-        assert_int_equal(moves.count, 1);
-        assert_ptr_equal(moves.all[0].req, op.req);
-        assert_int_not_equal(moves.all[0].report, REPORT_ALWAYS);
-        assert_int_equal(moves.waiting_id, 0);
-        mount_moves_fini(&moves);
+                   &actions);
+        assert_int_equal(actions.count, 1);
+        assert_ptr_equal(actions.all[0].req, op.req);
+        assert_int_not_equal(actions.all[0].report, REPORT_ALWAYS);
+        assert_int_equal(actions.waiting_id, 0);
+        mount_actions_fini(&actions);
     }
     reopen_step();
 }
@@ -36,7 +36,7 @@ static void test_a_save_does_not_wake_the_teller(void **state)
 {
     (void)state;
     const struct Stat saved = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 8 };
-    tell_all();
+    drain_notifier();
     const struct fuse_file_info fi = open_file(O_WRONLY);
     call_on(OP_WRITE, file, fi, "new");
     answer_data("data /f", &old, "old text");
@@ -69,7 +69,7 @@ static void test_unmount_releases_open_directories(void **state)
     call((struct op){ .kind = OP_OPENDIR, .ino = FUSE_ROOT_ID, .has_file = true });
     assert_int_equal(names->refs, refs + 1);
     close_session();
-    tell((struct mount_event){ .kind = MOUNT_ON_UNMOUNTED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_UNMOUNTED });
     assert_int_equal(names->refs, refs);
 }
 
@@ -83,7 +83,8 @@ static struct fuse_file_info overtake_a_reader(const char *bytes)
     const struct fuse_file_info fi = open_file(O_RDONLY);
     assert_false(fi.direct_io);
     call_on(OP_READ, file, fi, NULL);
-    tell((struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = "/f" });
     answer_data("data /f", &now, bytes);
     return fi;
 }
@@ -110,17 +111,17 @@ static void test_also_one_who_was_told_of_the_new_size(void **state)
     (void)state;
     const struct fuse_file_info fi = overtake_a_reader("a longer text");
     now_ms += 1000;
-    peeked[PEEK_OFFSET] = 0;
+    query_results[PROC_QUERY_OFFSET] = 0;
     call_on(OP_GETATTR, file, fi, NULL);
     assert_int_not_equal(replied.entry.attr.st_size, old.dataLength);
     expect_chmod_to_keep_the_size();
 }
 
 /* Returns whether the kernel, which has the time of the old version, drops its pages if it takes over this GETATTR. */
-static bool is_told_to_drop_pages(struct fuse_file_info fi)
+static bool has_invalidated_pages(struct fuse_file_info fi)
 {
     now_ms += 1000;
-    peeked[PEEK_OFFSET] = 0;
+    query_results[PROC_QUERY_OFFSET] = 0;
     call_on(OP_GETATTR, file, fi, NULL);
     return replied.entry.attr.st_mtim.tv_nsec != 0;
 }
@@ -130,15 +131,15 @@ static void test_old_pages_are_told_of_until_new_ones_are_read(void **state)
 {
     (void)state;
     const struct fuse_file_info fi = overtake_a_reader("new text");
-    tell_all();
-    assert_true(is_told_to_drop_pages(fi));
-    assert_true(is_told_to_drop_pages(fi));
+    drain_notifier();
+    assert_true(has_invalidated_pages(fi));
+    assert_true(has_invalidated_pages(fi));
     assert_true(replied.entry.attr_timeout == 0);
     look_up(FUSE_ROOT_ID, "f");
     assert_true(replied.entry.attr_timeout == 0);
 
     call_on(OP_READ, file, fi, NULL);
-    assert_false(is_told_to_drop_pages(fi));
+    assert_false(has_invalidated_pages(fi));
     assert_true(replied.entry.attr_timeout > 0);
 }
 
@@ -147,7 +148,7 @@ static void test_who_reads_on_in_a_file_that_has_grown_gets_the_rest(void **stat
 {
     (void)state;
     const struct fuse_file_info fi = overtake_a_reader("old text!");
-    peeked[PEEK_OFFSET] = old.dataLength;
+    query_results[PROC_QUERY_OFFSET] = old.dataLength;
     call_on(OP_GETATTR, file, fi, NULL);
     assert_int_equal(replied.entry.attr.st_size, strlen("old text!"));
 }
@@ -160,7 +161,7 @@ static void test_a_file_that_has_just_become_readable_is_read_directly(void **st
     options.page_cache = true;
     call((struct op){ .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = "s" });
     while (reply == NO_REPLY) {
-        answer_ask(next_question(), &(struct zkc_result){ .rc = ZNOAUTH });
+        answer_request(next_question(), &(struct zkc_result){ .rc = ZNOAUTH });
     }
     assert_int_equal(replied.entry.attr.st_size, 0);
     call((struct op){ .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = "s" });

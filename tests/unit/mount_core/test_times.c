@@ -36,7 +36,7 @@ static void learn_names(const char *const *names, size_t count, int64_t pzxid)
     struct Stat stat = stat_of(1, 1000);
     bool is_kept;
     stat.pzxid = pzxid;
-    cache_learn_kids(&cache, dir, &stat, names, count, 0, &is_kept);
+    cache_learn_children(&cache, dir, &stat, names, count, 0, &is_kept);
 }
 
 static int set_up(void **state)
@@ -69,7 +69,7 @@ static void test_directory_is_as_new_as_its_newest_entry(void **state)
     times_entry_read(dir, 3000);
     times_entry_read(dir, 2000);
     assert_int_equal(mtime_of(dir), 3000);
-    dir->cover.below = COVER_ARMED; /* it has been shown */
+    dir->watch.below = WATCH_ARMED; /* it has been shown */
     times_entry_read(dir, 4000);
     assert_int_equal(mtime_of(dir), 3000);
 }
@@ -122,17 +122,17 @@ static void test_another_znode_of_that_name_has_its_own_times(void **state)
     (void)state;
     const struct timespec old = { .tv_sec = 2 };
     assert_true(times_set(&cache.table, dir, &old, &old, cache.wall_ms));
-    uint64_t number = dir->number;
+    uint64_t st_ino = dir->st_ino;
     inode_unref(&cache.table, dir);
     dir = look_up("/d", 30, 7000);
     assert_int_equal(mtime_of(dir), 7000);
-    assert_int_not_equal(dir->number, number);
+    assert_int_not_equal(dir->st_ino, st_ino);
 }
 
 static void test_rename_keeps_time_and_number(void **state)
 {
     (void)state;
-    uint64_t number = dir->number;
+    uint64_t st_ino = dir->st_ino;
     cache_renamed(&cache, dir, cache.table.root, "e");
     struct Stat stat = stat_of(40, 8000);
     dir = cache_learn_value(&cache, dir, &stat, NULL, -1, 0);
@@ -140,7 +140,7 @@ static void test_rename_keeps_time_and_number(void **state)
     inode_unref(&cache.table, dir);
     dir = look_up("/e", 40, 8000);
     assert_int_equal(mtime_of(dir), 1000);
-    assert_int_equal(dir->number, number);
+    assert_int_equal(dir->st_ino, st_ino);
 }
 
 int main(void)

@@ -10,7 +10,7 @@ static int set_up(void **state)
     unwatch_start(core);
     struct inode *file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_FILE);
     file->nlookup = 1;
-    file->cover.own = COVER_BOTH;
+    file->watch.own = WATCH_BOTH;
     inode_forget(&core->cache.table, file, 1);
     assert_null(core_find_path(core, "/f"));
     pass_time();
@@ -53,17 +53,17 @@ static void test_who_comes_back_while_they_are_removed_looks_again(void **state)
     (void)state;
     pass_time();
     struct inode *file = look_again();
-    struct ask *removal = next_question();
+    struct zk_request *removal = next_question();
     assert_string_equal(text_of(removal), "unwatch /f");
     list_remove(&removal->link);
     answer_data("data /f", &stat_now, "ab");
     answer_names("names /f", &stat_now, "");
-    assert_int_equal(file->cover.own, COVER_BOTH);
-    answer_ask(removal, &(struct zkc_result){ .rc = ZOK });
+    assert_int_equal(file->watch.own, WATCH_BOTH);
+    answer_request(removal, &(struct zkc_result){ .rc = ZOK });
     answer_data("data /f", &stat_now, "ab");
     answer_names("names /f", &stat_now, ""); /* for the watch that is gone */
     answer_names("names /f", &stat_now, ""); /* for the new data */
-    assert_int_equal(file->cover.own, COVER_BOTH);
+    assert_int_equal(file->watch.own, WATCH_BOTH);
     expect_silence();
 }
 

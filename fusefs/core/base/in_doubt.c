@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/base/in_doubt.h"
+
+#include <string.h>
+#include <zookeeper/zookeeper.h>
+
+#include "fusefs/core/base/mutant.h"
+
+/* Our bytes are there, perhaps with more appended to them since: by somebody who has read them, if ours could only be set
+ * at one version. */
+static bool has_ours(const struct in_doubt_write *c, const void *bytes, int len)
+{
+    if (c->len < 0 || len < 0) {
+        return c->len < 0 && len < 0;
+    }
+    bool may_be_longer = c->kind == IN_DOUBT_SET && c->version >= 0;
+    return (len == c->len || (len > c->len && may_be_longer)) &&
+           memcmp(bytes, c->bytes, (size_t)c->len) == 0;
+}
+
+static int settle_create(const struct in_doubt_write *c, const struct Stat *now, const void *bytes,
+                         int len)
+{
+    if (!now) {
+        return IN_DOUBT_RESEND;
+    }
+    bool is_ours = c->kind == IN_DOUBT_CREATE && has_ours(c, bytes, len);
+    return c->kind == IN_DOUBT_ENSURE ? ZNODEEXISTS : is_ours ? ZOK : ZSYSTEMERROR;
+}
+
+static int settle_set(const struct in_doubt_write *c, const struct Stat *now, const void *bytes,
+                      int len)
+{
+    if (!now) {
+        return ZNONODE;
+    }
+    if (MUTANT(LOST)) {
+        return ZOK;
+    }
+    bool is_untouched = now->mzxid == c->mzxid;
+    if (is_untouched && (c->version < 0 || c->version == now->version)) {
+        return IN_DOUBT_RESEND;
+    }
+    if (!is_untouched && has_ours(c, bytes, len)) {
+        return ZOK;
+    }
+    /* If nothing, or one thing, has happened to the znode since the version that the bytes are for, that was not this. */
+    bool can_only_fail =
+        c->version >= 0 && (is_untouched || (int64_t)now->version == (int64_t)c->version + 1);
+    return can_only_fail ? ZBADVERSION : ZSYSTEMERROR;
+}
+
+static int settle_delete(const struct in_doubt_write *c, const struct Stat *now)
+{
+    if (!now || (c->czxid && now->czxid != c->czxid)) {
+        return ZOK;
+    }
+    bool is_any = c->version < 0 && c->czxid;
+    if (is_any || (c->mzxid && now->mzxid == c->mzxid)) {
+        return IN_DOUBT_RESEND;
+    }
+    return c->version < 0 ? ZSYSTEMERROR : ZBADVERSION;
+}
+
+int in_doubt_resolve(struct in_doubt_write *c, int rc, const struct Stat *stat, const void *bytes,
+                     int len)
+{
+    if (rc != ZOK && rc != ZNONODE) {
+        return ZSYSTEMERROR;
+    }
+    const struct Stat *now = rc == ZOK ? stat : NULL;
+    int end = c->kind == IN_DOUBT_SET      ? settle_set(c, now, bytes, len)
+              : c->kind == IN_DOUBT_DELETE ? settle_delete(c, now)
+                                           : settle_create(c, now, bytes, len);
+    if (end != IN_DOUBT_RESEND) {
+        return end;
+    }
+    if (c->resent == IN_DOUBT_RESEND_MAX) {
+        return ZSYSTEMERROR;
+    }
+    c->resent++;
+    c->version = c->kind == IN_DOUBT_SET ? now->version : c->version;
+    return IN_DOUBT_RESEND;
+}
+
+bool in_doubt_is_unknown(int rc)
+{
+    return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT;
+}
+
+int in_doubt_failure(const struct in_doubt_write *c, int rc)
+{
+    bool is_certain = rc == ZOK || rc == ZNONODE;
+    return c->was_in_doubt && !is_certain && !in_doubt_is_unknown(rc) ? ZCONNECTIONLOSS : rc;
+}
+
+bool in_doubt_reads_again(int rc)
+{
+    return rc == ZCONNECTIONLOSS || rc == ZBADVERSION;
+}
+
+/* Whether the znode has to be read after this answer: there was none, or it is a refusal that may be our own doing. */
+static bool needs_read_back(const struct in_doubt_write *c, int rc)
+{
+    int refusal = c->kind == IN_DOUBT_SET      ? ZBADVERSION
+                  : c->kind == IN_DOUBT_DELETE ? ZNONODE
+                                               : ZNODEEXISTS;
+    bool is_read = c->resent > 0 || c->has_forerunner || c->reads_rival;
+    return rc == ZCONNECTIONLOSS || (rc == refusal && is_read);
+}
+
+static int step_after_look(struct in_doubt_write *c, int rc)
+{
+    if (in_doubt_reads_again(rc)) {
+        return ++c->resent < IN_DOUBT_READS_MAX ? IN_DOUBT_READ_BACK : ZSYSTEMERROR;
+    }
+    return in_doubt_failure(c, rc);
+}
+
+int in_doubt_step(struct in_doubt_write *c, int rc, const struct Stat *stat, const void *bytes,
+                  int len)
+{
+    c->was_in_doubt = c->was_in_doubt || in_doubt_is_unknown(rc);
+    if (c->kind == IN_DOUBT_AFTER_READ) {
+        return step_after_look(c, rc);
+    }
+    bool was_reading_back = c->is_reading_back;
+    c->is_reading_back = !was_reading_back && needs_read_back(c, rc);
+    if (c->is_reading_back) {
+        return IN_DOUBT_READ_BACK;
+    }
+    if (was_reading_back && rc == ZOK && c->reads_rival && !c->was_in_doubt) {
+        return ZNODEEXISTS; /* whatever its bytes are: two hosts may add the same line */
+    }
+    if (was_reading_back && (c->was_in_doubt || rc == ZOK || rc == ZNONODE)) {
+        return in_doubt_resolve(c, rc, stat, bytes, len);
+    }
+    /* A look proves that a znode is as it was, but not that one which is missing has never been there. */
+    bool is_create = c->kind != IN_DOUBT_SET && c->kind != IN_DOUBT_DELETE;
+    return is_create ? in_doubt_failure(c, rc) : rc;
+}

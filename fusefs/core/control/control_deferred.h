@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_CONTROL_CONTROL_DEFERRED_H
+#define FUSEFS_CORE_CONTROL_CONTROL_DEFERRED_H
+
+/*
+ * The deferred create of a sequential or service znode (control_make.h). Its open elects nothing, so the znode is created by the
+ * first write, with those bytes. It is created empty if its name is read first, or at the last close; an ephemeral one also
+ * after half a second.
+ *
+ * What the ensemble has against it is the errno of that write, read or close, and of all that follow.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/list.h"
+#include "fusefs/core/read/wait_queue.h"
+
+struct core;
+struct handle;
+struct request;
+struct value;
+
+struct control_deferred {
+    struct list link; /* in core->births.unborn, until it is born and the kernel has been told */
+    uint64_t id;      /* of the request that opened it */
+    unsigned refs;    /* one while it is in that list, one while it is waited for its first bytes */
+    struct core *core;
+    struct handle *handle; /* referenced while it is in that list */
+    pid_t opener;          /* thread */
+    bool has_timer;        /* it is created even if the opener does nothing */
+    struct value *first;   /* counted; the bytes that it is made with; NULL: none */
+    bool is_sent;          /* or will never be */
+    bool is_closed;        /* its last descriptor is */
+    bool is_shown;         /* there is a znode, or will never be one */
+    int rc;                /* of the create */
+    struct list waiters;   /* of control_deferred_start, see wait_queue.h */
+    struct list lookers;   /* of control_deferred_wait */
+};
+
+/* Defers the create for h, which this request is opening (control_made_new). */
+void control_deferred_add(struct handle *h, const struct request *open);
+
+/* Cancels all that have not been sent. */
+void control_deferred_stop(struct core *core);
+
+/* Returns that of the handle's file; NULL if it has been born, or will never be. */
+struct control_deferred *control_deferred_find(const struct handle *h);
+
+/* Ends that of a handle which nobody will ever have, unless it has been sent. */
+void control_deferred_cancel(const struct handle *h);
+
+/* Makes the znode, or waits for whoever does. done gets ZOK or why there is none, once the kernel has been told; it may be NULL. */
+void control_deferred_start(struct control_deferred *u, done_fn done, void *arg);
+
+/* Waits for the znode, without creating it. For an operation on its directory, which blocks the notification of the kernel
+ * and so cannot wait for that. */
+void control_deferred_wait(struct control_deferred *u, done_fn done, void *arg);
+
+#endif

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/commit_sm.h"
+
+#include <zookeeper/zookeeper.h>
+
+#include "fusefs/core/base/mutant.h"
+
+/* What has the name of a deleted file now is another's. Its versions begin anew, and may have come to the one meant here. */
+static void set(const struct commit_event *ev, struct commit_actions *out)
+{
+    out->rc = ev->is_forbidden ? ZSYSTEMERROR : ev->is_gone ? ZNONODE : ZOK;
+    out->action = out->rc == ZOK ? COMMIT_ACTION_SET : COMMIT_ACTION_END;
+}
+
+/* Appends take turns. If several read what is there and set it with their lines at a time, all but one of them would do it
+ * in vain, and some would hardly ever win. */
+static void start(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
+{
+    if (ev->is_forbidden || !ev->is_change) {
+        set(ev, out);
+    } else {
+        out->action =
+            ev->is_appending && !c->has_turn ? COMMIT_ACTION_WAIT_TURN : COMMIT_ACTION_READ;
+        c->has_turn = true;
+    }
+}
+
+static void on_asked(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
+{
+    if (ev->is_busy) {
+        out->action = COMMIT_ACTION_WAIT;
+    } else if (!ev->is_clean) {
+        start(c, ev, out);
+    }
+}
+
+static void on_read(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
+{
+    bool is_in_vain = c->only_adds && !ev->is_change;
+    if (ev->rc != ZOK || is_in_vain) {
+        out->rc = ev->rc;
+    } else if (ev->has_data || ev->is_gone || !ev->is_change) {
+        set(ev, out);
+    } else if (++c->tries < COMMIT_TRIES_MAX) {
+        start(c, ev, out); /* what was read is old: somebody has written since */
+    } else {
+        out->rc = ZNONODE;
+    }
+}
+
+static void settle(struct commit_sm *c, const struct commit_event *ev, int rc,
+                   struct commit_actions *out)
+{
+    out->is_settled = true;
+    out->rc = rc;
+    if (rc == ZBADVERSION && ev->is_change && ++c->tries < COMMIT_TRIES_MAX) {
+        start(c, ev, out);
+    }
+}
+
+static void on_answer(struct commit_sm *c, const struct commit_event *ev,
+                      struct commit_actions *out)
+{
+    int rc = in_doubt_step(&c->change, ev->rc, ev->stat, ev->bytes, ev->len);
+    if (rc == IN_DOUBT_READ_BACK) {
+        out->action = COMMIT_ACTION_READ_BACK;
+    } else if (rc == IN_DOUBT_RESEND) {
+        out->action = COMMIT_ACTION_SEND;
+    } else {
+        settle(c, ev, MUTANT(FAILED) && ev->answered == COMMIT_ACTION_READ_BACK ? ZNOAUTH : rc,
+               out);
+    }
+}
+
+void commit_step(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
+{
+    *out = (struct commit_actions){ .action = COMMIT_ACTION_END, .rc = ZOK };
+    if (ev->answered == COMMIT_ACTION_READ) {
+        on_read(c, ev, out);
+    } else if (ev->answered == COMMIT_ACTION_SEND || ev->answered == COMMIT_ACTION_READ_BACK) {
+        on_answer(c, ev, out);
+    } else {
+        on_asked(c, ev, out);
+    }
+}

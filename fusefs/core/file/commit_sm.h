@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_COMMIT_SM_H
+#define FUSEFS_CORE_FILE_COMMIT_SM_H
+
+/*
+ * How new data reach a znode, as a pure function: commit_step(commit, event) says what is to be done next. Data that replace
+ * others are set at once. A change, such as an append, is made of the data that are there, and again if somebody is faster.
+ *
+ *      asked --> WAIT --+--replace---------------------> SET --> SEND --> answer --> END
+ *                       |                                 ^       ^          |
+ *                       +--change--> WAIT_TURN --> READ --+       +-- LOOK <-+ lost
+ *                                                   ^                        |
+ *                                                   +------------------------+ somebody was faster
+ */
+#include <stdbool.h>
+
+#include "fusefs/core/base/in_doubt.h"
+
+/* A change that loses this often in a row gives up; each loss is somebody else's success. */
+enum { COMMIT_TRIES_MAX = 1000 };
+
+enum commit_action {
+    COMMIT_ACTION_END, /* with rc */
+    /* for the end of what is stored for the same handle; then it is asked for again */
+    COMMIT_ACTION_WAIT,
+    COMMIT_ACTION_WAIT_TURN, /* for the end of another append to the file; then READ */
+    COMMIT_ACTION_READ,      /* the data that are there */
+    COMMIT_ACTION_SET,       /* make the new data, and SEND */
+    COMMIT_ACTION_SEND,      /* the setData */
+    COMMIT_ACTION_READ_BACK, /* at the znode: what has become of the setData? */
+};
+
+struct commit_sm {
+    struct in_doubt_write change; /* the setData */
+    bool has_turn;                /* as an append to the file, or waits for it, or needs none */
+    bool only_adds;               /* is in vain if the file has been truncated */
+    int tries;
+};
+
+struct commit_event {
+    enum commit_action answered; /* READ, SEND or LOOK; END: somebody asks for it */
+    int rc;
+    const struct Stat *stat; /* SEND, LOOK: of the znode */
+    const void *bytes;       /* LOOK: its data */
+    int len;
+    /* What is known when it comes: */
+    bool is_busy;      /* something is being stored for the same handle */
+    bool is_clean;     /* there is nothing to be stored */
+    bool is_forbidden; /* the handle has lost a lock */
+    bool is_change;
+    bool is_appending; /* another append to the file has its turn */
+    bool has_data;     /* those of the file are known */
+    bool is_gone;      /* the file is deleted */
+};
+
+struct commit_actions {
+    enum commit_action action;
+    int rc;          /* END, or is_settled: ZOK or what failed */
+    bool is_settled; /* it is certain what has become of the setData */
+};
+
+/* Takes in the event, and fills in what is to be done next. */
+void commit_step(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out);
+
+#endif

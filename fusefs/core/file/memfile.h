@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_MEMFILE_H
+#define FUSEFS_CORE_FILE_MEMFILE_H
+
+/*
+ * Scratch files: the swap files, backups and temporary copies of editors and tools. While they are being worked with
+ * they live in this process's memory and are seen in this mount only; what is left of them then becomes a znode
+ * (deferred_create.h). Which they are is said by name, scratch_pattern.h. Renamed onto any other name, the bytes become a znode's
+ * at once (ops_rename.c); deferred_unlink.h has the other direction.
+ *
+ * A scratch file is an inode of kind INODE_MEMFILE, whose Stat holds its size and times. It shadows a znode
+ * of the same name that somebody else creates later.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+#include <sys/types.h>
+
+#include <zookeeper/zookeeper.h>
+
+#include "common/list.h"
+#include "fusefs/core/tree/inode.h"
+
+struct core;
+struct deferred_create;
+struct listing;
+struct value;
+
+/* What a file takes beside its bytes, roughly: so that empty ones are limited too. */
+enum { MEMFILE_OVERHEAD_BYTES = 512 };
+
+struct memfile {
+    char *data; /* owned */
+    size_t len;
+    size_t cap;            /* counted in inode_table.scratch_bytes, with MEMFILE_OVERHEAD_BYTES */
+    uint64_t changes;      /* how often the bytes were changed */
+    struct ACL_vector acl; /* owned; that its znode is to get; empty: nothing is said */
+    bool
+        is_acl_inherited; /* that is the ACL of the znode which it was before a rename, and nobody has set one */
+    struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
+    struct list link;      /* in core->births.files */
+    struct inode *inode;   /* whose this is */
+    struct deferred_create *create; /* owned until it is sent; NULL: no znode is on its way */
+    bool is_new; /* an ordinary file, which is born with its first value: deferred_create_add */
+    bool is_complete;    /* ... and has been closed, or synced */
+    bool appends;        /* ... and was opened with O_APPEND */
+    int error;           /* why it can never be stored; 0: it can, or was deleted on this host */
+    bool has_own_length; /* O_TRUNC or truncate(2) has said where it ends */
+    pid_t maker;         /* process that made it; 0: not to be seen from here */
+    bool has_maker;      /* that was still running when it was last looked at */
+    int64_t made_ms;     /* monotonic */
+    int64_t used_ms;     /* monotonic time when it was seen open last, or changed */
+    int64_t shown_ms;    /* monotonic time when its name was looked up or listed last */
+    int64_t retry_ms;    /* monotonic; of the next try, after it has been refused; else 0 */
+};
+
+/* Whether the inode's bytes are in memory only. */
+static inline bool memfile_is(const struct inode *inode)
+{
+    return inode->kind == INODE_MEMFILE;
+}
+
+/* Whether it is a new file whose create is deferred. */
+static inline bool memfile_is_new(const struct inode *inode)
+{
+    return inode->memfile && inode->memfile->is_new && !inode->dead;
+}
+
+/* Records that the file can never be stored. Its writers get err; if there is none, the loss is logged. */
+void memfile_drop(struct core *core, struct inode *inode, int err);
+
+/* Whether a name that something is renamed to is a scratch file's. */
+bool scratch_is_name(const struct core *core, const char *name);
+
+/* Whether the file belongs to an editor's session, of which it would tell others. It is not stored while that lasts. */
+bool scratch_is_session(const struct inode *inode);
+
+/* Whether the option scratch_max leaves room for one more file of that length. */
+bool memfile_has_room(const struct core *core, size_t len);
+
+/* Turns the inode, whose copy is forgotten, into a scratch file with these bytes, made by this process. 0, or ENOSPC or ENOMEM,
+ * and nothing has changed. */
+int memfile_start(struct core *core, struct inode *inode, const char *bytes, size_t len,
+                  pid_t maker);
+
+/* Writes to the file. 0, ENOSPC, EFBIG or ENOMEM. */
+int memfile_write(struct core *core, struct inode *inode, const char *bytes, size_t len,
+                  size_t offset);
+
+/* Sets its size, or the present as its time, as the FUSE_SET_ATTR_ bits say. Errors as for a write. */
+int memfile_setattr(struct core *core, struct inode *inode, const struct stat *attr,
+                    unsigned to_set);
+
+/* Takes over the ACL that its znode is to get. */
+void memfile_set_acl(struct memfile *s, struct ACL_vector *take_acl);
+
+/* Takes over the ACL of the znode that the file was until now, as the ensemble has shown it. */
+void memfile_inherit_acl(struct memfile *s, struct ACL_vector *take_acl);
+
+/* Whether somebody has set an ACL. It holds also where the bytes go into a znode that is there already. */
+static inline bool memfile_has_own_acl(const struct memfile *s)
+{
+    return s->acl.count > 0 && !s->is_acl_inherited;
+}
+
+/* Replaces out by a copy of its ACL, which may be empty. Returns as perms_copy_acl. */
+int memfile_copy_acl(const struct memfile *s, struct ACL_vector *out);
+
+/* Returns a counted copy of its bytes, or NULL without memory. */
+struct value *memfile_value(const struct inode *inode);
+
+/* Adds the scratch files of dir to its names; *names is replaced. False without memory. */
+bool memfile_add_names(const struct inode *dir, struct listing **names);
+
+/* Makes the inode a znode's again, and drops its bytes. */
+void memfile_end(struct inode_table *t, struct inode *inode);
+
+/* Drops the bytes of an inode that nobody can read any more, if it has any. */
+void memfile_free(struct inode_table *t, struct inode *inode);
+
+#endif

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/writeback_timer.h"
+
+#include "common/list.h"
+#include "fusefs/core/action.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/append_writeback.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/zk_request.h"
+
+void writeback_timer_init(struct writeback_timer *c)
+{
+    c->due_ms = INT64_MAX;
+}
+
+static void do_due(struct core *core)
+{
+    if (core->session.is_connected) {
+        deferred_unlink_start_due(core);
+        deferred_create_start_due(core);
+        append_writeback_run(core);
+    }
+}
+
+static void on_queried(void *arg, const struct proc_query *p)
+{
+    struct core *core = arg;
+    if (!p->found) {
+        deferred_unlink_note_ended(core, p->thread);
+        deferred_create_note_ended(core, p->thread);
+    }
+    if (--core->writeback.queries == 0) {
+        do_due(core);
+    }
+}
+
+void writeback_timer_query(struct core *core, pid_t thread)
+{
+    struct writeback_timer *c = &core->writeback;
+    if (c->last != thread) {
+        c->last = thread;
+        c->queries++;
+        action_proc_query(core,
+                          (struct proc_query){ .kind = PROC_QUERY_IS_ALIVE, .thread = thread },
+                          on_queried, core);
+    }
+}
+
+static void on_time(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct writeback_timer *c = &core->writeback;
+    if (!is_due || core->now.ms < c->due_ms) {
+        return; /* an earlier timer has taken the place of this one */
+    }
+    c->due_ms = INT64_MAX;
+    c->last = 0;
+    deferred_unlink_query(core);
+    deferred_create_query(core);
+    if (c->queries == 0) {
+        do_due(core);
+    }
+}
+
+void writeback_timer_schedule(struct core *core, int64_t delay_ms)
+{
+    struct writeback_timer *c = &core->writeback;
+    if (core->now.ms + delay_ms < c->due_ms) {
+        c->due_ms = core->now.ms + delay_ms;
+        zk_request_timer(core, (int)delay_ms, on_time, core);
+    }
+}
+
+void writeback_timer_drain(struct core *core)
+{
+    do_due(core);
+    if (!deferred_create_find_untried(core) && core->creates.in_flight == 0 &&
+        list_is_empty(&core->unlinks.all)) {
+        core->phase = CORE_DRAINED;
+        action_add(core, &(struct action){ .kind = ACTION_DRAINED });
+    }
+}

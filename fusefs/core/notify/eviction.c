@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/notify/eviction.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/log.h"
+#include "common/try_alloc.h"
+#include "fusefs/core/action.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+/* Inodes that are looked at in one step. */
+enum { SLICE = 1000 };
+
+void eviction_start(struct core *core)
+{
+    int pause_ms = core->options->idle_time_ms;
+    core->eviction.phase = EVICTION_RESTING;
+    core->eviction.due_ms = pause_ms > 0 ? core->now.ms + pause_ms : INT64_MAX;
+}
+
+void eviction_stop(struct core *core)
+{
+    free(core->eviction.held);
+    core->eviction = (struct eviction){ .due_ms = INT64_MAX };
+}
+
+/* Lets go of some of what is held, but for files that could still be read without a server. True: that was the last. */
+static bool release_some(struct core *core, struct eviction *i)
+{
+    for (size_t end = i->next + SLICE; i->next < i->count && i->next < end; i->next++) {
+        struct inode *inode = i->held[i->next];
+        if (inode->nlookup == 0 && inode->value && !inode->dead && i->kept < EVICTION_KNOWN_MAX) {
+            i->held[i->kept++] = inode;
+        } else {
+            core_unref(core, inode);
+        }
+    }
+    if (i->next < i->count) {
+        return false;
+    }
+    i->count = i->kept;
+    i->next = i->kept = 0;
+    return true;
+}
+
+/* False without memory: what cannot be held is read again when somebody wants it. */
+static bool hold(struct eviction *i, struct inode *inode)
+{
+    if (i->count == i->cap) {
+        size_t cap = i->cap ? 2 * i->cap : SLICE;
+        struct inode **held = try_realloc(i->held, cap * sizeof(struct inode *));
+        if (!held) {
+            return false;
+        }
+        i->held = held;
+        i->cap = cap;
+    }
+    i->held[i->count++] = inode_ref(inode);
+    return true;
+}
+
+/* Holds some of the znodes that the kernel knows. True: those were the last. */
+static bool hold_some(struct core *core, struct eviction *i)
+{
+    struct list *all = &core->cache.table.all;
+    struct list *l = i->last ? i->last->all.next : all->next;
+    bool is_done = false;
+    for (int n = 0; n < SLICE && l != all && !is_done; n++, l = l->next) {
+        struct inode *inode = list_entry(l, struct inode, all);
+        bool is_used = inode->nlookup > 0 && inode_is_znode(inode) && !inode->dead;
+        is_done = is_used && !hold(i, inode);
+    }
+    struct inode *last =
+        is_done || l == all ? NULL : inode_ref(list_entry(l->prev, struct inode, all));
+    core_unref(core, i->last);
+    i->last = last;
+    return !last;
+}
+
+static void on_shrunk(struct core *core, const struct action *m, int err)
+{
+    (void)m;
+    action_log(core, LOG_DEBUG, "idle", "%zu znodes held, names dropped by the kernel: %s",
+               core->eviction.count, err ? strerror(-err) : "done");
+}
+
+void eviction_run(struct core *core)
+{
+    struct eviction *i = &core->eviction;
+    if (core->now.ms < i->due_ms) {
+        return;
+    }
+    if (i->phase == EVICTION_RESTING && core->session.is_connected) {
+        i->phase = EVICTION_RELEASING;
+    } else if (i->phase == EVICTION_RESTING) {
+        eviction_start(core); /* what is known is all that there is to read now */
+    } else if (i->phase == EVICTION_RELEASING && release_some(core, i)) {
+        i->phase = EVICTION_HOLDING;
+        if (core->cache.table.count <= EVICTION_KNOWN_MAX) {
+            eviction_start(core);
+        }
+    } else if (i->phase == EVICTION_HOLDING && hold_some(core, i)) {
+        action_add(core, &(struct action){
+                             .kind = ACTION_SHRINK, .report = REPORT_ALWAYS, .done = on_shrunk });
+        eviction_start(core);
+    }
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_NOTIFY_NOTIFICATION_H
+#define FUSEFS_CORE_NOTIFY_NOTIFICATION_H
+
+/* One thing that the kernel is to be told; private to notify.c, which queues it, and deliver.c, which tells it. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/list.h"
+#include "fusefs/core/notify/renames.h"
+#include "fusefs/core/ops/rename.h"
+#include "fusefs/core/tree/inode.h"
+
+struct core;
+
+enum notification_type {
+    NOTIFICATION_CREATED,
+    NOTIFICATION_DELETED,
+    NOTIFICATION_DATA,
+    NOTIFICATION_ACL,
+    NOTIFICATION_ATTR,
+    NOTIFICATION_FORGET,
+    NOTIFICATION_PAGES,
+    NOTIFICATION_AFTER, /* nothing for the kernel */
+};
+
+/* What a notice comes to, as its inode was when the telling began. */
+struct task {
+    uint64_t parent_ino; /* 0: the root has none */
+    char *path;          /* owned; below the mount point, for the helper */
+    bool is_known;       /* the kernel has the inode */
+    bool is_dir;
+    bool keeps_pages; /* cached readers have them dropped when they ask */
+    bool is_void;     /* nothing to do after all */
+    bool has_view;    /* the helper can be shown the way there */
+    bool is_move;     /* watchers of its directory are told that it was renamed to its name */
+};
+
+struct fs_notification {
+    struct list link; /* in notices.queue, until it has been told */
+    enum notification_type type;
+    struct inode *inode; /* referenced; NULL: NOTIFICATION_AFTER */
+    struct inode *dir;   /* referenced; NOTIFICATION_DELETED: that it was deleted from; else NULL */
+    struct rename_end end; /* NOTIFICATION_CREATED, NOTIFICATION_DELETED and NOTIFICATION_DATA */
+    struct task task;
+    /* While it is told as the target of a rename: that of the name which has gone; else NULL. */
+    struct fs_notification *source;
+    void (*after)(struct core *core, uint64_t id);
+    uint64_t id;
+};
+
+/* Whether the kernel has the inode. */
+static inline bool notification_is_known(const struct inode *inode)
+{
+    return inode->nlookup > 0 || !inode->parent;
+}
+
+/* Returns the notice that is being told, or is next; NULL if there is none. */
+struct fs_notification *notification_oldest(const struct core *core);
+
+/* Takes the notice out of the queue, and frees it. */
+void notification_finish(struct core *core, struct fs_notification *n);
+
+/* Tells the oldest notice, in this step and in those of its moves' reports, and finishes it. */
+void deliver_notification(struct core *core, struct fs_notification *n);
+
+/* Tells the oldest notice and finishes it, if that takes no move that waits for the kernel. False: it is left to the teller. */
+bool deliver_at_once(struct core *core, struct fs_notification *n);
+
+#endif

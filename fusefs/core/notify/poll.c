@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/notify/poll.h"
+
+#include <poll.h>
+
+#include "common/list.h"
+#include "fusefs/core/action.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/tree/inode.h"
+
+enum { REPORTS_MAX = 2 };
+
+/* After every other state. */
+#define STATE_GONE INT64_MAX
+
+/* Returns what grows when the file changes. */
+static int64_t state_of(const struct core *core, struct inode *inode)
+{
+    if (inode->kind == INODE_CONTROL_SESSION) {
+        return core->session_changes;
+    }
+    if (inode->kind == INODE_CONTROL_MADE) {
+        return handle_find(inode, handle_is_lost) ? STATE_GONE : 0;
+    }
+    if (inode->kind == INODE_FILE || inode->kind == INODE_CONTROL_DATA) {
+        const struct inode *node = inode_owner(inode);
+        return node->dead ? STATE_GONE : node->stat.mzxid;
+    }
+    return 0;
+}
+
+void poll_mark_seen(struct handle *h)
+{
+    h->seen = state_of(h->core, h->inode);
+    h->poll_reports = 0;
+}
+
+static bool has_unstored_bytes(const struct handle *h)
+{
+    int64_t told = h->inode->told;
+    bool is_own = h->is_writable && h->value && h->value->mzxid >= told;
+    /* Nothing new could be read yet: the notice that moves it on will wake it. */
+    bool is_early = told != STATE_GONE && page_cache_is_stale(h);
+    return told > h->seen && !is_own && !is_early;
+}
+
+unsigned poll_report(struct handle *h)
+{
+    if (!has_unstored_bytes(h)) {
+        return 0;
+    }
+    h->poll_reports++;
+    if (h->cached.is_cached && h->poll_reports >= REPORTS_MAX) {
+        h->seen = h->inode->told;
+        h->poll_reports = 0;
+    }
+    return POLLPRI | (h->inode->told == STATE_GONE ? POLLERR : 0);
+}
+
+void poll_wake(struct core *core, struct inode *inode)
+{
+    inode->told = state_of(core, inode);
+    list_for_each (l, &inode->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (h->poll && has_unstored_bytes(h)) {
+            action_add(core, &(struct action){ .kind = ACTION_WAKE_POLL, .poll = h->poll });
+            h->poll = NULL;
+        }
+    }
+}
+
+void poll_wake_made(struct core *core)
+{
+    list_for_each (l, &core->cache.table.all) {
+        struct inode *inode = list_entry(l, struct inode, all);
+        if (inode->kind == INODE_CONTROL_MADE) {
+            poll_wake(core, inode);
+        }
+    }
+}

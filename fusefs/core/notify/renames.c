@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/notify/renames.h"
+
+#include "common/list.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/ops/rename.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+enum {
+    WAIT_MS = 200,     /* for the other end, at most, from when the first one was queued */
+    SEARCHED_MAX = 64, /* changes behind it */
+};
+
+void renames_init(struct renames *all)
+{
+    list_init(&all->queued);
+}
+
+void renames_add(struct core *core, struct rename_end *e, struct inode *inode, enum change change)
+{
+    e->inode = inode;
+    e->change = change;
+    e->queued_ms = core->now.ms;
+    list_push_back(&core->renames.queued, &e->link);
+}
+
+static bool is_plain_file(const struct inode *inode)
+{
+    return inode->kind == INODE_FILE && inode->stat_known && inode->stat.ephemeralOwner == 0;
+}
+
+/* As far as both are known. */
+static bool has_same_bytes(const struct inode *a, const struct inode *b)
+{
+    bool knows_both = a->value && b->value;
+    return a->stat.dataLength == b->stat.dataLength &&
+           (!knows_both || value_is_prefix(a->value, b->value));
+}
+
+static bool is_rename(const struct rename_end *from, const struct rename_end *to)
+{
+    if (from->change != CHANGE_DELETED || to->change == CHANGE_DELETED) {
+        return false;
+    }
+    const struct inode *gone = from->inode;
+    const struct inode *now = to->inode;
+    int64_t zxid = to->change == CHANGE_CREATED ? now->stat.czxid : now->stat.mzxid;
+    return gone->gone_zxid != 0 && gone->gone_zxid == zxid && !now->dead && is_plain_file(gone) &&
+           is_plain_file(now) && has_same_bytes(gone, now);
+}
+
+struct rename_end *renames_find_other(const struct core *core, const struct rename_end *e)
+{
+    const struct list *l = e->link.next;
+    for (int i = 0; e->inode && i < SEARCHED_MAX && l != &core->renames.queued; i++, l = l->next) {
+        struct rename_end *other = list_entry(l, struct rename_end, link);
+        if (!other->is_told && (is_rename(e, other) || is_rename(other, e))) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
+{
+    bool may_be_first =
+        e->inode && !e->is_told && is_plain_file(e->inode) && e->change != CHANGE_CREATED;
+    bool may_come =
+        may_be_first && core->renames.reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
+    return may_come && !renames_find_other(core, e) ? e->queued_ms + WAIT_MS : 0;
+}
+
+bool renames_is_moved_in(const struct inode *inode)
+{
+    const struct inode *dir = inode->parent;
+    return is_plain_file(inode) && dir && inode->stat.mzxid != inode->stat.czxid &&
+           inode->stat.mzxid == dir->deletions.zxid;
+}

@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/ops/create_barrier.h"
+
+#include <fcntl.h>
+#include <string.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/core/control/control_deferred.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/deferred_op.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+
+/* ---- which operations -------------------------------------------------------------------------------------------------- */
+
+static bool is_of_attribute(const struct op *op)
+{
+    return op->kind == OP_GETXATTR || op->kind == OP_SETXATTR || op->kind == OP_REMOVEXATTR;
+}
+
+/* Whether it belongs to writing the file, and needs no znode. It comes through a descriptor: whoever comes by the file's name has
+ * looked that up first. */
+static bool is_of_writer(const struct op *op)
+{
+    switch (op->kind) {
+    case OP_READ:
+    case OP_WRITE:
+    case OP_FLUSH:
+    case OP_RELEASE:
+    case OP_GETATTR:
+    case OP_FALLOCATE:
+    case OP_POLL: /* Go asks that of every file that it opens */
+        return true;
+    case OP_SETATTR:
+        return (op->flags & FUSE_SET_ATTR_SIZE) ||
+               !(op->flags & (FUSE_SET_ATTR_ATIME | FUSE_SET_ATTR_MTIME));
+    default:
+        return is_of_attribute(op) && !ops_is_own_attribute(op->name);
+    }
+}
+
+/* Returns the name that it gives of an entry in the directory that it is for, or NULL. */
+static const char *entry_name(const struct op *op)
+{
+    return is_of_attribute(op) ? NULL : op->name;
+}
+
+/* Whether it is an fsync, or an open whose writes are to be synchronous. */
+static bool is_sync(const struct op *op)
+{
+    return op->kind == OP_FSYNC || (op->kind == OP_OPEN && (op->file.flags & O_DSYNC));
+}
+
+/* Whether the entry is the inode or one of its ancestors. */
+static bool leads_to(uint64_t dir, const char *name, const struct inode *inode)
+{
+    while (inode->parent && inode->parent->ino != dir) {
+        inode = inode->parent;
+    }
+    return inode->parent && strcmp(name, inode_name(inode)) == 0;
+}
+
+/* Whether it changes nothing, and can be answered from memory. */
+static bool only_reads(const struct op *op)
+{
+    if (op->kind == OP_OPEN) {
+        return !ops_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC);
+    }
+    return op->kind == OP_LOOKUP || op->kind == OP_LISTXATTR || op->kind == OP_ACCESS;
+}
+
+/* Whether another client has created the znode, which readers must see. */
+static bool is_name_taken(const struct inode *inode)
+{
+    return inode->parent->listing && listing_has(inode->parent->listing, inode_name(inode));
+}
+
+/* Whether it has to wait for the znode of this file. Readers wait for a create in flight, but do not cause one. */
+static bool concerns(const struct op *op, const struct inode *inode)
+{
+    bool is_sent = deferred_create_is_sent(inode);
+    if (!is_sent && (op->is_helper || (only_reads(op) && !is_name_taken(inode)))) {
+        return false;
+    }
+    if (op->kind == OP_RENAME) {
+        return leads_to(op->ino, op->name, inode) || leads_to(op->new_dir, op->new_name, inode);
+    }
+    if (op->ino == inode->ino) {
+        /* The bytes of a create in flight must not change, or an appender would store them again. */
+        bool is_frozen =
+            op->kind == OP_WRITE && inode->memfile->is_new && inode->memfile->is_complete;
+        return is_frozen || !is_of_writer(op) || deferred_create_is_forced_by(inode, op);
+    }
+    const char *name = entry_name(op);
+    return op->ino == inode->parent->ino && (name ? strcmp(name, inode_name(inode)) == 0 : is_sent);
+}
+
+/* Returns a file that is being born and that the operation has to do with, or NULL. */
+static struct inode *find_pending_create(const struct core *core, const struct op *op)
+{
+    list_for_each (l, &core->creates.files) {
+        const struct memfile *s = list_entry(l, struct memfile, link);
+        if (!s->create) {
+            break;
+        }
+        if (!s->inode->dead && concerns(op, s->inode)) {
+            return s->inode;
+        }
+    }
+    return NULL;
+}
+
+/* Returns the in-memory file that the operation synchronizes, or NULL. */
+static struct inode *find_synced(const struct core *core, const struct op *op)
+{
+    struct inode *inode = is_sync(op) ? inode_find(&core->cache.table, op->ino) : NULL;
+    if (!inode || inode->dead || !memfile_is(inode)) {
+        return NULL;
+    }
+    if (!inode->memfile->is_new) {
+        return scratch_is_session(inode) ? NULL : inode;
+    }
+    return op->kind == OP_FSYNC && handle_from_fh(op->file.fh)->is_writable ? inode : NULL;
+}
+
+/* ---- waiting ----------------------------------------------------------------------------------------------------------- */
+
+static void on_created(void *arg, int rc)
+{
+    struct deferred_op *deferred = arg;
+    if (rc != ZOK && is_sync(&deferred->op) && request_is_open(&deferred->r)) {
+        /* A write that failed earlier is the cause. */
+        int err =
+            deferred->op.kind == OP_FSYNC ? handle_from_fh(deferred->op.file.fh)->sticky_error : 0;
+        reply_err(&deferred->r, err ? err : errno_from_zk(rc));
+    }
+    deferred_op_resume(deferred);
+}
+
+/* Who gives up while he waits here has done nothing yet. The close of a new file stands: its bytes are on their way. */
+static struct deferred_op *hold(struct request *r, const struct op *op)
+{
+    return deferred_op_new(r, op, op->kind == OP_FLUSH ? REQUEST_STANDS : REQUEST_READS);
+}
+
+static void wait_for_file(struct request *r, const struct op *op, struct inode *inode,
+                          bool is_complete)
+{
+    struct deferred_op *deferred = hold(r, op);
+    if (deferred) {
+        (is_complete ? deferred_create_complete : deferred_create_start)(r->core, inode, on_created,
+                                                                         deferred);
+    }
+}
+
+/* wait: control_deferred_start or control_deferred_wait. */
+static void wait_for_control(struct request *r, const struct op *op, struct control_deferred *u,
+                             void (*wait)(struct control_deferred *u, done_fn done, void *arg))
+{
+    struct deferred_op *deferred = hold(r, op);
+    if (deferred) {
+        wait(u, on_created, deferred);
+    }
+}
+
+bool create_barrier_defers_close(struct request *r, const struct op *op, struct inode *inode)
+{
+    bool holds = memfile_is_new(inode) && !MUTANT(BORN);
+    if (holds) {
+        wait_for_file(r, op, inode, true);
+    }
+    return holds;
+}
+
+static bool defers_for_file(struct request *r, const struct op *op)
+{
+    struct inode *synced = find_synced(r->core, op);
+    struct inode *inode = synced ? synced : find_pending_create(r->core, op);
+    /* That stores what was written, as it does for an existing file. */
+    bool sets_time = op->kind == OP_SETATTR && !is_of_writer(op);
+    if (inode) {
+        wait_for_file(r, op, inode, synced || (sets_time && op->ino == inode->ino));
+    }
+    return inode != NULL;
+}
+
+static bool defers_for_own_control(struct request *r, const struct op *op,
+                                   struct control_deferred *u)
+{
+    bool holds = op->kind == OP_READ || (op->kind == OP_FLUSH && u->is_sent) || !is_of_writer(op);
+    if (holds) {
+        wait_for_control(r, op, u, control_deferred_start);
+    }
+    return holds;
+}
+
+/* A later operation in the directory may come from the holder, which expects its znode there. */
+static bool defers_in_directory(struct request *r, const struct op *op, struct control_deferred *u)
+{
+    struct inode *made = u->handle->inode;
+    const char *prefix = inode_name(made);
+    const char *name = entry_name(op);
+    bool may_see_it = name ? strncmp(name, prefix, strlen(prefix)) == 0 : op->kind == OP_OPENDIR;
+    if (op->ino != inode_owner(made)->ino || !may_see_it || op->is_helper || u->is_shown ||
+        r->id < u->id) {
+        return false;
+    }
+    if (thread_is_same(op->thread, u->opener)) {
+        control_deferred_start(u, NULL, NULL);
+    }
+    bool holds = !u->is_shown && (u->is_sent || u->has_timer);
+    if (holds) {
+        wait_for_control(r, op, u, control_deferred_wait);
+    }
+    return holds;
+}
+
+static bool defers_for_control(struct request *r, const struct op *op)
+{
+    list_for_each (l, &r->core->creates.control) {
+        struct control_deferred *u = list_entry(l, struct control_deferred, link);
+        if ((op->ino == u->handle->inode->ino ? defers_for_own_control : defers_in_directory)(r, op,
+                                                                                              u)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_settled(void *arg)
+{
+    deferred_op_resume(arg);
+}
+
+/* umount(8) asks for STATFS before it unmounts. */
+static bool defers_for_unmount(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    struct inode *file = deferred_create_find_untried(core);
+    bool has_unlinks = !list_is_empty(&core->unlinks.all) && core->session.is_connected &&
+                       core->phase == CORE_SERVING;
+    int64_t is_umount = false;
+    if ((file || has_unlinks) && !deferred_op_query_kind(r, op, PROC_QUERY_IS_UMOUNT, &is_umount)) {
+        return true;
+    }
+    struct deferred_op *deferred = is_umount ? hold(r, op) : NULL;
+    if (deferred && file) {
+        deferred_create_start(core, file, on_created, deferred);
+    } else if (deferred) {
+        deferred_unlink_flush(core, "/", on_settled, deferred);
+    }
+    return is_umount;
+}
+
+bool create_barrier_defers(struct request *r, const struct op *op)
+{
+    if (op->kind == OP_STATFS) {
+        return defers_for_unmount(r, op);
+    }
+    bool is_question = op->kind != OP_FORGET && op->kind != OP_RELEASEDIR;
+    if (!is_question || (r->core->creates.count == 0 && !is_sync(op))) {
+        return false;
+    }
+    return defers_for_file(r, op) || defers_for_control(r, op);
+}

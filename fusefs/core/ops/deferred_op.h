@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_OPS_DEFERRED_OP_H
+#define FUSEFS_CORE_OPS_DEFERRED_OP_H
+
+/*
+ * An operation that has done nothing yet, and is run again from its beginning when what it waits for has come: a new file's
+ * znode (create_barrier.h), or a fact about its caller.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fusefs/core/mount.h"
+#include "fusefs/core/request.h"
+
+struct inode;
+
+/* What has been found out about the caller of a held operation. */
+struct query_results {
+    unsigned known;                  /* a bit for each enum proc_query_kind */
+    int64_t found[PROC_QUERY_COUNT]; /* peek.found of those */
+    bool has_acl;                    /* deferred_op_query_acl has read an ACL, */
+    int acl_rc;                      /* with this result */
+};
+
+struct deferred_op {
+    struct request r;
+    struct op op; /* its strings and bytes are in copies */
+    struct query_results results;
+    char copies[];
+};
+
+/* Keeps the request with a copy of its operation. Without memory it answers ENOMEM and returns NULL. */
+struct deferred_op *deferred_op_new(struct request *r, const struct op *op, enum request_kind kind);
+
+/* Runs the operation again unless its request has been answered or given up, and frees it. */
+void deferred_op_resume(struct deferred_op *take);
+
+/* Whether the answer to this question about the caller is known, and so in *found. If not, the operation is held until it is,
+ * and has to return now. The question's thread is filled in here. found may be NULL. */
+bool deferred_op_query(struct request *r, const struct op *op, struct proc_query question,
+                       int64_t *found);
+
+/* Does the same for a question that has nothing but its kind. */
+bool deferred_op_query_kind(struct request *r, const struct op *op, enum proc_query_kind kind,
+                            int64_t *found);
+
+/* Does the same for the present ACL of the node, which no watch covers. *rc is the result of fetch_perms. */
+bool deferred_op_query_acl(struct request *r, const struct op *op, struct inode *node, int *rc);
+
+#endif

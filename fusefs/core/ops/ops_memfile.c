@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+
+#include <fuse_lowlevel.h>
+
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/ops/deferred_op.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/request.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/options/options.h"
+
+/* Whether the file is made as mkstemp(3) does. */
+static bool is_mkstemp(const struct op *op)
+{
+    return op->has_file && (op->file.flags & O_EXCL) && (op->flags & 0077) == 0;
+}
+
+/* Whether a znode of that name is known: then it is the one that is meant. */
+static bool is_znode(const struct inode *dir, const struct inode *child, const char *name)
+{
+    if (child && (memfile_is(child) || child->stat_known)) {
+        return !memfile_is(child);
+    }
+    return dir->listing && listing_has(dir->listing, name);
+}
+
+/* Whether the file is a scratch file, by its name and by how it is made. Tools begin their copies anew, while who would take a file
+ * that is there may share it with other hosts. What is written synchronously is stored at once. An editor's session is its own
+ * in any case. */
+static bool makes_scratch(const struct core *core, const struct op *op)
+{
+    int flags = op->file.flags;
+    bool is_copy = (!op->has_file || (flags & (O_TRUNC | O_EXCL))) && !(flags & O_DSYNC);
+    return scratch_pattern_match(core->options->scratch, op->name, is_mkstemp(op)) &&
+           (is_copy || scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
+}
+
+/* Whether a new file can be born a moment later: nothing is known that stands against it. Should somebody else be faster, a birth
+ * can empty his file or add to it, but not both. */
+static bool may_wait(const struct core *core, const struct inode *dir, const struct op *op)
+{
+    bool is_free =
+        !lock_name_is_hidden(op->name) && !deferred_unlink_is_pending(core, dir, op->name);
+    bool has_one_way = (op->file.flags & (O_TRUNC | O_APPEND)) != (O_TRUNC | O_APPEND);
+    return op->has_file && has_one_way && is_free &&
+           deferred_create_is_allowed(core, dir, op->file.flags) && memfile_has_room(core, 0);
+}
+
+struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct fuse_file_info *fi)
+{
+    struct handle *h = handle_new(r->core, inode, inode, fi->flags, r->thread);
+    if ((fi->flags & O_TRUNC) && inode->memfile->len > 0) {
+        (void)memfile_setattr(r->core, inode, &(struct stat){ .st_size = 0 }, FUSE_SET_ATTR_SIZE);
+    }
+    fi->fh = handle_to_fh(h);
+    fi->direct_io = 1;
+    fi->noflush = !h->is_writable; /* by its last close it may have become a znode */
+    return h;
+}
+
+static void reply_made(struct request *r, const struct op *op, struct inode *inode)
+{
+    struct fuse_file_info opened = op->file;
+    struct fuse_entry_param e;
+    attr_fill_entry(r->core, inode, &e);
+    if (op->has_file) {
+        struct handle *h = ops_memfile_open(r, inode, &opened);
+        h->used_ms = r->core->now.ms;
+        h->made_ms = inode->memfile->is_new ? h->used_ms : 0;
+    }
+    ops_reply_made(r, &e, op->has_file ? &opened : NULL);
+}
+
+/* Whether the directory's ACL lets the file be stored later. If not, the request has been answered or deferred. */
+static bool may_create(struct request *r, const struct op *op, struct inode *dir)
+{
+    int rc = ZOK;
+    if (dir->perms_known && (dir->perms & (unsigned)ZOO_PERM_CREATE)) {
+        return true;
+    }
+    if (!deferred_op_query_acl(r, op, dir, &rc)) {
+        return false;
+    }
+    int err = ops_acl_errno(r->core, dir, ZOO_PERM_CREATE, rc);
+    if (err) {
+        reply_err(r, err);
+    }
+    return !err;
+}
+
+bool ops_memfile_create(struct request *r, const struct op *op, struct inode *dir)
+{
+    struct core *core = r->core;
+    struct inode_table *t = &core->cache.table;
+    struct inode *inode = inode_find_child(t, dir, op->name);
+    bool is_there = inode && memfile_is(inode);
+    bool is_scratch = is_there || makes_scratch(core, op);
+    int64_t maker = 0;
+    if (is_znode(dir, inode, op->name) || !(is_scratch || may_wait(core, dir, op))) {
+        return false;
+    }
+    if (is_scratch && !is_there && !may_create(r, op, dir)) {
+        return true;
+    }
+    if (is_scratch && !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &maker)) {
+        return true;
+    }
+
+    int err = 0;
+    if (is_there) {
+        err = !op->has_file || (op->file.flags & O_EXCL) ? EEXIST : 0;
+    } else {
+        inode = inode ? inode : inode_get_child(t, dir, op->name, INODE_UNKNOWN);
+        err = memfile_start(core, inode, "", 0, (pid_t)maker);
+    }
+    if (err) {
+        inode_reap(t, inode);
+        reply_err(r, err);
+        return true;
+    }
+    if (!is_scratch) {
+        deferred_create_add(core, inode, op->file.flags);
+    }
+    reply_made(r, op, inode);
+    return true;
+}

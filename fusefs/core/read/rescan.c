@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/rescan.h"
+
+#include <stdlib.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/watch_gap.h"
+#include "fusefs/core/zk_request.h"
+
+/* Names that are asked about at a time, and the pause behind them: a thousand mounts may have come back together. */
+enum { AT_ONCE = 100, PAUSE_MS = 50 };
+
+/* Goes through one directory. */
+struct search {
+    struct core *core;
+    struct inode *dir;     /* referenced */
+    struct watch_gap *gap; /* owned; one of the directory's */
+    size_t next;           /* of its names */
+    size_t asked;          /* and not answered */
+};
+
+struct question {
+    struct search *search;
+    const char *name;
+};
+
+void rescan_note_gap(struct core *core, struct inode *dir)
+{
+    if (core->notified_zxid > 0) {
+        watch_gap_open(&dir->gaps, dir->listing, core->notified_zxid);
+    }
+}
+
+static void request_some(void *arg, bool is_due);
+
+static void on_stat(void *arg, const struct zkc_result *result)
+{
+    struct question *q = arg;
+    struct search *s = q->search;
+    if (result->rc == ZOK && watch_gap_take(&s->dir->gaps, q->name, result->stat->mzxid)) {
+        cache_note_changed(&s->core->cache, s->dir, q->name);
+    }
+    free(q);
+    if (--s->asked == 0) {
+        zk_request_defer_read(s->core, PAUSE_MS, request_some, s);
+    }
+}
+
+static void request_some(void *arg, bool is_due)
+{
+    struct search *s = arg;
+    const struct listing *names = s->gap->names;
+    if (!is_due || s->next == names->count || s->dir->dead) {
+        watch_gap_free(s->gap);
+        core_unref(s->core, s->dir);
+        free(s);
+        return;
+    }
+    for (; s->asked < AT_ONCE && s->next < names->count; s->asked++) {
+        struct question *q = xmalloc(sizeof(*q));
+        *q = (struct question){ s, names->names[s->next++] };
+        char *path = name_join(s->dir->path, q->name);
+        zk_request_exists(s->core, path, ZKC_PATIENT | ZKC_MANY, on_stat, q);
+        free(path);
+    }
+}
+
+void rescan_start(struct core *core, struct inode *dir)
+{
+    struct watch_gap *gap = watch_gap_close(&dir->gaps, core->session.heard_zxid);
+    if (gap && gap->until_zxid <= gap->since_zxid) {
+        watch_gap_free(gap);
+    } else if (gap) {
+        struct search *s = xmalloc(sizeof(*s));
+        *s = (struct search){ .core = core, .dir = inode_ref(dir), .gap = gap };
+        request_some(s, true);
+    }
+}

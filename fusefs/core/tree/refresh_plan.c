@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/tree/refresh_plan.h"
+
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/listing_delta.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+
+/* See relist_delay. */
+enum { RELIST_NAMES_PER_MS = 50 };
+
+static const struct refresh_plan nothing;
+
+struct refresh_plan refresh_plan_at_first(const struct inode *inode)
+{
+    const struct unwatched_entry *seen = unwatched_listing_find_inode(inode);
+    bool has_perms = inode->perms_known && inode->stat_known; /* not if it was refused so far */
+    return (struct refresh_plan){
+        .value = true,
+        .children = inode->kind != INODE_FILE || !cache_watches_children(inode),
+        .perms = !has_perms && !(seen && seen->perms_known),
+    };
+}
+
+struct refresh_plan refresh_plan_after_answer(const struct inode *inode)
+{
+    if (!inode_is_needed(inode)) {
+        return nothing;
+    }
+    return (struct refresh_plan){
+        .value = inode->kind == INODE_UNKNOWN,
+        .children = inode->kind != INODE_DIR && !cache_watches_children(inode),
+    };
+}
+
+/* Whether the value is worth its transfer along with the Stat: somebody will read it, or has the file open and may go on in
+ * it. */
+static bool wants_value(const struct inode *inode)
+{
+    return inode->kind == INODE_UNKNOWN || !list_is_empty(&inode->handles) ||
+           (inode->nlookup > 0 && inode->stat.dataLength <= REFRESH_EAGER_BYTES);
+}
+
+/* The data watch is gone. */
+static struct refresh_plan refresh(const struct inode *inode)
+{
+    bool value = wants_value(inode);
+    return (struct refresh_plan){ .value = value, .stat = !value };
+}
+
+/* ---- changes of our own ---------------------------------------------------------------------------------------- */
+
+static bool is_own_run(const struct inode *changed, int64_t now_ms)
+{
+    return changed->own_ms > 0 && now_ms - changed->own_ms < REFRESH_RUN_MS;
+}
+
+bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms)
+{
+    bool is_run = is_own_run(inode, now_ms);
+    inode->own_ms = now_ms;
+    return is_run;
+}
+
+/* What it takes to watch the znode again; nothing if somebody has read it since, or nobody needs it. */
+struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
+{
+    struct refresh_plan plan = nothing;
+    if (inode->writing > 0 || !inode_is_znode(inode) || !inode_is_needed(inode)) {
+        return plan;
+    }
+    if (!watch_has_data(inode->watch)) {
+        plan = refresh(inode);
+    }
+    plan.children = inode->kind == INODE_FILE && !cache_watches_children(inode);
+    return plan;
+}
+
+/* ---- watches --------------------------------------------------------------------------------------------------- */
+
+/* How long to put off reading the names again. A watch of the names fires once and tells none, so each change of a
+ * directory costs as much as the directory is long; a large one in which much goes on is read a few times
+ * a second, the first change at once. So is one whose lock is taken and given back: nobody is to hear of each
+ * time but those in the line. And one in which this mount makes or deletes one file after the other is read once in a
+ * pause: it has their names already, and each would wait behind the listing. */
+static int relist_delay(const struct inode *dir, int64_t now_ms)
+{
+    bool is_told = listing_delta_is_complete(dir->delta);
+    size_t count = dir->listing && !is_told ? dir->listing->count : 0;
+    int64_t pause_ms = (int64_t)(count / RELIST_NAMES_PER_MS);
+    bool is_lock_traffic = dir->listing && dir->listing->is_lock_traffic && !is_told;
+    if (is_lock_traffic || pause_ms > REFRESH_RELIST_PAUSE_MS_MAX) {
+        pause_ms = REFRESH_RELIST_PAUSE_MS_MAX;
+    }
+    if (is_own_run(dir, now_ms) && pause_ms < REFRESH_RUN_MS) {
+        pause_ms = REFRESH_RUN_MS;
+    }
+    int64_t since_ms = now_ms - dir->listed_ms;
+    return since_ms < pause_ms ? (int)(pause_ms - since_ms) : 0;
+}
+
+/* The change is our own; should it be otherwise, who writes or deletes looks again. */
+static bool is_own(const struct inode *inode, enum refresh_trigger trigger)
+{
+    return (trigger == REFRESH_DATA_SET && inode->writing > 0) ||
+           (trigger == REFRESH_DELETED && inode->deleting > 0);
+}
+
+struct refresh_plan refresh_plan_relist(const struct inode *dir, int64_t now_ms)
+{
+    int delay_ms = relist_delay(dir, now_ms);
+    return (struct refresh_plan){ .children = true,
+                                  .children_by_delta = listing_delta_is_complete(dir->delta),
+                                  .is_of_names = delay_ms == 0,
+                                  .children_delay_ms = delay_ms };
+}
+
+struct refresh_plan refresh_plan_after_watch(struct inode *inode, enum refresh_trigger trigger,
+                                             int64_t now_ms)
+{
+    static const enum watch_state_event events[] = { [REFRESH_DATA_SET] = WATCH_DATA_FIRED,
+                                                     [REFRESH_CHILDREN_CHANGED] =
+                                                         WATCH_CHILDREN_FIRED,
+                                                     [REFRESH_DELETED] = WATCH_ALL_FIRED,
+                                                     [REFRESH_CREATED] = WATCH_ALL_FIRED };
+    enum watch_action action = watch_state_step(&inode->watch, events[trigger]);
+    if (trigger != REFRESH_CHILDREN_CHANGED) {
+        inode->is_told_late = trigger == REFRESH_DELETED && inode->parent &&
+                              !watch_has_children(inode->parent->watch);
+    }
+    bool is_missed = (MUTANT(NAMES) && action == WATCH_READ_CHILDREN) ||
+                     (MUTANT(WATCH) && trigger == REFRESH_DATA_SET);
+    if (action == WATCH_NO_ACTION || !inode_is_znode(inode) || !inode_is_needed(inode) ||
+        is_own(inode, trigger) || is_missed) {
+        return nothing;
+    }
+    if (action == WATCH_READ_CHILDREN) {
+        return refresh_plan_relist(inode, now_ms);
+    }
+    /* Gone, or back: never believed before ZooKeeper was asked again. */
+    bool is_root_back = trigger == REFRESH_CREATED && !inode->parent;
+    struct refresh_plan plan =
+        trigger == REFRESH_DATA_SET
+            ? refresh(inode)
+            : (struct refresh_plan){ .value = true, .children = is_root_back };
+    plan.leads_on = true;
+    return plan;
+}
+
+struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct Stat *now,
+                                            int64_t now_ms)
+{
+    const struct Stat *known = &inode->stat;
+    bool is_watched = watch_has_data(inode->watch);
+    struct refresh_plan plan = nothing;
+    if (inode->dead || inode->writing > 0 || inode->deleting > 0 || MUTANT(LOOK)) {
+        return plan;
+    }
+    bool is_missed = now ? !is_watched || now->czxid != known->czxid ||
+                               now->mzxid != known->mzxid || now->aversion != known->aversion
+                         : is_watched;
+    if (now && watch_has_children(inode->watch) && now->pzxid > inode->listed_pzxid) {
+        plan = refresh_plan_after_watch(inode, REFRESH_CHILDREN_CHANGED, now_ms);
+    }
+    if (is_missed) {
+        const struct refresh_plan data = refresh_plan_after_watch(inode, REFRESH_DATA_SET, now_ms);
+        plan.value = data.value;
+        plan.stat = data.stat;
+        plan.leads_on = data.leads_on;
+    }
+    return plan;
+}
+
+struct refresh_plan refresh_plan_after_session(struct inode *inode)
+{
+    watch_state_step(&inode->watch, WATCH_SESSION_LOST);
+    if (!inode_is_znode(inode) || !inode_is_needed(inode) || !inode->stat_known) {
+        return nothing;
+    }
+    struct refresh_plan plan = refresh(inode);
+    plan.children = inode->kind == INODE_FILE || inode->listing;
+    return plan;
+}

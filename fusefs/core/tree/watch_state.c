@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/tree/watch_state.h"
+
+/* clang-format off */
+
+/* Short names for the tables. */
+enum {
+    NONE = WATCH_NONE, DATA = WATCH_DATA, LIST = WATCH_CHILDREN, BOTH = WATCH_BOTH,
+    STRAY = WATCH_STRAY, DATA_S = WATCH_DATA_STRAY,
+    LOOSE = WATCH_UNARMED, ASKED = WATCH_ARMING, ASKED_M = WATCH_ARMING_MANY,
+    OUTDATED = WATCH_OUTDATED, ARMED = WATCH_ARMED, ARMED_M = WATCH_ARMED_MANY,
+};
+
+/* What each event makes of the znode's own watches. */
+static const uint8_t own_after[][WATCH_OWN_COUNT] = {
+    /*                       NONE   DATA    KIDS   BOTH    STRAY   DATA_S */
+    [WATCH_DATA_KNOWN]   = { DATA,  DATA,   BOTH,  BOTH,   DATA_S, DATA_S },
+    [WATCH_CHILDREN_KNOWN]   = { LIST,  BOTH,   LIST,  BOTH,   LIST,   BOTH   },
+    [WATCH_CHILDREN_DROPPED] = { STRAY, DATA_S, STRAY, DATA_S, STRAY,  DATA_S },
+    [WATCH_DATA_FIRED]   = { NONE,  NONE,   LIST,  LIST,   STRAY,  STRAY  },
+    [WATCH_CHILDREN_FIRED]   = { NONE,  DATA,   NONE,  DATA,   NONE,   DATA   },
+    [WATCH_ALL_FIRED]    = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_SESSION_LOST] = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_UNUSED]       = { NONE,  DATA,   STRAY, DATA_S, STRAY,  DATA_S },
+    [WATCH_FORGOTTEN]    = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_DEAD]         = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+};
+
+/* What it makes of those of the children. After a lost session they are set again one by one, and the directory stays
+ * armed. */
+static const uint8_t below_after[][WATCH_BELOW_COUNT] = {
+    /*                          LOOSE  ASKED     ASKED_M   OUTDATED  ARMED    ARMED_M */
+    [WATCH_UNUSED]          = { LOOSE, ASKED,    ASKED_M,  OUTDATED, LOOSE,   LOOSE   },
+    [WATCH_FORGOTTEN]       = { LOOSE, OUTDATED, OUTDATED, OUTDATED, LOOSE,   LOOSE   },
+    [WATCH_DEAD]            = { LOOSE, ASKED,    ASKED,    ASKED,    LOOSE,   LOOSE   },
+    [WATCH_WANTED]          = { ASKED, ASKED,    ASKED_M,  OUTDATED, ARMED,   ARMED_M },
+    [WATCH_TOO_MANY]        = { LOOSE, ASKED_M,  ASKED_M,  OUTDATED, ARMED_M, ARMED_M },
+    [WATCH_ARMING_DONE]  = { LOOSE, ARMED,    ARMED_M,  ASKED,    ARMED,   ARMED_M },
+    [WATCH_ARMING_FAILED] = { LOOSE, LOOSE,    LOOSE,    ASKED,    ARMED,   ARMED_M },
+};
+/* clang-format on */
+
+enum watch_action watch_state_step(struct watch_state *c, enum watch_state_event event)
+{
+    const struct watch_state before = *c;
+    if (event <= WATCH_DEAD) {
+        c->own = own_after[event][before.own];
+    }
+    if (event >= WATCH_UNUSED) {
+        c->below = below_after[event][before.below];
+    }
+    bool is_changed = c->below != before.below;
+    switch (event) {
+    case WATCH_DATA_FIRED:
+    case WATCH_ALL_FIRED:
+        return WATCH_READ_DATA;
+    case WATCH_CHILDREN_FIRED:
+        return watch_has_stray(before) ? WATCH_NO_ACTION : WATCH_READ_CHILDREN;
+    case WATCH_TOO_MANY:
+        return is_changed ? WATCH_RELEASE_CHILDREN : WATCH_NO_ACTION;
+    case WATCH_WANTED:
+    case WATCH_ARMING_DONE:
+    case WATCH_ARMING_FAILED:
+        return is_changed && c->below == WATCH_ARMING ? WATCH_READ_EACH : WATCH_NO_ACTION;
+    default:
+        return WATCH_NO_ACTION;
+    }
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/zk_request.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "fusefs/core/action.h"
+#include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/request.h"
+
+static void count_as_pending(struct core *core, struct zk_request *a)
+{
+    a->is_pending_request = true;
+    core->pending_requests++;
+}
+
+static struct zk_request *add(struct core *core, enum zk_request_kind kind, const char *path,
+                              zkc_done_fn done, void *arg)
+{
+    size_t path_bytes = strlen(path) + 1;
+    struct zk_request *a = xmalloc(sizeof(*a) + path_bytes);
+    *a = (struct zk_request){ .kind = kind, .done = done, .arg = arg };
+    memcpy(a->path, path, path_bytes);
+    if (kind != ZK_REQUEST_TIMER) {
+        count_as_pending(core, a);
+    }
+    if (list_is_empty(&core->actions->zk_requests)) {
+        action_add(core, &(struct action){ .kind = ACTION_ZK_SEND });
+    }
+    list_push_back(&core->actions->zk_requests, &a->link);
+    return a;
+}
+
+void zk_request_on_reply(struct core *core, struct zk_request *take,
+                         const struct zkc_result *result)
+{
+    core->pending_requests -= take->is_pending_request;
+    if (take->requester) {
+        request_end_change(take->requester, result->rc);
+    }
+    if (take->done) {
+        take->done(take->arg, result);
+    } else if (take->wake) {
+        take->wake(take->arg, result->rc == ZOK);
+    }
+    free(take->steps);
+    free(take);
+}
+
+/* ---- reads ------------------------------------------------------------------------------------------------------------- */
+
+void zk_request_get(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                    void *arg)
+{
+    add(core, ZK_REQUEST_GET, path, done, arg)->flags = flags;
+}
+
+void zk_request_exists(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                       void *arg)
+{
+    add(core, ZK_REQUEST_EXISTS, path, done, arg)->flags = flags;
+}
+
+void zk_request_children(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                         void *arg)
+{
+    add(core, ZK_REQUEST_CHILDREN, path, done, arg)->flags = flags;
+}
+
+void zk_request_get_acl(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                        void *arg)
+{
+    add(core, ZK_REQUEST_GET_ACL, path, done, arg)->flags = flags;
+}
+
+/* ---- changes ----------------------------------------------------------------------------------------------------------- */
+
+static struct zk_request *add_change(struct core *core, enum zk_request_kind kind, const char *path,
+                                     struct request *requester, zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = add(core, kind, path, done, arg);
+    if (requester && requester->is_withdrawn) {
+        a->refusal = ZKC_WITHDRAWN;
+    } else if (requester) {
+        a->requester = requester;
+        a->id = request_begin_change(requester);
+    }
+    return a;
+}
+
+void zk_request_set(struct core *core, const char *path, const void *data, int len, int version,
+                    struct request *requester, zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = add_change(core, ZK_REQUEST_SET, path, requester, done, arg);
+    a->data = data;
+    a->len = len;
+    a->version = version;
+}
+
+void zk_request_set_acl(struct core *core, const char *path, const struct ACL_vector *acl,
+                        int version, struct request *requester, zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = add_change(core, ZK_REQUEST_SET_ACL, path, requester, done, arg);
+    a->acl = acl;
+    a->version = version;
+}
+
+void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
+                            int mode, int64_t ttl_ms, struct request *requester, zkc_done_fn done,
+                            void *arg)
+{
+    struct zk_request *a = add_change(core, ZK_REQUEST_CREATE, path, requester, done, arg);
+    a->data = data;
+    a->len = len;
+    a->mode = mode;
+    a->ttl_ms = ttl_ms;
+}
+
+void zk_request_create(struct core *core, const char *path, const void *data, int len,
+                       struct request *requester, zkc_done_fn done, void *arg)
+{
+    zk_request_create_mode(core, path, data, len, ZOO_PERSISTENT, -1, requester, done, arg);
+}
+
+void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,
+                       zkc_done_fn done, void *arg)
+{
+    add_change(core, ZK_REQUEST_DELETE, path, requester, done, arg)->version = version;
+}
+
+/* Copies the steps, and their paths behind them, into one block; NULL without memory. */
+static struct zkc_step *copy_steps(const struct zkc_step *steps, int count)
+{
+    size_t bytes = (size_t)count * sizeof(*steps);
+    for (int i = 0; i < count; i++) {
+        bytes += strlen(steps[i].path) + 1;
+    }
+    struct zkc_step *copy = try_malloc(bytes);
+    char *at = copy ? (char *)(copy + count) : NULL;
+    for (int i = 0; copy && i < count; i++) {
+        size_t path_bytes = strlen(steps[i].path) + 1;
+        copy[i] = steps[i];
+        copy[i].path = memcpy(at, steps[i].path, path_bytes);
+        at += path_bytes;
+    }
+    return copy;
+}
+
+void zk_request_multi(struct core *core, const struct zkc_step *steps, int count,
+                      struct request *requester, zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = add_change(core, ZK_REQUEST_MULTI, "", requester, done, arg);
+    a->steps = copy_steps(steps, count);
+    a->count = count;
+    if (!a->steps) {
+        a->refusal = ZKC_NO_MEMORY;
+    }
+}
+
+void zk_request_cancel(struct core *core, uint64_t id)
+{
+    add(core, ZK_REQUEST_CANCEL, "", NULL, NULL)->id = id;
+}
+
+/* ---- watches, and time ------------------------------------------------------------------------------------------------- */
+
+void zk_request_unwatch(struct core *core, const char *path, bool data, bool children,
+                        zkc_done_fn done, void *arg)
+{
+    add(core, ZK_REQUEST_UNWATCH, path, done, arg)->flags =
+        (data ? UNWATCH_DATA : 0) | (children ? UNWATCH_CHILDREN : 0);
+}
+
+void zk_request_watch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg)
+{
+    add(core, ZK_REQUEST_WATCH_TREE, path, done, arg);
+}
+
+void zk_request_unwatch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg)
+{
+    add(core, ZK_REQUEST_UNWATCH_TREE, path, done, arg);
+}
+
+void zk_request_thin_watches(struct core *core, const char *path, const char *const *names,
+                             size_t count, zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = add(core, ZK_REQUEST_THIN_WATCHES, path, done, arg);
+    a->names = names;
+    a->count = (int)count;
+}
+
+static struct zk_request *add_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
+{
+    struct zk_request *a = add(core, ZK_REQUEST_TIMER, "", NULL, arg);
+    a->wake = fn;
+    a->delay_ms = delay_ms;
+    return a;
+}
+
+void zk_request_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
+{
+    add_timer(core, delay_ms, fn, arg);
+}
+
+void zk_request_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)
+{
+    count_as_pending(core, add_timer(core, delay_ms, fn, arg));
+}

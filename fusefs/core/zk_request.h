@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_ZK_REQUEST_H
+#define FUSEFS_CORE_ZK_REQUEST_H
+
+/*
+ * Asks the ensemble, from inside a step. Each function adds one ask to the step's moves, and means what the function of the same
+ * name in fusefs/zkc/zkc.h does. done gets the answer in a later step, never before the function has returned; NULL: nobody
+ * wants it. Asks are sent, and answered, in the order in which they were made.
+ *
+ * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the answer.
+ *
+ * A change has an asker: the request that waits for it, and may call it back for as long as nothing of it has been sent
+ * (request.h). The answer is ZKC_WITHDRAWN then. NULL: nobody can call it back. The asker has to outlive the ask.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "fusefs/core/base/ensemble.h"
+
+struct ACL_vector;
+struct core;
+struct request;
+struct zk_request;
+
+void zk_request_get(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                    void *arg);
+void zk_request_exists(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                       void *arg);
+void zk_request_children(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                         void *arg);
+void zk_request_get_acl(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
+                        void *arg);
+
+void zk_request_set(struct core *core, const char *path, const void *data, int len, int version,
+                    struct request *requester, zkc_done_fn done, void *arg);
+void zk_request_set_acl(struct core *core, const char *path, const struct ACL_vector *acl,
+                        int version, struct request *requester, zkc_done_fn done, void *arg);
+/* Creates a persistent znode with the ACL of new znodes. */
+void zk_request_create(struct core *core, const char *path, const void *data, int len,
+                       struct request *requester, zkc_done_fn done, void *arg);
+/* Creates one of another mode. ttl_ms is -1 unless that has a time to live. */
+void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
+                            int mode, int64_t ttl_ms, struct request *requester, zkc_done_fn done,
+                            void *arg);
+void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,
+                       zkc_done_fn done, void *arg);
+void zk_request_multi(struct core *core, const struct zkc_step *steps, int count,
+                      struct request *requester, zkc_done_fn done, void *arg);
+
+void zk_request_unwatch(struct core *core, const char *path, bool data, bool children,
+                        zkc_done_fn done, void *arg);
+void zk_request_watch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg);
+void zk_request_unwatch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg);
+void zk_request_thin_watches(struct core *core, const char *path, const char *const *names,
+                             size_t count, zkc_done_fn done, void *arg);
+
+/* Calls the change with this id back, if it still waits for a connection. */
+void zk_request_cancel(struct core *core, uint64_t id);
+
+/* Calls fn once delay_ms have passed; earlier, with is_due false, if the session is closed. */
+void zk_request_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
+/* The same for a timer that defers a read, which counts as a pending request meanwhile. */
+void zk_request_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
+
+/* Hands the answer to whoever has asked, and frees the ask. For mount_step. */
+void zk_request_on_reply(struct core *core, struct zk_request *take,
+                         const struct zkc_result *result);
+
+#endif
