@@ -24,8 +24,8 @@
 
 #include "common/list.h"
 #include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
@@ -38,14 +38,15 @@
 #include "fusefs/core/read/recheck.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/unwatch.h"
-#include "fusefs/core/request.h"
 #include "fusefs/core/stats.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 #include "transport/security.h"
 
 struct ACL_vector;
+struct compat_hooks;
 
 enum core_phase {
     CORE_SERVING,
@@ -86,6 +87,7 @@ struct core {
     struct readahead readahead;
     struct unwatch unwatch;
     struct recheck recheck;
+    const struct compat_hooks *compat;
     struct deferred_creates creates;
     struct deferred_unlinks unlinks;
     struct list appenders; /* struct handle, the oldest first; see append_writeback.h */

@@ -7,13 +7,13 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/st_ino.h"
+#include "fusefs/core/compat/compat.h"
+#include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/control/control_deferred.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -29,9 +29,10 @@
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/unwatch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 /* Values that are kept for readers; a value that is open is not counted. */
@@ -42,6 +43,7 @@ struct core *mount_new(const struct mount_setup *setup)
     struct core *core = xcalloc(1, sizeof(*core));
     const char *chroot = strchr(setup->options->hosts, '/');
     core->options = setup->options;
+    core->compat = &compat_hook_table;
     core->new_acl = setup->new_acl;
     core->chroot_bytes = chroot ? strlen(chroot) : 0;
     core->is_privileged = setup->is_privileged;

@@ -12,7 +12,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/options/option_table.h"
-#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/compat/scratch_pattern.h"
 #include "transport/auth_file.h"
 
 enum {

@@ -7,7 +7,7 @@
 
 #include "common/clock.h"
 #include "common/process.h"
-#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/compat/scratch_pattern.h"
 
 /* Of proc(5)'s fields behind the name: state is the first, starttime this one. */
 enum { STARTTIME_FIELD = 20 };

@@ -16,10 +16,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/step/action.h"
 
 enum { NO_REPLY = -1, THREAD = 4711 };
 

@@ -6,12 +6,12 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/pass.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -22,11 +22,6 @@ enum { PAGED_MS = 10 };
 /* Too short to open a file, read it, learn of a remote change and read again. */
 enum { JUST_OPENED_US = 250 };
 enum { NS_PER_MS = 1000000 };
-
-bool page_cache_is_used(const struct handle *h)
-{
-    return h->cached.is_cached;
-}
 
 bool page_cache_is_stale(const struct handle *h)
 {
@@ -67,7 +62,7 @@ bool page_cache_keeps_size(const struct inode *inode)
 static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 {
     bool may_have_pages = inode->page_mzxid != 0 || inode->page_invalidations > 0;
-    return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, page_cache_is_used);
+    return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, handle_is_cached);
 }
 
 bool page_cache_is_current(const struct inode *inode)
@@ -288,7 +283,7 @@ double page_cache_getattr(struct core *core, struct inode *inode, struct handle 
     const struct handle *seen_by = choose(inode, h, where, is_discarded, &is_reverted);
     bool is_old = seen_by && handle_is_old(seen_by);
     int64_t wanted = is_old ? seen_by->value->mzxid : inode->stat.mzxid;
-    double timeout = is_old ? 0 : attr_timeout(inode);
+    double timeout = is_old ? 0 : attr_timeout(core, inode);
     attr_fill(core, inode, seen_by, out);
     if (h && h->cached.is_cached) {
         out->st_mtim.tv_nsec = invalidating_nsec(inode, wanted, out->st_mtim.tv_nsec);

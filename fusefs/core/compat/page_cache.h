@@ -36,8 +36,6 @@ struct cached_reader {
 
 /* ---- predicates -------------------------------------------------------------------------------------------------------- */
 
-bool page_cache_is_used(const struct handle *h);
-
 /* Whether h is a cached reader of an older version. */
 bool page_cache_is_stale(const struct handle *h);
 

@@ -8,7 +8,6 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
@@ -19,8 +18,9 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/zk_request.h"
 
 struct control_deferred *control_deferred_find(const struct handle *h)
 {

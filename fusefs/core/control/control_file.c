@@ -7,7 +7,6 @@
 #include <fuse_lowlevel.h>
 
 #include "common/buf.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -19,12 +18,14 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/poll.h"
-#include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/zk_request.h"
 
 /* Opens the file with this text, and answers. */
 static void reply_text(struct request *r, struct inode *inode, const struct handle_ops *ops,
@@ -48,8 +49,8 @@ static void reply_text(struct request *r, struct inode *inode, const struct hand
     inode->told = h->seen;
     fi.direct_io = 1;
     fi.noflush =
-        !ops_is_for_writing(&fi) && !is_lock; /* its close ends the process's fcntl locks */
-    ops_reply_open(r, h, &fi);
+        !open_is_for_writing(&fi) && !is_lock; /* its close ends the process's fcntl locks */
+    reply_with_handle(r, h, &fi);
 }
 
 /* ---- stat, session, stats ---------------------------------------------------------------------------------------------- */
@@ -74,7 +75,7 @@ static void on_printed(struct core *core, const struct action *m, int err)
         t->handle->value = value;
     }
     if (request_is_open(&t->r)) {
-        ops_reply_read(&t->r, t->handle, t->size, t->offset);
+        reply_with_data(&t->r, t->handle, t->size, t->offset);
     }
     handle_unref(t->handle);
     free(t);
@@ -83,7 +84,7 @@ static void on_printed(struct core *core, const struct action *m, int err)
 static void text_read(struct request *r, struct handle *h, const struct op *op)
 {
     if (op->offset != 0 && !h->is_fresh) {
-        ops_reply_read(r, h, op->size, op->offset);
+        reply_with_data(r, h, op->size, op->offset);
         return;
     }
     struct text_read *t = request_keep(r, sizeof(*t), REQUEST_READS);
@@ -227,10 +228,10 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
 static int open_gate(const struct core *core, const struct inode *inode,
                      const struct fuse_file_info *fi)
 {
-    if (!ops_is_for_writing(fi) || inode->kind == INODE_CONTROL_LOCK) {
+    if (!open_is_for_writing(fi) || inode->kind == INODE_CONTROL_LOCK) {
         return 0;
     }
-    return inode->kind == INODE_CONTROL_ACL ? ops_open_write_gate(core) : EACCES;
+    return inode->kind == INODE_CONTROL_ACL ? precheck_open_write(core) : EACCES;
 }
 
 void control_open(struct request *r, const struct op *op, struct inode *inode)

@@ -7,16 +7,16 @@
 #include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/zk_request.h"
 
 /* ---- one znode --------------------------------------------------------------------------------------------- */
 

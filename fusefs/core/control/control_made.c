@@ -18,8 +18,8 @@
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
 /* The kernel sends 256 pages in one request. A write that may touch more of them, because it does not begin
@@ -219,5 +219,5 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
         h = open_made(r->core, made, &fi);
         hold(h, inode_ref(first->node), first->session_id, value_ref(first->value));
     }
-    ops_reply_open(r, h, &fi);
+    reply_with_handle(r, h, &fi);
 }

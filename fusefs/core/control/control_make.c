@@ -20,15 +20,16 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
-#include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
 static void reply_opened(struct request *r, struct handle *h, const struct fuse_file_info *fi)
 {
     struct fuse_entry_param e;
     attr_fill_entry(r->core, h->inode, &e);
-    ops_reply_made(r, &e, fi);
+    reply_with_created(r, &e, fi);
 }
 
 /* ---- the znode comes first --------------------------------------------------------------------------------------------- */
@@ -124,7 +125,7 @@ static bool can_come_later(enum inode_kind kind)
 void control_make(struct request *r, const struct op *op, struct inode *maker)
 {
     const struct inode *dir = inode_owner(maker);
-    int err = ops_open_write_gate(r->core);
+    int err = precheck_open_write(r->core);
     err = err ? err : check_name(r->core, maker->kind, dir, op->name);
     if (err) {
         reply_err(r, err);

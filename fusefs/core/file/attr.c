@@ -8,6 +8,7 @@
 
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/perms.h"
@@ -72,14 +73,6 @@ static void fill_control(const struct core *core, const struct inode *inode, str
     out->st_ctim = out->st_atim = out->st_mtim;
 }
 
-/* vim creates "4913" to see whether a new file gets the mode of the one that is edited. It must not: vim would
- * rename the original away and write a new znode, which has lost its ACL, version and watchers; as it is,
- * vim writes in place. */
-static bool is_probe(const struct inode *inode)
-{
-    return inode->kind == INODE_MEMFILE && strcmp(inode_name(inode), "4913") == 0;
-}
-
 static void fill_znode(const struct core *core, const struct inode *inode, struct stat *out)
 {
     mode_t umask_bits = (mode_t)core->options->umask;
@@ -95,7 +88,8 @@ static void fill_znode(const struct core *core, const struct inode *inode, struc
         return;
     }
     out->st_mode = S_IFREG | (0666 & ~umask_bits);
-    out->st_mode = is_probe(inode) ? S_IFREG | 0400 : perms_mask_mode(out->st_mode, perms);
+    out->st_mode = core->compat->is_shown_read_only(inode) ? S_IFREG | 0400
+                                                           : perms_mask_mode(out->st_mode, perms);
     out->st_nlink = inode->dead ? 0 : 1;
     set_size(out, memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength);
 }
@@ -126,10 +120,11 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
     }
 }
 
-double attr_timeout(const struct inode *inode)
+double attr_timeout(const struct core *core, const struct inode *inode)
 {
     bool is_settled = cache_is_watched(inode) && inode->writers == 0 && !inode->closing &&
-                      page_cache_is_current(inode) && !handle_find(inode, handle_is_unread_stale) &&
+                      core->compat->are_pages_current(inode) &&
+                      !handle_find(inode, handle_is_unread_stale) &&
                       !handle_find(inode, handle_is_locked);
     bool is_complete =
         inode->perms_known && (inode->kind != INODE_DIR || watch_is_armed(inode->watch));
@@ -156,7 +151,7 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     out->ino = inode->ino;
     out->generation = 1;
     attr_fill(core, inode, NULL, &out->attr);
-    out->attr_timeout = attr_timeout(inode);
+    out->attr_timeout = attr_timeout(core, inode);
     inode->size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->size_mzxid;
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;

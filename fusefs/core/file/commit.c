@@ -7,7 +7,6 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
@@ -20,11 +19,12 @@
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/wait_queue.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 struct commit {
     struct core *core;
@@ -130,7 +130,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
         /* Whoever has read it because of the close may have been too early. */
         c->node->read_early = c->node->read_early || (c->requester && c->requester->is_given_up);
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
-        handle_outdate_readers(c->node);
+        handle_outdate_readers(core, c->node);
     } else if (!c->node->dead) {
         cache_learn_value(&core->cache, c->node, stat, v ? v->bytes : NULL, v ? (int)v->len : -1,
                           core->now.ms);

@@ -10,10 +10,10 @@
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/zk_request.h"
 
 struct acl_write {
     struct core *core;

@@ -8,18 +8,17 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/base/scratch_pattern.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/commit_acl.h"
+#include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -28,15 +27,12 @@
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/zk_request.h"
 
-/* Between two steps of a tool that writes a copy and renames it there is less than IDLE_MS. */
-enum { IDLE_MS = 500, OPEN_MS = 30000, LOOK_MS = 100, SESSION_LOOK_MS = 1000 };
-/* How long a scratch file waits for the open of who has looked at it, and how long after its last use at most. */
-enum { SHOWN_MS = 200, SHOWN_MAX_MS = 1500 };
-enum { RETRY_MS = 10000, TRIES_MAX = 10 };
+enum { RECHECK_MS = 100, RETRY_MS = 10000, TRIES_MAX = 10 };
 
 struct deferred_create {
     struct core *core;
@@ -224,7 +220,7 @@ static void end_created(struct deferred_create *b, const struct Stat *stat)
     struct value *newer = NULL;
     if (b->inode->memfile && !take_rest(b, stat, &newer)) {
         writeback_timer_schedule(
-            b->core, LOOK_MS); /* it stays in memory, and finds its znode at the next try */
+            b->core, RECHECK_MS); /* it stays in memory, and finds its znode at the next try */
         create_free(b, ZKC_NO_MEMORY);
         return;
     }
@@ -281,7 +277,7 @@ static void create_end(struct deferred_create *b, int rc, const struct Stat *sta
             refetch_successor(core, inode->parent, inode_name(inode));
         }
     }
-    writeback_timer_schedule(core, LOOK_MS); /* the file may be in memory still */
+    writeback_timer_schedule(core, RECHECK_MS); /* the file may be in memory still */
     create_free(b, rc);
 }
 
@@ -355,7 +351,7 @@ static void on_origin_acl(void *arg, const struct zkc_result *result)
 /* Asks for the ACL of the file that this one is a copy of, by its name. False: there is none. */
 static bool read_origin_acl(struct deferred_create *b)
 {
-    char *name = scratch_pattern_origin(inode_name(b->inode));
+    char *name = b->core->compat->scratch_origin(inode_name(b->inode));
     if (!name) {
         return false;
     }
@@ -567,78 +563,23 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
 
 /* ---- when -------------------------------------------------------------------------------------------------------------- */
 
-/* Whether there is something to be done for the file here. deferred_unlink.c looks after the copies of what is away. */
-static bool is_waiting(const struct memfile *s)
+bool deferred_create_is_waiting(const struct memfile *s)
 {
     bool waits_for_close = s->is_new && s->create && !(s->appends && s->len > 0);
     return !waits_for_close && !deferred_create_is_sent(s->inode) && !s->holder && !s->inode->dead;
 }
 
-/* Whether only the program that has made the file goes on with it. */
-static bool is_makers_own(const struct memfile *s)
-{
-    return s->maker && scratch_pattern_match(SCRATCH_OWN_PATTERNS, inode_name(s->inode), false);
-}
-
-/* Whether the file stays in memory for as long as its maker runs. For the empty ones see acl_first.h. */
-static bool waits_for_maker(const struct memfile *s)
-{
-    return scratch_is_session(s->inode) || (memfile_has_own_acl(s) && s->len == 0);
-}
-
-/* Returns the time at which a closed scratch file is stored. It gets its znode's inode number then, and cp and tar take a file
- * for replaced if that happens between their stat and their open. */
-static int64_t closed_due_ms(const struct memfile *s, int64_t idle_ms)
-{
-    int64_t shown_ms = s->shown_ms + SHOWN_MS - s->used_ms;
-    shown_ms = shown_ms < SHOWN_MAX_MS ? shown_ms : SHOWN_MAX_MS;
-    return s->used_ms + (idle_ms > shown_ms ? idle_ms : shown_ms);
-}
-
-/* Returns the milliseconds until the file is to be stored, or looked at again. */
-static int64_t due_in_ms(struct memfile *s, int64_t now_ms)
+static int64_t due_in_ms(const struct core *core, struct memfile *s)
 {
     if (s->is_new) {
-        return s->made_ms + APPEND_WRITEBACK_MS - now_ms;
+        return s->made_ms + APPEND_WRITEBACK_MS - core->now.ms;
     }
-    bool is_open = !list_is_empty(&s->inode->handles);
-    s->used_ms = is_open ? now_ms : s->used_ms;
-    if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
-        return SESSION_LOOK_MS;
-    }
-    bool is_own = is_makers_own(s);
-    int64_t idle_ms = is_own && !s->has_maker ? 0 : IDLE_MS;
-    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : closed_due_ms(s, idle_ms);
-    int64_t left_ms = (due_ms > s->retry_ms ? due_ms : s->retry_ms) - now_ms;
-    /* It may be closed, or its maker end, at any time. */
-    bool may_change = is_open || is_own;
-    return may_change && left_ms > LOOK_MS ? LOOK_MS : left_ms;
-}
-
-void deferred_create_query(struct core *core)
-{
-    list_for_each (l, &core->creates.files) {
-        const struct memfile *s = list_entry(l, struct memfile, link);
-        if (!is_waiting(s)) {
-            continue;
-        }
-        if (s->has_maker && (waits_for_maker(s) || is_makers_own(s))) {
-            writeback_timer_query(core, s->maker);
-        }
-    }
-}
-
-void deferred_create_note_ended(struct core *core, pid_t process)
-{
-    list_for_each (l, &core->creates.files) {
-        struct memfile *s = list_entry(l, struct memfile, link);
-        s->has_maker = s->has_maker && s->maker != process;
-    }
+    return core->compat->scratch_due_in_ms(s, core->now.ms);
 }
 
 static bool is_untried(const struct memfile *s)
 {
-    return is_waiting(s) && s->retry_ms == 0;
+    return deferred_create_is_waiting(s) && s->retry_ms == 0;
 }
 
 void deferred_create_start_due(struct core *core)
@@ -646,10 +587,10 @@ void deferred_create_start_due(struct core *core)
     list_for_each_safe (l, next, &core->creates.files) {
         struct memfile *s = list_entry(l, struct memfile, link);
         bool is_serving = core->phase == CORE_SERVING;
-        if (!(is_serving ? is_waiting(s) : is_untried(s))) {
+        if (!(is_serving ? deferred_create_is_waiting(s) : is_untried(s))) {
             continue;
         }
-        int64_t left_ms = is_serving ? due_in_ms(s, core->now.ms) : 0;
+        int64_t left_ms = is_serving ? due_in_ms(core, s) : 0;
         if (left_ms <= 0 && s->appends && s->len > 0 && s->data[s->len - 1] == '\n') {
             deferred_create_complete(core, s->inode, NULL, NULL);
         } else if (left_ms <= 0) {

@@ -36,6 +36,7 @@ struct ACL_vector;
 struct core;
 struct deferred_create;
 struct inode;
+struct memfile;
 struct op;
 
 struct deferred_creates {
@@ -79,6 +80,9 @@ bool deferred_create_is_written(const struct inode *inode);
 /* Ends the birth of a file that has gone, unless it has been sent. For memfile.c. */
 void deferred_create_cancel(struct deferred_create *b);
 
+/* Whether the writeback timer is responsible for storing the file. */
+bool deferred_create_is_waiting(const struct memfile *s);
+
 /* Returns a file that is not being born and has not been refused yet, or NULL. */
 struct inode *deferred_create_find_untried(struct core *core);
 
@@ -87,10 +91,6 @@ size_t deferred_create_acl_bytes(const struct ACL_vector *acl);
 
 /* ---- for writeback_timer.c ------------------------------------------------------------------------------------------------------ */
 
-/* Asks about the makers of those files whose time depends on them. */
-void deferred_create_query(struct core *core);
-/* Takes in that this process has ended. */
-void deferred_create_note_ended(struct core *core, pid_t process);
 /* Begins the births that are due; all, if the mount stops. */
 void deferred_create_start_due(struct core *core);
 

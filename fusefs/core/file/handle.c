@@ -12,12 +12,13 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/pass.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -133,6 +134,11 @@ struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct
     return NULL;
 }
 
+bool handle_is_cached(const struct handle *h)
+{
+    return h->cached.is_cached;
+}
+
 bool handle_is_polled(const struct handle *h)
 {
     return h->is_polled;
@@ -232,33 +238,15 @@ bool handle_has_writer(const struct inode *inode, int64_t since_ms)
     return false;
 }
 
-static void note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
-{
-    if (inode->reader != thread) {
-        inode->read_before_ms = inode->read_ms;
-    }
-    inode->reader = thread;
-    inode->read_ms = now_ms;
-}
-
-bool handle_may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms)
-{
-    return inode->reader == thread ||
-           (inode->read_before_ms > 0 && inode->read_before_ms >= since_ms);
-}
-
 void handle_open_reader(struct handle *h, struct fuse_file_info *fi)
 {
-    int64_t now_ms = h->core->now.ms;
-    struct inode *inode = h->inode;
     zk_assert(h->node->value);
-    note_reader(inode, h->opener.thread, now_ms);
     h->value = value_ref(h->node->value);
     cache_touch_value(&h->core->cache, h->node);
-    h->pass.opened_ms = now_ms;
+    h->pass.opened_ms = h->core->now.ms;
     fi->direct_io = 1;
     fi->noflush = 1;
-    page_cache_open(h, fi);
+    h->core->compat->open_reader(h, fi);
 }
 
 bool handle_is_lost(const struct handle *h)
@@ -274,9 +262,9 @@ bool handle_is_continued(const struct handle *h)
     return h->value && h->node->value && value_is_prefix(h->value, h->node->value);
 }
 
-void handle_outdate_readers(struct inode *inode)
+void handle_outdate_readers(const struct core *core, struct inode *inode)
 {
-    page_cache_advance_readers(inode);
+    core->compat->advance_cached_readers(inode);
     list_for_each (l, &inode->handles) {
         list_entry(l, struct handle, link)->pass.is_outdated = true;
     }
@@ -286,7 +274,7 @@ void handle_outdate_readers(struct inode *inode)
  * wherever. */
 static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return h->cached.is_cached ? page_cache_is_in_pass(h)
+    return h->cached.is_cached ? h->core->compat->is_in_cached_pass(h)
                                : pass_goes_on(&h->pass, (size_t)offset, now_ms);
 }
 
@@ -339,7 +327,7 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     h->any_version = false; /* what he has seen he changes */
     h->is_fresh = false;
     if (h->cached.is_cached) {
-        page_cache_note_read(h, offset);
+        h->core->compat->note_cached_read(h, offset);
     } else {
         pass_note_read(&h->pass, (size_t)offset, h->value->len);
     }
@@ -575,7 +563,7 @@ void handle_undo_write(struct handle *h, size_t len)
 bool handle_has_own_size(const struct handle *h)
 {
     bool has_changed = handle_has_unstored(h) || (h->has_data && !h->is_append);
-    return handle_is_old(h) || (has_changed && !handle_find(h->inode, page_cache_is_used));
+    return handle_is_old(h) || (has_changed && !handle_find(h->inode, handle_is_cached));
 }
 
 size_t handle_size(const struct handle *h)

@@ -148,7 +148,9 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 
 /* ---- what it is like --------------------------------------------------------------------------------------------------- */
 
-/* Whether its owner waits for news of the file, see poll.h. */
+/* Whether it reads through the page cache. */
+bool handle_is_cached(const struct handle *h);
+/* Whether it has been polled, see poll.h. */
 bool handle_is_polled(const struct handle *h);
 /* Whether it holds an older version than the published one, and is not about to replace it. */
 bool handle_is_old(const struct handle *h);
@@ -195,10 +197,8 @@ size_t handle_limit(const struct handle *h);
 /* Whether somebody has written what is not committed, or has the file open for write and has opened or written it since that
  * monotonic time. With 0 it is enough that he has it open. */
 bool handle_has_writer(const struct inode *inode, int64_t since_ms);
-/* Whether the thread may have opened the file for reading since that monotonic time. */
-bool handle_may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms);
 /* Records a local write, which each reader may know of. */
-void handle_outdate_readers(struct inode *inode);
+void handle_outdate_readers(const struct core *core, struct inode *inode);
 
 /* ---- reading ----------------------------------------------------------------------------------------------------------- */
 

@@ -12,10 +12,10 @@
 #include "common/try_alloc.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/errno_map.h"
-#include "fusefs/core/base/scratch_pattern.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -72,16 +72,11 @@ static void note_change(struct core *core, struct inode *inode)
     inode_set_stat(&core->cache.table, inode, &stat);
 }
 
-bool scratch_is_session(const struct inode *inode)
-{
-    return scratch_pattern_match(SCRATCH_SESSION_PATTERNS, inode_name(inode), false);
-}
-
 /* What is going to be stored has to fit a request, and who writes it is told now. */
 static bool is_too_large(const struct core *core, const struct inode *inode, size_t len)
 {
     return len > INT32_MAX ||
-           (len > core_value_limit(core, inode->path) && !scratch_is_session(inode));
+           (len > core_value_limit(core, inode->path) && !core->compat->is_size_exempt(inode));
 }
 
 static int resize(struct core *core, struct inode *inode, size_t len)
@@ -240,11 +235,6 @@ struct value *memfile_value(const struct inode *inode)
 }
 
 /* ---- names --------------------------------------------------------------------------------------------------- */
-
-bool scratch_is_name(const struct core *core, const char *name)
-{
-    return scratch_pattern_match(core->options->scratch, name, false);
-}
 
 bool memfile_add_names(const struct inode *dir, struct listing **names)
 {

@@ -70,12 +70,6 @@ static inline bool memfile_is_new(const struct inode *inode)
 /* Records that the file can never be stored. Its writers get err; if there is none, the loss is logged. */
 void memfile_drop(struct core *core, struct inode *inode, int err);
 
-/* Whether a name that something is renamed to is a scratch file's. */
-bool scratch_is_name(const struct core *core, const char *name);
-
-/* Whether the file belongs to an editor's session, of which it would tell others. It is not stored while that lasts. */
-bool scratch_is_session(const struct inode *inode);
-
 /* Whether the option scratch_max leaves room for one more file of that length. */
 bool memfile_has_room(const struct core *core, size_t len);
 

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/writeback_timer.h"
 
-#include "common/list.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/append_writeback.h"
+#include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/zk_request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 
 void writeback_timer_init(struct writeback_timer *c)
 {
@@ -18,7 +17,7 @@ void writeback_timer_init(struct writeback_timer *c)
 static void do_due(struct core *core)
 {
     if (core->session.is_connected) {
-        deferred_unlink_start_due(core);
+        core->compat->start_due(core);
         deferred_create_start_due(core);
         append_writeback_run(core);
     }
@@ -28,8 +27,7 @@ static void on_queried(void *arg, const struct proc_query *p)
 {
     struct core *core = arg;
     if (!p->found) {
-        deferred_unlink_note_ended(core, p->thread);
-        deferred_create_note_ended(core, p->thread);
+        core->compat->note_exit(core, p->thread);
     }
     if (--core->writeback.queries == 0) {
         do_due(core);
@@ -57,8 +55,7 @@ static void on_time(void *arg, bool is_due)
     }
     c->due_ms = INT64_MAX;
     c->last = 0;
-    deferred_unlink_query(core);
-    deferred_create_query(core);
+    core->compat->query_processes(core);
     if (c->queries == 0) {
         do_due(core);
     }
@@ -77,7 +74,7 @@ void writeback_timer_drain(struct core *core)
 {
     do_due(core);
     if (!deferred_create_find_untried(core) && core->creates.in_flight == 0 &&
-        list_is_empty(&core->unlinks.all)) {
+        !core->compat->has_pending(core)) {
         core->phase = CORE_DRAINED;
         action_add(core, &(struct action){ .kind = ACTION_DRAINED });
     }

@@ -14,7 +14,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lock_run.h"
 #include "fusefs/core/lock/lock_sm.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
 void lock_table_init(struct lock_table *t, const char *host,

@@ -18,7 +18,7 @@
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/lock/lock_sm.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
 
 struct core;
 struct handle;

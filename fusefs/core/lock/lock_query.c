@@ -14,10 +14,10 @@
 #include "fusefs/core/lock/lock_run.h"
 #include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/zk_request.h"
 
 struct query {
     struct request r;

@@ -6,7 +6,6 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/log.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
@@ -16,9 +15,10 @@
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
-#include "fusefs/core/zk_request.h"
 
 /* Binds what is written through the handle (NULL: none) to a lock that is held through it. */
 static void mark_handle(struct core *core, struct handle *h)

@@ -4,7 +4,6 @@
 
 #include "common/list.h"
 #include "common/log.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
@@ -14,8 +13,9 @@
 #include "fusefs/core/lock/lock_run.h"
 #include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/zk_request.h"
 
 /* ---- answers ------------------------------------------------------------------------------------------------------ */
 

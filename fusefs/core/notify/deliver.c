@@ -11,10 +11,10 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
@@ -22,7 +22,7 @@
 #include "fusefs/core/notify/notification.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/notify/renames.h"
-#include "fusefs/core/ops/rename.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
@@ -47,7 +47,7 @@ static void take_task(struct core *core, struct fs_notification *n)
     if (n->type == NOTIFICATION_DATA ||
         (n->type == NOTIFICATION_ATTR && handle_find(inode, handle_is_polled))) {
         page_cache_advance_readers(inode);
-        t->keeps_pages = handle_find(inode, page_cache_is_used);
+        t->keeps_pages = handle_find(inode, handle_is_cached);
     }
     if (n->type == NOTIFICATION_DATA) {
         inode->event_queued = MUTANT(EVENT);

@@ -7,9 +7,9 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/try_alloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 

@@ -8,7 +8,6 @@
 
 #include "common/list.h"
 #include "fusefs/core/notify/renames.h"
-#include "fusefs/core/ops/rename.h"
 #include "fusefs/core/tree/inode.h"
 
 struct core;

@@ -7,7 +7,6 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/memfile.h"
@@ -16,6 +15,7 @@
 #include "fusefs/core/notify/notification.h"
 #include "fusefs/core/notify/renames.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"

@@ -4,11 +4,12 @@
 #include <poll.h>
 
 #include "common/list.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
 enum { REPORTS_MAX = 2 };

@@ -4,7 +4,6 @@
 #include "common/list.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/ops/rename.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -68,7 +67,7 @@ int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
     bool may_be_first =
         e->inode && !e->is_told && is_plain_file(e->inode) && e->change != CHANGE_CREATED;
     bool may_come =
-        may_be_first && core->renames.reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
+        may_be_first && core->refetch.name_reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
     return may_come && !renames_find_other(core, e) ? e->queued_ms + WAIT_MS : 0;
 }
 

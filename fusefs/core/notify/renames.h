@@ -16,7 +16,6 @@
 #include <stdint.h>
 
 #include "common/list.h"
-#include "fusefs/core/ops/rename.h"
 #include "fusefs/core/tree/cache.h"
 
 struct core;
@@ -33,7 +32,6 @@ struct rename_end {
 
 struct renames {
     struct list queued; /* struct rename_end, oldest first */
-    unsigned reads;     /* of names that have changed, and of new ones, under way */
 };
 
 void renames_init(struct renames *all);

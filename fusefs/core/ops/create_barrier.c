@@ -9,17 +9,19 @@
 #include "common/list.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/mutant.h"
+#include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/control/control_deferred.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/wait_queue.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 
@@ -76,7 +78,7 @@ static bool leads_to(uint64_t dir, const char *name, const struct inode *inode)
 static bool only_reads(const struct op *op)
 {
     if (op->kind == OP_OPEN) {
-        return !ops_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC);
+        return !open_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC);
     }
     return op->kind == OP_LOOKUP || op->kind == OP_LISTXATTR || op->kind == OP_ACCESS;
 }

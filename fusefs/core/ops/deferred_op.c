@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/action.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 
 static size_t string_bytes(const char *s)
 {

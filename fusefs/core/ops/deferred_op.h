@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "fusefs/core/mount.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
 
 struct inode;
 

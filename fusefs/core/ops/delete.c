@@ -1,12 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Deleting one znode on behalf of a request. After a lost connection it is looked for, and so is whether it is
- * still the same one: what can be settled that way is, the rest is EIO.
- *
- * A file that is deleted by a program that is going to create it again (PROC_QUERY_REPLACER) keeps its znode: the ensemble
- * is only asked whether it would delete it, and the znode is away until then (deferred_unlink.h). Unless the program may have
- * read it: mv and tar --remove-files read what they delete for good.
- */
+/* Deletes one znode for UNLINK or RMDIR. An in-doubt delete is resolved by reading the znode back, or else fails with EIO. For
+ * some programs the delete is deferred (compat/replacers.h). */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -16,21 +10,21 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/replacers.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/deferred_unlink.h"
-#include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 /* How often a directory is tried again after queues of locks in it were deleted. */
 enum { CLEARINGS_MAX = 3 };
@@ -43,9 +37,9 @@ struct gone {
     struct in_doubt_write change;
     bool has_successor; /* a look has found another znode of its name */
     int clearings;      /* how often queues of locks in it were deleted */
-    /* Monotonic time when the caller began, if he is one who replaces files; else -1. */
+    /* Monotonic time when the caller started, if it is a replacer; else -1. */
     int64_t replacer_ms;
-    struct Stat old;     /* put off: what the ensemble is asked about */
+    struct Stat old;     /* at the dry run */
     struct value *value; /* counted; for who has it open, or NULL */
     int not_empty;
 };
@@ -140,16 +134,14 @@ static void on_gone(void *arg, const struct zkc_result *result)
     }
 }
 
-/* ---- put off ----------------------------------------------------------------------------------------------------------- */
+/* ---- deferred ---------------------------------------------------------------------------------------------------------- */
 
-static void on_tried(void *arg, const struct zkc_result *result)
+static void on_dry_run(void *arg, const struct zkc_result *result)
 {
     struct gone *g = arg;
     struct core *core = g->r.core;
-    const struct zoo_op_result *steps = result->results;
-    bool would_do = steps && result->rc == ZNONODE && steps[0].err == ZOK && steps[1].err == ZOK &&
-                    steps[2].err == ZNONODE;
-    if (!would_do || g->inode->dead || g->r.is_given_up || core->phase != CORE_SERVING) {
+    if (!replacers_dry_run_passed(result) || g->inode->dead || g->r.is_given_up ||
+        core->phase != CORE_SERVING) {
         gone_send(g); /* whatever there is against it is told by that */
         return;
     }
@@ -160,33 +152,11 @@ static void on_tried(void *arg, const struct zkc_result *result)
     gone_end(g, 0);
 }
 
-/* Asks whether the znode could be set and deleted now: by a multi that does both, and then fails. The version of its last step is
- * one that no znode has. */
-static void gone_try(struct gone *g)
-{
-    g->old = g->inode->stat;
-    const struct zkc_step steps[] = {
-        { .type = ZKC_STEP_SET, .path = g->path, .data = "", .version = g->old.version },
-        { .type = ZKC_STEP_DELETE, .path = g->path, .len = -1, .version = -1 },
-        { .type = ZKC_STEP_CHECK, .path = g->path, .len = -1, .version = INT32_MAX },
-    };
-    zk_request_multi(g->r.core, steps, 3, &g->r, on_tried, g);
-}
-
-/* Whether the deletion of the inode could be put off. Not of what belongs to a session, or has a time to live, nor of what
- * somebody is writing to. */
-static bool can_be_replaced(const struct core *core, const struct inode *inode)
-{
-    return inode && inode->kind == INODE_FILE && inode->stat_known && !inode->dead &&
-           inode->stat.ephemeralOwner == 0 && !handle_has_writer(inode, 0) &&
-           core->session.is_connected;
-}
-
 static void gone_start(struct gone *g)
 {
-    if (g->replacer_ms >= 0 && can_be_replaced(g->r.core, g->inode) &&
-        !handle_may_have_read(g->inode, g->r.thread, g->replacer_ms)) {
-        gone_try(g);
+    if (replacers_is_replacing(&g->r, g->inode, g->replacer_ms)) {
+        g->old = g->inode->stat;
+        replacers_dry_run(&g->r, g->path, g->old.version, on_dry_run, g);
     } else {
         deferred_unlink_flush(g->r.core, g->path, gone_send, g);
     }
@@ -210,7 +180,7 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
         reply_err(r, not_empty);
         return;
     }
-    if (op->kind == OP_UNLINK && can_be_replaced(core, inode) &&
+    if (op->kind == OP_UNLINK && replacers_may_apply(core, inode) &&
         !deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &replacer_ms)) {
         return;
     }

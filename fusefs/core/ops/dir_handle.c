@@ -5,8 +5,8 @@
 
 #include "common/list.h"
 #include "common/try_alloc.h"
+#include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/tree/inode.h"

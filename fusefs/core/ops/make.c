@@ -12,20 +12,22 @@
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/zk_request.h"
 
 struct make {
     struct request r;
@@ -85,7 +87,7 @@ static int check_made(const struct make *m, const struct inode *node)
     if (m->opens && node->kind == INODE_DIR) {
         return EISDIR;
     }
-    bool writes_old = m->opens && !m->is_new && ops_is_for_writing(&m->fi);
+    bool writes_old = m->opens && !m->is_new && open_is_for_writing(&m->fi);
     return writes_old && node->perms_known && !(node->perms & (unsigned)ZOO_PERM_WRITE) ? EACCES
                                                                                         : 0;
 }
@@ -115,7 +117,7 @@ static void on_known(void *arg, int rc)
             open_made(m, node);
             e.attr_timeout = 0;
         }
-        ops_reply_made(&m->r, &e, m->opens ? &m->fi : NULL);
+        reply_with_created(&m->r, &e, m->opens ? &m->fi : NULL);
     }
     make_end(m, err);
 }
@@ -153,7 +155,7 @@ static void open_existing(struct make *m)
 {
     struct core *core = m->r.core;
     hold_node(m, inode_get_child(&core->cache.table, m->dir, name_base(m->path), INODE_UNKNOWN));
-    if (m->was_hidden && !(m->opens && ops_is_for_writing(&m->fi))) {
+    if (m->was_hidden && !(m->opens && open_is_for_writing(&m->fi))) {
         commit_value(core, m->node, "", 0, -1, &m->r, on_emptied, m);
     } else {
         fetch_node(core, m->node, on_known, m);

@@ -8,22 +8,19 @@
 #include <fuse_lowlevel.h>
 
 #include "common/assert.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/create_barrier.h"
-#include "fusefs/core/request.h"
 #include "fusefs/core/stats.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/options/options.h"
 
 /* ---- operations that need no file of their own ------------------------------------------------------------------------- */
 
@@ -140,26 +137,6 @@ void ops_run(struct request *r, const struct op *op)
 
 /* ---- what they share --------------------------------------------------------------------------------------------------- */
 
-int ops_gate(const struct core *core)
-{
-    bool needs_server = core->options->offline == FUSEFS_OFFLINE_ERROR;
-    return needs_server && (core->session.is_offline || core->session.is_uncertain) ? EHOSTDOWN : 0;
-}
-
-int ops_write_gate(const struct core *core)
-{
-    return core->is_read_only ? EROFS : ops_gate(core);
-}
-
-int ops_open_write_gate(const struct core *core)
-{
-    int err = ops_write_gate(core);
-    if (err) {
-        return err;
-    }
-    return core->session.is_offline ? EHOSTDOWN : core->session.is_read_only ? EROFS : 0;
-}
-
 bool ops_is_usable(const struct inode *inode)
 {
     return !inode->dead || orphan_is(inode) || MUTANT(GONE);
@@ -194,83 +171,10 @@ bool ops_is_lock_uncertain(const struct handle *h)
     return h && h->guard && h->core->session.is_uncertain;
 }
 
-/* ---- answers that give the kernel something to keep -------------------------------------------------------------------- */
-
 void ops_give_back(struct core *core, uint64_t ino, uint64_t count)
 {
     struct inode *inode = inode_find(&core->cache.table, ino);
     if (inode) {
         inode_forget(&core->cache.table, inode, count - (MUTANT(COUNTED) && count > 1));
     }
-}
-
-static bool is_same_attr(const struct stat *a, const struct stat *b)
-{
-    return a->st_size == b->st_size && a->st_mode == b->st_mode && a->st_nlink == b->st_nlink &&
-           a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
-}
-
-void ops_entry_sent(struct core *core, const struct fuse_entry_param *e, int err)
-{
-    struct inode *inode = inode_find(&core->cache.table, e->ino);
-    struct stat now;
-    if (inode && err) {
-        inode_forget(&core->cache.table, inode, 1);
-    } else if (inode && e->attr_timeout > 0) {
-        attr_fill(core, inode, NULL, &now);
-        if (!is_same_attr(&e->attr, &now)) {
-            notify_on_change(core, CHANGE_ATTR, inode);
-        }
-    }
-}
-
-static void on_sent(struct core *core, const struct action *m, int err)
-{
-    if (err && m->kind != ACTION_REPLY_ENTRY && m->file.fh != HANDLE_HELPER_FH) {
-        handle_abandon(handle_from_fh(m->file.fh));
-    }
-    if (m->kind != ACTION_REPLY_OPEN) {
-        ops_entry_sent(core, &m->entry, err);
-    }
-}
-
-void ops_reply_made(struct request *r, const struct fuse_entry_param *e,
-                    const struct fuse_file_info *opened)
-{
-    struct action m = { .kind = opened ? ACTION_REPLY_CREATE : ACTION_REPLY_ENTRY,
-                        .entry = *e,
-                        .report = e->attr_timeout > 0 ? REPORT_DOUBT : REPORT_FAILURE,
-                        .done = on_sent };
-    if (opened) {
-        m.file = *opened;
-    }
-    reply_with(r, &m);
-}
-
-void ops_reply_entry(struct request *r, const struct fuse_entry_param *e)
-{
-    struct inode *inode = e->attr_timeout == 0 ? inode_find(&r->core->cache.table, e->ino) : NULL;
-    if (inode) {
-        page_cache_before_entry(r->core, inode);
-    }
-    ops_reply_made(r, e, NULL);
-}
-
-void ops_reply_open(struct request *r, struct handle *h, const struct fuse_file_info *fi)
-{
-    if (!h) {
-        reply_err(r, ESTALE);
-        return;
-    }
-    struct action m = {
-        .kind = ACTION_REPLY_OPEN, .file = *fi, .report = REPORT_FAILURE, .done = on_sent
-    };
-    m.file.fh = handle_to_fh(h);
-    reply_with(r, &m);
-}
-
-void ops_reply_attr(struct request *r, const struct stat *attr, double timeout)
-{
-    reply_with(r, &(struct action){ .kind = ACTION_REPLY_ATTR,
-                                    .entry = { .attr = *attr, .attr_timeout = timeout } });
 }

@@ -10,12 +10,8 @@
  *         ^                        |                                                                   |
  *         +-- deferred_op.h: runs it again when the file is there, or when a fact about its caller is known --+
  */
-#include <fcntl.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
-#include <sys/stat.h>
-#include <sys/types.h>
 
 #include <fuse_lowlevel.h>
 
@@ -75,18 +71,7 @@ int ops_acl_errno(const struct core *core, const struct inode *node, int perm, i
 /* ops_close.c: stores what was written and closed, in place of RELEASE requests that the unmount has discarded. */
 void ops_store_closed(struct core *core);
 
-/* ops_file.c: answers with what h has at this offset. */
-void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offset);
-
 /* ---- what they share: ops.c -------------------------------------------------------------------------------------------- */
-
-/* Returns why nothing can be done now: EHOSTDOWN with offline=error and no server; else 0. */
-int ops_gate(const struct core *core);
-/* Returns the same for a change, which is EROFS on a read-only mount. */
-int ops_write_gate(const struct core *core);
-/* Returns the same for an open for write, which is EHOSTDOWN without a server, since the write could only fail at a
- * close that shells do not look at. */
-int ops_open_write_gate(const struct core *core);
 
 /* Whether there is a znode, or who has the file open keeps its bytes. */
 bool ops_is_usable(const struct inode *inode);
@@ -102,27 +87,6 @@ bool ops_is_current(const struct core *core, const struct inode *inode);
 /* Whether a lock is held through h as far as is known, and only the ensemble can tell, since the daemon or its host stood
  * still. h may be NULL. */
 bool ops_is_lock_uncertain(const struct handle *h);
-
-static inline bool ops_is_for_writing(const struct fuse_file_info *fi)
-{
-    return (fi->flags & O_ACCMODE) != O_RDONLY;
-}
-
-/* The next four answer a request that is open. What the kernel does not take is given back. */
-
-/* Answers a LOOKUP with an entry, of attr_fill_entry or one that says that there is no such name. */
-void ops_reply_entry(struct request *r, const struct fuse_entry_param *e);
-/* Answers with the entry of what has been made; and with its open file, unless opened is NULL. */
-void ops_reply_made(struct request *r, const struct fuse_entry_param *e,
-                    const struct fuse_file_info *opened);
-/* Answers with the open file h. NULL: nothing is left to be opened, which makes the kernel look the name up again. */
-void ops_reply_open(struct request *r, struct handle *h, const struct fuse_file_info *fi);
-/* Answers with attributes, which the kernel may keep for so many seconds. */
-void ops_reply_attr(struct request *r, const struct stat *attr, double timeout);
-
-/* Takes in how an entry has reached the kernel. err: it has not taken the reference. Else the entry is compared with the inode
- * once more, because a change that came before the kernel had it found nothing there to be dropped. */
-void ops_entry_sent(struct core *core, const struct fuse_entry_param *e, int err);
 
 /* Gives so many of the kernel's references on the inode back. */
 void ops_give_back(struct core *core, uint64_t ino, uint64_t count);

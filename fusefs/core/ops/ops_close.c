@@ -14,7 +14,7 @@
 #include "fusefs/core/ops/create_barrier.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
 
 /* Identifies the closing process. False: the operation is deferred until /proc has been queried. */
 static bool knows_closer(struct request *r, struct handle *h, const struct op *op, enum closer *out)

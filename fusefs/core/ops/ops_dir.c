@@ -10,14 +10,15 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
 /* Returns the directory in which op->name is to be changed; or answers why it may not be, and returns NULL. control_err is the
  * errno if the name is that of the control directory. */
 static struct inode *begin_change(struct request *r, const struct op *op, int control_err)
 {
-    struct inode *dir = ops_find(r, op->ino, ops_write_gate(r->core));
+    struct inode *dir = ops_find(r, op->ino, precheck_write(r->core));
     if (!dir) {
         return NULL;
     }

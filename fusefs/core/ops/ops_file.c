@@ -9,8 +9,8 @@
 #include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/attr.h"
@@ -26,52 +26,13 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
-
-/* ---- read -------------------------------------------------------------------------------------------------------------- */
-
-/* Copies what there is of bytes from offset on, len at most, and returns the count. */
-static size_t copy_part(const char *bytes, size_t have, size_t offset, size_t len, char *out)
-{
-    size_t count = offset >= have ? 0 : have - offset < len ? have - offset : len;
-    if (count > 0) {
-        memcpy(out, bytes + offset, count);
-    }
-    return count;
-}
-
-void ops_reply_read(struct request *r, struct handle *h, size_t len, off_t offset)
-{
-    char *out = try_malloc(len);
-    if (!out) {
-        reply_err(r, ENOMEM);
-        return;
-    }
-    if (h->cached.is_cached && page_cache_revert(h, offset)) {
-        /* The kernel is to ask for the size again. */
-        notify_on_change(r->core, CHANGE_ATTR, h->inode);
-    }
-    size_t have = 0;
-    const char *bytes = handle_read(h, offset, r->core->now.ms, &have);
-    if (!bytes) {
-        free(out);
-        reply_err(r, ESTALE);
-        return;
-    }
-    size_t at = (size_t)offset;
-    size_t copied = copy_part(bytes, have, at, len, out);
-    if (h->is_append && at + copied >= have) {
-        /* What has been added and not committed follows. */
-        copied += copy_part(h->data, h->len, at + copied - have, len - copied, out + copied);
-    }
-    h->pass.from = at;
-    h->pass.to = at + copied;
-    handle_note_read(h);
-    reply_with(r, &(struct action){ .kind = ACTION_REPLY_BYTES, .text = out, .number = copied });
-}
 
 /* ---- write ------------------------------------------------------------------------------------------------------------- */
 
@@ -167,7 +128,7 @@ static void end_loaded(struct request *r, struct handle *h, const struct op *op,
     } else if (op->kind == OP_WRITE) {
         end_write(r, h, op, copy_in(h, op));
     } else {
-        ops_reply_read(r, h, op->size, op->offset);
+        reply_with_data(r, h, op->size, op->offset);
     }
 }
 
@@ -249,7 +210,7 @@ static struct handle *reader_of(const struct op *op)
 void ops_read(struct request *r, const struct op *op)
 {
     struct handle *h = reader_of(op);
-    int err = !handle_is_lock_in_order(h) ? EIO : h->is_text ? 0 : ops_gate(r->core);
+    int err = !handle_is_lock_in_order(h) ? EIO : h->is_text ? 0 : precheck_read(r->core);
     if (err) {
         reply_err(r, err);
     } else if (h->ops && h->ops->read) {
@@ -257,7 +218,7 @@ void ops_read(struct request *r, const struct op *op)
     } else if (must_renew(h, op) || must_load(h, op->offset)) {
         load_first(r, h, op);
     } else {
-        ops_reply_read(r, h, op->size, op->offset);
+        reply_with_data(r, h, op->size, op->offset);
     }
 }
 

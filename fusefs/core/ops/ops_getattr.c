@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 
 #include "common/list.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
@@ -17,7 +17,10 @@
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/refresh_plan.h"
 
@@ -43,7 +46,7 @@ static double fill_direct(struct request *r, struct inode *inode, const struct h
         action_inval_attr(r->core, inode->ino);
     }
     attr_fill(r->core, inode, seen_by, out);
-    return attr_timeout(inode);
+    return attr_timeout(r->core, inode);
 }
 
 /* where: the result of PROC_QUERY_OFFSET, or NULL. */
@@ -58,7 +61,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
         core->options->page_cache
             ? page_cache_getattr(core, inode, h, where ? where : &nowhere, is_discarded, &attr)
             : fill_direct(r, inode, h, &attr);
-    ops_reply_attr(r, &attr, timeout);
+    reply_with_attr(r, &attr, timeout);
 }
 
 /* ---- what has to be known for it --------------------------------------------------------------------------------------- */
@@ -132,7 +135,7 @@ static int getattr_gate(const struct core *core, const struct inode *inode, cons
     if (!inode || (inode->dead && list_is_empty(&inode->handles))) {
         return ESTALE;
     }
-    int err = inode_is_control(inode) || !inode->parent ? 0 : ops_gate(core);
+    int err = inode_is_control(inode) || !inode->parent ? 0 : precheck_read(core);
     return !err && h && !handle_is_lock_in_order(h) ? EIO : err;
 }
 

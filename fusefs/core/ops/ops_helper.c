@@ -5,9 +5,9 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
@@ -15,7 +15,9 @@
 #include "fusefs/core/notify/helper_view.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
@@ -72,7 +74,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
     struct core *core = r->core;
     struct fuse_entry_param e = { .ino = find_own(op), .generation = 1 };
     if (fill_own(core, e.ino, &e.attr)) {
-        ops_reply_entry(r, &e); /* not kept: under the file's new name the znode is to be found */
+        reply_with_entry(r, &e); /* not kept: under the file's new name the znode is to be found */
         return;
     }
     bool is_last = false;
@@ -84,7 +86,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
     }
     fill_entry(core, inode, &e);
     e.entry_timeout = inode->dead || node ? 0 : e.entry_timeout;
-    ops_reply_entry(r, &e);
+    reply_with_entry(r, &e);
 }
 
 static struct fuse_file_info open_nothing(const struct op *op)
@@ -120,7 +122,7 @@ void ops_helper_create(struct request *r, const struct op *op)
         attr_fill(core, inode, handle_find(inode, page_cache_is_stale), &e.attr);
     }
     core->view.creates = false;
-    ops_reply_made(r, &e, op->has_file ? &fi : NULL);
+    reply_with_created(r, &e, op->has_file ? &fi : NULL);
 }
 
 void ops_helper_delete(struct request *r, const struct op *op)
@@ -164,7 +166,7 @@ void ops_helper_attr(struct request *r, const struct op *op)
     struct inode *inode = inode_find(&core->cache.table, op->ino);
     struct stat attr;
     if (fill_own(core, op->ino, &attr)) {
-        ops_reply_attr(r, &attr, 0);
+        reply_with_attr(r, &attr, 0);
         return;
     }
     if (!inode) {
@@ -172,7 +174,7 @@ void ops_helper_attr(struct request *r, const struct op *op)
         return;
     }
     bool is_set = op->kind == OP_SETATTR;
-    double timeout = attr_timeout(inode);
+    double timeout = attr_timeout(core, inode);
     attr_fill(core, inode, is_set ? handle_find(inode, page_cache_is_stale) : NULL, &attr);
     const struct handle *leaving = is_set ? handle_find(inode, page_cache_may_revert) : NULL;
     if (leaving) {
@@ -183,5 +185,5 @@ void ops_helper_attr(struct request *r, const struct op *op)
     if (!is_set && page_cache_keeps_size(inode)) {
         action_inval_attr(core, op->ino);
     }
-    ops_reply_attr(r, &attr, timeout);
+    reply_with_attr(r, &attr, timeout);
 }

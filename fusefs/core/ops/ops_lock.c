@@ -4,7 +4,6 @@
 #include <sys/file.h>
 
 #include "common/log.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
@@ -12,7 +11,9 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
 /* Whether it is a znode, or stands for one. */
@@ -27,7 +28,7 @@ static void acquire(struct request *r, const struct lock_spec *spec)
 {
     int err = !can_be_locked(spec->handle) ? ENOLCK
               : spec->handle->is_lock_lost ? EIO
-                                           : ops_write_gate(r->core);
+                                           : precheck_write(r->core);
     if (err) {
         reply_err(r, err);
     } else {

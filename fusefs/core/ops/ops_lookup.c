@@ -5,20 +5,22 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
+#include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/refetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/unwatched_listing.h"
@@ -124,7 +126,7 @@ static bool ends_walk(const struct lookup *l)
 static void end_absent(struct lookup *l, bool is_told)
 {
     if (is_told) {
-        ops_reply_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = ATTR_FOREVER });
+        reply_with_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = ATTR_FOREVER });
     } else {
         reply_err(&l->r, l->was_refused ? EACCES : ENOENT);
     }
@@ -161,7 +163,7 @@ static void go_on_found(struct lookup *l, struct inode *child)
     }
     struct fuse_entry_param e;
     attr_fill_entry(core, child, &e);
-    ops_reply_entry(&l->r, &e);
+    reply_with_entry(&l->r, &e);
     lookup_free(l);
 }
 
@@ -214,7 +216,7 @@ static void lookup_control(struct request *r, struct inode *dir, const char *nam
     struct fuse_entry_param e;
     if (found) {
         attr_fill_entry(r->core, found, &e);
-        ops_reply_entry(r, &e);
+        reply_with_entry(r, &e);
     } else {
         reply_err(r, ENOENT);
     }
@@ -231,7 +233,7 @@ void ops_lookup(struct request *r, const struct op *op)
         lookup_control(r, dir, op->name);
         return;
     }
-    int err = ops_gate(core);
+    int err = precheck_read(core);
     err = err ? err : name_check(op->name);
     if (err) {
         reply_err(r, err);

@@ -5,26 +5,20 @@
 #include <fuse_lowlevel.h>
 
 #include "fusefs/core/base/lock_name.h"
-#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/options/options.h"
-
-/* Whether the file is made as mkstemp(3) does. */
-static bool is_mkstemp(const struct op *op)
-{
-    return op->has_file && (op->file.flags & O_EXCL) && (op->flags & 0077) == 0;
-}
 
 /* Whether a znode of that name is known: then it is the one that is meant. */
 static bool is_znode(const struct inode *dir, const struct inode *child, const char *name)
@@ -33,17 +27,6 @@ static bool is_znode(const struct inode *dir, const struct inode *child, const c
         return !memfile_is(child);
     }
     return dir->listing && listing_has(dir->listing, name);
-}
-
-/* Whether the file is a scratch file, by its name and by how it is made. Tools begin their copies anew, while who would take a file
- * that is there may share it with other hosts. What is written synchronously is stored at once. An editor's session is its own
- * in any case. */
-static bool makes_scratch(const struct core *core, const struct op *op)
-{
-    int flags = op->file.flags;
-    bool is_copy = (!op->has_file || (flags & (O_TRUNC | O_EXCL))) && !(flags & O_DSYNC);
-    return scratch_pattern_match(core->options->scratch, op->name, is_mkstemp(op)) &&
-           (is_copy || scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
 }
 
 /* Whether a new file can be born a moment later: nothing is known that stands against it. Should somebody else be faster, a birth
@@ -79,7 +62,7 @@ static void reply_made(struct request *r, const struct op *op, struct inode *ino
         h->used_ms = r->core->now.ms;
         h->made_ms = inode->memfile->is_new ? h->used_ms : 0;
     }
-    ops_reply_made(r, &e, op->has_file ? &opened : NULL);
+    reply_with_created(r, &e, op->has_file ? &opened : NULL);
 }
 
 /* Whether the directory's ACL lets the file be stored later. If not, the request has been answered or deferred. */
@@ -105,7 +88,7 @@ bool ops_memfile_create(struct request *r, const struct op *op, struct inode *di
     struct inode_table *t = &core->cache.table;
     struct inode *inode = inode_find_child(t, dir, op->name);
     bool is_there = inode && memfile_is(inode);
-    bool is_scratch = is_there || makes_scratch(core, op);
+    bool is_scratch = is_there || scratch_is_created_by(core, op);
     int64_t maker = 0;
     if (is_znode(dir, inode, op->name) || !(is_scratch || may_wait(core, dir, op))) {
         return false;

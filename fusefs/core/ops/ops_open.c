@@ -10,7 +10,6 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_file.h"
@@ -22,7 +21,10 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
 
@@ -46,7 +48,7 @@ int ops_acl_errno(const struct core *core, const struct inode *node, int perm, i
     if (rc != ZOK && rc != ZNOAUTH) {
         return errno_of_inode(rc);
     }
-    return node->dead ? ESTALE : is_refused(node, perm) ? EACCES : ops_open_write_gate(core);
+    return node->dead ? ESTALE : is_refused(node, perm) ? EACCES : precheck_open_write(core);
 }
 
 /* ---- the open file ----------------------------------------------------------------------------------------------------- */
@@ -103,9 +105,9 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
     struct handle *h = memfile_is(inode) && ops_is_usable(inode) ? ops_memfile_open(r, inode, &fi)
-                       : ops_is_for_writing(&fi)                 ? make_writer(r, inode, &fi)
+                       : open_is_for_writing(&fi)                ? make_writer(r, inode, &fi)
                                                                  : make_reader(r, inode, &fi);
-    ops_reply_open(r, h, &fi);
+    reply_with_handle(r, h, &fi);
 }
 
 /* ---- asking first ------------------------------------------------------------------------------------------------------ */
@@ -119,7 +121,7 @@ struct open {
 static void on_fetched(void *arg, int rc)
 {
     struct open *o = arg;
-    int err = ops_is_for_writing(&o->fi)
+    int err = open_is_for_writing(&o->fi)
                   ? ops_acl_errno(o->r.core, inode_owner(o->inode), ZOO_PERM_WRITE, rc)
                   : errno_of_inode(rc);
     if (err) {
@@ -140,7 +142,7 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
     }
     o->inode = inode_ref(inode);
     o->fi = op->file;
-    (ops_is_for_writing(&o->fi) ? fetch_perms : fetch_value)(r->core, node, on_fetched, o);
+    (open_is_for_writing(&o->fi) ? fetch_perms : fetch_value)(r->core, node, on_fetched, o);
     if (!node->perms_known) {
         fetch_perms(r->core, node, NULL, NULL); /* most who open a file look at it next */
     }
@@ -182,8 +184,8 @@ void ops_open(struct request *r, const struct op *op)
     }
     struct inode *node = inode_owner(inode);
     bool truncates = op->file.flags & O_TRUNC;
-    bool writes = ops_is_for_writing(&op->file);
-    int err = writes || truncates ? ops_open_write_gate(core) : ops_gate(core);
+    bool writes = open_is_for_writing(&op->file);
+    int err = writes || truncates ? precheck_open_write(core) : precheck_read(core);
     if (err) {
         reply_err(r, err);
     } else if (truncates && !writes) {

@@ -10,6 +10,7 @@
 #include "common/try_alloc.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/name.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
@@ -18,7 +19,9 @@
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/times.h"
@@ -82,7 +85,7 @@ static void on_opendir_fetched(void *arg, int rc)
 void ops_opendir(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
-    struct inode *dir = ops_find(r, op->ino, ops_gate(core));
+    struct inode *dir = ops_find(r, op->ino, precheck_read(core));
     if (!dir) {
         return;
     }
@@ -207,7 +210,7 @@ static void readdir_free(struct readdir *rd)
 static void on_entries_sent(struct core *core, const struct action *m, int err)
 {
     for (const struct fuse_entry_param *told = m->more; told->ino; told++) {
-        ops_entry_sent(core, told, err);
+        reply_entry_sent(core, told, err);
     }
 }
 

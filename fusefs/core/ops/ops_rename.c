@@ -24,10 +24,11 @@
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/deferred_unlink.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
@@ -36,11 +37,12 @@
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/zk_request.h"
 
 void rename_end(struct rename *n, int err)
 {
@@ -438,7 +440,7 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
 
 void ops_rename(struct request *r, const struct op *op)
 {
-    struct inode *from_dir = ops_find(r, op->ino, ops_write_gate(r->core));
+    struct inode *from_dir = ops_find(r, op->ino, precheck_write(r->core));
     struct inode *to_dir = from_dir ? ops_find(r, op->new_dir, 0) : NULL;
     if (!to_dir) {
         return;

@@ -8,6 +8,7 @@
 
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
@@ -16,7 +17,9 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
@@ -60,7 +63,7 @@ static void reply_set(struct request *r, int err, struct inode *inode, const str
     const struct handle *seen_by = handle_find(inode, page_cache_is_stale);
     seen_by = seen_by ? seen_by : h ? h : handle_find_changed(inode, r->thread);
     attr_fill(r->core, inode, seen_by, &attr);
-    ops_reply_attr(r, &attr, attr_timeout(inode));
+    reply_with_attr(r, &attr, attr_timeout(r->core, inode));
 }
 
 /* ---- times ------------------------------------------------------------------------------------------------------------- */
@@ -276,7 +279,7 @@ static int find_handle(const struct core *core, const struct inode *inode, const
 void ops_setattr(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
-    struct inode *inode = ops_find(r, op->ino, ops_write_gate(core));
+    struct inode *inode = ops_find(r, op->ino, precheck_write(core));
     if (!inode) {
         return;
     }

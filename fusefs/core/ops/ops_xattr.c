@@ -11,6 +11,7 @@
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
+#include "fusefs/core/compat/acl_first.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit_acl.h"
@@ -18,13 +19,14 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/ops/acl_first.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 static const char prefix[] = "user.zk.";
@@ -216,7 +218,7 @@ void ops_getxattr(struct request *r, const struct op *op)
     const char *attribute = attribute_of(op->name);
     struct inode *inode = ops_find(r, op->ino,
                                    is_fence    ? 0
-                                   : attribute ? ops_gate(r->core)
+                                   : attribute ? precheck_read(r->core)
                                                : no_attribute_errno(op->name));
     if (!inode) {
         return;
@@ -262,6 +264,22 @@ static void on_acl_set(void *arg, int err)
     free(s);
 }
 
+/* Returns whether the request has been taken over or deferred. */
+static bool try_acl_first(struct request *r, const struct op *op, struct inode *inode,
+                          struct ACL_vector *acl)
+{
+    int64_t started_ms = -1;
+    int64_t process = 0;
+    if (!acl_first_may_apply(r->core, inode, acl)) {
+        return false;
+    }
+    if (!deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &started_ms) ||
+        !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &process)) {
+        return true;
+    }
+    return acl_first_set(r, inode, acl, (pid_t)process, started_ms);
+}
+
 /* A scratch file keeps it for its znode. */
 static void set_acl(struct request *r, const struct op *op, struct inode *inode)
 {
@@ -272,7 +290,7 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
     } else if (memfile_is(inode)) {
         memfile_set_acl(inode->memfile, &acl);
         reply_err(r, 0);
-    } else if (!acl_first_set(r, op, inode, &acl)) {
+    } else if (!try_acl_first(r, op, inode, &acl)) {
         struct setxattr *s = request_keep(r, sizeof(*s), REQUEST_CHANGES);
         if (s) {
             s->inode = inode_ref(inode);
@@ -299,7 +317,7 @@ static void set_kind(struct request *r, const struct op *op, struct inode *inode
  * failure does not drown in their complaints. 0 or an errno. */
 static int pretend_to_change(const struct core *core)
 {
-    return core->options->strict ? EOPNOTSUPP : ops_write_gate(core);
+    return core->options->strict ? EOPNOTSUPP : precheck_write(core);
 }
 
 void ops_setxattr(struct request *r, const struct op *op)
@@ -311,7 +329,7 @@ void ops_setxattr(struct request *r, const struct op *op)
         return;
     }
     /* Not EPERM: cp -a and mv pass over what is not supported. */
-    int err = !attribute ? EOPNOTSUPP : op->flags & XATTR_CREATE ? EEXIST : ops_write_gate(r->core);
+    int err = !attribute ? EOPNOTSUPP : op->flags & XATTR_CREATE ? EEXIST : precheck_write(r->core);
     if (err || !(is_acl(attribute) || strcmp(attribute, "kind") == 0)) {
         reply_err(r, err ? err : pretend_to_change(r->core));
         return;

@@ -18,7 +18,7 @@
 
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
 
 struct inode;
 struct subtree;

@@ -23,11 +23,11 @@
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 /* ---- what is here now --------------------------------------------------------------------------------------- */
 

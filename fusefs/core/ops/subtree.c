@@ -13,8 +13,8 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/perms.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/zk_request.h"
 
 /* Of a create and a delete in a multi: two headers, lengths, flags, versions. */
 enum { MOVE_OVERHEAD_BYTES = 64, ACL_OVERHEAD_BYTES = 16 };

@@ -6,8 +6,8 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/zk_request.h"
 
 struct background_stat {
     struct core *core;

@@ -7,11 +7,11 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 struct renewal {
     struct core *core;

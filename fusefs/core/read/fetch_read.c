@@ -13,6 +13,7 @@
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
@@ -20,7 +21,6 @@
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 /* Until what there was no memory for is tried again. */
 enum { NO_MEMORY_PAUSE_MS = 200 };
@@ -70,7 +70,7 @@ struct fetch_read *fetch_read_new(struct core *core, struct inode *inode, struct
 static void end_read(struct fetch_read *r)
 {
     struct fetch_batch *batch = r->batch;
-    r->core->renames.reads -= r->is_of_names;
+    r->core->refetch.name_reads -= r->is_of_names;
     struct inode *successor = r->successor ? inode_find(&r->core->cache.table, r->successor) : NULL;
     if (successor && successor->dead) { /* by this reply, perhaps with no reference left to drop */
         inode_reap(&r->core->cache.table, successor);
@@ -139,7 +139,7 @@ static struct fetch_read *planned_read_new(struct core *core, struct inode *inod
     r->is_alone = !plan->leads_on;
     r->is_of_names = plan->is_of_names;
     r->is_by_delta = plan->children_by_delta;
-    core->renames.reads += r->is_of_names;
+    core->refetch.name_reads += r->is_of_names;
     return r;
 }
 

@@ -9,13 +9,13 @@
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/times.h"
 #include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 void fetch_use_unwatched(struct core *core, struct inode *inode)

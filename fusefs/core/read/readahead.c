@@ -3,10 +3,10 @@
 
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 /* Names read in one burst, and how near its end the next one starts. */
 enum { BURST_NAMES = 256, MARGIN_NAMES = 128 };

@@ -6,9 +6,9 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/background_stat.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/refresh_plan.h"
-#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 /* Inodes that are passed in one step. */

@@ -8,12 +8,12 @@
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/zxid_regression.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 void refetch_init(struct refetch *r)
 {

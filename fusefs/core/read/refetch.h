@@ -30,6 +30,7 @@ struct refetch {
     bool is_timed;     /* a timer runs for that pause */
     /* struct inode, referenced: directories to be armed at the next connection. */
     struct list to_arm;
+    unsigned name_reads; /* in flight, of changed listings and of new names; see renames.h */
 };
 
 void refetch_init(struct refetch *r);

@@ -7,11 +7,11 @@
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/watch_gap.h"
-#include "fusefs/core/zk_request.h"
 
 /* Names that are asked about at a time, and the pause behind them: a thousand mounts may have come back together. */
 enum { AT_ONCE = 100, PAUSE_MS = 50 };

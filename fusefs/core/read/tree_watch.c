@@ -13,11 +13,11 @@
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/rescan.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 #include "fusefs/options/options.h"
 
 /* Files in one request. Where the line has no room for that, it is tried again a few times: their names may be too long. */

@@ -12,9 +12,9 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 enum { REST_MS = 1000, PAUSE_MS = 20, AT_ONCE = 256 };
 

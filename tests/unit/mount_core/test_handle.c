@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/file/handle.h"
 #include "tests/lib/alloc_fault.h"
 
@@ -351,7 +352,7 @@ static void test_first_read_gets_what_was_opened_unless_it_was_written_to_here(v
     assert_true(fi.direct_io);
     change("other", 4, NOW_MS);
     assert_false(handle_moves_on(h, 0, NOW_MS + 1)); /* its size may have been asked for */
-    handle_outdate_readers(file);
+    handle_outdate_readers(core, file);
     assert_true(handle_moves_on(h, 0, NOW_MS + 1));
     handle_release(h);
 }

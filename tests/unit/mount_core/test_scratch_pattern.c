@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/compat/scratch_pattern.h"
 
 static void test_names_of_editors_and_tools(void **state)
 {

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <sys/syscall.h>
 
+#include "fusefs/core/step/request.h"
 #include "fusefs/shell/caller.h"
-#include "fusefs/core/request.h"
 
 /* Signals by number, 0: none. */
 struct process {

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
 
 #include <errno.h>
 
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/try_alloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/zk_request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 
 /* Nobody is kept from a signal for longer, if it can be helped. */
 enum { MOMENT_MS = 1000 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef FUSEFS_CORE_REQUEST_H
-#define FUSEFS_CORE_REQUEST_H
+#ifndef FUSEFS_CORE_STEP_REQUEST_H
+#define FUSEFS_CORE_STEP_REQUEST_H
 
 /*
  * A request of the kernel, from its arrival to its one answer. An operation answers it in the step in which it comes, or keeps

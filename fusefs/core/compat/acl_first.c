@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/ops/acl_first.h"
+#include "fusefs/core/compat/acl_first.h"
 
 #include <stdlib.h>
 
@@ -9,13 +9,11 @@
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/memfile.h"
-#include "fusefs/core/mount.h"
-#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/read/perms.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/zk_request.h"
 
 struct taking_back {
     struct request r;
@@ -53,20 +51,16 @@ static bool is_blank(const struct inode *inode)
            s->dataLength == 0 && s->ephemeralOwner == 0 && list_is_empty(&inode->handles);
 }
 
-bool acl_first_set(struct request *r, const struct op *op, struct inode *inode,
-                   struct ACL_vector *acl)
+bool acl_first_may_apply(const struct core *core, const struct inode *inode,
+                         const struct ACL_vector *acl)
 {
-    struct core *core = r->core;
-    int64_t started_ms = -1;
-    int64_t maker = 0;
-    if ((perms_of_mount(core, acl) & (unsigned)ZOO_PERM_WRITE) || !is_blank(inode) ||
-        !memfile_has_room(core, 0)) {
-        return false;
-    }
-    if (!deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &started_ms) ||
-        !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &maker)) {
-        return true;
-    }
+    return !(perms_of_mount(core, acl) & (unsigned)ZOO_PERM_WRITE) && is_blank(inode) &&
+           memfile_has_room(core, 0);
+}
+
+bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *acl, pid_t maker,
+                   int64_t started_ms)
+{
     if (started_ms < 0 || inode->parent->own_ms < started_ms) {
         return false;
     }
@@ -74,9 +68,9 @@ bool acl_first_set(struct request *r, const struct op *op, struct inode *inode,
     if (t) {
         t->inode = inode_ref(inode);
         t->acl = acl_take(acl);
-        t->maker = (pid_t)maker;
+        t->maker = maker;
         inode->deleting++;
-        zk_request_delete(core, inode->path, 0, &t->r, on_deleted, t);
+        zk_request_delete(t->r.core, inode->path, 0, &t->r, on_deleted, t);
     }
     return true;
 }

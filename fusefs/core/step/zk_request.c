@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/zk_request.h"
+#include "fusefs/core/step/zk_request.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,12 +7,12 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/request.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
 
 static void count_as_pending(struct core *core, struct zk_request *a)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/file/deferred_unlink.h"
+#include "fusefs/core/compat/deferred_unlink.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,6 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/action.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -21,10 +20,11 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/watch_state.h"
-#include "fusefs/core/zk_request.h"
 
 /* No editor takes this long between the two, and between two looks at whether it still runs. */
 enum { PATIENCE_MS = 5000, LOOK_MS = 50 };
@@ -384,7 +384,7 @@ void deferred_unlink_query(struct core *core)
     }
 }
 
-void deferred_unlink_note_ended(struct core *core, pid_t thread)
+void deferred_unlink_note_exit(struct core *core, pid_t thread)
 {
     list_for_each (l, &core->unlinks.all) {
         struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);

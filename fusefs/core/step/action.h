@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef FUSEFS_CORE_ACTION_H
-#define FUSEFS_CORE_ACTION_H
+#ifndef FUSEFS_CORE_STEP_ACTION_H
+#define FUSEFS_CORE_STEP_ACTION_H
 
 /* Adds moves to the step that is being taken. Asks have zk_request.h, answers to the kernel request.h. */
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef FUSEFS_CORE_FILE_DEFERRED_UNLINK_H
-#define FUSEFS_CORE_FILE_DEFERRED_UNLINK_H
+#ifndef FUSEFS_CORE_COMPAT_DEFERRED_UNLINK_H
+#define FUSEFS_CORE_COMPAT_DEFERRED_UNLINK_H
 
 /*
  * Files that are about to be written anew, by programs that take the old one out of the way first and mean the same
@@ -61,7 +61,7 @@ void deferred_unlink_stop(struct core *core);
 /* Asks whether the threads that have put files away still run. */
 void deferred_unlink_query(struct core *core);
 /* Takes in that one does not. */
-void deferred_unlink_note_ended(struct core *core, pid_t thread);
+void deferred_unlink_note_exit(struct core *core, pid_t thread);
 /* Begins to rename or delete in ZooKeeper what nobody is going to write again. */
 void deferred_unlink_start_due(struct core *core);
 

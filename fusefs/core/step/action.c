@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/action.h"
+#include "fusefs/core/step/action.h"
 
 #include <stdarg.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/base/scratch_pattern.h"
+#include "fusefs/core/compat/scratch_pattern.h"
 
 #include <fnmatch.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef FUSEFS_CORE_ZK_REQUEST_H
-#define FUSEFS_CORE_ZK_REQUEST_H
+#ifndef FUSEFS_CORE_STEP_ZK_REQUEST_H
+#define FUSEFS_CORE_STEP_ZK_REQUEST_H
 
 /*
  * Asks the ensemble, from inside a step. Each function adds one ask to the step's moves, and means what the function of the same

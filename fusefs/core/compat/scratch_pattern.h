@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef FUSEFS_CORE_BASE_SCRATCH_PATTERN_H
-#define FUSEFS_CORE_BASE_SCRATCH_PATTERN_H
+#ifndef FUSEFS_CORE_COMPAT_SCRATCH_PATTERN_H
+#define FUSEFS_CORE_COMPAT_SCRATCH_PATTERN_H
 
 /* Which names are those of scratch files, by the list of option scratch=. PURE. */
 #include <stdbool.h>

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/compat/replacers.h"
+
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/tree/inode.h"
+
+void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
+{
+    if (inode->reader != thread) {
+        inode->read_before_ms = inode->read_ms;
+    }
+    inode->reader = thread;
+    inode->read_ms = now_ms;
+}
+
+/* Whether the thread may have opened the file for reading since that monotonic time. */
+static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms)
+{
+    return inode->reader == thread ||
+           (inode->read_before_ms > 0 && inode->read_before_ms >= since_ms);
+}
+
+bool replacers_may_apply(const struct core *core, const struct inode *inode)
+{
+    return inode && inode->kind == INODE_FILE && inode->stat_known && !inode->dead &&
+           inode->stat.ephemeralOwner == 0 && !handle_has_writer(inode, 0) &&
+           core->session.is_connected;
+}
+
+bool replacers_is_replacing(const struct request *r, const struct inode *inode, int64_t started_ms)
+{
+    return started_ms >= 0 && replacers_may_apply(r->core, inode) &&
+           !may_have_read(inode, r->thread, started_ms);
+}
+
+/* The multi always fails, at its last step at the latest. */
+void replacers_dry_run(struct request *r, const char *path, int32_t version, zkc_done_fn done,
+                       void *arg)
+{
+    const struct zkc_step steps[] = {
+        { .type = ZKC_STEP_SET, .path = path, .data = "", .version = version },
+        { .type = ZKC_STEP_DELETE, .path = path, .len = -1, .version = -1 },
+        { .type = ZKC_STEP_CHECK, .path = path, .len = -1, .version = INT32_MAX },
+    };
+    zk_request_multi(r->core, steps, 3, r, done, arg);
+}
+
+bool replacers_dry_run_passed(const struct zkc_result *result)
+{
+    const struct zoo_op_result *steps = result->results;
+    return steps && result->rc == ZNONODE && steps[0].err == ZOK && steps[1].err == ZOK &&
+           steps[2].err == ZNONODE;
+}

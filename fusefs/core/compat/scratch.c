@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/compat/scratch.h"
+
+#include <fcntl.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/writeback_timer.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/options/options.h"
+
+/* Between two steps of a tool that writes a copy and renames it there is less than IDLE_MS. */
+enum { IDLE_MS = 500, OPEN_MS = 30000, POLL_MS = 100, SESSION_POLL_MS = 1000 };
+/* How long a scratch file waits for an open after a lookup, and at most after its last use. */
+enum { SHOWN_MS = 200, SHOWN_MAX_MS = 1500 };
+
+bool scratch_is_name(const struct core *core, const char *name)
+{
+    return scratch_pattern_match(core->options->scratch, name, false);
+}
+
+bool scratch_is_session(const struct inode *inode)
+{
+    return scratch_pattern_match(SCRATCH_SESSION_PATTERNS, inode_name(inode), false);
+}
+
+/* Whether the file is made as mkstemp(3) does. */
+static bool is_mkstemp(const struct op *op)
+{
+    return op->has_file && (op->file.flags & O_EXCL) && (op->flags & 0077) == 0;
+}
+
+/* Tools create their copies with O_TRUNC or O_EXCL; any other open may share the file with other hosts. Synchronous writes are
+ * stored at once. An editor's session file is a scratch file in any case. */
+bool scratch_is_created_by(const struct core *core, const struct op *op)
+{
+    int flags = op->file.flags;
+    bool is_copy = (!op->has_file || (flags & (O_TRUNC | O_EXCL))) && !(flags & O_DSYNC);
+    return scratch_pattern_match(core->options->scratch, op->name, is_mkstemp(op)) &&
+           (is_copy || scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false));
+}
+
+/* vim creates "4913" to see whether a new file gets the mode of the one that is edited. It must not: vim would
+ * rename the original away and write a new znode, which has lost its ACL, version and watchers; as it is,
+ * vim writes in place. */
+bool scratch_is_vim_probe(const struct inode *inode)
+{
+    return inode->kind == INODE_MEMFILE && strcmp(inode_name(inode), "4913") == 0;
+}
+
+/* Whether only the program that has made the file goes on with it. */
+static bool is_makers_own(const struct memfile *s)
+{
+    return s->maker && scratch_pattern_match(SCRATCH_OWN_PATTERNS, inode_name(s->inode), false);
+}
+
+/* Whether the file stays in memory for as long as its maker runs. For the empty ones see acl_first.h. */
+static bool waits_for_maker(const struct memfile *s)
+{
+    return scratch_is_session(s->inode) || (memfile_has_own_acl(s) && s->len == 0);
+}
+
+/* Returns the time at which a closed scratch file is stored. It gets its znode's inode number then, and cp and tar take a file
+ * for replaced if that happens between their stat and their open. */
+static int64_t closed_due_ms(const struct memfile *s, int64_t idle_ms)
+{
+    int64_t shown_ms = s->shown_ms + SHOWN_MS - s->used_ms;
+    shown_ms = shown_ms < SHOWN_MAX_MS ? shown_ms : SHOWN_MAX_MS;
+    return s->used_ms + (idle_ms > shown_ms ? idle_ms : shown_ms);
+}
+
+int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms)
+{
+    bool is_open = !list_is_empty(&s->inode->handles);
+    s->used_ms = is_open ? now_ms : s->used_ms;
+    if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
+        return SESSION_POLL_MS;
+    }
+    bool is_own = is_makers_own(s);
+    int64_t idle_ms = is_own && !s->has_maker ? 0 : IDLE_MS;
+    int64_t due_ms = is_open ? s->made_ms + OPEN_MS : closed_due_ms(s, idle_ms);
+    int64_t left_ms = (due_ms > s->retry_ms ? due_ms : s->retry_ms) - now_ms;
+    /* It may be closed, or its maker end, at any time. */
+    bool may_change = is_open || is_own;
+    return may_change && left_ms > POLL_MS ? POLL_MS : left_ms;
+}
+
+void scratch_query_creators(struct core *core)
+{
+    list_for_each (l, &core->creates.files) {
+        const struct memfile *s = list_entry(l, struct memfile, link);
+        if (!deferred_create_is_waiting(s)) {
+            continue;
+        }
+        if (s->has_maker && (waits_for_maker(s) || is_makers_own(s))) {
+            writeback_timer_query(core, s->maker);
+        }
+    }
+}
+
+void scratch_note_exit(struct core *core, pid_t process)
+{
+    list_for_each (l, &core->creates.files) {
+        struct memfile *s = list_entry(l, struct memfile, link);
+        s->has_maker = s->has_maker && s->maker != process;
+    }
+}
