@@ -27,10 +27,10 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     struct taking_back *t = arg;
     struct inode *inode = t->inode;
     int err = errno_from_zk(result->rc);
-    inode->deleting--;
+    inode->local.deleting--;
     if (!err && !inode->dead) {
-        if (inode->parent->listing) {
-            listing_remove(&inode->parent->listing, inode_name(inode));
+        if (inode->parent->dir.listing) {
+            listing_remove(&inode->parent->dir.listing, inode_name(inode));
         }
         err = memfile_start(t->r.core, inode, "", 0, t->maker);
         if (!err) {
@@ -48,7 +48,7 @@ static bool is_blank(const struct inode *inode)
 {
     const struct Stat *s = &inode->stat;
     return inode->kind == INODE_FILE && inode->stat_known && !inode->dead && s->version == 0 &&
-           s->dataLength == 0 && s->ephemeralOwner == 0 && list_is_empty(&inode->handles);
+           s->dataLength == 0 && s->ephemeralOwner == 0 && list_is_empty(&inode->open.handles);
 }
 
 bool acl_first_may_apply(const struct core *core, const struct inode *inode,
@@ -61,7 +61,7 @@ bool acl_first_may_apply(const struct core *core, const struct inode *inode,
 bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *acl, pid_t maker,
                    int64_t started_ms)
 {
-    if (started_ms < 0 || inode->parent->own_ms < started_ms) {
+    if (started_ms < 0 || inode->parent->local.changed_ms < started_ms) {
         return false;
     }
     struct taking_back *t = request_keep(r, sizeof(*t), REQUEST_CHANGES);
@@ -69,7 +69,7 @@ bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *ac
         t->inode = inode_ref(inode);
         t->acl = acl_take(acl);
         t->maker = maker;
-        inode->deleting++;
+        inode->local.deleting++;
         zk_request_delete(t->r.core, inode->path, 0, &t->r, on_deleted, t);
     }
     return true;

@@ -236,8 +236,8 @@ static void end_unlink(struct deferred_unlink *a)
 static void on_done(struct deferred_unlink *a, bool is_certain)
 {
     struct inode *dir = find_dir(a);
-    if (dir && dir->listing) {
-        listing_remove(&dir->listing, name_base(a->path));
+    if (dir && dir->dir.listing) {
+        listing_remove(&dir->dir.listing, name_base(a->path));
     }
     if (a->copy_path && a->copy && strcmp(a->copy->path, a->copy_path) == 0) {
         if (is_certain) {
@@ -264,7 +264,7 @@ static void on_refused(struct deferred_unlink *a, int rc)
     struct inode *dir = find_dir(a);
     if (dir && watch_is_armed(dir->watch) && !core_find_path(core, a->path)) {
         struct inode *inode = inode_add(&core->cache.table, dir, a->path, INODE_UNKNOWN);
-        inode->announce = true;
+        inode->notify.announce = true;
         refetch_listed(core, inode);
     }
     end_unlink(a);

@@ -31,15 +31,16 @@ bool page_cache_is_stale(const struct handle *h)
 /* Whether the reader has read nothing yet. If the kernel had the pages, only the time indicates that. */
 static bool is_unread(const struct handle *h)
 {
-    bool has_read_none = h->cached.had_no_pages && h->inode->page_reads == h->cached.page_reads;
+    bool has_read_none = h->cached.had_no_pages && h->inode->pages.reads == h->cached.page_reads;
     int64_t age_us = h->core->now.us - h->cached.opened_us;
-    return !h->pass.is_outdated && !h->pass.has_read &&
+    return !h->reader.pass.is_outdated && !h->reader.pass.has_read &&
            (age_us < JUST_OPENED_US || (has_read_none && age_us < (int64_t)PASS_OPEN_MS * 1000));
 }
 
 static bool is_reading_on(const struct handle *h, int64_t now_ms)
 {
-    return (h->pass.has_read && !h->pass.is_over) || now_ms - h->cached.paged_ms < PAGED_MS;
+    return (h->reader.pass.has_read && !h->reader.pass.is_over) ||
+           now_ms - h->cached.paged_ms < PAGED_MS;
 }
 
 bool page_cache_is_in_pass(const struct handle *h)
@@ -49,10 +50,10 @@ bool page_cache_is_in_pass(const struct handle *h)
 
 bool page_cache_keeps_size(const struct inode *inode)
 {
-    list_for_each (l, &inode->handles) {
+    list_for_each (l, &inode->open.handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         if (page_cache_is_stale(h) && is_reading_on(h, h->core->now.ms)) {
-            return !inode->size_moved;
+            return !inode->pages.size_moved;
         }
     }
     return false;
@@ -61,8 +62,8 @@ bool page_cache_keeps_size(const struct inode *inode)
 /* Whether a cached reader may get pages of another version. They count as gone once the kernel reads new ones. */
 static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 {
-    bool may_have_pages = inode->page_mzxid != 0 || inode->page_invalidations > 0;
-    return may_have_pages && inode->page_mzxid != mzxid && handle_find(inode, handle_is_cached);
+    bool may_have_pages = inode->pages.mzxid != 0 || inode->pages.invalidations > 0;
+    return may_have_pages && inode->pages.mzxid != mzxid && handle_find(inode, handle_is_cached);
 }
 
 bool page_cache_is_current(const struct inode *inode)
@@ -73,16 +74,17 @@ bool page_cache_is_current(const struct inode *inode)
 
 bool page_cache_may_revert(const struct handle *h)
 {
-    return h->cached.left && h->inode->page_reads == h->cached.left_reads;
+    return h->cached.left && h->inode->pages.reads == h->cached.left_reads;
 }
 
 static bool may_cache(const struct inode *inode, int64_t now_ms)
 {
-    bool is_calm = inode->recently_changed_ms == 0 || now_ms - inode->recently_changed_ms > CALM_MS;
+    bool is_calm = inode->pages.recently_changed_ms == 0 ||
+                   now_ms - inode->pages.recently_changed_ms > CALM_MS;
     return inode->kind == INODE_FILE && cache_is_watched(inode) &&
            !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
            !handle_find(inode, page_cache_is_stale) && !handle_find(inode, page_cache_may_revert) &&
-           !handle_find(inode, handle_is_polled) && inode->pending_data == 0;
+           !handle_find(inode, handle_is_polled) && inode->notify.pending_data == 0;
 }
 
 void page_cache_open(struct handle *h, struct fuse_file_info *fi)
@@ -93,21 +95,21 @@ void page_cache_open(struct handle *h, struct fuse_file_info *fi)
     }
     h->cached.is_cached = may_cache(inode, h->core->now.ms);
     fi->direct_io = !h->cached.is_cached;
-    fi->keep_cache = inode->page_mzxid == h->value->mzxid && inode->page_invalidations == 0;
+    fi->keep_cache = inode->pages.mzxid == h->value->mzxid && inode->pages.invalidations == 0;
     h->cached.paged_ms = h->core->now.ms;
     h->cached.opened_us = h->core->now.us;
     h->cached.had_no_pages = !fi->keep_cache;
-    h->cached.page_reads = inode->page_reads;
-    inode->page_mzxid = fi->keep_cache ? inode->page_mzxid : 0;
-    inode->page_invalidations = h->cached.is_cached ? 0 : inode->page_invalidations;
-    inode->size_moved = inode->size_moved && !h->cached.is_cached;
+    h->cached.page_reads = inode->pages.reads;
+    inode->pages.mzxid = fi->keep_cache ? inode->pages.mzxid : 0;
+    inode->pages.invalidations = h->cached.is_cached ? 0 : inode->pages.invalidations;
+    inode->pages.size_moved = inode->pages.size_moved && !h->cached.is_cached;
 }
 
 int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct handle **out)
 {
     unsigned candidates = 0;
     *out = NULL;
-    list_for_each (l, &inode->handles) {
+    list_for_each (l, &inode->open.handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (h->is_writable && h->is_fresh && h->opener.thread == thread) {
             *out = h;
@@ -122,9 +124,9 @@ void page_cache_advance_readers(struct inode *inode)
     if (!inode->value) {
         return;
     }
-    list_for_each (l, &inode->handles) {
+    list_for_each (l, &inode->open.handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (page_cache_is_stale(h) && (h->is_polled || handle_is_continued(h))) {
+        if (page_cache_is_stale(h) && (h->poll.is_polled || handle_is_continued(h))) {
             handle_advance(h);
         }
     }
@@ -134,12 +136,12 @@ void page_cache_advance_readers(struct inode *inode)
 void page_cache_note_read(struct handle *h, off_t offset)
 {
     struct inode *inode = h->inode;
-    bool has_none = inode->page_mzxid == 0 && (offset == 0 || inode->page_invalidations > 0);
+    bool has_none = inode->pages.mzxid == 0 && (offset == 0 || inode->pages.invalidations > 0);
     bool is_first = offset == 0 && !handle_find(inode, page_cache_is_stale);
     h->cached.paged_ms = h->core->now.ms;
-    inode->page_reads++;
-    if (inode->page_mzxid != h->value->mzxid) {
-        inode->page_mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
+    inode->pages.reads++;
+    if (inode->pages.mzxid != h->value->mzxid) {
+        inode->pages.mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
     }
 }
 
@@ -152,7 +154,7 @@ bool page_cache_revert(struct handle *h, off_t offset)
     if (has_missed) {
         value_unref(h->value);
         h->value = h->cached.left;
-        h->pass = (struct pass){ .has_read = true };
+        h->reader.pass = (struct pass){ .has_read = true };
     } else {
         value_unref(h->cached.left);
     }
@@ -165,7 +167,7 @@ void page_cache_before_entry(struct core *core, struct inode *inode)
     if (page_cache_keeps_size(inode)) {
         action_inval_attr(core, inode->ino);
     } else {
-        inode->size_mzxid = inode->stat.mzxid;
+        inode->pages.size_mzxid = inode->stat.mzxid;
     }
 }
 
@@ -181,7 +183,7 @@ static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
 {
     struct handle *own = NULL;
     struct handle *old = NULL;
-    list_for_each (l, &inode->handles) {
+    list_for_each (l, &inode->open.handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (thread_is_same(h->opener.thread, thread)) {
             own = h;
@@ -195,7 +197,7 @@ static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
 /* Whether a stale handle at this offset will continue in its version. */
 static bool keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    struct pass pass = h->pass;
+    struct pass pass = h->reader.pass;
     pass.has_read = pass.has_read || offset > 0;
     pass.is_outdated = pass.is_outdated || (h->cached.is_cached && !is_unread(h));
     return handle_is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
@@ -208,15 +210,15 @@ static void leave(struct handle *h)
         return;
     }
     value_unref(h->cached.left);
-    bool must_read = h->inode->page_mzxid != h->node->stat.mzxid;
+    bool must_read = h->inode->pages.mzxid != h->node->stat.mzxid;
     h->cached.left = must_read && h->value ? value_ref(h->value) : NULL;
-    h->cached.left_reads = h->inode->page_reads;
+    h->cached.left_reads = h->inode->pages.reads;
 }
 
 /* A stale reader is about to read at this offset. Returns true if it continues in its version; otherwise moves it on. */
 static bool continues_at(struct handle *h, off_t offset)
 {
-    bool goes_on = offset > 0 && !h->pass.is_over;
+    bool goes_on = offset > 0 && !h->reader.pass.is_over;
     if (handle_is_stranded(h) || (offset == 0 && is_unread(h))) {
         return true;
     }
@@ -225,12 +227,12 @@ static bool continues_at(struct handle *h, off_t offset)
         return false;
     }
     if (goes_on) {
-        h->pass.has_read = true; /* from cached pages */
-        h->pass.is_over = (size_t)offset >= h->value->len;
+        h->reader.pass.has_read = true; /* from cached pages */
+        h->reader.pass.is_over = (size_t)offset >= h->value->len;
     } else {
         leave(h);
         handle_take_present(h);
-        h->pass = (struct pass){ 0 };
+        h->reader.pass = (struct pass){ 0 };
     }
     return goes_on;
 }
@@ -248,9 +250,9 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
     if (!subject || !handle_is_old(subject)) {
         return own;
     }
-    bool has_new_size = inode->size_mzxid == inode->stat.mzxid;
+    bool has_new_size = inode->pages.size_mzxid == inode->stat.mzxid;
     if (is_reading && is_discarded && !has_new_size) {
-        h->pass = (struct pass){ .has_read = true };
+        h->reader.pass = (struct pass){ .has_read = true };
         return h;
     }
     bool is_kept =
@@ -264,13 +266,13 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
 static long invalidating_nsec(struct inode *inode, int64_t wanted, long nsec)
 {
     bool is_in_doubt = may_have_other_pages(inode, wanted);
-    if (is_in_doubt && inode->page_mzxid != 0) {
-        inode->page_mzxid = 0;
-        inode->page_invalidations++;
+    if (is_in_doubt && inode->pages.mzxid != 0) {
+        inode->pages.mzxid = 0;
+        inode->pages.invalidations++;
     } else if (!is_in_doubt && !handle_find(inode, handle_is_old)) {
-        inode->page_invalidations = 0;
+        inode->pages.invalidations = 0;
     }
-    return nsec - nsec % NS_PER_MS + (nsec + inode->page_invalidations) % NS_PER_MS;
+    return nsec - nsec % NS_PER_MS + (nsec + inode->pages.invalidations) % NS_PER_MS;
 }
 
 double page_cache_getattr(struct core *core, struct inode *inode, struct handle *h,
@@ -291,7 +293,7 @@ double page_cache_getattr(struct core *core, struct inode *inode, struct handle 
     if (is_reverted || (!h && (is_old || page_cache_keeps_size(inode)))) {
         action_inval_attr(core, inode->ino);
     } else if (!is_discarded) {
-        inode->size_mzxid = wanted;
+        inode->pages.size_mzxid = wanted;
     }
     return timeout;
 }

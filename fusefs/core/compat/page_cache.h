@@ -21,18 +21,6 @@ struct handle;
 struct inode;
 struct proc_query;
 struct stat;
-struct value;
-
-/* Part of struct handle. */
-struct cached_reader {
-    bool is_cached;
-    int64_t opened_us;   /* monotonic */
-    unsigned page_reads; /* the inode's count at the open */
-    bool had_no_pages;   /* of this version, at the open */
-    int64_t paged_ms;    /* monotonic time of the open, or of the last READ */
-    struct value *left;  /* counted; the previous version, until the kernel has read new pages */
-    unsigned left_reads; /* the inode's count when the reader left that version */
-};
 
 /* ---- predicates -------------------------------------------------------------------------------------------------------- */
 

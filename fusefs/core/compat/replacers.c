@@ -9,18 +9,18 @@
 
 void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
 {
-    if (inode->reader != thread) {
-        inode->read_before_ms = inode->read_ms;
+    if (inode->last_reader.thread != thread) {
+        inode->last_reader.previous_ms = inode->last_reader.opened_ms;
     }
-    inode->reader = thread;
-    inode->read_ms = now_ms;
+    inode->last_reader.thread = thread;
+    inode->last_reader.opened_ms = now_ms;
 }
 
 /* Whether the thread may have opened the file for reading since that monotonic time. */
 static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms)
 {
-    return inode->reader == thread ||
-           (inode->read_before_ms > 0 && inode->read_before_ms >= since_ms);
+    return inode->last_reader.thread == thread ||
+           (inode->last_reader.previous_ms > 0 && inode->last_reader.previous_ms >= since_ms);
 }
 
 bool replacers_may_apply(const struct core *core, const struct inode *inode)

@@ -76,7 +76,7 @@ static int64_t closed_due_ms(const struct memfile *s, int64_t idle_ms)
 
 int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms)
 {
-    bool is_open = !list_is_empty(&s->inode->handles);
+    bool is_open = !list_is_empty(&s->inode->open.handles);
     s->used_ms = is_open ? now_ms : s->used_ms;
     if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
         return SESSION_POLL_MS;

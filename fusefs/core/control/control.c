@@ -69,8 +69,8 @@ static struct inode *get_child(struct core *core, struct inode *dir, const char 
 
 struct inode *control_get_dir(struct core *core, struct inode *dir)
 {
-    return dir->control ? dir->control
-                        : get_child(core, dir, core->options->control_name, INODE_CONTROL_DIR);
+    return dir->dir.control ? dir->dir.control
+                            : get_child(core, dir, core->options->control_name, INODE_CONTROL_DIR);
 }
 
 int64_t control_ttl_ms(const char *name)
@@ -117,7 +117,7 @@ static void measure(const struct core *core, struct gauges *g)
         const struct inode *inode = list_entry(l, struct inode, all);
         g->data_watches += watch_has_data(inode->watch);
         g->child_watches += watch_has_children(inode->watch);
-        list_for_each (k, &inode->handles) {
+        list_for_each (k, &inode->open.handles) {
             g->handles++;
         }
     }

@@ -70,7 +70,7 @@ static void create_send(struct creation *c);
 
 void control_let_go(struct core *core, struct inode *take_node, int64_t session_id)
 {
-    if (--take_node->holders == 0 && session_id != 0) {
+    if (--take_node->made.holders == 0 && session_id != 0) {
         control_gone(core, take_node, session_id);
     }
     core_unref(core, take_node);
@@ -107,7 +107,7 @@ static void learn_node(struct creation *c, const char *name, const struct Stat *
     struct core *core = c->core;
     enum inode_kind kind = c->kind == INODE_CONTROL_CONTAINER ? INODE_DIR : INODE_FILE;
     c->node = inode_ref(cache_made(&core->cache, c->dir, name, stat, kind));
-    c->node->holders++; /* before any later answer of the session can find it unheld */
+    c->node->made.holders++; /* before any later answer of the session can find it unheld */
     fetch_node(core, c->node, on_node_known, c);
 }
 

@@ -69,7 +69,7 @@ static void on_created(void *arg, int rc, struct inode *take_node)
 {
     struct control_deferred *u = arg;
     u->rc = rc == ZOK && !control_made_bear(u->handle, take_node) ? ZKC_NO_MEMORY : rc;
-    u->handle->sticky_error = errno_from_zk(u->rc);
+    u->handle->writer.sticky_error = errno_from_zk(u->rc);
     u->is_shown = true;
     wait_queue_wake(&u->lookers, u->rc);
     notify_after(u->core, on_delivered, (uint64_t)(uintptr_t)u);
@@ -78,7 +78,7 @@ static void on_created(void *arg, int rc, struct inode *take_node)
 static void end_unsent(struct control_deferred *u)
 {
     u->is_sent = true;
-    u->handle->sticky_error = EIO;
+    u->handle->writer.sticky_error = EIO;
     u->is_shown = true;
     wait_queue_wake(&u->lookers, ZCLOSING);
     control_deferred_end(u);

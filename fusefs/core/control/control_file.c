@@ -46,7 +46,7 @@ static void reply_text(struct request *r, struct inode *inode, const struct hand
         (void)handle_truncate(h, 0);
     }
     poll_mark_seen(h);
-    inode->told = h->seen;
+    inode->notify.poll_state = h->poll.seen;
     fi.direct_io = 1;
     fi.noflush =
         !open_is_for_writing(&fi) && !is_lock; /* its close ends the process's fcntl locks */
@@ -114,7 +114,7 @@ struct acl_flush {
 static void on_acl_committed(void *arg, int err)
 {
     struct acl_flush *f = arg;
-    f->handle->is_dirty = f->handle->is_dirty || err != 0;
+    f->handle->writer.is_dirty = f->handle->writer.is_dirty || err != 0;
     action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
     reply_err(&f->r, err);
     handle_unref(f->handle);
@@ -125,14 +125,14 @@ static void on_acl_committed(void *arg, int err)
 static int parse_written(const struct handle *h, struct ACL_vector *out)
 {
     struct buf text = BUF_EMPTY;
-    size_t old_len = h->is_append && h->value ? h->value->len : 0;
-    if (!buf_try_reserve(&text, old_len + h->len)) {
+    size_t old_len = h->writer.is_append && h->value ? h->value->len : 0;
+    if (!buf_try_reserve(&text, old_len + h->writer.len)) {
         return ENOMEM;
     }
     if (old_len > 0) {
         buf_append(&text, h->value->bytes, old_len);
     }
-    buf_append(&text, h->data, h->len);
+    buf_append(&text, h->writer.data, h->writer.len);
     int err = -acl_parse((const char *)buf_head(&text), buf_readable(&text), out);
     buf_fini(&text);
     return err;
@@ -141,16 +141,16 @@ static int parse_written(const struct handle *h, struct ACL_vector *out)
 static void acl_flush(struct request *r, struct handle *h)
 {
     /* A shell closes a duplicate between truncating and writing. */
-    bool has_text = h->is_dirty && !h->only_truncated && !h->sticky_error;
+    bool has_text = h->writer.is_dirty && !h->writer.only_truncated && !h->writer.sticky_error;
     struct ACL_vector acl = { 0, NULL };
-    int err = has_text ? parse_written(h, &acl) : h->sticky_error;
+    int err = has_text ? parse_written(h, &acl) : h->writer.sticky_error;
     if (!has_text || err) {
         reply_err(r, err);
         return;
     }
     struct acl_flush *f = request_keep(r, sizeof(*f), REQUEST_CHANGES);
     if (f) {
-        h->is_dirty = false;
+        h->writer.is_dirty = false;
         f->handle = handle_ref(h);
         commit_acl(f->r.core, inode_owner(h->inode), &acl, true, &f->r, on_acl_committed, f);
     }
@@ -159,7 +159,7 @@ static void acl_flush(struct request *r, struct handle *h)
 
 static void acl_release(struct handle *h)
 {
-    h->is_dirty = false; /* close has said why */
+    h->writer.is_dirty = false; /* close has said why */
 }
 
 static const struct handle_ops acl_ops = { .flush = acl_flush, .release = acl_release };

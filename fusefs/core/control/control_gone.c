@@ -94,7 +94,7 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
 bool control_is_held(struct core *core, const char *path)
 {
     const struct inode *node = core_find_path(core, path);
-    return node && node->holders > 0;
+    return node && node->made.holders > 0;
 }
 
 /* ---- the remains of a lost create --------------------------------------------------------------------------- */

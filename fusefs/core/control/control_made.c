@@ -29,7 +29,7 @@ enum { WRITE_BYTES_MAX = 255 * 4096 };
 /* Returns what every use of the descriptor fails with; 0: nothing. */
 static int handle_errno(const struct handle *h)
 {
-    return h->sticky_error ? h->sticky_error : handle_is_lost(h) ? ESTALE : 0;
+    return h->writer.sticky_error ? h->writer.sticky_error : handle_is_lost(h) ? ESTALE : 0;
 }
 
 /* The offset does not count, since writes move it too. */
@@ -40,10 +40,10 @@ static void made_read(struct request *r, struct handle *h, const struct op *op)
         reply_err(r, err);
         return;
     }
-    size_t left = h->value->len - h->cursor;
+    size_t left = h->value->len - h->made.cursor;
     size_t count = left < op->size ? left : op->size;
-    reply_bytes(r, h->value->bytes + h->cursor, count);
-    h->cursor = count > 0 ? h->cursor + count : 0; /* after its end it begins again */
+    reply_bytes(r, h->value->bytes + h->made.cursor, count);
+    h->made.cursor = count > 0 ? h->made.cursor + count : 0; /* after its end it begins again */
 }
 
 struct made_write {
@@ -122,7 +122,7 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
 /* close and fsync: each write is in the ensemble already. */
 static void made_flush(struct request *r, struct handle *h)
 {
-    reply_err(r, h->sticky_error);
+    reply_err(r, h->writer.sticky_error);
 }
 
 void control_made_release(struct handle *h)
@@ -131,8 +131,8 @@ void control_made_release(struct handle *h)
     if (u) {
         u->is_closed = true; /* it is made, and let go, all the same */
         control_deferred_start(u, NULL, NULL);
-    } else if (!h->sticky_error) {
-        control_let_go(h->core, inode_ref(h->node), h->session_id);
+    } else if (!h->writer.sticky_error) {
+        control_let_go(h->core, inode_ref(h->node), h->made.session_id);
     }
 }
 
@@ -153,7 +153,7 @@ static struct handle *open_made(struct core *core, struct inode *made, struct fu
     struct handle *h = handle_new(core, made, inode_owner(made), fi->flags, 0);
     h->ops = &made_ops;
     h->is_text = true;
-    h->seen = made->told = 0; /* what it shows never changes */
+    h->poll.seen = made->notify.poll_state = 0; /* what it shows never changes */
     fi->fh = handle_to_fh(h);
     fi->direct_io = 1;
     fi->nonseekable = 1;
@@ -176,7 +176,7 @@ static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
 {
     core_unref(h->core, h->node);
     h->node = take_node;
-    h->session_id = session_id;
+    h->made.session_id = session_id;
     h->value = take_line;
 }
 
@@ -198,9 +198,10 @@ bool control_made_bear(struct handle *h, struct inode *take_node)
 
 static const struct handle *first_holder(const struct inode *made)
 {
-    const struct handle *h =
-        list_is_empty(&made->handles) ? NULL : list_entry(made->handles.next, struct handle, link);
-    return h && !h->sticky_error ? h : NULL;
+    const struct handle *h = list_is_empty(&made->open.handles)
+                                 ? NULL
+                                 : list_entry(made->open.handles.next, struct handle, link);
+    return h && !h->writer.sticky_error ? h : NULL;
 }
 
 struct inode *control_made_node(const struct inode *made)
@@ -214,10 +215,10 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
     const struct handle *first = first_holder(made);
     struct fuse_file_info fi = op->file;
     struct handle *h = NULL;
-    if (first && first->node->holders > 0) {
-        first->node->holders++;
+    if (first && first->node->made.holders > 0) {
+        first->node->made.holders++;
         h = open_made(r->core, made, &fi);
-        hold(h, inode_ref(first->node), first->session_id, value_ref(first->value));
+        hold(h, inode_ref(first->node), first->made.session_id, value_ref(first->value));
     }
     reply_with_handle(r, h, &fi);
 }

@@ -7,8 +7,17 @@
  * a moment later, in whole lines; the rest when the file is closed or synced. What cannot be stored then waits for the next
  * write, or for the close, which says why.
  */
+#include <stdint.h>
+
+#include "common/list.h"
+
 struct core;
 struct handle;
+
+struct handle_writeback {
+    struct list link; /* in core->appenders, while lines wait to be stored */
+    int64_t since_ms; /* monotonic time of the first of them */
+};
 
 enum { APPEND_WRITEBACK_MS = 1000 };
 

@@ -48,10 +48,10 @@ static mode_t control_mode(const struct core *core, enum inode_kind kind)
 static nlink_t dir_links(const struct inode *dir)
 {
     if (dir->watch.below == WATCH_ARMED) {
-        return 2 + dir->subdirs;
+        return 2 + dir->dir.subdirs;
     }
     /* 1 is how file systems say that they do not count. */
-    return dir->unwatched_listing ? 2 + dir->unwatched_listing->subdirs : 1;
+    return dir->dir.unwatched_listing ? 2 + dir->dir.unwatched_listing->subdirs : 1;
 }
 
 static void set_size(struct stat *out, size_t len)
@@ -111,7 +111,7 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
         fill_control(core, inode, out);
     } else {
         const struct handle *mapped =
-            inode->writers ? handle_find(inode, handle_is_mapped_writer) : NULL;
+            inode->open.writers ? handle_find(inode, handle_is_mapped_writer) : NULL;
         h = mapped ? mapped : h;
         fill_znode(core, inode, out);
         if (h && handle_has_own_size(h)) {
@@ -122,8 +122,8 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 
 double attr_timeout(const struct core *core, const struct inode *inode)
 {
-    bool is_settled = cache_is_watched(inode) && inode->writers == 0 && !inode->closing &&
-                      core->compat->are_pages_current(inode) &&
+    bool is_settled = cache_is_watched(inode) && inode->open.writers == 0 &&
+                      !inode->local.closing && core->compat->are_pages_current(inode) &&
                       !handle_find(inode, handle_is_unread_stale) &&
                       !handle_find(inode, handle_is_locked);
     bool is_complete =
@@ -133,7 +133,7 @@ double attr_timeout(const struct core *core, const struct inode *inode)
 
 bool attr_keeps_names(const struct inode *dir)
 {
-    return dir->leaving == 0;
+    return dir->notify.pending_deletes == 0;
 }
 
 /* A name stays valid as long as its directory's watch, or the node's own, would tell of its end. A
@@ -152,10 +152,10 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     out->generation = 1;
     attr_fill(core, inode, NULL, &out->attr);
     out->attr_timeout = attr_timeout(core, inode);
-    inode->size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->size_mzxid;
+    inode->pages.size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->pages.size_mzxid;
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
-    inode->was_shown = true;
+    inode->notify.was_shown = true;
     inode->is_helpers = false;
     if (inode->memfile) {
         inode->memfile->shown_ms = core->now.ms;

@@ -29,7 +29,7 @@
 struct commit {
     struct core *core;
     struct commit_sm sm;
-    struct list link;          /* in handle->waiters, then in node->appends */
+    struct list link;          /* in handle->commit.waiters, then in node->open.appends */
     struct request *requester; /* whose it is; NULL: nobody's */
     bool is_flush;             /* the asker waits for nothing else */
     done_fn done;              /* may be NULL */
@@ -51,13 +51,13 @@ struct commit {
 static int take_written(struct commit *c)
 {
     struct handle *h = c->handle;
-    const struct value *base = h->is_append ? c->node->value : NULL;
-    const struct value *replaced = base || h->any_version ? base : h->value; /* NULL: any */
+    const struct value *base = h->writer.is_append ? c->node->value : NULL;
+    const struct value *replaced = base || h->writer.any_version ? base : h->value; /* NULL: any */
     size_t at = base ? base->len : 0;
-    if ((base || h->guard) && at + h->len > handle_limit(h)) {
+    if ((base || h->lock.guard) && at + h->writer.len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
     }
-    c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->len;
+    c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->writer.len;
     c->value = value_alloc(at + c->sent);
     if (!c->value) {
         return ZKC_NO_MEMORY;
@@ -66,9 +66,9 @@ static int take_written(struct commit *c)
         memcpy(c->value->bytes, base->bytes, at);
     }
     if (c->sent > 0) {
-        memcpy(c->value->bytes + at, h->data, c->sent);
+        memcpy(c->value->bytes + at, h->writer.data, c->sent);
     }
-    h->is_dirty = c->sent < h->len;
+    h->writer.is_dirty = c->sent < h->writer.len;
     c->sm.change.version = replaced ? replaced->version : -1;
     return ZOK;
 }
@@ -89,13 +89,13 @@ static int prepare(struct commit *c)
     free(c->path); /* of an earlier try */
     free(c->guard);
     c->path = xstrdup(node->path);
-    c->guard = c->handle && c->handle->guard ? xstrdup(c->handle->guard) : NULL;
+    c->guard = c->handle && c->handle->lock.guard ? xstrdup(c->handle->lock.guard) : NULL;
     c->sm.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
                                             .version = c->sm.change.version,
                                             .mzxid = node->stat_known ? node->stat.mzxid : 0,
                                             .bytes = c->value ? c->value->bytes : NULL,
                                             .len = c->value ? (int)c->value->len : -1 };
-    node->writing++;
+    node->local.writing++;
     return ZOK;
 }
 
@@ -106,14 +106,14 @@ static void adopt_written(struct handle *h, size_t sent)
         value_unref(h->value);
         h->value = value_ref(h->node->value);
     }
-    if (h->is_at_end && h->len == sent && !h->is_dirty) {
-        h->is_append = true; /* as it was opened: what others add from now on stays */
-        h->is_at_end = false;
-        h->any_version = false;
+    if (h->writer.is_at_end && h->writer.len == sent && !h->writer.is_dirty) {
+        h->writer.is_append = true; /* as it was opened: what others add from now on stays */
+        h->writer.is_at_end = false;
+        h->writer.any_version = false;
     }
-    if (h->is_append && sent > 0) {
-        memmove(h->data, h->data + sent, h->len - sent);
-        h->len -= sent;
+    if (h->writer.is_append && sent > 0) {
+        memmove(h->writer.data, h->writer.data + sent, h->writer.len - sent);
+        h->writer.len -= sent;
     }
 }
 
@@ -128,7 +128,8 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     }
     if (!c->is_announced) {
         /* Whoever has read it because of the close may have been too early. */
-        c->node->read_early = c->node->read_early || (c->requester && c->requester->is_given_up);
+        c->node->open.read_early =
+            c->node->open.read_early || (c->requester && c->requester->is_given_up);
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
         handle_outdate_readers(core, c->node);
     } else if (!c->node->dead) {
@@ -154,7 +155,7 @@ static void learn_settled(struct commit *c, const struct commit_event *ev,
         c->value = value_new(ev->bytes, (size_t)ev->len, 0, 0);
         out->rc = c->value ? ZOK : ZKC_NO_MEMORY;
     }
-    node->writing--;
+    node->local.writing--;
     if (out->rc == ZOK) {
         learn_written(c, ev->stat);
     } else if (out->rc == ZNOAUTH) {
@@ -163,7 +164,7 @@ static void learn_settled(struct commit *c, const struct commit_event *ev,
     cache_write_settled(&c->core->cache, node);
     if (!watch_has_data(node->watch)) {
         /* The watch told of somebody else's change. */
-        node->own_ms = out->rc == ZOK ? node->own_ms : 0;
+        node->local.changed_ms = out->rc == ZOK ? node->local.changed_ms : 0;
         refetch_note_own(c->core, node, node);
     }
     value_unref(c->value);
@@ -183,8 +184,8 @@ static void commit_start(struct commit *c)
 /* Lets the next append begin; all of them if there may be no server, so that they wait for it at the same time. */
 static void end_turn(struct core *core, struct inode *node, int rc)
 {
-    node->is_appending = !list_is_empty(&node->appends);
-    for (struct list *l; (l = list_pop_front(&node->appends)) != NULL;) {
+    node->open.is_appending = !list_is_empty(&node->open.appends);
+    for (struct list *l; (l = list_pop_front(&node->open.appends)) != NULL;) {
         fetch_value(core, node, on_read, list_entry(l, struct commit, link));
         if (rc == ZOK || rc == ZKC_WITHDRAWN) {
             break;
@@ -195,8 +196,8 @@ static void end_turn(struct core *core, struct inode *node, int rc)
 /* Hands the handle on to the next commit in line. */
 static void hand_on(struct handle *h)
 {
-    struct list *next = list_pop_front(&h->waiters);
-    h->committing = false;
+    struct list *next = list_pop_front(&h->commit.waiters);
+    h->commit.in_flight = false;
     if (next) {
         commit_start(list_entry(next, struct commit, link));
     }
@@ -208,7 +209,7 @@ static void commit_end(struct commit *c, int rc)
     if (h) {
         /* Deleted here meanwhile, it lives on with what was written: orphan.h. */
         rc = memfile_is(h->node) ? ZOK : rc;
-        h->is_dirty = h->is_dirty || rc != ZOK;
+        h->writer.is_dirty = h->writer.is_dirty || rc != ZOK;
     }
     if (h && c->sm.has_turn) {
         end_turn(c->core, h->node, rc);
@@ -291,13 +292,13 @@ static void carry_out(struct commit *c, const struct commit_actions *out)
     int rc = ZOK;
     switch (out->action) {
     case COMMIT_ACTION_WAIT:
-        list_push_back(&c->handle->waiters, &c->link);
+        list_push_back(&c->handle->commit.waiters, &c->link);
         break;
     case COMMIT_ACTION_WAIT_TURN:
-        list_push_back(&c->node->appends, &c->link);
+        list_push_back(&c->node->open.appends, &c->link);
         break;
     case COMMIT_ACTION_READ:
-        c->node->is_appending = c->node->is_appending || c->handle;
+        c->node->open.is_appending = c->node->open.is_appending || c->handle;
         fetch_value(c->core, c->node, on_read, c);
         break;
     case COMMIT_ACTION_SET:
@@ -326,12 +327,12 @@ static void look_around(const struct commit *c, struct commit_event *ev)
     const struct handle *h = c->handle;
     ev->has_data = c->node->value != NULL;
     ev->is_gone = c->node->dead;
-    ev->is_change = h ? h->is_append : c->edit != NULL;
+    ev->is_change = h ? h->writer.is_append : c->edit != NULL;
     if (h) {
-        ev->is_busy = h->committing;
-        ev->is_clean = c->sm.only_adds ? handle_appended_lines(h) == 0 : !h->is_dirty;
+        ev->is_busy = h->commit.in_flight;
+        ev->is_clean = c->sm.only_adds ? handle_appended_lines(h) == 0 : !h->writer.is_dirty;
         ev->is_forbidden = !handle_is_lock_in_order(h);
-        ev->is_appending = c->node->is_appending;
+        ev->is_appending = c->node->open.is_appending;
     }
 }
 
@@ -345,7 +346,7 @@ static void take_step(struct commit *c, struct commit_event *ev)
         learn_settled(c, ev, &out);
     }
     if (c->handle) {
-        c->handle->committing = true;
+        c->handle->commit.in_flight = true;
     }
     if (c->is_flush) {
         /* While another one is under way, that may carry out what this one is for. */
@@ -421,10 +422,10 @@ static void on_flushed(void *arg, int rc)
 void commit_handle(struct request *r, struct handle *h)
 {
     int err = handle_store_errno(h);
-    if (err && h->is_append && !h->committing) {
+    if (err && h->writer.is_append && !h->commit.in_flight) {
         handle_discard_appended(h); /* what is added after this is whole again */
     }
-    if (err || (!h->is_dirty && !h->committing)) {
+    if (err || (!h->writer.is_dirty && !h->commit.in_flight)) {
         reply_err(r, err);
         return;
     }
@@ -438,7 +439,8 @@ void commit_handle(struct request *r, struct handle *h)
 
 void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg)
 {
-    if ((h->is_dirty ? !h->only_truncated : h->committing) && !h->sticky_error) {
+    if ((h->writer.is_dirty ? !h->writer.only_truncated : h->commit.in_flight) &&
+        !h->writer.sticky_error) {
         commit_start(commit_of(h, requester, done, arg));
     } else {
         done(arg, ZOK);
@@ -462,7 +464,7 @@ void commit_log_lost(struct core *core, const struct inode *inode, int err)
 static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
-    h->node->closing--;
+    h->node->local.closing--;
     if (rc != ZOK) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
     }
@@ -470,8 +472,8 @@ static void on_released(void *arg, int rc)
 
 void commit_release(struct handle *h)
 {
-    if (h->is_dirty && !h->is_flushed && !h->sticky_error) {
-        h->node->closing++;
+    if (h->writer.is_dirty && !h->writer.is_flushed && !h->writer.sticky_error) {
+        h->node->local.closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }
 }

@@ -8,8 +8,10 @@
  *
  * done gets ZOK or the rc of what failed, perhaps before the function returns. It may be NULL. asker: see zk_request.h.
  */
+#include <stdbool.h>
 #include <stdint.h>
 
+#include "common/list.h"
 #include "fusefs/core/read/wait_queue.h"
 
 struct core;
@@ -17,6 +19,11 @@ struct handle;
 struct inode;
 struct request;
 struct value;
+
+struct handle_commit {
+    bool in_flight;
+    struct list waiters; /* struct commit, queued after that one */
+};
 
 /* Sets the data of the inode's znode, if that still has this version (-1: any). The bytes are copied; len -1 is null data. */
 void commit_value(struct core *core, struct inode *inode, const void *data, int len,

@@ -70,7 +70,7 @@ static bool keeps_znode(const struct deferred_create *b)
 /* Who has the file open and is going to close it: what has been written meanwhile is stored with what he writes next. */
 static bool is_writing(const struct handle *h)
 {
-    return h->is_writable && !h->is_flushed;
+    return h->is_writable && !h->writer.is_flushed;
 }
 
 /* Gives the writer what the file's bytes are written over. That is nothing, unless he has left a new file's length to the znode,
@@ -92,10 +92,10 @@ static bool hand_to_writer(const struct deferred_create *b, const struct Stat *s
 {
     const struct memfile *s = b->inode->memfile;
     struct handle *h = handle_find(b->inode, is_writing);
-    if (h && h->sticky_error && !h->is_append) {
+    if (h && h->writer.sticky_error && !h->writer.is_append) {
         return true; /* its close reports the error, and stores nothing */
     }
-    bool has_it = h && (h->is_append || prepare_writer(b, h, stat)) &&
+    bool has_it = h && (h->writer.is_append || prepare_writer(b, h, stat)) &&
                   (s->len == 0 || handle_write(h, s->data, s->len, 0) == 0);
     if (has_it) {
         append_writeback_note(h);
@@ -159,13 +159,13 @@ static void become_znode(struct deferred_create *b, const struct Stat *stat)
         cache_created(&core->cache, dir, name, stat, INODE_FILE);
         cache_learn_value(&core->cache, inode, stat, b->value->bytes, (int)b->value->len,
                           core->now.ms);
-        list_for_each (l, &inode->handles) {
+        list_for_each (l, &inode->open.handles) {
             handle_start_new(list_entry(l, struct handle, link), inode->value);
         }
         refetch_note_own(core, inode, dir);
     }
-    if (inode->read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
-        inode->read_early = false; /* a local reader found the file empty */
+    if (inode->open.read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
+        inode->open.read_early = false; /* a local reader found the file empty */
         core->cache.on_change(core, CHANGE_DATA, inode);
     }
     free(name);
@@ -392,7 +392,7 @@ size_t deferred_create_acl_bytes(const struct ACL_vector *acl)
 
 static bool has_failed(const struct handle *h)
 {
-    return h->sticky_error != 0;
+    return h->writer.sticky_error != 0;
 }
 
 /* Takes what is to be sent: ZOK, ZNONODE if the file is gone, or why it cannot be. */

@@ -111,10 +111,10 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
         if (inode->memfile->appends && old == 0) {
             writeback_timer_schedule(core, FIRST_CHECK_MS);
         }
-        list_for_each (l, &inode->handles) {
+        list_for_each (l, &inode->open.handles) {
             struct handle *h = list_entry(l, struct handle, link);
-            h->is_flushed = h->is_fresh = false;
-            h->sticky_error = h->is_writable ? err : 0;
+            h->writer.is_flushed = h->is_fresh = false;
+            h->writer.sticky_error = h->is_writable ? err : 0;
         }
     }
     return err;
@@ -196,7 +196,7 @@ void memfile_free(struct inode_table *t, struct inode *inode)
 void memfile_drop(struct core *core, struct inode *inode, int err)
 {
     inode->memfile->error = err;
-    if (inode->writers == 0) {
+    if (inode->open.writers == 0) {
         commit_log_lost(core, inode, err);
     }
 }
@@ -238,7 +238,7 @@ struct value *memfile_value(const struct inode *inode)
 
 bool memfile_add_names(const struct inode *dir, struct listing **names)
 {
-    if (dir->memfiles == 0) {
+    if (dir->dir.memfiles == 0) {
         return true;
     }
     list_for_each (l, &dir->children) {

@@ -12,19 +12,19 @@
 
 bool orphan_is(const struct inode *inode)
 {
-    return inode->dead && memfile_is(inode) && !list_is_empty(&inode->handles);
+    return inode->dead && memfile_is(inode) && !list_is_empty(&inode->open.handles);
 }
 
 bool orphan_needs_value(const struct inode *inode)
 {
     return inode->kind == INODE_FILE && !inode->dead && !inode->value &&
-           !list_is_empty(&inode->handles);
+           !list_is_empty(&inode->open.handles);
 }
 
 /* What was written through the handle and is not in the ensemble. */
 static bool has_unstored_bytes(const struct handle *h)
 {
-    return h->is_writable && (h->is_dirty || h->committing);
+    return h->is_writable && (h->writer.is_dirty || h->commit.in_flight);
 }
 
 /* The file as its writers have left it: the last whole content, and what was added to it. NULL without memory, or if
@@ -33,18 +33,18 @@ static struct value *compose(const struct inode *inode, struct value *last)
 {
     struct value *whole = inode->value ? inode->value : last;
     whole = whole ? value_ref(whole) : NULL;
-    list_for_each (l, &inode->handles) {
+    list_for_each (l, &inode->open.handles) {
         const struct handle *h = list_entry(l, struct handle, link);
-        size_t kept = h->is_append && whole ? whole->len : 0;
-        if (!has_unstored_bytes(h) || (h->is_append && !whole)) {
+        size_t kept = h->writer.is_append && whole ? whole->len : 0;
+        if (!has_unstored_bytes(h) || (h->writer.is_append && !whole)) {
             continue;
         }
-        struct value *next = value_alloc(kept + h->len);
+        struct value *next = value_alloc(kept + h->writer.len);
         if (next && kept > 0) {
             memcpy(next->bytes, whole->bytes, kept);
         }
-        if (next && h->len > 0) {
-            memcpy(next->bytes + kept, h->data, h->len);
+        if (next && h->writer.len > 0) {
+            memcpy(next->bytes + kept, h->writer.data, h->writer.len);
         }
         value_unref(whole);
         whole = next;
@@ -57,7 +57,7 @@ static struct value *compose(const struct inode *inode, struct value *last)
 
 void orphan_keep(struct core *core, struct inode *inode, struct value *last)
 {
-    if (inode->kind != INODE_FILE || list_is_empty(&inode->handles)) {
+    if (inode->kind != INODE_FILE || list_is_empty(&inode->open.handles)) {
         return;
     }
     struct Stat stat = inode->stat;
@@ -67,7 +67,7 @@ void orphan_keep(struct core *core, struct inode *inode, struct value *last)
         stat.dataLength = (int32_t)whole->len;
         inode_set_stat(&core->cache.table, inode, &stat);
         inode->st_ino = st_ino; /* by which those know it who have it open */
-        list_for_each (l, &inode->handles) {
+        list_for_each (l, &inode->open.handles) {
             handle_share(list_entry(l, struct handle, link), whole, core->now.ms);
         }
     }

@@ -26,22 +26,22 @@ static void mark_handle(struct core *core, struct handle *h)
     if (!h) {
         return;
     }
-    free(h->guard);
-    h->guard = NULL;
+    free(h->lock.guard);
+    h->lock.guard = NULL;
     list_for_each (i, &core->locks.all) {
         const struct lock *l = list_entry(i, struct lock, link);
-        if (!h->guard && l->handle == h && lock_sm_binds(&l->sm)) {
-            h->guard = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
+        if (!h->lock.guard && l->handle == h && lock_sm_binds(&l->sm)) {
+            h->lock.guard = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
         }
     }
-    h->is_lock_doubtful = h->guard && h->is_lock_doubtful;
+    h->lock.is_doubtful = h->lock.guard && h->lock.is_doubtful;
 }
 
 static void lose(struct lock *l)
 {
     if (l->handle) {
         action_log(l->core, LOG_WARN, "lock", "lost queue=%s pid=%d", l->queue, (int)l->pid);
-        l->handle->is_lock_lost = true;
+        l->handle->lock.is_lost = true;
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     }
 }

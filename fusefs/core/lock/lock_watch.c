@@ -42,8 +42,8 @@ void lock_on_watch(struct core *core, const char *path)
 static void set_doubtful(struct lock *l, bool is_doubtful)
 {
     bool is_granted = lock_sm_is_granted(&l->sm);
-    if (is_granted && l->handle && l->handle->is_lock_doubtful != is_doubtful) {
-        l->handle->is_lock_doubtful = is_doubtful;
+    if (is_granted && l->handle && l->handle->lock.is_doubtful != is_doubtful) {
+        l->handle->lock.is_doubtful = is_doubtful;
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     } else if (!is_granted && l->sm.phase == LOCK_HELD && !is_doubtful) {
         lock_notify_owner(l);

@@ -50,17 +50,18 @@ static void take_task(struct core *core, struct fs_notification *n)
         t->keeps_pages = handle_find(inode, handle_is_cached);
     }
     if (n->type == NOTIFICATION_DATA) {
-        inode->event_queued = MUTANT(EVENT);
+        inode->notify.event_queued = MUTANT(EVENT);
     } else if (n->type == NOTIFICATION_ATTR) {
-        inode->attr_queued = false;
+        inode->notify.attr_queued = false;
     } else if (n->type == NOTIFICATION_CREATED) {
-        inode->create_queued = false;
-        inode->create_skipped = inode->dead && !inode->made_here;
+        inode->notify.create_queued = false;
+        inode->notify.create_skipped = inode->dead && !inode->notify.made_here;
     }
     t->is_known = notification_is_known(inode);
     /* Who has seen it meanwhile has to hear of its end, and so does the kernel. */
-    bool is_end_known = inode->deleted_here || (inode->create_skipped && !inode->was_shown);
-    bool is_create_known = n->type == NOTIFICATION_CREATED && inode->made_here;
+    bool is_end_known =
+        inode->notify.deleted_here || (inode->notify.create_skipped && !inode->notify.was_shown);
+    bool is_create_known = n->type == NOTIFICATION_CREATED && inode->notify.made_here;
     t->is_void = n->type == NOTIFICATION_DELETED ? is_end_known : inode->dead || is_create_known;
     t->parent_ino = inode->parent ? inode->parent->ino : 0;
     free(t->path);
@@ -222,7 +223,8 @@ static void on_data_dropped(struct core *core, const struct action *m, int err)
 {
     struct fs_notification *n = m->arg;
     (void)err;
-    n->inode->pending_data -= n->inode->pending_data > 0; /* new readers may use the page cache */
+    /* new readers may use the page cache */
+    n->inode->notify.pending_data -= n->inode->notify.pending_data > 0;
     if (n->task.is_move) {
         /* Nothing is replaced for the kernel: it would end the watches of the file itself. */
         invalidate_entry(core, n);
@@ -300,7 +302,7 @@ bool deliver_at_once(struct core *core, struct fs_notification *n)
     if (n->type != NOTIFICATION_ATTR || is_begun || handle_find(n->inode, handle_is_polled)) {
         return false;
     }
-    n->inode->attr_queued = false;
+    n->inode->notify.attr_queued = false;
     if (!n->inode->dead && notification_is_known(n->inode)) {
         action_inval_attr(core, n->inode->ino);
     }

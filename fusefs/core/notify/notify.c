@@ -40,8 +40,8 @@ static struct fs_notification *push(struct core *core, enum notification_type ty
 
 static void push_created(struct core *core, struct inode *inode)
 {
-    inode->create_queued = true;
-    inode->made_here = false;
+    inode->notify.create_queued = true;
+    inode->notify.made_here = false;
     renames_add(core, &push(core, NOTIFICATION_CREATED, inode)->end, inode, CHANGE_CREATED);
 }
 
@@ -50,20 +50,20 @@ static void push_deleted(struct core *core, struct inode *inode)
     struct inode *dir = inode_ref(inode->parent);
     struct fs_notification *n = push(core, NOTIFICATION_DELETED, inode);
     n->dir = dir;
-    n->dir->leaving++;
+    n->dir->notify.pending_deletes++;
     renames_add(core, &n->end, inode, CHANGE_DELETED);
 }
 
 /* Queues a change of the directory's control file of that kind, if the kernel knows it. */
 static void push_control(struct core *core, const struct inode *dir, enum inode_kind kind)
 {
-    if (!dir->control) {
+    if (!dir->dir.control) {
         return;
     }
-    list_for_each (l, &dir->control->children) {
+    list_for_each (l, &dir->dir.control->children) {
         struct inode *file = list_entry(l, struct inode, sibling);
-        if (file->kind == kind && file->nlookup > 0 && !file->event_queued) {
-            file->event_queued = true;
+        if (file->kind == kind && file->nlookup > 0 && !file->notify.event_queued) {
+            file->notify.event_queued = true;
             push(core, NOTIFICATION_DATA, file);
         }
     }
@@ -72,8 +72,8 @@ static void push_control(struct core *core, const struct inode *dir, enum inode_
 /* One that waits covers all changes until it is taken. */
 static void push_attr(struct core *core, struct inode *inode)
 {
-    if (!inode->attr_queued) {
-        inode->attr_queued = true;
+    if (!inode->notify.attr_queued) {
+        inode->notify.attr_queued = true;
         push(core, NOTIFICATION_ATTR, inode);
     }
 }
@@ -83,10 +83,10 @@ static void push_data(struct core *core, struct inode *inode)
     if (inode->kind == INODE_DIR) {
         push_control(core, inode, INODE_CONTROL_DATA);
         push_attr(core, inode);
-    } else if (!inode->event_queued) {
+    } else if (!inode->notify.event_queued) {
         /* Changes that come faster than events leave become one, and its reader sees the last. */
-        inode->event_queued = true;
-        inode->pending_data++;
+        inode->notify.event_queued = true;
+        inode->notify.pending_data++;
         renames_add(core, &push(core, NOTIFICATION_DATA, inode)->end, inode, CHANGE_DATA);
     }
 }
@@ -128,9 +128,10 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
 /* Whether watchers have heard of the inode, or will not: no notice of its creation waits, or is to come. */
 static bool is_announced(const struct inode *inode)
 {
-    const struct listing *names = inode->parent->listing;
+    const struct listing *names = inode->parent->dir.listing;
     bool is_listed = !names || listing_has(names, inode_name(inode));
-    bool is_waiting = inode->kind == INODE_UNKNOWN || inode->announce || inode->create_queued;
+    bool is_waiting =
+        inode->kind == INODE_UNKNOWN || inode->notify.announce || inode->notify.create_queued;
     return !inode_is_znode(inode) || (is_listed && !is_waiting);
 }
 
@@ -140,7 +141,8 @@ void notify_deleting(struct core *core, const struct inode *gone)
     if (!now || now == gone) {
         return;
     }
-    now->made_here = false; /* whatever watchers have heard of it, this event comes behind that */
+    /* whatever watchers have heard of it, this event comes behind that */
+    now->notify.made_here = false;
     if (is_announced(now)) {
         push_created(core, now);
     }
@@ -195,7 +197,7 @@ void notification_finish(struct core *core, struct fs_notification *n)
         n->after(core, n->id);
     }
     if (n->dir) {
-        n->dir->leaving--;
+        n->dir->notify.pending_deletes--;
     }
     core_unref(core, n->dir);
     core_unref(core, n->inode);

@@ -35,17 +35,17 @@ static int64_t state_of(const struct core *core, struct inode *inode)
 
 void poll_mark_seen(struct handle *h)
 {
-    h->seen = state_of(h->core, h->inode);
-    h->poll_reports = 0;
+    h->poll.seen = state_of(h->core, h->inode);
+    h->poll.reports = 0;
 }
 
 static bool has_unstored_bytes(const struct handle *h)
 {
-    int64_t told = h->inode->told;
+    int64_t told = h->inode->notify.poll_state;
     bool is_own = h->is_writable && h->value && h->value->mzxid >= told;
     /* Nothing new could be read yet: the notice that moves it on will wake it. */
     bool is_early = told != STATE_GONE && page_cache_is_stale(h);
-    return told > h->seen && !is_own && !is_early;
+    return told > h->poll.seen && !is_own && !is_early;
 }
 
 unsigned poll_report(struct handle *h)
@@ -53,22 +53,22 @@ unsigned poll_report(struct handle *h)
     if (!has_unstored_bytes(h)) {
         return 0;
     }
-    h->poll_reports++;
-    if (h->cached.is_cached && h->poll_reports >= REPORTS_MAX) {
-        h->seen = h->inode->told;
-        h->poll_reports = 0;
+    h->poll.reports++;
+    if (h->cached.is_cached && h->poll.reports >= REPORTS_MAX) {
+        h->poll.seen = h->inode->notify.poll_state;
+        h->poll.reports = 0;
     }
-    return POLLPRI | (h->inode->told == STATE_GONE ? POLLERR : 0);
+    return POLLPRI | (h->inode->notify.poll_state == STATE_GONE ? POLLERR : 0);
 }
 
 void poll_wake(struct core *core, struct inode *inode)
 {
-    inode->told = state_of(core, inode);
-    list_for_each (l, &inode->handles) {
+    inode->notify.poll_state = state_of(core, inode);
+    list_for_each (l, &inode->open.handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (h->poll && has_unstored_bytes(h)) {
-            action_add(core, &(struct action){ .kind = ACTION_WAKE_POLL, .poll = h->poll });
-            h->poll = NULL;
+        if (h->poll.waiter && has_unstored_bytes(h)) {
+            action_add(core, &(struct action){ .kind = ACTION_WAKE_POLL, .poll = h->poll.waiter });
+            h->poll.waiter = NULL;
         }
     }
 }

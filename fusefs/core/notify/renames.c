@@ -46,8 +46,8 @@ static bool is_rename(const struct rename_end *from, const struct rename_end *to
     const struct inode *gone = from->inode;
     const struct inode *now = to->inode;
     int64_t zxid = to->change == CHANGE_CREATED ? now->stat.czxid : now->stat.mzxid;
-    return gone->gone_zxid != 0 && gone->gone_zxid == zxid && !now->dead && is_plain_file(gone) &&
-           is_plain_file(now) && has_same_bytes(gone, now);
+    return gone->notify.gone_zxid != 0 && gone->notify.gone_zxid == zxid && !now->dead &&
+           is_plain_file(gone) && is_plain_file(now) && has_same_bytes(gone, now);
 }
 
 struct rename_end *renames_find_other(const struct core *core, const struct rename_end *e)
@@ -75,5 +75,5 @@ bool renames_is_moved_in(const struct inode *inode)
 {
     const struct inode *dir = inode->parent;
     return is_plain_file(inode) && dir && inode->stat.mzxid != inode->stat.czxid &&
-           inode->stat.mzxid == dir->deletions.zxid;
+           inode->stat.mzxid == dir->dir.deletions.zxid;
 }

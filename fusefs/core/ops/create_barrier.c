@@ -86,7 +86,7 @@ static bool only_reads(const struct op *op)
 /* Whether another client has created the znode, which readers must see. */
 static bool is_name_taken(const struct inode *inode)
 {
-    return inode->parent->listing && listing_has(inode->parent->listing, inode_name(inode));
+    return inode->parent->dir.listing && listing_has(inode->parent->dir.listing, inode_name(inode));
 }
 
 /* Whether it has to wait for the znode of this file. Readers wait for a create in flight, but do not cause one. */
@@ -144,8 +144,9 @@ static void on_created(void *arg, int rc)
     struct deferred_op *deferred = arg;
     if (rc != ZOK && is_sync(&deferred->op) && request_is_open(&deferred->r)) {
         /* A write that failed earlier is the cause. */
-        int err =
-            deferred->op.kind == OP_FSYNC ? handle_from_fh(deferred->op.file.fh)->sticky_error : 0;
+        int err = deferred->op.kind == OP_FSYNC
+                      ? handle_from_fh(deferred->op.file.fh)->writer.sticky_error
+                      : 0;
         reply_err(&deferred->r, err ? err : errno_from_zk(rc));
     }
     deferred_op_resume(deferred);

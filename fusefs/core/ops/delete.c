@@ -54,7 +54,7 @@ static void learn_deleted(struct gone *g)
         orphan_keep(core, inode, g->value);
         cache_removed(&core->cache, inode);
         core_unref(core, inode);
-        g->dir->own_ms = core->now.ms;
+        g->dir->local.changed_ms = core->now.ms;
     }
     if (g->has_successor) {
         refetch_successor(core, g->dir, name_base(g->path));
@@ -69,9 +69,9 @@ static void gone_end(struct gone *g, int err)
         learn_deleted(g);
     }
     if (g->inode) {
-        g->inode->deleting--;
+        g->inode->local.deleting--;
         /* If the answer was lost, a read may have found it gone, and queued a notice. */
-        g->inode->deleted_here = g->inode->deleted_here || is_own;
+        g->inode->notify.deleted_here = g->inode->notify.deleted_here || is_own;
         if (!is_own && !g->inode->dead && !watch_has_data(g->inode->watch)) {
             fetch_value(core, g->inode, NULL, NULL); /* what its watch has told is news */
         }
@@ -176,7 +176,7 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
     struct core *core = r->core;
     struct inode *inode = inode_find_child(&core->cache.table, dir, op->name);
     int64_t replacer_ms = -1;
-    if (inode && inode->memfiles > 0) {
+    if (inode && inode->dir.memfiles > 0) {
         reply_err(r, not_empty);
         return;
     }
@@ -198,7 +198,7 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
                                  .czxid = inode && inode->stat_known ? inode->stat.czxid : 0 };
     if (inode) {
         g->inode = inode_ref(inode);
-        inode->deleting++;
+        inode->local.deleting++;
     }
     if (inode && orphan_needs_value(inode)) {
         fetch_value(core, inode, on_gone_read, g);

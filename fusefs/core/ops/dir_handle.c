@@ -37,7 +37,7 @@ static bool names_now(struct core *core, struct inode *dir, struct listing **out
     if (dir->kind != INODE_DIR) {
         return true;
     }
-    struct listing *names = dir->listing ? listing_ref(dir->listing) : listing_new(NULL, 0);
+    struct listing *names = dir->dir.listing ? listing_ref(dir->dir.listing) : listing_new(NULL, 0);
     if (!names || !memfile_add_names(dir, &names) ||
         !deferred_unlink_hide_names(core, dir, &names)) {
         listing_unref(names);
@@ -61,9 +61,9 @@ struct dir_handle *dir_handle_new(struct core *core, struct inode *dir)
     }
     list_push_back(&core->dirs, &d->link);
     d->dir = inode_ref(dir);
-    d->unwatched_listing = watch_is_armed(dir->watch) || !dir->unwatched_listing
+    d->unwatched_listing = watch_is_armed(dir->watch) || !dir->dir.unwatched_listing
                                ? NULL
-                               : unwatched_listing_ref(dir->unwatched_listing);
+                               : unwatched_listing_ref(dir->dir.unwatched_listing);
     d->shows_control = d->names && core->options->control == FUSEFS_CONTROL_VISIBLE;
     return d;
 }

@@ -65,8 +65,8 @@ static void hold_node(struct make *m, struct inode *node)
 static void open_made(struct make *m, struct inode *node)
 {
     struct handle *h = handle_new(m->r.core, node, node, m->fi.flags, m->r.thread);
-    h->used_ms = m->r.core->now.ms;
-    h->made_ms = m->is_new ? h->used_ms : 0;
+    h->writer.used_ms = m->r.core->now.ms;
+    h->made_ms = m->is_new ? h->writer.used_ms : 0;
     h->value = node->value ? value_ref(node->value) : NULL;
     bool is_emptied = (m->fi.flags & O_TRUNC) || m->was_hidden;
     if (is_emptied && h->is_writable && !m->is_new) {
@@ -108,7 +108,7 @@ static void on_known(void *arg, int rc)
         struct fuse_entry_param e;
         attr_fill_entry(core, node, &e);
         /* If it is as we would have made it, a read that came first has queued a notice of our own doing. */
-        node->made_here =
+        node->notify.made_here =
             m->change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
         if (m->is_new && m->change.kind == IN_DOUBT_CLAIM) {
             lockers_note(&core->lockers, m->r.thread);

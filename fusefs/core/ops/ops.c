@@ -157,7 +157,7 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
     if (!inode_is_znode(inode)) {
         return true;
     }
-    if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode->closing) {
+    if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode->local.closing) {
         return false;
     }
     bool is_covered = inode->kind == INODE_DIR ? watch_is_armed(inode->watch) ||
@@ -168,7 +168,7 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
 
 bool ops_is_lock_uncertain(const struct handle *h)
 {
-    return h && h->guard && h->core->session.is_uncertain;
+    return h && h->lock.guard && h->core->session.is_uncertain;
 }
 
 void ops_give_back(struct core *core, uint64_t ino, uint64_t count)

@@ -39,7 +39,7 @@ static bool knows_closer(struct request *r, struct handle *h, const struct op *o
 static bool does_any_close_store(struct handle *h, uint64_t owner)
 {
     bool unlocks = lock_find_held(&(struct lock_spec){ .handle = h, .owner = owner });
-    return unlocks || (h->opener.is_written && (h->is_append || h->guard));
+    return unlocks || (h->opener.is_written && (h->writer.is_append || h->lock.guard));
 }
 
 /* A writer that is not the opener stores nothing, but its exit status may be the only one that is checked, as in dash's
@@ -49,17 +49,17 @@ static void close_without_storing(struct request *r, struct handle *h, const str
     bool is_new = memfile_is_new(h->inode);
     struct inode *node = is_new ? h->inode->parent : h->node;
     bool has_written =
-        (is_new || h->is_dirty) && opener_may_have_written(&h->opener, op->file.lock_owner);
+        (is_new || h->writer.is_dirty) && opener_may_have_written(&h->opener, op->file.lock_owner);
     int rc = ZOK;
     if (has_written && !handle_store_errno(h)) {
         if (!deferred_op_query_acl(r, op, node, &rc)) {
             return;
         }
-        h->sticky_error =
+        h->writer.sticky_error =
             ops_acl_errno(r->core, node, is_new ? ZOO_PERM_CREATE : ZOO_PERM_WRITE, rc);
     }
-    h->sticky_error = handle_store_errno(h);
-    reply_err(r, h->sticky_error);
+    h->writer.sticky_error = handle_store_errno(h);
+    reply_err(r, h->writer.sticky_error);
 }
 
 static void flush_file(struct request *r, struct handle *h, const struct op *op)
@@ -73,7 +73,7 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
     if (!stores && !opener_close_stores(&h->opener, closer, owner)) {
         close_without_storing(r, h, op);
     } else if (!create_barrier_defers_close(r, op, h->inode)) {
-        h->is_flushed = true;
+        h->writer.is_flushed = true;
         commit_handle(r, h); /* sent before the lock is released */
         lock_drop_owner(h, owner);
     }
@@ -111,7 +111,7 @@ static void store_rest(struct handle *h)
 void ops_store_closed(struct core *core)
 {
     list_for_each (i, &core->cache.table.all) {
-        list_for_each (l, &list_entry(i, struct inode, all)->handles) {
+        list_for_each (l, &list_entry(i, struct inode, all)->open.handles) {
             struct handle *h = list_entry(l, struct handle, link);
             if (h->opener.has_writer_closed) {
                 store_rest(h);

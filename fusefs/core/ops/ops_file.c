@@ -40,34 +40,37 @@
 static int check_size(const struct handle *h, size_t len, off_t offset)
 {
     size_t limit = handle_limit(h);
-    size_t start = h->is_append || h->is_at_end ? handle_size(h) : (size_t)offset;
+    size_t start = h->writer.is_append || h->writer.is_at_end ? handle_size(h) : (size_t)offset;
     return start > limit || len > limit - start ? EFBIG : 0;
 }
 
 /* Puts the bytes into the handle's buffer: 0, an errno, or HANDLE_NOT_LOADED. */
 static int copy_in(struct handle *h, const struct op *op)
 {
-    h->changer = op->thread;
-    h->used_ms = h->core->now.ms;
+    h->writer.thread = op->thread;
+    h->writer.used_ms = h->core->now.ms;
     opener_note_write(&h->opener, op->thread, op->file.lock_owner);
     /* A dirty page of a shared mapping has an offset, which an append cannot honour. */
-    int err = op->file.writepage && (h->is_append || h->is_at_end) ? EINVAL : handle_write_errno(h);
+    int err = op->file.writepage && (h->writer.is_append || h->writer.is_at_end)
+                  ? EINVAL
+                  : handle_write_errno(h);
     if (err) {
-        h->sticky_error = err;
+        h->writer.sticky_error = err;
         return err;
     }
     if (memfile_is(h->inode)) {
-        size_t at = h->is_append ? h->inode->memfile->len : (size_t)op->offset;
-        return h->sticky_error ? h->sticky_error
-                               : memfile_write(h->core, h->inode, op->bytes, op->size, at);
+        size_t at = h->writer.is_append ? h->inode->memfile->len : (size_t)op->offset;
+        return h->writer.sticky_error ? h->writer.sticky_error
+                                      : memfile_write(h->core, h->inode, op->bytes, op->size, at);
     }
     err = check_size(h, op->size, op->offset);
     err = err ? err : handle_make_private(h);
     err = err ? err : handle_write(h, op->bytes, op->size, op->offset);
     /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
-    bool is_over = !err && h->is_append && h->sticky_error == EFBIG && !h->inode->dead;
-    h->sticky_error = err > 0 ? err : is_over ? 0 : h->sticky_error;
-    h->inode->size_moved = true;
+    bool is_over =
+        !err && h->writer.is_append && h->writer.sticky_error == EFBIG && !h->inode->dead;
+    h->writer.sticky_error = err > 0 ? err : is_over ? 0 : h->writer.sticky_error;
+    h->inode->pages.size_moved = true;
     append_writeback_note(h);
     return err;
 }
@@ -96,7 +99,7 @@ static void on_write_synced(void *arg, int rc)
  * of echo, and an append is whole by itself. */
 static void end_write(struct request *r, struct handle *h, const struct op *op, int err)
 {
-    bool is_doubtful = h->is_append && !r->core->session.is_connected;
+    bool is_doubtful = h->writer.is_append && !r->core->session.is_connected;
     bool is_synchronous = is_doubtful || (op->file.flags & O_DSYNC); /* O_SYNC includes it */
     if (err || !is_synchronous || op->size == 0 || memfile_is(h->inode)) {
         reply_write(r, err == HANDLE_NOT_LOADED ? ESTALE : err, op->size);
@@ -167,10 +170,10 @@ static void load_first(struct request *r, struct handle *h, const struct op *op)
 /* Whether the reader has no value yet, or moves on to the present one, which is not kept. */
 static bool must_load(const struct handle *h, off_t offset)
 {
-    if (h->is_text || memfile_is(h->inode) || (h->has_data && !h->is_append)) {
+    if (h->is_text || memfile_is(h->inode) || (h->writer.has_data && !h->writer.is_append)) {
         return false;
     }
-    if (!h->value || ops_is_lock_uncertain(h) || h->node->closing) {
+    if (!h->value || ops_is_lock_uncertain(h) || h->node->local.closing) {
         return true;
     }
     const struct inode *node = h->node;
@@ -182,14 +185,14 @@ static bool must_load(const struct handle *h, off_t offset)
 static bool must_renew(struct handle *h, const struct op *op)
 {
     /* The lock of an unknown caller may be another process's, and must not end the pass of a sequential reader. */
-    bool may_renew = op->thread != 0 || !pass_is_sequential(&h->pass, (size_t)op->offset);
+    bool may_renew = op->thread != 0 || !pass_is_sequential(&h->reader.pass, (size_t)op->offset);
     uint64_t last_lock = may_renew ? lockers_last(&h->core->lockers, op->thread) : 0;
-    if (last_lock <= h->last_lock || h->is_text || h->is_dirty || h->committing ||
+    if (last_lock <= h->lock.last_seen || h->is_text || h->writer.is_dirty || h->commit.in_flight ||
         memfile_is(h->inode)) {
         return false;
     }
-    h->last_lock = last_lock;
-    h->pass.is_over = true;
+    h->lock.last_seen = last_lock;
+    h->reader.pass.is_over = true;
     return !(watch_has_data(h->node->watch) && h->node->value) && h->core->session.is_connected;
 }
 
@@ -201,8 +204,8 @@ static struct handle *reader_of(const struct op *op)
     if (op->file.lock_owner != 0 || h->core->options->page_cache) {
         return h;
     }
-    h->has_filled_pages = true;
-    h->pass.is_over = h->pass.is_outdated = true;
+    h->reader.has_filled_pages = true;
+    h->reader.pass.is_over = h->reader.pass.is_outdated = true;
     struct handle *mapped = handle_find(h->inode, handle_is_mapped_writer);
     return mapped ? mapped : h;
 }
@@ -243,13 +246,13 @@ void ops_poll(struct request *r, const struct op *op)
 {
     struct handle *h = handle_from_fh(op->file.fh);
     if (op->poll) {
-        action_free_poll(r->core, h->poll);
-        h->poll = op->poll;
+        action_free_poll(r->core, h->poll.waiter);
+        h->poll.waiter = op->poll;
     }
-    if (!h->is_polled && page_cache_is_stale(h)) {
+    if (!h->poll.is_polled && page_cache_is_stale(h)) {
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
-    h->is_polled = true;
+    h->poll.is_polled = true;
     unsigned events = POLLIN | POLLOUT | POLLRDNORM | POLLWRNORM | poll_report(h);
     reply_with(r, &(struct action){ .kind = ACTION_REPLY_POLL, .number = events });
 }

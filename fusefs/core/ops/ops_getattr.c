@@ -38,7 +38,7 @@ static double fill_direct(struct request *r, struct inode *inode, const struct h
                           struct stat *out)
 {
     const struct handle *seen_by = h ? h : handle_find_for_size(inode, r->thread);
-    if (h && handle_is_old(h) && !handle_is_unread_stale(h) && !h->is_dirty) {
+    if (h && handle_is_old(h) && !handle_is_unread_stale(h) && !h->writer.is_dirty) {
         seen_by = NULL;
     }
     if (seen_by && !h && handle_size(seen_by) < (size_t)inode->stat.dataLength) {
@@ -93,7 +93,7 @@ static void on_offset(void *arg, const struct proc_query *p)
 static void on_fetched(void *arg, int rc)
 {
     struct getattr *g = arg;
-    bool is_open = !list_is_empty(&g->inode->handles);
+    bool is_open = !list_is_empty(&g->inode->open.handles);
     bool is_shown = (rc == ZNONODE && is_open) || rc == ZNOAUTH;
     int err = g->inode->dead && !is_open ? ESTALE : is_shown ? 0 : errno_from_zk(rc);
     if (!err && needs_offset(g->r.core, g->inode, g->handle)) {
@@ -132,7 +132,7 @@ static void getattr_read(struct getattr *g, bool is_current)
  * looked at even if nothing else can. */
 static int getattr_gate(const struct core *core, const struct inode *inode, const struct handle *h)
 {
-    if (!inode || (inode->dead && list_is_empty(&inode->handles))) {
+    if (!inode || (inode->dead && list_is_empty(&inode->open.handles))) {
         return ESTALE;
     }
     int err = inode_is_control(inode) || !inode->parent ? 0 : precheck_read(core);

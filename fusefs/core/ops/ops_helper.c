@@ -80,7 +80,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
     bool is_last = false;
     struct inode *node = find_node(core, op);
     struct inode *inode = node ? node : helper_view_find(core, op->ino, op->name, &is_last);
-    if (!inode || (is_last && (core->view.creates || inode->deleted_here))) {
+    if (!inode || (is_last && (core->view.creates || inode->notify.deleted_here))) {
         reply_err(r, ENOENT);
         return;
     }
@@ -108,9 +108,9 @@ void ops_helper_create(struct request *r, const struct op *op)
     struct core *core = r->core;
     struct inode *inode = core->view.creates ? find_last(core, op->ino, op->name) : NULL;
     if (inode && inode->dead) {
-        inode->create_skipped = true; /* deleted since, and here that has had its event */
+        inode->notify.create_skipped = true; /* deleted since, and here that has had its event */
     }
-    if (!inode || inode->dead || inode->made_here) {
+    if (!inode || inode->dead || inode->notify.made_here) {
         reply_err(r, EEXIST);
         return;
     }
@@ -139,7 +139,7 @@ void ops_helper_rename(struct request *r, const struct op *op)
     struct helper_view *view = &r->core->view;
     struct inode *inode = find_last(r->core, op->new_dir, op->new_name);
     if (inode && view->creates && inode->dead) {
-        inode->create_skipped = true; /* deleted since, and here that has had its event */
+        inode->notify.create_skipped = true; /* deleted since, and here that has had its event */
         inode = NULL;
     }
     view->creates = view->creates && !inode;

@@ -27,7 +27,7 @@ static bool can_be_locked(const struct handle *h)
 static void acquire(struct request *r, const struct lock_spec *spec)
 {
     int err = !can_be_locked(spec->handle) ? ENOLCK
-              : spec->handle->is_lock_lost ? EIO
+              : spec->handle->lock.is_lost ? EIO
                                            : precheck_write(r->core);
     if (err) {
         reply_err(r, err);

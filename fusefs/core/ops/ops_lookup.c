@@ -101,10 +101,11 @@ static void arm_child(struct lookup *l)
         question.kind = unwatched_listing_lasts(dir, core->now.ms) ? PROC_QUERY_ONLY_READS
                                                                    : PROC_QUERY_CANNOT_WATCH;
         action_proc_query(core, question, on_walker_seen, l);
-    } else if ((dir->passes + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
-        dir->passes++;
+    } else if ((dir->fetch.unarmed_lookups + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
+        dir->fetch.unarmed_lookups++;
         /* To open the directory itself arms it, unless a walk has been there. */
-        question.kind = dir->unwatched_listing ? PROC_QUERY_CANNOT_WATCH : PROC_QUERY_ONLY_READS;
+        question.kind =
+            dir->dir.unwatched_listing ? PROC_QUERY_CANNOT_WATCH : PROC_QUERY_ONLY_READS;
         action_proc_query(core, question, on_passer_seen, l);
     } else {
         fetch_arm(core, dir, on_fetched, l);
@@ -115,8 +116,9 @@ static void arm_child(struct lookup *l)
 static bool ends_walk(const struct lookup *l)
 {
     const struct inode *dir = l->dir;
-    const struct unwatched_entry *seen = unwatched_listing_find(dir->unwatched_listing, l->name);
-    return dir->unwatched_listing && !watch_is_armed(dir->watch) && !l->was_dir_armed &&
+    const struct unwatched_entry *seen =
+        unwatched_listing_find(dir->dir.unwatched_listing, l->name);
+    return dir->dir.unwatched_listing && !watch_is_armed(dir->watch) && !l->was_dir_armed &&
            !(seen && seen->kind == INODE_DIR);
 }
 
@@ -185,7 +187,7 @@ static void lookup_go_on(struct lookup *l)
         return;
     }
     struct inode *child = inode_find_child(&core->cache.table, dir, l->name);
-    bool is_listed = !dir->listing || listing_has(dir->listing, l->name);
+    bool is_listed = !dir->dir.listing || listing_has(dir->dir.listing, l->name);
     bool is_unknown = !child || child->kind == INODE_UNKNOWN;
     if (is_unknown && (l->was_read || (!is_connected && !is_listed))) {
         end_absent(l, !is_listed && watch_has_children(dir->watch) && attr_keeps_names(dir) &&

@@ -26,7 +26,7 @@ static bool is_znode(const struct inode *dir, const struct inode *child, const c
     if (child && (memfile_is(child) || child->stat_known)) {
         return !memfile_is(child);
     }
-    return dir->listing && listing_has(dir->listing, name);
+    return dir->dir.listing && listing_has(dir->dir.listing, name);
 }
 
 /* Whether a new file can be born a moment later: nothing is known that stands against it. Should somebody else be faster, a birth
@@ -59,8 +59,8 @@ static void reply_made(struct request *r, const struct op *op, struct inode *ino
     attr_fill_entry(r->core, inode, &e);
     if (op->has_file) {
         struct handle *h = ops_memfile_open(r, inode, &opened);
-        h->used_ms = r->core->now.ms;
-        h->made_ms = inode->memfile->is_new ? h->used_ms : 0;
+        h->writer.used_ms = r->core->now.ms;
+        h->made_ms = inode->memfile->is_new ? h->writer.used_ms : 0;
     }
     reply_with_created(r, &e, op->has_file ? &opened : NULL);
 }

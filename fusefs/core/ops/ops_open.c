@@ -38,7 +38,8 @@ static bool is_refused(const struct inode *node, int perm)
 bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates)
 {
     /* What was just set here is watched again a little later. */
-    bool is_there = node->perms_known && (watch_has_data(node->watch) || node->own_ms > 0);
+    bool is_there =
+        node->perms_known && (watch_has_data(node->watch) || node->local.changed_ms > 0);
     return is_refused(node, ZOO_PERM_WRITE) ||
            (truncates && !(is_there && core->session.is_connected));
 }
@@ -56,7 +57,7 @@ int ops_acl_errno(const struct core *core, const struct inode *node, int perm, i
 /* Whether the kept value can be served. */
 static bool has_current_value(const struct core *core, const struct inode *node)
 {
-    return node->value && !node->dead && !node->closing &&
+    return node->value && !node->dead && !node->local.closing &&
            (watch_has_data(node->watch) || !core->session.is_connected);
 }
 
@@ -75,7 +76,7 @@ static struct handle *make_reader(struct request *r, struct inode *inode, struct
         fi->direct_io = 1;
         fi->noflush = 1;
     }
-    if (inode->pending_data > 0) {
+    if (inode->notify.pending_data > 0) {
         /* The kernel shows the size of an older version until it asks. */
         action_inval_attr(r->core, inode->ino);
     }
@@ -96,7 +97,7 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
     if (fi->flags & O_TRUNC) {
         (void)handle_truncate(h, 0);
     }
-    h->used_ms = h->pass.opened_ms = r->core->now.ms;
+    h->writer.used_ms = h->reader.pass.opened_ms = r->core->now.ms;
     fi->direct_io = 1;
     fi->keep_cache = 1; /* what readers have cached stays right until the new value is there */
     return h;

@@ -60,8 +60,8 @@ static bool has_current_names(const struct core *core, const struct inode *dir)
 {
     return inode_is_control(dir) ||
            (watch_is_armed(dir->watch) && watch_has_children(dir->watch)) ||
-           (dir->listing && !core->session.is_connected) ||
-           (unwatched_listing_is_fresh(dir, core->now.ms) && !dir->unwatched_listing->is_used);
+           (dir->dir.listing && !core->session.is_connected) ||
+           (unwatched_listing_is_fresh(dir, core->now.ms) && !dir->dir.unwatched_listing->is_used);
 }
 
 struct opendir {
@@ -183,7 +183,7 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
         told->attr.st_mode = S_IFDIR;
     } else if (inode && (!rd->plus || handle_find(inode, page_cache_is_stale))) {
         attr_fill(core, inode, NULL, &told->attr);
-        inode->was_shown = true;
+        inode->notify.was_shown = true;
     } else if (inode) {
         attr_fill_entry(core, inode, told);
     } else {
@@ -292,7 +292,7 @@ static void rewind_names(struct readdir *rd)
     if (has_current_names(core, dir)) {
         on_names_read(rd, ZOK);
     } else {
-        (dir->unwatched_listing ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
+        (dir->dir.unwatched_listing ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
     }
 }
 

@@ -96,10 +96,10 @@ static int check_dirs(struct rename *n)
     if (!n->to_exists) {
         return 0;
     }
-    const struct listing *names = n->to->listing;
+    const struct listing *names = n->to->dir.listing;
     bool has_names = names && (names->count > 0 || names->lock_entries > 0);
     n->to_has_queues = names && !has_names && n->to->stat.numChildren > 0;
-    bool is_full = has_names || n->to->memfiles > 0 || (!names && n->to->stat.numChildren > 0);
+    bool is_full = has_names || n->to->dir.memfiles > 0 || (!names && n->to->stat.numChildren > 0);
     return is_full ? ENOTEMPTY : 0;
 }
 
@@ -180,7 +180,7 @@ static bool stays_in_memory(const struct rename *n)
         return true;
     }
     const struct value *v = n->from->value;
-    return v && n->from_acl.count > 0 && n->from->writers == 0 &&
+    return v && n->from_acl.count > 0 && n->from->open.writers == 0 &&
            !is_denied(n->from_dir, ZOO_PERM_DELETE) && memfile_has_room(n->r.core, v->len);
 }
 

@@ -105,7 +105,7 @@ static int set_times(struct core *core, struct inode *inode, const struct stat *
 /* What has been written and is not in ZooKeeper yet would end the time that is set after it. */
 static bool is_uncommitted(const struct handle *h)
 {
-    return h->is_dirty && !h->only_truncated;
+    return h->writer.is_dirty && !h->writer.only_truncated;
 }
 
 /* ---- one that waits ---------------------------------------------------------------------------------------------------- */
@@ -291,7 +291,7 @@ void ops_setattr(struct request *r, const struct op *op)
     }
     bool is_truncate = op->flags & FUSE_SET_ATTR_SIZE;
     if (h) {
-        h->changer = op->thread;
+        h->writer.thread = op->thread;
     }
     if (h && op->has_file && is_truncate) {
         opener_note_write(&h->opener, op->thread, 0);

@@ -35,7 +35,7 @@
 static void rebase_handles(struct inode *inode)
 {
     struct value *now = inode->value;
-    list_for_each (l, &inode->handles) {
+    list_for_each (l, &inode->open.handles) {
         struct handle *h = list_entry(l, struct handle, link);
         bool is_same =
             now && h->value && h->value->len == now->len && value_is_prefix(h->value, now);

@@ -21,7 +21,7 @@ struct renewal {
 void child_watch_renew(struct core *core, struct inode *dir)
 {
     static const struct refresh_plan plan = { .children = true, .children_by_delta = true };
-    dir->child_watch.state = CHILD_WATCH_PENDING;
+    dir->dir.child_watch.state = CHILD_WATCH_PENDING;
     if (!MUTANT(RENEW)) {
         fetch_planned(core, dir, &plan, NULL);
     }
@@ -34,7 +34,7 @@ static bool is_watched_dir(const struct inode *inode)
 
 void child_watch_ensure(struct core *core, struct inode *inode)
 {
-    if (is_watched_dir(inode) && inode->child_watch.state == CHILD_WATCH_ABSENT) {
+    if (is_watched_dir(inode) && inode->dir.child_watch.state == CHILD_WATCH_ABSENT) {
         child_watch_renew(core, inode);
     }
 }
@@ -42,7 +42,7 @@ void child_watch_ensure(struct core *core, struct inode *inode)
 static void on_pause(void *arg, bool is_due)
 {
     struct renewal *r = arg;
-    struct child_watch *watch = &r->dir->child_watch;
+    struct child_watch *watch = &r->dir->dir.child_watch;
     watch->has_timer = false;
     if (is_due && is_watched_dir(r->dir) && watch->state != CHILD_WATCH_SET) {
         child_watch_renew(r->core, r->dir);
@@ -53,9 +53,9 @@ static void on_pause(void *arg, bool is_due)
 
 bool child_watch_on_event(struct core *core, struct inode *inode)
 {
-    struct child_watch *watch = &inode->child_watch;
+    struct child_watch *watch = &inode->dir.child_watch;
     watch->events++;
-    if (!is_watched_dir(inode) || !inode->delta || inode->delta->count > 0) {
+    if (!is_watched_dir(inode) || !inode->dir.delta || inode->dir.delta->count > 0) {
         return true;
     }
     watch->state = CHILD_WATCH_PENDING;

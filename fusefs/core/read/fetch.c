@@ -63,14 +63,14 @@ static void shared_fetch_free(struct shared_fetch *f)
 static void on_perms_fetched(void *arg, int rc)
 {
     struct shared_fetch *f = arg;
-    wait_queue_wake(&f->inode->perms_waiters, rc);
+    wait_queue_wake(&f->inode->fetch.perms_waiters, rc);
     shared_fetch_free(f);
 }
 
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
-    bool is_first = list_is_empty(&inode->perms_waiters);
-    wait_queue_add(&inode->perms_waiters, done, arg);
+    bool is_first = list_is_empty(&inode->fetch.perms_waiters);
+    wait_queue_add(&inode->fetch.perms_waiters, done, arg);
     if (is_first) {
         fetch_one(core, inode, fetch_request_perms, on_perms_fetched,
                   shared_fetch_new(core, inode));
@@ -92,7 +92,7 @@ void fetch_inodes(struct core *core, struct inode *const *inodes, size_t count, 
 
 bool fetch_is_partial(struct core *core, struct inode *dir)
 {
-    bool has_many = dir->listing->count > (size_t)core->options->child_watches;
+    bool has_many = dir->dir.listing->count > (size_t)core->options->child_watches;
     if (has_many && watch_state_step(&dir->watch, WATCH_TOO_MANY) == WATCH_RELEASE_CHILDREN) {
         core->stats.partial_dirs++;
         inode_reap_children(&core->cache.table, dir);
@@ -102,14 +102,14 @@ bool fetch_is_partial(struct core *core, struct inode *dir)
 
 void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *arming)
 {
-    if (!dir->listing || dir->dead) {
+    if (!dir->dir.listing || dir->dead) {
         arming->rc = ZNONODE; /* nobody needs them any more */
         return;
     }
-    size_t count = fetch_is_partial(core, dir) ? 0 : dir->listing->count;
+    size_t count = fetch_is_partial(core, dir) ? 0 : dir->dir.listing->count;
     for (size_t i = 0; i < count; i++) {
         struct inode *child =
-            inode_get_child(&core->cache.table, dir, dir->listing->names[i], INODE_UNKNOWN);
+            inode_get_child(&core->cache.table, dir, dir->dir.listing->names[i], INODE_UNKNOWN);
         if (inode_is_znode(child)) {
             fetch_look(core, child, !child->stat_known || !watch_has_data(child->watch), arming);
         }
@@ -137,8 +137,8 @@ static void on_armed(void *arg, int rc)
     enum watch_action action =
         watch_state_step(&dir->watch, is_known ? WATCH_ARMING_DONE : WATCH_ARMING_FAILED);
     if (watch_is_armed(dir->watch)) {
-        unwatched_listing_unref(dir->unwatched_listing);
-        dir->unwatched_listing = NULL;
+        unwatched_listing_unref(dir->dir.unwatched_listing);
+        dir->dir.unwatched_listing = NULL;
         tree_watch_later(core, dir);
     }
     if (action == WATCH_READ_EACH) {
@@ -147,7 +147,7 @@ static void on_armed(void *arg, int rc)
         if (!fetch_is_answer(rc) && !dir->dead) {
             refetch_note_unarmed(core, dir);
         }
-        wait_queue_wake(&dir->arm_waiters, rc);
+        wait_queue_wake(&dir->fetch.arm_waiters, rc);
         if ((rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE) && core->session.is_connected) {
             refetch_on_connected(core); /* which has come before this answer */
         }
@@ -164,7 +164,7 @@ static void start_arming(struct core *core, struct inode *dir)
         value->is_alone = true;
         fetch_request_value(value);
     }
-    if (watch_has_children(dir->watch) && dir->listing) {
+    if (watch_has_children(dir->watch) && dir->dir.listing) {
         fetch_below(core, dir, b);
     } else {
         struct fetch_read *children = fetch_read_new(core, dir, b);
@@ -182,7 +182,7 @@ void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg)
         }
         return;
     }
-    wait_queue_add(&dir->arm_waiters, done, arg);
+    wait_queue_add(&dir->fetch.arm_waiters, done, arg);
     if (watch_state_step(&dir->watch, WATCH_WANTED) == WATCH_READ_EACH) {
         start_arming(core, dir);
     }

@@ -110,7 +110,7 @@ void fetch_request_children(struct fetch_read *r)
     if (r->inode->kind != INODE_DIR) {
         zk_request_children(r->core, r->path, read_flags(r), on_children, r);
     } else if (r->is_by_delta) {
-        r->child_events = r->inode->child_watch.events;
+        r->child_events = r->inode->dir.child_watch.events;
         zk_request_exists(r->core, r->path, flags & ~(unsigned)ZKC_WATCH, on_delta, r);
     } else {
         zk_request_children(r->core, r->path, flags, on_children, r);
@@ -180,7 +180,7 @@ void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct 
 {
     const struct unwatched_entry *seen = unwatched_listing_find_inode(inode);
     bool wants_perms = !inode->perms_known && !(seen && seen->perms_known);
-    if (wants_stat && wants_perms && inode->parent && inode->parent->has_tree_watch) {
+    if (wants_stat && wants_perms && inode->parent && inode->parent->tree_watch.is_requested) {
         /* An ACL comes with the Stat, and the directory's watch covers it. */
         struct fetch_read *r = look_new(core, inode, batch);
         zk_request_get_acl(core, r->path, read_flags(r), on_look, r);
@@ -260,9 +260,9 @@ static void notify_grant(struct cache *c, struct inode *inode, bool was_refused)
 static void note_listed(struct core *core, struct inode *inode, const struct zkc_result *result,
                         bool is_kept)
 {
-    inode->listed_ms = core->now.ms;
-    inode->listed_pzxid = result->stat->pzxid;
-    inode->child_watch.state = result->is_covered ? CHILD_WATCH_ABSENT : CHILD_WATCH_SET;
+    inode->dir.listed_ms = core->now.ms;
+    inode->dir.listed_pzxid = result->stat->pzxid;
+    inode->dir.child_watch.state = result->is_covered ? CHILD_WATCH_ABSENT : CHILD_WATCH_SET;
     watch_state_step(&inode->watch, is_kept ? WATCH_CHILDREN_KNOWN : WATCH_CHILDREN_DROPPED);
     child_watch_ensure(core, inode);
 }
@@ -347,13 +347,13 @@ static void learn_children(struct fetch_read *r, struct inode *inode,
     note_listed(core, inode, result, is_kept);
     if (!is_kept) {
         /* The names that were known before are to be compared with these, a little later. */
-        const struct refresh_plan again = { .children = inode->listing,
+        const struct refresh_plan again = { .children = inode->dir.listing,
                                             .children_delay_ms = NO_MEMORY_PAUSE_MS };
         note_no_memory(r);
         fetch_planned(core, inode, &again, NULL);
-    } else if (r->arms && inode == r->inode && inode->listing) {
+    } else if (r->arms && inode == r->inode && inode->dir.listing) {
         fetch_below(core, inode, r->batch);
-    } else if (watch_is_armed(inode->watch) && inode->listing) {
+    } else if (watch_is_armed(inode->watch) && inode->dir.listing) {
         fetch_is_partial(core, inode);
         tree_watch_later(core, inode);
     }
@@ -375,14 +375,14 @@ static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
     struct core *core = r->core;
     struct inode *dir = r->inode;
     bool is_complete = cache_learn_delta(&core->cache, dir, result->stat, core->now.ms);
-    if (dir->child_watch.events != r->child_events) {
+    if (dir->dir.child_watch.events != r->child_events) {
         return; /* the new watch may have fired already; that event has a read of its own */
     }
     if (is_complete) {
         note_listed(core, dir, result, true);
         return;
     }
-    listing_delta_clear(&dir->delta);
+    listing_delta_clear(&dir->dir.delta);
     watch_state_step(&dir->watch,
                      WATCH_CHILDREN_DROPPED); /* further events wait for this listing */
     const struct refresh_plan plan = refresh_plan_relist(dir, core->now.ms);
@@ -396,7 +396,7 @@ static void on_delta(void *arg, const struct zkc_result *result)
     bool is_same = inode == r->inode && inode->stat.czxid == result->stat->czxid;
     if (!is_same && r->inode->parent) {
         /* A watch on a missing znode repeats its delete event, which must not count twice. */
-        listing_delta_clear(&r->inode->parent->delta);
+        listing_delta_clear(&r->inode->parent->dir.delta);
     }
     if (is_same) {
         learn_delta(r, result);

@@ -44,7 +44,7 @@ struct fetch_read {
     bool is_one_of_many;       /* that are sent together */
     bool is_of_names;          /* tells what names have come or gone, see renames.h */
     bool is_by_delta; /* of names: reads the directory's Stat in their place, see listing_delta.h */
-    uint16_t child_events; /* is_by_delta: inode->child_watch.events when it was sent */
+    uint16_t child_events; /* is_by_delta: inode->dir.child_watch.events when it was sent */
 };
 
 /* Whether an answer with this rc says what there is in the tree. */

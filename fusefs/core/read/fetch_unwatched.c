@@ -125,10 +125,10 @@ static void end_scan(void *arg, int rc)
     struct dir_scan *g = arg;
     struct inode *dir = g->dir;
     if (g->unwatched_listing && rc == ZOK && !dir->dead && !watch_is_armed(dir->watch)) {
-        g->unwatched_listing->is_second = dir->unwatched_listing != NULL;
+        g->unwatched_listing->is_second = dir->dir.unwatched_listing != NULL;
         g->unwatched_listing->read_ms = g->core->now.ms;
-        unwatched_listing_unref(dir->unwatched_listing);
-        dir->unwatched_listing = unwatched_listing_ref(g->unwatched_listing);
+        unwatched_listing_unref(dir->dir.unwatched_listing);
+        dir->dir.unwatched_listing = unwatched_listing_ref(g->unwatched_listing);
     }
     g->done(g->arg, rc);
     unwatched_listing_unref(g->unwatched_listing);
@@ -155,9 +155,9 @@ static void on_names(void *arg, int rc)
 {
     struct dir_scan *g = arg;
     struct inode *dir = g->dir;
-    bool is_known = rc == ZOK && cache_is_watched(dir) && dir->listing;
-    if (is_known && dir->listing->count <= (size_t)g->core->options->child_watches) {
-        g->unwatched_listing = unwatched_listing_new(dir->listing);
+    bool is_known = rc == ZOK && cache_is_watched(dir) && dir->dir.listing;
+    if (is_known && dir->dir.listing->count <= (size_t)g->core->options->child_watches) {
+        g->unwatched_listing = unwatched_listing_new(dir->dir.listing);
     }
     if (g->unwatched_listing) {
         read_names(g);
@@ -172,7 +172,7 @@ static void start_scan(struct core *core, struct inode *dir, done_fn done, void 
 {
     struct dir_scan *g = xmalloc(sizeof(*g));
     *g = (struct dir_scan){ .core = core, .dir = inode_ref(dir), .done = done, .arg = arg };
-    if (cache_is_watched(dir) && dir->listing) {
+    if (cache_is_watched(dir) && dir->dir.listing) {
         on_names(g, ZOK);
     } else {
         fetch_node(core, dir, on_names, g);
@@ -190,6 +190,6 @@ void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *a
 
 void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg)
 {
-    (dir->unwatched_listing && unwatched_listing_is_enough(dir) ? start_scan
-                                                                : fetch_arm)(core, dir, done, arg);
+    (dir->dir.unwatched_listing && unwatched_listing_is_enough(dir) ? start_scan : fetch_arm)(
+        core, dir, done, arg);
 }

@@ -50,25 +50,25 @@ static void hold(struct core *core, struct inode *inode)
 /* Where the next burst starts and ends; false: none is due. */
 static bool plan_burst(struct inode *dir, const char *name, size_t *start, size_t *end)
 {
-    if (!watch_has_too_many(dir->watch) || !dir->listing) {
+    if (!watch_has_too_many(dir->watch) || !dir->dir.listing) {
         return false;
     }
-    size_t at = listing_index(dir->listing, name);
-    bool is_sequential = at == dir->last_looked_up + 1;
-    dir->last_looked_up = at;
+    size_t at = listing_index(dir->dir.listing, name);
+    bool is_sequential = at == dir->readahead.last_looked_up + 1;
+    dir->readahead.last_looked_up = at;
     if (!is_sequential) {
-        dir->read_ahead = 0;
+        dir->readahead.end = 0;
         return false;
     }
-    if (dir->read_ahead > at + MARGIN_NAMES) {
+    if (dir->readahead.end > at + MARGIN_NAMES) {
         return false;
     }
-    *start = dir->read_ahead > at ? dir->read_ahead : at + 1;
+    *start = dir->readahead.end > at ? dir->readahead.end : at + 1;
     *end = *start + BURST_NAMES;
-    if (*end > dir->listing->count) {
-        *end = dir->listing->count;
+    if (*end > dir->dir.listing->count) {
+        *end = dir->dir.listing->count;
     }
-    dir->read_ahead = *start + BURST_NAMES;
+    dir->readahead.end = *start + BURST_NAMES;
     return *start < *end;
 }
 
@@ -81,7 +81,7 @@ void readahead_note_lookup(struct core *core, struct inode *dir, const char *nam
     if (!dir->dead && plan_burst(dir, name, &start, &end)) {
         for (size_t i = start; i < end; i++) {
             struct inode *child =
-                inode_get_child(&core->cache.table, dir, dir->listing->names[i], INODE_UNKNOWN);
+                inode_get_child(&core->cache.table, dir, dir->dir.listing->names[i], INODE_UNKNOWN);
             if (!child->stat_known) {
                 hold(core, child);
                 wanted[count++] = child;

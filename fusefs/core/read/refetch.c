@@ -66,11 +66,11 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
     if (type == ZOO_CREATED_EVENT) {
         cache_note_created(&core->cache, inode, name);
     }
-    bool is_shown =
-        !inode->listing || listing_delta_add(&inode->delta, name, type == ZOO_CREATED_EVENT);
+    bool is_shown = !inode->dir.listing ||
+                    listing_delta_add(&inode->dir.delta, name, type == ZOO_CREATED_EVENT);
     /* Otherwise the names are being read, or a child event follows. */
     if (is_shown && watch_has_children(inode->watch) &&
-        inode->child_watch.state != CHILD_WATCH_SET) {
+        inode->dir.child_watch.state != CHILD_WATCH_SET) {
         read_after(core, inode, REFRESH_CHILDREN_CHANGED);
     }
 }
@@ -83,7 +83,7 @@ void refetch_listed(struct core *core, struct inode *inode)
 
 void refetch_successor(struct core *core, struct inode *dir, const char *name)
 {
-    if (dir->listing && !dir->dead && !inode_find_child(&core->cache.table, dir, name)) {
+    if (dir->dir.listing && !dir->dead && !inode_find_child(&core->cache.table, dir, name)) {
         refetch_listed(core, inode_get_child(&core->cache.table, dir, name, INODE_UNKNOWN));
     }
 }
@@ -104,24 +104,25 @@ size_t refetch_watch_bytes(const struct core *core)
 void refetch_note_own(struct core *core, struct inode *inode, struct inode *changed)
 {
     bool is_run = refresh_plan_note_own_change(changed, core->now.ms);
-    if (list_is_empty(&inode->unwatched)) {
-        list_push_back(is_run ? &core->refetch.later : &core->refetch.now, &inode->unwatched);
+    if (list_is_empty(&inode->fetch.unwatched)) {
+        list_push_back(is_run ? &core->refetch.later : &core->refetch.now, &inode->fetch.unwatched);
     }
 }
 
 void refetch_note_unread(struct core *core, struct inode *inode)
 {
     /* A file that was just renamed has no Stat to compare the next one with. */
-    inode->has_changed = inode->has_changed || (inode->kind == INODE_FILE && !inode->stat_known);
-    if (list_is_empty(&inode->unwatched)) {
-        list_push_back(&core->refetch.now, &inode->unwatched);
+    inode->notify.has_changed =
+        inode->notify.has_changed || (inode->kind == INODE_FILE && !inode->stat_known);
+    if (list_is_empty(&inode->fetch.unwatched)) {
+        list_push_back(&core->refetch.now, &inode->fetch.unwatched);
     }
 }
 
 static void watch_again(struct core *core, struct list *inodes)
 {
     for (struct list *l = list_pop_front(inodes); l; l = list_pop_front(inodes)) {
-        struct inode *inode = list_entry(l, struct inode, unwatched);
+        struct inode *inode = list_entry(l, struct inode, fetch.unwatched);
         const struct refresh_plan plan = refresh_plan_after_own_change(inode);
         fetch_planned(core, inode, &plan, NULL);
     }
@@ -158,8 +159,8 @@ void refetch_own(struct core *core)
 
 void refetch_note_unarmed(struct core *core, struct inode *dir)
 {
-    if (list_is_empty(&dir->to_arm)) {
-        list_push_back(&core->refetch.to_arm, &inode_ref(dir)->to_arm);
+    if (list_is_empty(&dir->fetch.to_arm)) {
+        list_push_back(&core->refetch.to_arm, &inode_ref(dir)->fetch.to_arm);
     }
 }
 
@@ -169,7 +170,7 @@ void refetch_on_connected(struct core *core)
     list_init(&dirs);
     list_move_all(&core->refetch.to_arm, &dirs);
     for (struct list *l = list_pop_front(&dirs); l; l = list_pop_front(&dirs)) {
-        struct inode *dir = list_entry(l, struct inode, to_arm);
+        struct inode *dir = list_entry(l, struct inode, fetch.to_arm);
         fetch_arm(core, dir, NULL, NULL);
         core_unref(core, dir);
     }

@@ -9,7 +9,7 @@
  * A change of our own uses up the watch that was on the node, and its answer says all that the watch could tell. So the node is
  * read once more only to be watched, and not while it is about to be changed again:
  *
- *      setData under way:  the watch fires, nothing is read (inode->writing)
+ *      setData under way:  the watch fires, nothing is read (inode->local.writing)
  *      answered:           refetch_note_own; the node is read at the end of the step
  *      again and again:    it is read when a pause is over, or by whoever looks at it before
  *

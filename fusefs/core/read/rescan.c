@@ -33,7 +33,7 @@ struct question {
 void rescan_note_gap(struct core *core, struct inode *dir)
 {
     if (core->notified_zxid > 0) {
-        watch_gap_open(&dir->gaps, dir->listing, core->notified_zxid);
+        watch_gap_open(&dir->dir.gaps, dir->dir.listing, core->notified_zxid);
     }
 }
 
@@ -43,7 +43,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
 {
     struct question *q = arg;
     struct search *s = q->search;
-    if (result->rc == ZOK && watch_gap_take(&s->dir->gaps, q->name, result->stat->mzxid)) {
+    if (result->rc == ZOK && watch_gap_take(&s->dir->dir.gaps, q->name, result->stat->mzxid)) {
         cache_note_changed(&s->core->cache, s->dir, q->name);
     }
     free(q);
@@ -73,7 +73,7 @@ static void request_some(void *arg, bool is_due)
 
 void rescan_start(struct core *core, struct inode *dir)
 {
-    struct watch_gap *gap = watch_gap_close(&dir->gaps, core->session.heard_zxid);
+    struct watch_gap *gap = watch_gap_close(&dir->dir.gaps, core->session.heard_zxid);
     if (gap && gap->until_zxid <= gap->since_zxid) {
         watch_gap_free(gap);
     } else if (gap) {

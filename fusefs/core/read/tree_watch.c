@@ -74,7 +74,7 @@ static void note_thinned(struct thinning *t)
     for (size_t i = t->done; i < t->sent; i++) {
         struct inode *child = inode_find_child(&t->core->cache.table, t->dir, t->names->names[i]);
         if (child) {
-            child->child_watch.state = CHILD_WATCH_ABSENT;
+            child->dir.child_watch.state = CHILD_WATCH_ABSENT;
             child_watch_ensure(t->core, child);
         }
     }
@@ -124,7 +124,7 @@ static void on_watched(void *arg, const struct zkc_result *result)
 {
     struct thinning *t = arg;
     if (result->rc == ZOK) {
-        t->is_watched = t->dir->has_tree_watch = true;
+        t->is_watched = t->dir->tree_watch.is_requested = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
         rescan_start(t->core, t->dir);
     } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS) {
@@ -143,8 +143,8 @@ static bool find_names(struct thinning *t)
     struct inode *dir = t->dir;
     if (!t->names && watch_has_too_many(dir->watch)) {
         t->names = list_known(dir);
-    } else if (!t->names && dir->listing) {
-        t->names = listing_ref(dir->listing);
+    } else if (!t->names && dir->dir.listing) {
+        t->names = listing_ref(dir->dir.listing);
     }
     return t->names && t->done < t->names->count;
 }
@@ -153,7 +153,7 @@ static void go_on(struct thinning *t)
 {
     struct core *core = t->core;
     struct inode *dir = t->dir;
-    bool was_ended = t->is_watched && !dir->has_tree_watch;
+    bool was_ended = t->is_watched && !dir->tree_watch.is_requested;
     bool is_over = dir->dead || t->round != core->tree_watch_round || was_ended;
     if (!is_over && !t->is_watched && !MUTANT(TREE)) {
         zk_request_watch_tree(core, dir->path, on_watched, t);
@@ -183,7 +183,7 @@ static void on_child(void *arg, const struct zkc_result *result)
 /* Goes on if there seem to be no directories in it. It has at least one name. */
 static void request_children_first(struct thinning *t)
 {
-    const struct listing *names = t->dir->listing;
+    const struct listing *names = t->dir->dir.listing;
     for (; t->asked < ASKED_MAX && (size_t)t->asked < names->count; t->asked++) {
         char *path =
             name_join(t->dir->path, names->names[names->count / ASKED_MAX * (size_t)t->asked]);
@@ -199,24 +199,24 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
 {
     int least = core->options->tree_watch;
     /* One that has had too many goes on without knowing each, however few are left. */
-    bool is_large =
-        dir->listing && (dir->listing->count >= (size_t)least || watch_has_too_many(dir->watch));
-    bool wants = least > 0 && is_large && !dir->dead && inode_is_znode(dir) && dir->subdirs == 0 &&
-                 dir->tree_watch_round != core->tree_watch_round;
+    bool is_large = dir->dir.listing &&
+                    (dir->dir.listing->count >= (size_t)least || watch_has_too_many(dir->watch));
+    bool wants = least > 0 && is_large && !dir->dead && inode_is_znode(dir) &&
+                 dir->dir.subdirs == 0 && dir->tree_watch.round != core->tree_watch_round;
     if (!wants) {
         return NULL;
     }
     struct thinning *t = xcalloc(1, sizeof(*t));
     t->core = core;
     t->dir = inode_ref(dir);
-    t->round = dir->tree_watch_round = core->tree_watch_round;
+    t->round = dir->tree_watch.round = core->tree_watch_round;
     return t;
 }
 
 /* Only asks: nothing is freed before an answer has come. */
 static void start(struct thinning *t, bool has_too_many)
 {
-    (has_too_many && t->dir->listing->count > 0 ? request_children_first : go_on)(t);
+    (has_too_many && t->dir->dir.listing->count > 0 ? request_children_first : go_on)(t);
 }
 
 bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *arming)
@@ -241,12 +241,12 @@ void tree_watch_later(struct core *core, struct inode *dir)
 
 void tree_watch_check(struct core *core, struct inode *dir)
 {
-    if (!dir->has_tree_watch || dir->subdirs == 0 || watch_has_too_many(dir->watch)) {
+    if (!dir->tree_watch.is_requested || dir->dir.subdirs == 0 || watch_has_too_many(dir->watch)) {
         return;
     }
     /* A watch that is left goes with the connection. */
     zk_request_unwatch_tree(core, dir->path, NULL, NULL);
-    dir->has_tree_watch = false;
+    dir->tree_watch.is_requested = false;
     watch_state_step(&dir->watch, WATCH_FORGOTTEN);
     list_for_each (l, &dir->children) {
         watch_state_step(&list_entry(l, struct inode, sibling)->watch, WATCH_ALL_FIRED);
@@ -263,7 +263,7 @@ void tree_watch_on_connected(struct core *core)
             continue;
         }
         t->is_again = true;
-        if (watch_has_too_many(dir->watch) && dir->has_tree_watch) {
+        if (watch_has_too_many(dir->watch) && dir->tree_watch.is_requested) {
             rescan_note_gap(core, dir);
         }
         start(t, watch_has_too_many(dir->watch));

@@ -79,7 +79,7 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
     struct lock_entry entry;
     if (inode || lock_name_parse(name_base(take->path), &entry)) {
         if (inode && take->tree) {
-            inode->has_tree_watch = true; /* it has come back, and so the watch is its */
+            inode->tree_watch.is_requested = true; /* it has come back, and so the watch is its */
         }
         dropped_watch_free(take);
         return;

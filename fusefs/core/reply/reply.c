@@ -117,12 +117,13 @@ void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offs
     }
     size_t at = (size_t)offset;
     size_t copied = copy_part(bytes, have, at, len, out);
-    if (h->is_append && at + copied >= have) {
+    if (h->writer.is_append && at + copied >= have) {
         /* What has been added and not committed follows. */
-        copied += copy_part(h->data, h->len, at + copied - have, len - copied, out + copied);
+        copied += copy_part(h->writer.data, h->writer.len, at + copied - have, len - copied,
+                            out + copied);
     }
-    h->pass.from = at;
-    h->pass.to = at + copied;
+    h->reader.pass.from = at;
+    h->reader.pass.to = at + copied;
     handle_note_read(h);
     reply_with(r, &(struct action){ .kind = ACTION_REPLY_BYTES, .text = out, .number = copied });
 }

@@ -102,7 +102,7 @@ static void kill_and_report(struct cache *c, struct inode *top)
 {
     for (struct inode *i = first_below(top); i != top;) {
         bool is_last = i->sibling.next == &i->parent->children;
-        if (!i->dead && !i->announce && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
+        if (!i->dead && !i->notify.announce && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
             report(c, CHANGE_DELETED, i);
         } else if (!i->dead && i->kind == INODE_MEMFILE) {
             report(c, CHANGE_DROPPED, i);
@@ -110,7 +110,7 @@ static void kill_and_report(struct cache *c, struct inode *top)
         i = is_last ? i->parent : first_below(list_entry(i->sibling.next, struct inode, sibling));
     }
     inode_kill(&c->table, top);
-    if (!top->announce) {
+    if (!top->notify.announce) {
         report(c, CHANGE_DELETED, top);
     }
 }
@@ -122,15 +122,15 @@ static struct inode *replace(struct cache *c, struct inode *inode)
     zk_assert(dir);
     kill_and_report(c, inode);
     struct inode *next = inode_add(&c->table, dir, inode->path, INODE_UNKNOWN);
-    next->announce = true;
+    next->notify.announce = true;
     return next;
 }
 
 static void note_change(struct inode *inode, int64_t now_ms)
 {
-    inode->recently_changed_ms = inode->changed_ms > inode->recently_changed_ms
-                                     ? inode->changed_ms
-                                     : inode->recently_changed_ms;
+    inode->pages.recently_changed_ms = inode->changed_ms > inode->pages.recently_changed_ms
+                                           ? inode->changed_ms
+                                           : inode->pages.recently_changed_ms;
     inode->changed_ms = now_ms;
 }
 
@@ -149,13 +149,13 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
     const struct Stat *now = &inode->stat;
     if (now->mzxid != old->mzxid) {
         note_change(inode, now_ms);
-        inode->own_ms = 0;
+        inode->local.changed_ms = 0;
         if (inode->value && inode->value->mzxid != now->mzxid) {
             drop_value(c, inode);
         }
         /* It may be our own write, whose answer was lost: cache_write_settled knows. */
-        inode->has_changed = inode->writing > 0;
-        report(c, inode->has_changed ? CHANGE_ATTR : CHANGE_DATA, inode);
+        inode->notify.has_changed = inode->local.writing > 0;
+        report(c, inode->notify.has_changed ? CHANGE_ATTR : CHANGE_DATA, inode);
     }
     report_acl(c, inode, old);
     if (now->pzxid != old->pzxid) {
@@ -165,8 +165,8 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
 
 static void report_put_off_change(struct cache *c, struct inode *inode)
 {
-    if (inode->has_changed) {
-        inode->has_changed = false;
+    if (inode->notify.has_changed) {
+        inode->notify.has_changed = false;
         report(c, CHANGE_DATA, inode);
     }
 }
@@ -177,15 +177,15 @@ static void apply_first_stat(struct cache *c, struct inode *inode, const struct 
 {
     if (inode->nlookup > 0 && stat->dataLength != inode->stat.dataLength) {
         /* The kernel has another size, as of a file that could not be read. */
-        inode->recently_changed_ms = now_ms;
+        inode->pages.recently_changed_ms = now_ms;
     }
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
     if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
         times_entry_read(inode->parent, stat->ctime);
     }
-    inode->has_changed = inode->has_changed || is_in_gap;
-    if (inode->kind != INODE_UNKNOWN && inode->writing == 0) {
+    inode->notify.has_changed = inode->notify.has_changed || is_in_gap;
+    if (inode->kind != INODE_UNKNOWN && inode->local.writing == 0) {
         report_put_off_change(c, inode);
     }
 }
@@ -195,7 +195,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
 {
     zk_assert(!inode->dead);
     struct inode *dir = inode->parent;
-    bool is_in_gap = dir && watch_gap_take(&dir->gaps, inode_name(inode), stat->mzxid);
+    bool is_in_gap = dir && watch_gap_take(&dir->dir.gaps, inode_name(inode), stat->mzxid);
     if (!inode->stat_known) {
         apply_first_stat(c, inode, stat, is_in_gap, now_ms);
         return inode;
@@ -211,7 +211,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     }
     struct Stat old = inode->stat;
     inode_set_stat(&c->table, inode, stat);
-    if (!inode->announce) {
+    if (!inode->notify.announce) {
         report_differences(c, inode, &old, now_ms);
     } else if (inode->value && inode->value->mzxid != stat->mzxid) {
         drop_value(c, inode);
@@ -221,7 +221,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
 
 static void announce(struct cache *c, struct inode *inode)
 {
-    inode->announce = false;
+    inode->notify.announce = false;
     report(c, CHANGE_CREATED, inode);
     if (MUTANT(TWICE)) {
         report(c, CHANGE_DATA, inode);
@@ -230,8 +230,8 @@ static void announce(struct cache *c, struct inode *inode)
 
 static void note_name_come(struct cache *c, struct inode *dir)
 {
-    dir->deletions.come++;
-    dir->own_ms = 0;
+    dir->dir.deletions.come++;
+    dir->local.changed_ms = 0;
     times_entries_changed(dir, c->wall_ms);
 }
 
@@ -242,10 +242,10 @@ static void set_first_kind(struct cache *c, struct inode *inode, enum inode_kind
     struct inode *dir = inode->parent;
     const char *name = inode_name(inode);
     inode_set_kind(inode, kind);
-    if (dir && dir->listing && !lock_name_is_hidden(name) && !listing_has(dir->listing, name) &&
-        listing_add(&dir->listing, name)) {
+    if (dir && dir->dir.listing && !lock_name_is_hidden(name) &&
+        !listing_has(dir->dir.listing, name) && listing_add(&dir->dir.listing, name)) {
         note_name_come(c, dir);
-        inode->announce = true;
+        inode->notify.announce = true;
     }
 }
 
@@ -264,13 +264,13 @@ static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode
     }
     set_first_kind(c, inode, kind);
     if (kind == INODE_FILE) {
-        listing_unref(inode->listing);
-        inode->listing = NULL;
+        listing_unref(inode->dir.listing);
+        inode->dir.listing = NULL;
     } else if (inode->parent && inode->parent->stat_known) {
         report(c, CHANGE_ATTR, inode->parent); /* one more link */
     }
-    if (inode->announce) {
-        inode->has_changed = false;
+    if (inode->notify.announce) {
+        inode->notify.has_changed = false;
         announce(c, inode);
     }
     report_put_off_change(c, inode);
@@ -349,7 +349,7 @@ void cache_learn_refused(struct cache *c, struct inode *inode)
     set_first_kind(c, inode, INODE_FILE);
     inode->perms = 0;
     inode->perms_known = true;
-    if (inode->announce) {
+    if (inode->notify.announce) {
         announce(c, inode);
     }
 }
@@ -365,7 +365,7 @@ static void on_name_removed(void *arg, const char *name)
 {
     struct name_diff *diff = arg;
     times_entries_changed(diff->dir, diff->c->wall_ms);
-    diff->dir->own_ms = 0;
+    diff->dir->local.changed_ms = 0;
     /* There is none if it was one of too many to have been watched: then nobody knows any more what it was. */
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_FILE);
     if (!inode_is_znode(child)) {
@@ -385,7 +385,7 @@ static void on_name_added(void *arg, const char *name)
     if (!inode_is_znode(child)) {
         return; /* hides it */
     }
-    child->announce = true;
+    child->notify.announce = true;
     if (child->kind != INODE_UNKNOWN) {
         announce(diff->c, child);
     } else {
@@ -406,23 +406,23 @@ struct inode *cache_learn_children(struct cache *c, struct inode *inode, const s
     if (live->kind == INODE_FILE) {
         return live;
     }
-    struct listing *old = live->listing;
+    struct listing *old = live->dir.listing;
     struct listing *now = listing_new(names, count);
     *is_kept = now != NULL;
     if (!now) {
         return live;
     }
-    live->listing = now;
+    live->dir.listing = now;
     if (old) {
-        bool has_locks = old->lock_entries + live->listing->lock_entries > 0;
-        live->listing->is_lock_traffic = has_locks && listing_is_equal(old, live->listing);
+        bool has_locks = old->lock_entries + live->dir.listing->lock_entries > 0;
+        live->dir.listing->is_lock_traffic = has_locks && listing_is_equal(old, live->dir.listing);
         struct name_diff diff = { c, live };
         inode_ref(live);
-        listing_diff(old, live->listing, on_name_removed, on_name_added, &diff);
+        listing_diff(old, live->dir.listing, on_name_removed, on_name_added, &diff);
         listing_unref(old);
         live->refs--;
     }
-    listing_delta_clear(&live->delta);
+    listing_delta_clear(&live->dir.delta);
     deletion_record_resolve(&c->table, live, stat);
     times_names_read(live, stat->pzxid, old != NULL, c->wall_ms);
     return live;
@@ -431,7 +431,7 @@ struct inode *cache_learn_children(struct cache *c, struct inode *inode, const s
 /* Brings the listing up to date with one name. False without memory. */
 static bool learn_name(struct name_diff *diff, const struct listing_delta_item *now)
 {
-    struct listing **names = &diff->dir->listing;
+    struct listing **names = &diff->dir->dir.listing;
     if (listing_has(*names, now->name) == now->has_come) {
         return true;
     }
@@ -445,20 +445,20 @@ static bool learn_name(struct name_diff *diff, const struct listing_delta_item *
 /* Whether no change of the names that the Stat counts is missing in the news. */
 static bool are_all_told(const struct inode *dir, const struct Stat *stat)
 {
-    int64_t changes = (int64_t)stat->cversion - dir->deletions.cversion;
-    return MUTANT(NEWS) || changes == (dir->delta ? (int64_t)dir->delta->changes : 0);
+    int64_t changes = (int64_t)stat->cversion - dir->dir.deletions.cversion;
+    return MUTANT(NEWS) || changes == (dir->dir.delta ? (int64_t)dir->dir.delta->changes : 0);
 }
 
 bool cache_learn_delta(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms)
 {
     bool is_same = dir->stat_known && dir->stat.czxid == stat->czxid;
-    if (!is_same || !dir->listing || (dir->delta && dir->delta->is_cut) ||
+    if (!is_same || !dir->dir.listing || (dir->dir.delta && dir->dir.delta->is_cut) ||
         !are_all_told(dir, stat)) {
         return false;
     }
     apply_stat(c, dir, stat, now_ms);
-    struct listing_delta *delta = dir->delta;
-    dir->delta = NULL;
+    struct listing_delta *delta = dir->dir.delta;
+    dir->dir.delta = NULL;
     struct name_diff diff = { c, dir };
     bool is_kept = true;
     inode_ref(dir);
@@ -478,7 +478,7 @@ bool cache_learn_delta(struct cache *c, struct inode *dir, const struct Stat *st
 static bool is_one_of_too_many(const struct inode *dir, const char *name)
 {
     bool is_partial = watch_is_armed(dir->watch) && watch_has_too_many(dir->watch);
-    return is_partial && dir->listing && listing_has(dir->listing, name);
+    return is_partial && dir->dir.listing && listing_has(dir->dir.listing, name);
 }
 
 void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
@@ -488,7 +488,7 @@ void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
     }
     struct inode *child = inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
     if (inode_is_znode(child) && !child->stat_known) {
-        child->has_changed = true;
+        child->notify.has_changed = true;
         report(c, CHANGE_LISTED, child);
     }
 }
@@ -512,9 +512,10 @@ void cache_learn_gone(struct cache *c, struct inode *inode)
     struct inode *dir = inode->parent;
     const char *name = inode_name(inode);
     deletion_record_note(inode);
-    bool was_shown = inode->nlookup > 0 || (dir->listing && listing_has(dir->listing, name));
-    if (dir->listing) {
-        listing_remove(&dir->listing, name);
+    bool was_shown =
+        inode->nlookup > 0 || (dir->dir.listing && listing_has(dir->dir.listing, name));
+    if (dir->dir.listing) {
+        listing_remove(&dir->dir.listing, name);
     }
     if (was_shown) {
         times_entries_changed(dir, c->wall_ms);
@@ -539,9 +540,9 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
     note_change(inode, now_ms);
     keep_value(c, inode, value ? value_ref(value) : NULL);
     /* The kernel raised MODIFY when it was written: who read at once, and got the old data, is called again. */
-    report(c, inode->read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
-    inode->read_early = false;
-    inode->has_changed = false;
+    report(c, inode->open.read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
+    inode->open.read_early = false;
+    inode->notify.has_changed = false;
 }
 
 void cache_write_settled(struct cache *c, struct inode *inode)
@@ -560,7 +561,7 @@ struct inode *cache_created(struct cache *c, struct inode *dir, const char *name
         inode = NULL;
     }
     inode = inode ? inode : inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
-    inode->announce = false;
+    inode->notify.announce = false;
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
     inode->perms_known = true;
@@ -571,11 +572,11 @@ struct inode *cache_created(struct cache *c, struct inode *dir, const char *name
     if (inode->kind == INODE_FILE && stat->dataLength == 0 && !inode->value) {
         keep_value(c, inode, value_new(NULL, 0, stat->mzxid, stat->version));
     }
-    if (!dir->listing || !listing_has(dir->listing, name)) {
+    if (!dir->dir.listing || !listing_has(dir->dir.listing, name)) {
         times_entries_changed(dir, stat->ctime);
     }
-    if (dir->listing) {
-        listing_add(&dir->listing, name);
+    if (dir->dir.listing) {
+        listing_add(&dir->dir.listing, name);
     }
     return inode;
 }
@@ -584,7 +585,7 @@ struct inode *cache_made(struct cache *c, struct inode *dir, const char *name,
                          const struct Stat *stat, enum inode_kind kind)
 {
     const struct inode *known = inode_find_child(&c->table, dir, name);
-    bool was_announced = known && known->stat_known && !known->announce &&
+    bool was_announced = known && known->stat_known && !known->notify.announce &&
                          known->kind != INODE_UNKNOWN && known->stat.czxid == stat->czxid;
     struct inode *inode = cache_created(c, dir, name, stat, kind);
     if (!was_announced) {
@@ -614,8 +615,8 @@ void cache_removed(struct cache *c, struct inode *inode)
     if (inode->dead) {
         return;
     }
-    if (inode->parent->listing) {
-        listing_remove(&inode->parent->listing, inode_name(inode));
+    if (inode->parent->dir.listing) {
+        listing_remove(&inode->parent->dir.listing, inode_name(inode));
     }
     times_entries_changed(inode->parent, c->wall_ms);
     inode_kill(&c->table, inode);
@@ -628,15 +629,15 @@ void cache_forget(struct cache *c, struct inode *inode)
     }
     drop_value(c, inode);
     inode->stat_known = false;
-    inode->announce = false;
-    inode->page_mzxid = 0;
+    inode->notify.announce = false;
+    inode->pages.mzxid = 0;
     inode->perms_known = false;
     watch_state_step(&inode->watch, WATCH_FORGOTTEN);
-    listing_unref(inode->listing);
-    inode->listing = NULL;
-    listing_delta_clear(&inode->delta);
-    unwatched_listing_unref(inode->unwatched_listing);
-    inode->unwatched_listing = NULL;
+    listing_unref(inode->dir.listing);
+    inode->dir.listing = NULL;
+    listing_delta_clear(&inode->dir.delta);
+    unwatched_listing_unref(inode->dir.unwatched_listing);
+    inode->dir.unwatched_listing = NULL;
 }
 
 void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const char *name)
@@ -653,11 +654,11 @@ void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const 
 
 void cache_renamed(struct cache *c, struct inode *inode, struct inode *dir, const char *name)
 {
-    if (inode->parent->listing) {
-        listing_remove(&inode->parent->listing, inode_name(inode));
+    if (inode->parent->dir.listing) {
+        listing_remove(&inode->parent->dir.listing, inode_name(inode));
     }
-    if (dir->listing) {
-        listing_add(&dir->listing, name);
+    if (dir->dir.listing) {
+        listing_add(&dir->dir.listing, name);
     }
     times_entries_changed(inode->parent, c->wall_ms);
     times_entries_changed(dir, c->wall_ms);

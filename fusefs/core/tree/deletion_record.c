@@ -5,7 +5,7 @@
 
 void deletion_record_note(const struct inode *gone)
 {
-    struct deletion_record *d = &gone->parent->deletions;
+    struct deletion_record *d = &gone->parent->dir.deletions;
     d->count++;
     d->ino = gone->ino;
 }
@@ -13,17 +13,18 @@ void deletion_record_note(const struct inode *gone)
 void deletion_record_resolve(const struct inode_table *t, struct inode *dir,
                              const struct Stat *stat)
 {
-    struct deletion_record *d = &dir->deletions;
+    struct deletion_record *d = &dir->dir.deletions;
     struct inode *gone = d->count == 1 ? inode_find(t, d->ino) : NULL;
     int64_t steps = (int64_t)stat->cversion - d->cversion;
     bool is_alone = steps == 1 && d->count == 1;
-    bool is_behind = steps == 2 && d->count == 1 && d->come == 1 && gone && gone->is_told_late;
+    bool is_behind =
+        steps == 2 && d->count == 1 && d->come == 1 && gone && gone->notify.is_delete_late;
     bool is_unseen = steps == 2 && d->count == 0 && d->come == 0;
     if (is_alone || is_behind || is_unseen) {
         d->zxid = stat->pzxid;
     }
     if (gone && (is_alone || is_behind)) {
-        gone->gone_zxid = stat->pzxid;
+        gone->notify.gone_zxid = stat->pzxid;
     }
     d->count = d->come = 0;
     d->cversion = stat->cversion;

@@ -76,10 +76,10 @@ static void destroy(struct inode_table *t, struct inode *inode)
 {
     free_memfile(t, inode);
     value_unref(inode->value);
-    listing_unref(inode->listing);
-    watch_gap_free_all(&inode->gaps);
-    listing_delta_clear(&inode->delta);
-    unwatched_listing_unref(inode->unwatched_listing);
+    listing_unref(inode->dir.listing);
+    watch_gap_free_all(&inode->dir.gaps);
+    listing_delta_clear(&inode->dir.delta);
+    unwatched_listing_unref(inode->dir.unwatched_listing);
     free(inode->times);
     free(inode->path);
     free(inode);
@@ -114,13 +114,13 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->sibling);
     list_init(&inode->children);
     list_init(&inode->lru);
-    list_init(&inode->unwatched);
-    list_init(&inode->to_arm);
-    list_init(&inode->gaps);
-    list_init(&inode->arm_waiters);
-    list_init(&inode->perms_waiters);
-    list_init(&inode->handles);
-    list_init(&inode->appends);
+    list_init(&inode->fetch.unwatched);
+    list_init(&inode->fetch.to_arm);
+    list_init(&inode->dir.gaps);
+    list_init(&inode->fetch.arm_waiters);
+    list_init(&inode->fetch.perms_waiters);
+    list_init(&inode->open.handles);
+    list_init(&inode->open.appends);
     if (parent) {
         list_push_back(&parent->children, &inode->sibling);
     }
@@ -130,7 +130,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     inode_set_kind(inode, kind);
     inode->st_ino = inode_is_znode(inode) ? 0 : st_ino_of_node(inode->ino, t->seed);
     if (kind == INODE_CONTROL_DIR) {
-        parent->control = inode;
+        parent->dir.control = inode;
     }
     put_in_path_table(t, inode);
     return inode;
@@ -180,9 +180,9 @@ struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const ch
 void inode_set_kind(struct inode *inode, enum inode_kind kind)
 {
     if (inode->parent && !inode->dead) {
-        inode->parent->subdirs +=
+        inode->parent->dir.subdirs +=
             (unsigned)(kind == INODE_DIR) - (unsigned)(inode->kind == INODE_DIR);
-        inode->parent->memfiles +=
+        inode->parent->dir.memfiles +=
             (unsigned)(kind == INODE_MEMFILE) - (unsigned)(inode->kind == INODE_MEMFILE);
     }
     inode->kind = kind;
@@ -203,16 +203,16 @@ static void kill_one(struct inode_table *t, struct inode *inode)
         return;
     }
     if (inode->parent) {
-        inode->parent->subdirs -= inode->kind == INODE_DIR;
-        inode->parent->memfiles -= inode->kind == INODE_MEMFILE;
-        if (inode->parent->control == inode) {
-            inode->parent->control = NULL;
+        inode->parent->dir.subdirs -= inode->kind == INODE_DIR;
+        inode->parent->dir.memfiles -= inode->kind == INODE_MEMFILE;
+        if (inode->parent->dir.control == inode) {
+            inode->parent->dir.control = NULL;
         }
     }
     t->data_bytes -= (uint64_t)inode->stat.dataLength;
     take_from_path_table(t, inode);
     inode->dead = true;
-    if (list_is_empty(&inode->handles)) {
+    if (list_is_empty(&inode->open.handles)) {
         free_memfile(t, inode); /* the kernel may remember the inode for long */
     }
     watch_state_step(&inode->watch, WATCH_DEAD);
@@ -266,11 +266,11 @@ static void drop_watches(struct inode_table *t, char *take_path, bool data, bool
 static void set_path(struct inode_table *t, struct inode *inode, const char *path)
 {
     take_from_path_table(t, inode);
-    if (inode->has_tree_watch) {
+    if (inode->tree_watch.is_requested) {
         drop_watches(t, xstrdup(inode->path), false, false, true);
-        inode->has_tree_watch = false;
+        inode->tree_watch.is_requested = false;
     }
-    inode->tree_watch_round = 0;
+    inode->tree_watch.round = 0;
     free(inode->path);
     inode->path = xstrdup(path);
     put_in_path_table(t, inode);
@@ -362,16 +362,16 @@ void inode_reap_children(struct inode_table *t, struct inode *dir)
 /* Nobody looks at the directory any more: its children need not be watched for its sake. */
 static void disarm(struct inode_table *t, struct inode *dir)
 {
-    if (!watch_is_armed(dir->watch) && !dir->listing) {
+    if (!watch_is_armed(dir->watch) && !dir->dir.listing) {
         return;
     }
     watch_state_step(&dir->watch, WATCH_UNUSED);
-    listing_unref(dir->listing);
-    dir->listing = NULL;
-    watch_gap_free_all(&dir->gaps);
-    listing_delta_clear(&dir->delta);
-    unwatched_listing_unref(dir->unwatched_listing);
-    dir->unwatched_listing = NULL;
+    listing_unref(dir->dir.listing);
+    dir->dir.listing = NULL;
+    watch_gap_free_all(&dir->dir.gaps);
+    listing_delta_clear(&dir->dir.delta);
+    unwatched_listing_unref(dir->dir.unwatched_listing);
+    dir->dir.unwatched_listing = NULL;
     inode_reap_children(t, dir);
 }
 
@@ -401,12 +401,12 @@ void inode_reap(struct inode_table *t, struct inode *inode)
         list_remove(&inode->sibling);
         list_remove(&inode->all);
         list_remove(&inode->lru);
-        list_remove(&inode->unwatched);
+        list_remove(&inode->fetch.unwatched);
         htable_remove(&t->by_ino, &inode->by_ino);
         t->count--;
         t->value_bytes -= inode->value ? inode->value->len : 0;
-        if (has_data || has_children || inode->has_tree_watch) {
-            drop_watches(t, inode->path, has_data, has_children, inode->has_tree_watch);
+        if (has_data || has_children || inode->tree_watch.is_requested) {
+            drop_watches(t, inode->path, has_data, has_children, inode->tree_watch.is_requested);
             inode->path = NULL;
         }
         destroy(t, inode);

@@ -26,14 +26,16 @@
 
 #include "common/htable.h"
 #include "common/list.h"
-#include "fusefs/core/tree/deletion_record.h"
+#include "fusefs/core/compat/state.h"
+#include "fusefs/core/control/state.h"
+#include "fusefs/core/file/state.h"
+#include "fusefs/core/notify/state.h"
+#include "fusefs/core/read/state.h"
+#include "fusefs/core/tree/directory.h"
 #include "fusefs/core/tree/watch_state.h"
 
-struct listing;
-struct listing_delta;
 struct memfile;
 struct times;
-struct unwatched_listing;
 struct value;
 
 enum { INODE_ROOT = 1 };
@@ -64,14 +66,12 @@ enum inode_kind {
     INODE_CONTROL_STATS,
 };
 
-/* The kernel's pages may be of several versions. */
-enum { PAGES_UNSURE = -1 };
-
 struct inode {
     /* Which one it is. */
     struct hlink by_ino; /* first, see inode_from_link */
     struct hlink by_path;
-    struct list all;      /* in inode_table.all */
+    struct list all; /* in inode_table.all */
+    struct list children;
     struct list sibling;  /* in parent->kids */
     struct inode *parent; /* counted by being in its kids; NULL for the root */
     uint64_t ino;         /* node id, between the kernel and us */
@@ -87,84 +87,25 @@ struct inode {
     struct watch_state watch; /* what watches tell of it */
     struct Stat stat;         /* zero until stat_known; set by inode_set_stat */
     bool stat_known;
-    bool perms_known;          /* perms are those of the ACL at stat.aversion */
-    unsigned perms;            /* ZOO_PERM_ bits that the ACL grants to this session */
-    struct list perms_waiters; /* not empty while the ACL is being read; see wait_queue.h */
-    struct value *value;       /* counted; the bytes of stat.mzxid, NULL if not kept */
-    struct list lru;           /* in inode_table.lru while value is kept */
-    struct times *times;       /* owned; NULL: the znode has them all. See times.h */
-    struct memfile *memfile;   /* owned; INODE_MEMFILE only */
-    int64_t changed_ms;        /* monotonic time of the last change of the data seen; 0: none */
+    bool perms_known;        /* perms are those of the ACL at stat.aversion */
+    unsigned perms;          /* ZOO_PERM_ bits that the ACL grants to this session */
+    struct value *value;     /* counted; the bytes of stat.mzxid, NULL if not kept */
+    struct list lru;         /* in inode_table.lru while value is kept */
+    struct times *times;     /* owned; NULL: the znode has them all. See times.h */
+    struct memfile *memfile; /* owned; INODE_MEMFILE only */
+    int64_t changed_ms;      /* monotonic time of the last change of the data seen; 0: none */
 
-    /* Changes of our own, see refetch.h. */
-    unsigned writing;  /* setData under way */
-    unsigned closing;  /* ... for files that are closed already */
-    unsigned deleting; /* deletes under way: their own watches need no answer */
-    /* Monotonic time when its data were set here, or a file in it made or deleted; 0: others did since. */
-    int64_t own_ms;
-    struct list unwatched; /* in a list of core->refetch until its watches are set again */
-
-    /* A directory. */
-    struct list children;
-    struct inode *control;            /* the live control directory among them, or NULL */
-    unsigned subdirs;                 /* live children that are directories */
-    unsigned memfiles;                /* live children that are scratch files */
-    struct listing *listing;          /* counted; names of the children, NULL if not known */
-    int64_t listed_ms;                /* monotonic time when the names were read last; 0: never */
-    int64_t listed_pzxid;             /* the last change that they show */
-    struct listing_delta *delta;      /* owned; what has come or gone since; NULL: not known */
-    struct deletion_record deletions; /* names in it that have gone */
-    /* counted; what a walk has seen of them, NULL: nothing */
-    struct unwatched_listing *unwatched_listing;
-    struct list arm_waiters; /* of fetch_arm */
-    struct list to_arm;      /* in core->refetch.to_arm, with a reference */
-    unsigned passes;         /* times that it was looked up and not armed, see ops_lookup.c */
-
-    /* A large directory. */
-    struct child_watch child_watch;
-    bool has_tree_watch;       /* the servers have been asked for one, see tree_watch.h */
-    unsigned tree_watch_round; /* core->tree_watch_round when that was seen to last; 0: never */
-    struct list gaps;          /* times in which it did not tell, see watch_gap.h */
-    size_t last_looked_up;     /* index of a name, see readahead.h */
-    size_t read_ahead;         /* index up to which names are read ahead; 0: none are */
-
-    /* Open files, see handle.h. */
-    struct list handles;
-    unsigned writers;       /* handles open for write */
-    unsigned holders;       /* open files of the control directory that made it: control_made.h */
-    bool is_appending;      /* it is an append's turn, see commit_sm.h */
-    struct list appends;    /* struct commit, whose turn is to come */
-    pid_t reader;           /* thread that opened it for reading last; 0: none has */
-    int64_t read_ms;        /* monotonic time of that */
-    int64_t read_before_ms; /* ... and when another one did, before; 0: none has */
-    bool read_early;        /* somebody has read it since a write here that is not stored yet */
-    int64_t told;           /* the state that whoever polls is told of, see poll.h */
-
-    /* What the kernel has cached of a file. */
-    /* Monotonic time from which on it is read directly for a moment: of its last change but one, or when the kernel turned out
-     * to have a wrong size. 0: none. */
-    int64_t recently_changed_ms;
-    int64_t page_mzxid;  /* version that its pages were filled from; 0: none, or PAGES_UNSURE */
-    int64_t size_mzxid;  /* version whose size it has, as far as it took over what it was told */
-    bool size_moved;     /* written here since a reader came: the size is not that of his pages */
-    unsigned page_reads; /* how often it has asked for pages */
-    /* times that it was told to drop wrong ones; 0: there is one version */
-    unsigned page_invalidations;
-
-    /* What watchers are to be told, see notify.h. */
-    bool announce;         /* raise CREATE once the kind is known */
-    bool has_changed;      /* raise MODIFY once the node is known, or our own setData is settled */
-    bool create_queued;    /* a notice of its creation waits in the queue */
-    bool event_queued;     /* ... one of new data */
-    bool attr_queued;      /* ... one of other attributes */
-    bool create_skipped;   /* it was gone again before its creation was announced */
-    bool was_shown;        /* to somebody, by a look-up or a listing */
-    bool made_here;        /* the kernel has raised CREATE by itself, behind the notice of that */
-    bool deleted_here;     /* ... DELETE */
-    unsigned pending_data; /* notices of new data that the kernel has not been told of yet */
-    unsigned leaving;      /* names in it whose deletion waits to be announced: see attr.c */
-    bool is_told_late;     /* its directory's watch had fired when its own told that it has gone */
-    int64_t gone_zxid;     /* of a dead one: the txn that has deleted it; 0: not known */
+    /* Parts that other modules own. */
+    struct inode_directory dir;
+    struct inode_fetch fetch;
+    struct inode_local_writes local;
+    struct inode_tree_watch tree_watch;
+    struct inode_readahead readahead;
+    struct inode_open_files open;
+    struct inode_page_cache pages;
+    struct inode_last_reader last_reader;
+    struct inode_notify notify;
+    struct inode_made made;
 };
 
 /* The watches that a freed inode has left at the server, or a look at what was not there. */

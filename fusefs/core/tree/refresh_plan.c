@@ -38,7 +38,7 @@ struct refresh_plan refresh_plan_after_answer(const struct inode *inode)
  * it. */
 static bool wants_value(const struct inode *inode)
 {
-    return inode->kind == INODE_UNKNOWN || !list_is_empty(&inode->handles) ||
+    return inode->kind == INODE_UNKNOWN || !list_is_empty(&inode->open.handles) ||
            (inode->nlookup > 0 && inode->stat.dataLength <= REFRESH_EAGER_BYTES);
 }
 
@@ -53,13 +53,13 @@ static struct refresh_plan refresh(const struct inode *inode)
 
 static bool is_own_run(const struct inode *changed, int64_t now_ms)
 {
-    return changed->own_ms > 0 && now_ms - changed->own_ms < REFRESH_RUN_MS;
+    return changed->local.changed_ms > 0 && now_ms - changed->local.changed_ms < REFRESH_RUN_MS;
 }
 
 bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms)
 {
     bool is_run = is_own_run(inode, now_ms);
-    inode->own_ms = now_ms;
+    inode->local.changed_ms = now_ms;
     return is_run;
 }
 
@@ -67,7 +67,7 @@ bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms)
 struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
 {
     struct refresh_plan plan = nothing;
-    if (inode->writing > 0 || !inode_is_znode(inode) || !inode_is_needed(inode)) {
+    if (inode->local.writing > 0 || !inode_is_znode(inode) || !inode_is_needed(inode)) {
         return plan;
     }
     if (!watch_has_data(inode->watch)) {
@@ -86,32 +86,32 @@ struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
  * pause: it has their names already, and each would wait behind the listing. */
 static int relist_delay(const struct inode *dir, int64_t now_ms)
 {
-    bool is_told = listing_delta_is_complete(dir->delta);
-    size_t count = dir->listing && !is_told ? dir->listing->count : 0;
+    bool is_told = listing_delta_is_complete(dir->dir.delta);
+    size_t count = dir->dir.listing && !is_told ? dir->dir.listing->count : 0;
     int64_t pause_ms = (int64_t)(count / RELIST_NAMES_PER_MS);
-    bool is_lock_traffic = dir->listing && dir->listing->is_lock_traffic && !is_told;
+    bool is_lock_traffic = dir->dir.listing && dir->dir.listing->is_lock_traffic && !is_told;
     if (is_lock_traffic || pause_ms > REFRESH_RELIST_PAUSE_MS_MAX) {
         pause_ms = REFRESH_RELIST_PAUSE_MS_MAX;
     }
     if (is_own_run(dir, now_ms) && pause_ms < REFRESH_RUN_MS) {
         pause_ms = REFRESH_RUN_MS;
     }
-    int64_t since_ms = now_ms - dir->listed_ms;
+    int64_t since_ms = now_ms - dir->dir.listed_ms;
     return since_ms < pause_ms ? (int)(pause_ms - since_ms) : 0;
 }
 
 /* The change is our own; should it be otherwise, who writes or deletes looks again. */
 static bool is_own(const struct inode *inode, enum refresh_trigger trigger)
 {
-    return (trigger == REFRESH_DATA_SET && inode->writing > 0) ||
-           (trigger == REFRESH_DELETED && inode->deleting > 0);
+    return (trigger == REFRESH_DATA_SET && inode->local.writing > 0) ||
+           (trigger == REFRESH_DELETED && inode->local.deleting > 0);
 }
 
 struct refresh_plan refresh_plan_relist(const struct inode *dir, int64_t now_ms)
 {
     int delay_ms = relist_delay(dir, now_ms);
     return (struct refresh_plan){ .children = true,
-                                  .children_by_delta = listing_delta_is_complete(dir->delta),
+                                  .children_by_delta = listing_delta_is_complete(dir->dir.delta),
                                   .is_of_names = delay_ms == 0,
                                   .children_delay_ms = delay_ms };
 }
@@ -126,8 +126,8 @@ struct refresh_plan refresh_plan_after_watch(struct inode *inode, enum refresh_t
                                                      [REFRESH_CREATED] = WATCH_ALL_FIRED };
     enum watch_action action = watch_state_step(&inode->watch, events[trigger]);
     if (trigger != REFRESH_CHILDREN_CHANGED) {
-        inode->is_told_late = trigger == REFRESH_DELETED && inode->parent &&
-                              !watch_has_children(inode->parent->watch);
+        inode->notify.is_delete_late = trigger == REFRESH_DELETED && inode->parent &&
+                                       !watch_has_children(inode->parent->watch);
     }
     bool is_missed = (MUTANT(NAMES) && action == WATCH_READ_CHILDREN) ||
                      (MUTANT(WATCH) && trigger == REFRESH_DATA_SET);
@@ -154,13 +154,13 @@ struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct St
     const struct Stat *known = &inode->stat;
     bool is_watched = watch_has_data(inode->watch);
     struct refresh_plan plan = nothing;
-    if (inode->dead || inode->writing > 0 || inode->deleting > 0 || MUTANT(LOOK)) {
+    if (inode->dead || inode->local.writing > 0 || inode->local.deleting > 0 || MUTANT(LOOK)) {
         return plan;
     }
     bool is_missed = now ? !is_watched || now->czxid != known->czxid ||
                                now->mzxid != known->mzxid || now->aversion != known->aversion
                          : is_watched;
-    if (now && watch_has_children(inode->watch) && now->pzxid > inode->listed_pzxid) {
+    if (now && watch_has_children(inode->watch) && now->pzxid > inode->dir.listed_pzxid) {
         plan = refresh_plan_after_watch(inode, REFRESH_CHILDREN_CHANGED, now_ms);
     }
     if (is_missed) {
@@ -179,6 +179,6 @@ struct refresh_plan refresh_plan_after_session(struct inode *inode)
         return nothing;
     }
     struct refresh_plan plan = refresh(inode);
-    plan.children = inode->kind == INODE_FILE || inode->listing;
+    plan.children = inode->kind == INODE_FILE || inode->dir.listing;
     return plan;
 }

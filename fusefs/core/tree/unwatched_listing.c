@@ -55,26 +55,28 @@ const struct unwatched_entry *unwatched_listing_find(const struct unwatched_list
 const struct unwatched_entry *unwatched_listing_find_inode(const struct inode *inode)
 {
     const struct unwatched_entry *e =
-        inode->parent ? unwatched_listing_find(inode->parent->unwatched_listing, inode_name(inode))
-                      : NULL;
+        inode->parent
+            ? unwatched_listing_find(inode->parent->dir.unwatched_listing, inode_name(inode))
+            : NULL;
     bool is_same = e && (!inode->stat_known || inode->stat.czxid == e->stat.czxid);
     return is_same ? e : NULL;
 }
 
 bool unwatched_listing_lasts(const struct inode *dir, int64_t now_ms)
 {
-    const struct unwatched_listing *g = dir->unwatched_listing;
-    return g && g->names == dir->listing && cache_is_watched(dir) && now_ms - g->read_ms < WALK_MS;
+    const struct unwatched_listing *g = dir->dir.unwatched_listing;
+    return g && g->names == dir->dir.listing && cache_is_watched(dir) &&
+           now_ms - g->read_ms < WALK_MS;
 }
 
 bool unwatched_listing_is_fresh(const struct inode *dir, int64_t now_ms)
 {
     return unwatched_listing_lasts(dir, now_ms) &&
-           now_ms - dir->unwatched_listing->read_ms < FRESH_MS;
+           now_ms - dir->dir.unwatched_listing->read_ms < FRESH_MS;
 }
 
 bool unwatched_listing_is_enough(const struct inode *dir)
 {
-    const struct unwatched_listing *g = dir->unwatched_listing;
+    const struct unwatched_listing *g = dir->dir.unwatched_listing;
     return !watch_is_arming(dir->watch) && (!g || (!g->is_used && !g->is_second));
 }

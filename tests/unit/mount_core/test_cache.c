@@ -260,7 +260,7 @@ static void test_names_without_memory_are_as_if_not_read(void **state)
         seen[0] = '\0';
         alloc_fault_set(nth);
         cache_learn_children(&cache, dir, &s, after, 2, 0, &is_kept);
-        assert_int_equal(dir->listing->count, is_kept ? 2 : 1);
+        assert_int_equal(dir->dir.listing->count, is_kept ? 2 : 1);
     }
     alloc_fault_set(0);
     expect("LISTED /d/b;");
@@ -270,9 +270,9 @@ static void test_names_without_memory_are_as_if_not_read(void **state)
 static bool learn_delta(int64_t pzxid, int counted, size_t count, const char *const *delta)
 {
     struct Stat s = dir_stat(pzxid, 1);
-    s.cversion = dir->deletions.cversion + counted;
+    s.cversion = dir->dir.deletions.cversion + counted;
     for (size_t i = 0; i < count; i++) {
-        listing_delta_add(&dir->delta, delta[i] + 1, delta[i][0] == '+');
+        listing_delta_add(&dir->dir.delta, delta[i] + 1, delta[i][0] == '+');
     }
     return cache_learn_delta(&cache, dir, &s, 0);
 }
@@ -287,9 +287,9 @@ static void test_news_are_as_good_as_the_names(void **state)
     const char *delta[] = { "+c", "-a" };
     assert_true(learn_delta(22, 2, 2, delta));
     expect("ATTR /d;LISTED /d/c;DELETED /d/a;");
-    assert_int_equal(dir->listing->count, 2);
-    assert_true(listing_has(dir->listing, "b") && listing_has(dir->listing, "c"));
-    assert_null(dir->delta);
+    assert_int_equal(dir->dir.listing->count, 2);
+    assert_true(listing_has(dir->dir.listing, "b") && listing_has(dir->dir.listing, "c"));
+    assert_null(dir->dir.delta);
     /* What is as it was is no difference. */
     const char *back[] = { "-b", "+b", "+d", "-d" };
     assert_true(learn_delta(26, 4, 4, back));
@@ -307,11 +307,11 @@ static void test_news_that_are_not_all(void **state)
     assert_false(learn_delta(22, 2, 1, delta));
     assert_false(learn_delta(22, 0, 0, delta));
     expect("");
-    assert_int_equal(dir->listing->count, 2);
+    assert_int_equal(dir->dir.listing->count, 2);
     const char *after[] = { "a" };
     list(22, 1, after);
     expect("ATTR /d;DELETED /d/b;");
-    assert_null(dir->delta);
+    assert_null(dir->dir.delta);
 }
 
 static void test_more_news_than_are_kept(void **state)
@@ -320,10 +320,10 @@ static void test_more_news_than_are_kept(void **state)
     const char *names[] = { "a" };
     list(20, 1, names);
     for (int i = 0; i < LISTING_DELTA_KEPT_MAX + 1; i++) {
-        assert_int_equal(listing_delta_is_complete(dir->delta), i > 0);
-        assert_true(listing_delta_add(&dir->delta, i % 2 ? "a" : "b", i % 2));
+        assert_int_equal(listing_delta_is_complete(dir->dir.delta), i > 0);
+        assert_true(listing_delta_add(&dir->dir.delta, i % 2 ? "a" : "b", i % 2));
     }
-    assert_false(listing_delta_is_complete(dir->delta));
+    assert_false(listing_delta_is_complete(dir->dir.delta));
     assert_false(learn_delta(22, LISTING_DELTA_KEPT_MAX + 1, 0, NULL));
 }
 
@@ -334,7 +334,7 @@ static void test_delta_without_memory(void **state)
     list(20, 1, names);
     seen[0] = '\0';
     const char *delta[] = { "+b" };
-    struct listing *open_directory = listing_ref(dir->listing);
+    struct listing *open_directory = listing_ref(dir->dir.listing);
     alloc_fault_set(1);
     assert_false(learn_delta(21, 1, 1, delta));
     alloc_fault_set(0);
@@ -414,20 +414,20 @@ static void test_first_look_finds_what_was_missed_once(void **state)
 {
     (void)state;
     list_too_many();
-    watch_gap_open(&dir->gaps, dir->listing, 30);
+    watch_gap_open(&dir->dir.gaps, dir->dir.listing, 30);
     look_at_a(30);
     expect("");
-    watch_gap_open(&dir->gaps, dir->listing, 40); /* the line is lost again at once */
+    watch_gap_open(&dir->dir.gaps, dir->dir.listing, 40); /* the line is lost again at once */
     look_at_a(31);
     expect("DATA /d/a;");
     look_at_a(31);
-    assert_non_null(watch_gap_close(&dir->gaps, 50));
-    assert_false(watch_gap_take(&dir->gaps, "a", 31)); /* as the search asks */
-    assert_false(watch_gap_take(&dir->gaps, "b", 45));
+    assert_non_null(watch_gap_close(&dir->dir.gaps, 50));
+    assert_false(watch_gap_take(&dir->dir.gaps, "a", 31)); /* as the search asks */
+    assert_false(watch_gap_take(&dir->dir.gaps, "b", 45));
     look_at_a(51);
     expect("");
-    assert_true(watch_gap_take(&dir->gaps, "a", 50));
-    assert_null(watch_gap_close(&dir->gaps, 60));
+    assert_true(watch_gap_take(&dir->dir.gaps, "a", 50));
+    assert_null(watch_gap_close(&dir->dir.gaps, 60));
 }
 
 static void test_own_create_and_delete_are_not_announced(void **state)
@@ -453,7 +453,7 @@ static void test_deleted_by_its_own_watch_then_by_the_listing(void **state)
     f->nlookup = 1;
     cache_learn_gone(&cache, f);
     expect("DELETED /d/f;");
-    assert_false(listing_has(dir->listing, "f"));
+    assert_false(listing_has(dir->dir.listing, "f"));
     list(11, 0, NULL);
     expect("ATTR /d;");
 }
@@ -575,13 +575,13 @@ static void test_name_that_is_seen_early_is_listed_and_announced_once(void **sta
     struct Stat s = stat_at(10, 10, 3);
     cache_learn_value(&cache, file, &s, "abc", 3, 0);
     cache_learn_refused(&cache, closed);
-    assert_true(listing_has(dir->listing, "a"));
-    assert_true(listing_has(dir->listing, "b"));
+    assert_true(listing_has(dir->dir.listing, "a"));
+    assert_true(listing_has(dir->dir.listing, "b"));
     expect("CREATED /d/a;CREATED /d/b;");
 
     list(11, 2, (const char *[]){ "a", "b" });
     expect("ATTR /d;");
-    assert_int_equal(dir->deletions.come, 0);
+    assert_int_equal(dir->dir.deletions.come, 0);
 }
 
 int main(void)

@@ -62,7 +62,7 @@ static void test_a_reported_name_needs_no_listing(void **state)
     (void)state;
     delete_remotely("a");
     answer_renewal(1);
-    assert_int_equal(dir->listing->count, 2);
+    assert_int_equal(dir->dir.listing->count, 2);
     assert_true(watch_has_children(dir->watch));
 }
 
@@ -73,7 +73,7 @@ static void test_unreported_names_share_one_listing(void **state)
     answer_renewal(2);
     delete_remotely(NULL);
     answer_listing(3, "");
-    assert_int_equal(dir->listing->count, 0);
+    assert_int_equal(dir->dir.listing->count, 0);
 }
 
 static void test_a_watch_that_fires_before_the_reply_is_renewed(void **state)
@@ -111,7 +111,7 @@ static void test_lock_entries_do_not_delay_a_reported_name(void **state)
     delete_remotely(".zklock.a");
     refetch_on_child(core, ZOO_DELETED_EVENT, "/d", "a");
     answer_renewal(2);
-    assert_int_equal(dir->listing->count, 2);
+    assert_int_equal(dir->dir.listing->count, 2);
     pass_time();
 }
 

@@ -40,17 +40,17 @@ static void test_which_txn_deleted_a_name(void **state)
         struct inode *file = inode_ref(inode_add(&t, dir, "/d/f", INODE_FILE));
         struct Stat stat = { .cversion = 10, .pzxid = ZXID - 1 };
         deletion_record_resolve(&t, dir, &stat);
-        dir->deletions.zxid = 0;
+        dir->dir.deletions.zxid = 0;
         for (unsigned n = 0; n < c->gone; n++) {
             deletion_record_note(file);
         }
-        file->is_told_late = c->is_told_late;
+        file->notify.is_delete_late = c->is_told_late;
         stat.cversion += c->steps;
         stat.pzxid = ZXID;
-        dir->deletions.come = c->come;
+        dir->dir.deletions.come = c->come;
         deletion_record_resolve(&t, dir, &stat);
-        if ((dir->deletions.zxid == ZXID) != c->is_dated ||
-            (file->gone_zxid == ZXID) != (c->is_dated && c->gone == 1)) {
+        if ((dir->dir.deletions.zxid == ZXID) != c->is_dated ||
+            (file->notify.gone_zxid == ZXID) != (c->is_dated && c->gone == 1)) {
             fail_msg("%s", c->what);
         }
         inode_table_fini(&t);

@@ -130,7 +130,7 @@ static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
 {
     (void)state;
     struct fuse_file_info fi;
-    file->pending_data = 1;
+    file->notify.pending_data = 1;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
     handle_release(h);
@@ -148,7 +148,7 @@ static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **
     assert_true(continues_at(h, 1));
     assert_true(page_cache_keeps_size(file));
     assert_ptr_equal(handle_find(file, page_cache_is_stale), h);
-    file->size_moved = true; /* by a write in this kernel */
+    file->pages.size_moved = true; /* by a write in this kernel */
     assert_false(page_cache_keeps_size(file));
     handle_release(h);
 }
@@ -176,14 +176,14 @@ static void test_file_that_is_open_for_write_is_read_directly(void **state)
     (void)state;
     struct fuse_file_info fi;
     struct handle *writer = open_writer(O_WRONLY);
-    writer->used_ms = NOW_MS;
+    writer->writer.used_ms = NOW_MS;
     struct handle *reader = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
     handle_release(reader);
     reader = open_reader(&fi, NOW_MS + 1000);
     assert_false(fi.direct_io); /* it is open, and that is all */
     handle_release(reader);
-    writer->is_flushed = true;
+    writer->writer.is_flushed = true;
     reader = open_reader(&fi, NOW_MS);
     assert_false(fi.direct_io); /* it has been closed, and RELEASE is on its way */
     handle_release(reader);
@@ -406,8 +406,8 @@ static void test_write_changes_nothing_but_the_buffer(void **state)
     struct handle *h = open_writer(O_RDWR);
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "Z", 1, 1), 0);
-    assert_true(h->is_dirty);
-    assert_false(h->any_version);
+    assert_true(h->writer.is_dirty);
+    assert_false(h->writer.any_version);
     assert_reads(h, 0, "aZc");
     assert_memory_equal(file->value->bytes, "abc", 3);
     handle_release(h);
@@ -420,10 +420,10 @@ static void test_write_past_the_end_leaves_zeros(void **state)
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "x", 1, 5), 0);
     assert_int_equal(handle_size(h), 6);
-    assert_memory_equal(h->data, "abc\0\0x", 6);
+    assert_memory_equal(h->writer.data, "abc\0\0x", 6);
     assert_int_equal(handle_truncate(h, 2), 0);
     assert_int_equal(handle_truncate(h, 4), 0);
-    assert_memory_equal(h->data, "ab\0\0", 4);
+    assert_memory_equal(h->writer.data, "ab\0\0", 4);
     handle_release(h);
 }
 
@@ -432,15 +432,15 @@ static void test_truncation_replaces_unless_the_old_value_was_read(void **state)
     (void)state;
     struct handle *blind = open_writer(O_WRONLY);
     assert_int_equal(handle_truncate(blind, 0), 0);
-    assert_true(blind->any_version);
-    assert_true(blind->only_truncated);
+    assert_true(blind->writer.any_version);
+    assert_true(blind->writer.only_truncated);
     assert_int_equal(handle_write(blind, "new", 3, 0), 0);
-    assert_false(blind->only_truncated);
-    assert_true(blind->any_version);
+    assert_false(blind->writer.only_truncated);
+    assert_true(blind->writer.any_version);
     struct handle *seeing = open_writer(O_RDWR);
     assert_reads(seeing, 0, "abc");
     assert_int_equal(handle_truncate(seeing, 0), 0);
-    assert_false(seeing->any_version);
+    assert_false(seeing->writer.any_version);
     handle_release(blind);
     handle_release(seeing);
 }
@@ -452,8 +452,8 @@ static void test_append_ignores_the_offset(void **state)
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "one", 3, 3), 0);
     assert_int_equal(handle_write(h, "two", 3, 0), 0);
-    assert_int_equal(h->len, 6);
-    assert_memory_equal(h->data, "onetwo", 6);
+    assert_int_equal(h->writer.len, 6);
+    assert_memory_equal(h->writer.data, "onetwo", 6);
     assert_int_equal(handle_size(h), 9);
     handle_release(h);
 }
@@ -482,12 +482,12 @@ static void test_without_memory_the_buffer_stays_as_it_is(void **state)
     assert_int_equal(handle_write(h, "x", 1, 100000), ENOMEM);
     alloc_fault_set(1);
     assert_int_equal(handle_truncate(h, 100000), ENOMEM);
-    assert_false(h->is_dirty);
-    assert_int_equal(h->len, 3);
+    assert_false(h->writer.is_dirty);
+    assert_int_equal(h->writer.len, 3);
     alloc_fault_set(1);
     assert_int_equal(handle_truncate(h, 0), 0);
     alloc_fault_set(0);
-    assert_true(h->is_dirty);
+    assert_true(h->writer.is_dirty);
     handle_release(h);
 }
 
@@ -503,7 +503,7 @@ static void test_opener_that_truncates_is_found_while_its_handle_is_fresh(void *
     handle_release(older);
     assert_null(find_truncated(42));
     handle_release(newer);
-    assert_int_equal(file->writers, 0);
+    assert_int_equal(file->open.writers, 0);
     assert_int_equal(file->refs, 0);
 }
 

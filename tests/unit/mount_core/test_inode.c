@@ -70,12 +70,12 @@ static void test_everything_below_dies_with_a_directory(void **state)
     struct inode *dir = add_known(table.root, "/a", INODE_DIR);
     struct inode *sub = add_known(dir, "/a/s", INODE_DIR);
     struct inode *file = add_known(sub, "/a/s/f", INODE_FILE);
-    assert_int_equal(table.root->subdirs, 1);
+    assert_int_equal(table.root->dir.subdirs, 1);
     inode_kill(&table, dir);
     assert_true(dir->dead);
     assert_true(sub->dead);
     assert_true(file->dead);
-    assert_int_equal(table.root->subdirs, 0);
+    assert_int_equal(table.root->dir.subdirs, 0);
     assert_null(inode_find_path(&table, "/a/s/f"));
 }
 
@@ -137,8 +137,8 @@ static void test_move_takes_what_is_below_along(void **state)
     inode_move(&table, sub, to, "/b/t");
     assert_ptr_equal(inode_find_path(&table, "/b/t/f"), file);
     assert_null(inode_find_path(&table, "/a/s/f"));
-    assert_int_equal(from->subdirs, 0);
-    assert_int_equal(to->subdirs, 1);
+    assert_int_equal(from->dir.subdirs, 0);
+    assert_int_equal(to->dir.subdirs, 1);
 }
 
 static void test_exchange(void **state)

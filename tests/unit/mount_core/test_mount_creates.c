@@ -106,7 +106,7 @@ static void test_and_one_that_has_other_bytes(void **state)
     answer_data("data /n", &added, "x\ny\n");
     assert_int_equal(reply, EIO);
     answer_stat("stat /n", &added);
-    assert_true(listing_has(core->cache.table.root->listing, "n"));
+    assert_true(listing_has(core->cache.table.root->dir.listing, "n"));
     close_session();
 }
 

@@ -89,7 +89,7 @@ static void test_a_name_that_is_taken_again_behind_a_lost_deletion_is_listed(voi
     answer_stat("stat /f", &anew);
     assert_int_equal(reply, 0);
     answer_stat("stat /f", &anew);
-    assert_true(listing_has(core->cache.table.root->listing, "f"));
+    assert_true(listing_has(core->cache.table.root->dir.listing, "f"));
     assert_int_equal(count_events(EVENT_FILE_CREATED), 1);
 }
 

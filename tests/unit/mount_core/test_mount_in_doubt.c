@@ -310,10 +310,10 @@ static void test_renamed_file_that_could_not_be_read_is_told_again(void **state)
     answer_rc("names /g", ZOPERATIONTIMEOUT);
     answer_rc("data /g", ZOPERATIONTIMEOUT);
     answer_rc("acl /g", ZOPERATIONTIMEOUT);
-    assert_false(core_find_path(core, "/g")->event_queued);
+    assert_false(core_find_path(core, "/g")->notify.event_queued);
     set_connected(true);
     answer_all_after_rename();
-    assert_true(core_find_path(core, "/g")->event_queued);
+    assert_true(core_find_path(core, "/g")->notify.event_queued);
 }
 
 /* Both ends are as they were, and then the lost multi is carried out. */
@@ -438,7 +438,7 @@ static void test_copy_that_was_made(void **state)
 static void list_f(void)
 {
     struct inode *root = core->cache.table.root;
-    root->listing = listing_new((const char *[]){ "f" }, 1);
+    root->dir.listing = listing_new((const char *[]){ "f" }, 1);
 }
 
 /* No watch is left to tell of it. */
@@ -457,7 +457,7 @@ static void expect_new_f_to_be_listed(void)
     assert_int_equal(reply, 0);
     assert_true(is_there("/f"));
     assert_int_equal(core_find_path(core, "/f")->stat.czxid, anew.czxid);
-    assert_true(listing_has(core->cache.table.root->listing, "f"));
+    assert_true(listing_has(core->cache.table.root->dir.listing, "f"));
 }
 
 static void test_name_that_is_taken_behind_a_delete(void **state)

@@ -57,14 +57,14 @@ static void test_what_the_kernel_does_not_take_is_given_back(void **state)
     look_up(FUSE_ROOT_ID, "f");
     open_file(O_WRONLY);
     assert_int_equal(inode->nlookup, 1);
-    assert_true(list_is_empty(&inode->handles));
+    assert_true(list_is_empty(&inode->open.handles));
 }
 
 /* The kernel discards a RELEASEDIR that is still queued at the unmount. */
 static void test_unmount_releases_open_directories(void **state)
 {
     (void)state;
-    const struct listing *names = core_find_path(core, "/")->listing;
+    const struct listing *names = core_find_path(core, "/")->dir.listing;
     const size_t refs = names->refs;
     call((struct op){ .kind = OP_OPENDIR, .ino = FUSE_ROOT_ID, .has_file = true });
     assert_int_equal(names->refs, refs + 1);

@@ -87,9 +87,9 @@ static void test_file_changes(void **state)
     file->stat.dataLength = REFRESH_EAGER_BYTES + 1;
     assert_string_equal(after_watch(file, REFRESH_DATA_SET), "stat ");
     assert_string_equal(after_watch(file, REFRESH_DELETED), "data "); /* or it is back already */
-    file->writing = 1;
+    file->local.writing = 1;
     assert_string_equal(after_watch(file, REFRESH_DATA_SET), "");
-    file->writing = 0;
+    file->local.writing = 0;
     file->nlookup = 0;
     assert_string_equal(after_watch(file, REFRESH_DATA_SET), "");
 }
@@ -97,7 +97,7 @@ static void test_file_changes(void **state)
 /* Whose names were read behind txn 6. */
 static const char *after_look(struct inode *inode, enum watch_own own, const struct Stat *now)
 {
-    inode->listed_pzxid = 6;
+    inode->dir.listed_pzxid = 6;
     inode->watch.own = (uint8_t)own;
     return reads_of(refresh_plan_after_stat(inode, now, NOW_MS));
 }
@@ -115,9 +115,9 @@ static void test_what_no_watch_has_told_of(void **state)
     assert_string_equal(after_look(file, WATCH_BOTH, NULL), "data ");  /* it may have gone */
     assert_string_equal(after_look(file, WATCH_NONE, &same), "data "); /* it may be read again */
     assert_string_equal(after_look(file, WATCH_NONE, NULL), "");
-    file->writing = 1;
+    file->local.writing = 1;
     assert_string_equal(after_look(file, WATCH_BOTH, &set), "");
-    file->writing = 0;
+    file->local.writing = 0;
     assert_string_equal(after_look(dir, WATCH_BOTH, &listed), "names ");
     assert_string_equal(after_look(dir, WATCH_DATA, &listed), ""); /* nobody keeps them */
     assert_string_equal(after_look(dir, WATCH_BOTH, &same), "");
@@ -134,7 +134,7 @@ static void test_root_comes_back(void **state)
 static int delay_of(int64_t since_ms)
 {
     dir->watch.own = WATCH_BOTH;
-    dir->listed_ms = NOW_MS - since_ms;
+    dir->dir.listed_ms = NOW_MS - since_ms;
     const struct refresh_plan plan =
         refresh_plan_after_watch(dir, REFRESH_CHILDREN_CHANGED, NOW_MS);
     assert_string_equal(reads_of(plan), "names ");
@@ -150,12 +150,12 @@ static void test_names_are_read_more_seldom_where_much_goes_on(void **state)
     assert_false(refresh_plan_note_own_change(dir, NOW_MS));
     assert_true(refresh_plan_note_own_change(dir, NOW_MS + REFRESH_RUN_MS - 1));
     assert_int_equal(delay_of(5), REFRESH_RUN_MS - 5);
-    dir->listing = &many;
+    dir->dir.listing = &many;
     assert_int_equal(delay_of(50), 150);
     assert_int_equal(delay_of(200), 0);
     many.is_lock_traffic = true;
     assert_int_equal(delay_of(200), 800);
-    dir->listing = NULL;
+    dir->dir.listing = NULL;
 }
 
 static void test_new_session(void **state)
@@ -175,7 +175,7 @@ static void test_own_change(void **state)
     assert_string_equal(reads_of(refresh_plan_after_own_change(file)), "");
     watch_state_step(&file->watch, WATCH_DATA_FIRED);
     assert_string_equal(reads_of(refresh_plan_after_own_change(file)), "data ");
-    file->writing = 1; /* its answer comes first */
+    file->local.writing = 1; /* its answer comes first */
     assert_string_equal(reads_of(refresh_plan_after_own_change(file)), "");
 }
 

@@ -31,10 +31,10 @@ static int set_up(void **state)
     dir->nlookup = 1;
     dir->stat_known = true;
     dir->watch.own = WATCH_BOTH;
-    dir->listing = listing_new(names, 2);
-    dir->unwatched_listing = unwatched_listing_new(dir->listing);
-    dir->unwatched_listing->read_ms = READ_MS;
-    dir->unwatched_listing->entries[0].stat.czxid = 3;
+    dir->dir.listing = listing_new(names, 2);
+    dir->dir.unwatched_listing = unwatched_listing_new(dir->dir.listing);
+    dir->dir.unwatched_listing->read_ms = READ_MS;
+    dir->dir.unwatched_listing->entries[0].stat.czxid = 3;
     return 0;
 }
 
@@ -48,10 +48,10 @@ static int tear_down(void **state)
 static void test_finds_what_was_read(void **state)
 {
     (void)state;
-    assert_ptr_equal(unwatched_listing_find(dir->unwatched_listing, "a"),
-                     &dir->unwatched_listing->entries[0]);
-    assert_null(unwatched_listing_find(dir->unwatched_listing, "b"));
-    assert_null(unwatched_listing_find(dir->unwatched_listing, "c"));
+    assert_ptr_equal(unwatched_listing_find(dir->dir.unwatched_listing, "a"),
+                     &dir->dir.unwatched_listing->entries[0]);
+    assert_null(unwatched_listing_find(dir->dir.unwatched_listing, "b"));
+    assert_null(unwatched_listing_find(dir->dir.unwatched_listing, "c"));
     assert_null(unwatched_listing_find(NULL, "a"));
 }
 
@@ -83,7 +83,7 @@ static void test_who_comes_back_is_no_walker(void **state)
 {
     (void)state;
     assert_true(unwatched_listing_is_enough(dir));
-    dir->unwatched_listing->is_used = true;
+    dir->dir.unwatched_listing->is_used = true;
     assert_false(unwatched_listing_is_enough(dir));
 }
 

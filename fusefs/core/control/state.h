@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_CONTROL_STATE_H
+#define FUSEFS_CORE_CONTROL_STATE_H
+
+/* What control/ keeps in each inode and handle. Types only, so that lower layers can embed them. */
+#include <stddef.h>
+#include <stdint.h>
+
+/* control_made.h: a znode that was created through the control directory. */
+struct inode_made {
+    unsigned holders; /* open control files that stand for it */
+};
+
+/* control_made.h: such a control file. */
+struct handle_made {
+    int64_t session_id; /* that owns its znode; 0: it is not ephemeral */
+    size_t cursor;      /* bytes of the name that have been read */
+};
+
+#endif

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/handle_read.h"
+
+#include <fuse_lowlevel.h>
+
+#include "common/assert.h"
+#include "common/list.h"
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/compat_hooks.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/pass.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+
+bool handle_is_cached(const struct handle *h)
+{
+    return h->cached.is_cached;
+}
+
+bool handle_is_stranded(const struct handle *h)
+{
+    return handle_is_deleted(h) && !h->node->value;
+}
+
+bool handle_is_old(const struct handle *h)
+{
+    bool is_bound = !h->writer.is_append && (h->writer.is_dirty || h->commit.in_flight);
+    return h->value && !h->is_text && !is_bound && h->value->mzxid != h->node->stat.mzxid;
+}
+
+bool handle_is_unread_stale(const struct handle *h)
+{
+    return handle_is_old(h) &&
+           (handle_is_stranded(h) || pass_goes_on(&h->reader.pass, 0, h->core->now.ms));
+}
+
+bool handle_is_continued(const struct handle *h)
+{
+    return h->value && h->node->value && value_is_prefix(h->value, h->node->value);
+}
+
+void handle_open_reader(struct handle *h, struct fuse_file_info *fi)
+{
+    zk_assert(h->node->value);
+    h->value = value_ref(h->node->value);
+    cache_touch_value(&h->core->cache, h->node);
+    h->reader.pass.opened_ms = h->core->now.ms;
+    fi->direct_io = 1;
+    fi->noflush = 1;
+    h->core->compat->open_reader(h, fi);
+}
+
+static void drop_committed(struct handle *h)
+{
+    h->writer.has_data = false;
+    h->writer.len = 0;
+    h->writer.any_version = false;
+}
+
+void handle_advance(struct handle *h)
+{
+    value_unref(h->value);
+    h->value = h->node->value ? value_ref(h->node->value) : NULL;
+}
+
+void handle_take_present(struct handle *h)
+{
+    handle_advance(h);
+    h->reader.was_read = false;
+    if (!h->writer.is_append) {
+        drop_committed(h);
+    }
+}
+
+/* Whether the file has a newer version than h, and h can get it. */
+static bool can_move_on(const struct handle *h)
+{
+    return handle_is_old(h) && !handle_is_stranded(h);
+}
+
+bool handle_start_over(struct handle *h)
+{
+    if (h->is_text || h->writer.is_dirty || h->commit.in_flight) {
+        return false;
+    }
+    drop_committed(h);
+    h->reader.pass.is_over = h->reader.pass.is_over || !h->cached.is_cached;
+    if (!can_move_on(h)) {
+        return false;
+    }
+    handle_take_present(h);
+    return h->cached.is_cached;
+}
+
+void handle_outdate_readers(const struct core *core, struct inode *inode)
+{
+    core->compat->advance_cached_readers(inode);
+    list_for_each (l, &inode->open.handles) {
+        list_entry(l, struct handle, link)->reader.pass.is_outdated = true;
+    }
+}
+
+/* Whether a read at this offset belongs to a pass that has begun. Through the page cache the kernel reads whole pages, from
+ * wherever. */
+static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
+{
+    return h->cached.is_cached ? h->core->compat->is_in_cached_pass(h)
+                               : pass_goes_on(&h->reader.pass, (size_t)offset, now_ms);
+}
+
+bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
+{
+    return can_move_on(h) && ((!h->cached.is_cached && handle_is_continued(h)) || MUTANT(PASS) ||
+                              !goes_on(h, offset, now_ms));
+}
+
+void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
+{
+    if (!handle_is_old(h) || value_is_prefix(h->value, whole) || !goes_on(h, 1, now_ms)) {
+        handle_reset(h);
+    }
+}
+
+const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len)
+{
+    if (memfile_is(h->inode) && h->value && !goes_on(h, offset, now_ms)) {
+        handle_reset(h);
+    }
+    if (memfile_is(h->inode) && !h->value) {
+        *len = handle_size(h);
+        return *len ? h->inode->memfile->data : "";
+    }
+    if (h->node->value && handle_moves_on(h, offset, now_ms)) {
+        handle_take_present(h);
+    }
+    if (h->writer.has_data && !h->writer.is_append) {
+        *len = h->writer.len;
+        return h->writer.data ? h->writer.data : "";
+    }
+    if (!h->value) {
+        return NULL;
+    }
+    h->reader.was_read = true;
+    h->writer.any_version = false; /* a read-modify-write is conditional */
+    h->is_fresh = false;
+    if (h->cached.is_cached) {
+        h->core->compat->note_cached_read(h, offset);
+    } else {
+        pass_note_read(&h->reader.pass, (size_t)offset, h->value->len);
+    }
+    if (!h->is_text) {
+        h->poll.seen = h->value->mzxid;
+        h->poll.reports = 0;
+    }
+    *len = h->value->len;
+    return h->value->bytes;
+}
+
+void handle_note_read(const struct handle *h)
+{
+    struct inode *inode = h->inode;
+    if (inode->open.writers == 0 || inode->open.read_early) {
+        return;
+    }
+    list_for_each (l, &inode->open.handles) {
+        const struct handle *other = list_entry(l, struct handle, link);
+        inode->open.read_early =
+            inode->open.read_early || (other != h && handle_has_unstored(other));
+    }
+}

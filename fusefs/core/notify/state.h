@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_NOTIFY_STATE_H
+#define FUSEFS_CORE_NOTIFY_STATE_H
+
+/* What notify/ keeps in each inode and handle. Types only, so that lower layers can embed them. */
+#include <stdbool.h>
+#include <stdint.h>
+
+struct fuse_pollhandle;
+
+/* notify.h */
+struct inode_notify {
+    bool announce;            /* raise CREATE once the kind is known */
+    bool has_changed;         /* raise MODIFY once the Stat is known, or our setData resolved */
+    bool create_queued;       /* a NOTIFICATION_CREATED is queued */
+    bool event_queued;        /* a NOTIFICATION_DATA is queued */
+    bool attr_queued;         /* a NOTIFICATION_ATTR is queued */
+    bool create_skipped;      /* it was deleted before its CREATE was raised */
+    bool was_shown;           /* by a lookup or a listing */
+    bool made_here;           /* the kernel itself has raised the CREATE that is queued */
+    bool deleted_here;        /* the same for DELETE */
+    unsigned pending_data;    /* data changes not yet delivered to the kernel */
+    unsigned pending_deletes; /* entries whose DELETE is queued, see attr.c */
+    bool is_delete_late;      /* its directory's watch fired before its own delete event */
+    int64_t gone_zxid;        /* the txn that deleted it; 0: unknown */
+    int64_t poll_state;       /* the state that poll(2) reports, see poll.h */
+};
+
+/* poll.h */
+struct handle_poll {
+    struct fuse_pollhandle *waiter; /* owned; may be NULL */
+    bool is_polled;
+    unsigned reports; /* how often the last change has been reported */
+    int64_t seen;     /* the state that was last read or opened; an mzxid */
+};
+
+#endif

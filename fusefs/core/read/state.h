@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_READ_STATE_H
+#define FUSEFS_CORE_READ_STATE_H
+
+/* What read/ keeps in each inode. Types only, so that lower layers can embed them. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/list.h"
+
+/* fetch.h, refetch.h */
+struct inode_fetch {
+    struct list perms_waiters; /* wait queue; not empty while the ACL is being read */
+    struct list arm_waiters;   /* wait queue of fetch_arm */
+    struct list to_arm;        /* in core->refetch.to_arm, with a reference */
+    struct list unwatched;     /* in a list of core->refetch until it is watched again */
+    unsigned unarmed_lookups;  /* lookups that did not arm it, see ops_lookup.c */
+};
+
+/* refetch.h: this mount's own writes, whose watch events need no read. */
+struct inode_local_writes {
+    unsigned writing;  /* setData requests in flight */
+    unsigned closing;  /* stores in flight for files that are already closed */
+    unsigned deleting; /* deletes in flight */
+    /* Monotonic time of the last write to its data or entries; 0: another client has written since. */
+    int64_t changed_ms;
+};
+
+/* tree_watch.h */
+struct inode_tree_watch {
+    bool is_requested;
+    unsigned round; /* core->tree_watch_round when it was confirmed; 0: never */
+};
+
+/* readahead.h: indexes into the listing. */
+struct inode_readahead {
+    size_t last_looked_up;
+    size_t end; /* of the names that are read ahead; 0: none are */
+};
+
+#endif

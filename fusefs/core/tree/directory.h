@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_TREE_DIRECTORY_H
+#define FUSEFS_CORE_TREE_DIRECTORY_H
+
+/* The part of struct inode that caches a directory. */
+#include <stdint.h>
+
+#include "common/list.h"
+#include "fusefs/core/tree/deletion_record.h"
+#include "fusefs/core/tree/watch_state.h"
+
+struct inode;
+struct listing;
+struct listing_delta;
+struct unwatched_listing;
+
+struct inode_directory {
+    struct inode *control;                       /* its live control directory, or NULL */
+    unsigned subdirs;                            /* live children that are directories */
+    unsigned memfiles;                           /* live children that are in-memory files */
+    struct listing *listing;                     /* counted; NULL: unknown */
+    int64_t listed_ms;                           /* monotonic time of the last listing; 0: never */
+    int64_t listed_pzxid;                        /* the last change that it includes */
+    struct listing_delta *delta;                 /* owned; changes since then; NULL: unknown */
+    struct unwatched_listing *unwatched_listing; /* counted; may be NULL */
+    struct deletion_record deletions;
+    struct child_watch child_watch;
+    struct list gaps; /* struct watch_gap */
+};
+
+#endif
