@@ -217,7 +217,7 @@ static void wait_until_settled(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* Everybody is answered who waits for the ensemble, and the teller ends: it may wait for requests of the mount, and must not
+/* Everybody is answered who waits for the ensemble, and the notifier ends: it may wait for requests of the mount, and must not
  * write to a descriptor that unmounting has closed. */
 static void wind_down(void *arg)
 {

@@ -3,18 +3,26 @@
 #define FUSEFS_CORE_CORE_H
 
 /*
- * The state of one mount; private to fusefs/core. Every function of the core runs inside a step (mount.h), so nothing changes
- * under it but by what it calls. An operation that has to wait keeps its request (request.h) and a reference on each inode
- * that it goes on with, and names the function that takes the answer in a later step (zk_request.h, action.h).
+ * The state of one mount; private to fusefs/core. Every function of the core runs inside a step (mount.h), so there is no
+ * concurrency. An operation that has to wait keeps its request (request.h) and a reference on each inode that it needs, and
+ * continues in a callback in a later step (zk_request.h, action.h).
  *
- *      base/      names, values, ACLs, errors: no state of a mount
- *      tree/      what is known of the tree: inodes, listings, what watches cover
- *      read/      how that is read, and read again
- *      file/      open files, and how what is written reaches the ensemble
- *      notice/    what the kernel and inotify watchers are told
- *      lock/      locks that hold in the whole cluster
- *      ops/       the kernel's operations
- *      control/   those on the control directory, .zk
+ * The layers, lowest first. Each uses only those listed before it; mount.c dispatches events to all of them.
+ *
+ *      base/      names, values, ACLs, errors; no state of a mount
+ *      tree/      the cache: inodes, listings, watch state
+ *      step/      a step's input and output: FUSE requests, ZooKeeper requests, actions
+ *      read/      fills and refreshes the cache
+ *      file/      open files, commits, deferred creates, writeback
+ *      compat/    for particular programs and kernels: scratch files, replacers, the page cache
+ *      notify/    kernel invalidation, inotify events, poll, cache eviction
+ *      lock/      cluster-wide locks
+ *      reply/     checks and replies that the next two share
+ *      control/   the control directory, .zk
+ *      ops/       the FUSE operations
+ *
+ * tests/lint-arrows reads this table, and the layer comments in struct core. Control passes upwards only through callbacks,
+ * such as file/compat_hooks.h. A layer's state.h declares its parts of struct inode and struct handle.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -50,9 +58,9 @@ struct compat_hooks;
 
 enum core_phase {
     CORE_SERVING,
-    CORE_STOPPING, /* stores what is in memory only, and tells the kernel of no more changes */
+    CORE_STOPPING, /* stores what is only in memory, and sends no more notifications */
     CORE_DRAINED,  /* has done so */
-    CORE_CLOSED,   /* has no session and no teller any more */
+    CORE_CLOSED,   /* the session is closed and the notifier thread has exited */
 };
 
 /* Threads whose last look-ups are remembered, see ops_lookup.c. */
@@ -61,13 +69,13 @@ enum { CORE_USERS_MAX = 16 };
 struct core {
     const struct fusefs_options *options;
     const struct ACL_vector *new_acl; /* that new znodes get */
-    size_t chroot_bytes;              /* in front of each path that leaves for the ensemble */
+    size_t chroot_bytes;              /* length of the prefix of each path on the wire */
     bool is_read_only;                /* the option ro, until the mount is made writable */
     bool is_privileged;               /* the daemon runs as root */
     int64_t started_ms;               /* wall; the time of files that are no znodes */
     enum core_phase phase;
 
-    /* Of the step that is being taken. */
+    /* Of the current step. */
     struct mount_actions *actions;
     struct mount_time now;
     struct zkc_state session;
@@ -75,36 +83,51 @@ struct core {
 
     int64_t session_changes;    /* of the session's state, so far */
     int64_t expired_session_id; /* the last session that is known to be lost; 0: none */
-    /* The last change that the connection before this one has told of, see rescan.h. */
-    int64_t notified_zxid;
+    int64_t notified_zxid;     /* the last change that the previous connection reported: rescan.h */
     unsigned tree_watch_round; /* connections so far, see tree_watch.c */
     /* ZooKeeper requests that were issued, or deferred by a timer, and whose reply has not been handled. */
     size_t pending_requests;
 
+    struct stats stats;
+
+    /* tree/ */
     struct cache cache;
+
+    /* step/ */
     struct requests requests;
+
+    /* read/ */
     struct refetch refetch;
     struct readahead readahead;
     struct unwatch unwatch;
     struct recheck recheck;
+
+    /* file/ */
     const struct compat_hooks *compat;
     struct deferred_creates creates;
-    struct deferred_unlinks unlinks;
-    struct list appenders; /* struct handle, the oldest first; see append_writeback.h */
-    struct list dirs;      /* struct dir_handle that the kernel has open */
+    struct list appenders; /* struct handle, oldest first; see append_writeback.h */
     struct writeback_timer writeback;
+
+    /* compat/ */
+    struct deferred_unlinks unlinks;
+
+    /* notify/ */
     struct notification_queue notifications;
     struct renames renames;
     struct helper_view view;
     struct eviction eviction;
+
+    /* lock/ */
     struct lock_table locks;
     struct lockers lockers;
-    struct stats stats;
-    pid_t users[CORE_USERS_MAX];   /* threads that look at files, by their number */
+
+    /* ops/ */
+    struct list dirs;              /* struct dir_handle that the kernel has open */
+    pid_t users[CORE_USERS_MAX];   /* threads that look up files, hashed by thread id */
     pid_t walkers[CORE_USERS_MAX]; /* threads that have read a directory */
 };
 
-/* Gives a reference on the inode back, which may free it. NULL is fine. */
+/* Drops a reference, which may free the inode. inode may be NULL. */
 static inline void core_unref(struct core *core, struct inode *inode)
 {
     inode_unref(&core->cache.table, inode);
@@ -121,14 +144,13 @@ enum { REQUEST_OVERHEAD_BYTES = 20 };
 /* What a multi adds to that: its headers, and a second step with this path. */
 enum { MULTI_OVERHEAD_BYTES = 35 };
 
-/* Returns what a path of the mount takes in a request. */
+/* Returns the size of a path on the wire. */
 static inline size_t core_path_bytes(const struct core *core, const char *path)
 {
     return core->chroot_bytes + strlen(path);
 }
 
-/* Returns the length of the longest value that fits one request for this path. A server closes the connection of who sends
- * more. */
+/* Returns the size of the largest value that fits a request for this path. A server disconnects a client that sends more. */
 static inline size_t core_value_limit(const struct core *core, const char *path)
 {
     size_t used = REQUEST_OVERHEAD_BYTES + core_path_bytes(core, path);

@@ -49,7 +49,7 @@ struct stats {
     uint64_t ops[STATS_OP_COUNT];
     uint64_t events[EVENT_KIND_COUNT]; /* raised through the helper */
     uint64_t events_failed;
-    uint64_t invalidations; /* notices to the kernel */
+    uint64_t invalidations; /* notifications to the kernel */
     uint64_t watches_fired;
     uint64_t partial_dirs; /* directories with too many children to watch each */
 };

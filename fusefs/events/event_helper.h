@@ -8,7 +8,7 @@
  * does this. It never holds /dev/fuse: if the daemon dies while the helper waits for an answer,
  * the connection aborts and nothing hangs (field note: the SIGKILL trap).
  *
- *      teller --- socketpair ---> helper --- open/fallocate/mkdir/... ---> VFS ---> /dev/fuse
+ *      notifier - socketpair ---> helper --- open/fallocate/mkdir/... ---> VFS ---> /dev/fuse
  *            ^                                                                            |
  *            |  file system recognises the helper by its pid, answers from memory <-------+
  *
@@ -41,7 +41,7 @@ void event_helper_detach(struct event_helper *h);
 /* Process id of the helper; it is single-threaded, so this is what fuse_req_ctx()->pid shows. */
 pid_t event_helper_pid(const struct event_helper *h);
 
-/* Makes the system call for one event and waits until it has returned; from the teller
+/* Makes the system call for one event and waits until it has returned; from the notifier
  * only, no lock held. path is relative to the mount point, without a leading slash, in file
  * names; "" is the root, which only knows EVENT_ATTRIB. A file that cannot be opened for
  * write (EACCES, ETXTBSY) gets MODIFY alone, by a SETATTR of the mtime that it has. Returns 0;
@@ -53,11 +53,11 @@ int event_helper_raise(struct event_helper *h, enum event_kind kind, const char 
 /* The same for EVENT_FILE_MOVED. */
 int event_helper_rename(struct event_helper *h, const char *from, const char *to);
 
-/* Has the kernel drop the names of this mount that nobody holds, and waits for that; from the teller only, no lock
+/* Has the kernel drop the names of this mount that nobody holds, and waits for that; from the notifier only, no lock
  * held. What is freed comes as FORGET requests. 0; -EPERM without the privilege; else as event_helper_raise. */
 int event_helper_shrink(struct event_helper *h);
 
-/* Reaps a helper that was killed and forks another one, which has to attach; from the teller only. Its
+/* Reaps a helper that was killed and forks another one, which has to attach; from the notifier only. Its
  * process id is a new one, and the old one is anybody's. 0 or -errno. */
 int event_helper_restart(struct event_helper *h);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Between the core and fusefs/zkc: asks go out, and answers, watches and states come back as events. */
+/* Between the core and fusefs/zkc: requests go out, and answers, watches and states come back as events. */
 #include <pthread.h>
 
 #include "common/list.h"
@@ -68,7 +68,7 @@ struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
     return (struct zkc_callbacks){ on_watch, on_state, on_child, watch_bytes, fs };
 }
 
-/* ---- asks -------------------------------------------------------------------------------------------------------------- */
+/* ---- requests ------------------------------------------------------------------------------------------------------------ */
 
 static void send_request(struct zkc *z, struct zk_request *a)
 {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The thread that takes MOUNT_ON_NOTIFY. A notice can wait for a request that waits for us, so it is never carried out by a thread
- * that answers requests. */
+/*
+ * The notifier thread, which takes MOUNT_ON_NOTIFY. A notification can block on a FUSE request that waits for the daemon, so a
+ * thread that serves requests must never send it.
+ */
 #include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers the core's questions about processes, by proc(5). That may take a while, and wait for the process. */
+/* Runs the core's process queries against proc(5). A query can block on the process. */
 #include "common/process.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/shell/caller.h"

@@ -51,7 +51,7 @@ static void worker_end(void *arg)
     free(w->buf.mem);
 }
 
-/* Waits for the worker's next request, after a rest if it is not needed. The end comes to it here, never while it has one. */
+/* Waits for the worker's next request, parked while it is not needed. The end comes to it here, never while it has one. */
 static int receive(struct worker *w)
 {
     struct fusefs *fs = w->server->fs;
@@ -73,7 +73,7 @@ static int receive(struct worker *w)
     return got;
 }
 
-/* Calls another worker if the requests of several callers queue up. One caller alone would gain nothing by that. */
+/* Unparks another worker if the requests of several callers queue up. One caller alone would gain nothing by that. */
 static void call_if_busy(struct worker *w)
 {
     struct fusefs *fs = w->server->fs;

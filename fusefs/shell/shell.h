@@ -4,13 +4,13 @@
 
 /*
  * The shell around the core (fusefs/core/mount.h): it makes events of what happens, takes the core's step under the only lock,
- * and carries the moves out without it. It decides nothing about files. Private to this folder and fusefs.c.
+ * and carries the actions out without it. It decides nothing about files. Private to this folder and fusefs.c.
  *
  *      thread          its events                                            file
  *      FUSE workers    operations of the kernel; they never wait             kernel.c
  *      zkc I/O         answers, watches, the session's state                 ensemble.c
  *      zkc keeper      times that have come, deadlines, signals              ensemble.c
- *      teller          notices for the kernel, events through the helper     notifier.c
+ *      notifier        kernel notifications, events through the helper       notifier.c
  */
 #include <limits.h>
 #include <pthread.h>
@@ -68,31 +68,31 @@ struct fusefs {
     bool notifier_runs;
     struct event_helper *helper;
     atomic_int helper_pid;    /* 0: none; its requests are told by it from everybody else's */
-    struct revivals revivals; /* the teller's */
+    struct revivals revivals; /* the notifier's */
 
     int stop_fd;             /* eventfd, readable when serving is to end */
     atomic_bool is_detached; /* the kernel has closed the connection */
     atomic_bool stopping;
 };
 
-/* step.c: fills in the time and the session's state, takes the step, and carries out its moves. Any thread, without the lock. */
+/* step.c: fills in the time and the session's state, takes the step, and carries out its actions. Any thread, without the lock. */
 void shell_step(struct fusefs *fs, struct mount_event *ev);
 
 /* kernel.c: fills in libfuse's operations, each of which is a step. The session's userdata has to be the struct fusefs. */
 void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
 /* kernel.c: has a signal to the caller of the request, which cannot be answered meanwhile, become MOUNT_ON_SIGNAL of this id. */
 void kernel_listen(fuse_req_t req, uint64_t id);
-/* kernel.c: carries out a move that answers the kernel or tells it something. 0 or -errno. */
+/* kernel.c: carries out an action that answers the kernel or tells it something. 0 or -errno. */
 int kernel_carry_out(struct fusefs *fs, const struct action *m);
 
 /* ensemble.c: returns zkc's callbacks, each of which is a step. */
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
-/* ensemble.c: sends all asks that wait, unless another thread is doing that. */
+/* ensemble.c: sends all ZooKeeper requests that wait, unless another thread is doing that. */
 void ensemble_send(struct fusefs *fs);
 
 /* notifier.c: starts the thread; 0 or -errno. */
 int notifier_start(struct fusefs *fs);
-/* notifier.c: ends it, behind the notice at hand. */
+/* notifier.c: ends it, behind the notification at hand. */
 void notifier_stop(struct fusefs *fs);
 /* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */
 int notifier_raise(struct fusefs *fs, const struct action *m);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/shell/worker_pool.h"
 
-/* Requests behind a queue for which nobody goes off duty: the next queue is likely then, and to be called takes time. */
+/* Requests after a backlog during which no worker is parked: another backlog is likely, and unparking takes time. */
 enum { LINGER = 32 };
 
 static __thread bool is_worker;
@@ -30,7 +30,7 @@ bool worker_pool_deactivate(struct worker_pool *s)
     }
     pthread_mutex_lock(&s->lock);
     s->linger -= s->linger > 0;
-    /* The other one may have got a request and gone away since. */
+    /* The other one may have got a request and blocked since. */
     bool is_spare = s->linger == 0 && s->active > 1;
     s->active -= is_spare;
     s->parked += is_spare;

@@ -3,14 +3,13 @@
 #define FUSEFS_SHELL_WORKER_POOL_H
 
 /*
- * Which of the FUSE workers are on duty. The kernel wakes the worker that has waited longest, so with all of them waiting each
- * request finds another one, whose caches are cold, even if the last one would be back in a moment. So one serves alone for as
- * long as it keeps up, and the others rest.
+ * Decides which FUSE workers are active. Waiting workers are woken in turn, so each request would find one with cold CPU
+ * caches. So one worker serves alone while it keeps up, and the others are parked.
  *
- *                 requests queue up, or the last one on duty goes away
- *      resting ------------------------------------------------------> on duty <-------> away, at what may take long
- *              <------------------------------------------------------
- *                 it has no request, and another one waits for the next
+ *                requests queue up, or the last active worker blocks
+ *      parked ------------------------------------------------------> active <-------> blocking
+ *             <------------------------------------------------------
+ *                it is idle, and another one waits for the next request
  */
 #include <pthread.h>
 #include <semaphore.h>
@@ -19,28 +18,28 @@
 
 struct worker_pool {
     pthread_mutex_t lock; /* a leaf */
-    int active;           /* by lock; who has been called is among them */
+    int active;           /* by lock; includes those being unparked */
     int parked;           /* by lock */
-    int linger;           /* by lock; requests until one may go off duty */
-    sem_t call;           /* posted once for each that is called */
-    atomic_int waiting;   /* those on duty that wait for a request */
+    int linger;           /* by lock; requests until one may be parked */
+    sem_t call;           /* posted once per unpark */
+    atomic_int waiting;   /* active workers that wait for a request */
 };
 
 void worker_pool_init(struct worker_pool *s);
-/* Makes the calling thread a worker that is on duty. */
+/* Makes the calling thread an active worker. */
 void worker_pool_join(struct worker_pool *s);
 
 /* Notes that the calling worker begins or ceases to wait for a request. */
 void worker_pool_note_waiting(struct worker_pool *s, bool is_waiting);
-/* Takes the calling worker, which has no request, off duty if it is not needed. True: worker_pool_park has to follow. */
+/* Deactivates the calling worker, which is idle, if it is not needed. True: worker_pool_park has to follow. */
 bool worker_pool_deactivate(struct worker_pool *s);
-/* Returns when the worker has been called. This is a cancellation point. */
+/* Blocks until the worker is unparked. This is a cancellation point. */
 void worker_pool_park(struct worker_pool *s);
-/* Takes in that requests queue up: calls one more worker, if one rests. */
+/* Activates a parked worker, if there is one. */
 void worker_pool_unpark(struct worker_pool *s);
 
-/* Notes that the calling worker takes no request for a while, and calls another one if none is left on duty. For threads that are
- * no workers this and the next do nothing. */
+/* Records that the calling worker may block, and unparks another if none is left active. On other threads, this and the next
+ * do nothing. */
 void worker_pool_begin_blocking(struct worker_pool *s);
 void worker_pool_end_blocking(struct worker_pool *s);
 

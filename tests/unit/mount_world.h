@@ -32,7 +32,7 @@ static struct fusefs_options options;
 /* What the test decides. */
 static struct zkc_state session;
 static int64_t now_ms;
-static int64_t query_results[PROC_QUERY_COUNT]; /* the answer to each kind of peek */
+static int64_t query_results[PROC_QUERY_COUNT]; /* the answer to each kind of process query */
 static int reply_failure; /* the kernel does not take answers: -errno; 0: it does */
 
 /* What the core has done. */

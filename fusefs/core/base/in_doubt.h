@@ -3,13 +3,13 @@
 #define FUSEFS_CORE_BASE_IN_DOUBT_H
 
 /*
- * What has become of a change whose answer was lost with the connection. Its znode is read back:
+ * Resolves an in-doubt write: one whose reply was lost with the connection. Its znode is read back:
  *
- *      as it was            it has not been done, and is sent again
- *      as it was to be      it has been done
- *      otherwise            it has failed, if that is certain; else nobody can tell: ZSYSTEMERROR, which is EIO
+ *      unchanged      the write was not applied, and is resent
+ *      as intended    it was applied
+ *      otherwise      it failed, if that is certain; else the outcome is unknown: ZSYSTEMERROR, which is EIO
  *
- * The lost request may still be carried out after that: what is sent again is refused then, and read back once more. Pure.
+ * The original request may still be applied afterwards. The resent one then fails, and the znode is read back again. Pure.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,8 +22,7 @@ enum in_doubt_kind {
     IN_DOUBT_CREATE, /* a create with bytes by which it is known again */
     IN_DOUBT_SET,    /* a setData */
     IN_DOUBT_DELETE,
-    /* made only to the version that a look has shown; the next look shows what is still to be done */
-    IN_DOUBT_AFTER_READ,
+    IN_DOUBT_AFTER_READ, /* conditional on a read, which is repeated to resolve it */
 };
 
 /* The change as it was sent. */
@@ -37,7 +36,7 @@ struct in_doubt_write {
     bool has_forerunner;  /* create: an earlier one of ours may have taken the name */
     bool reads_rival;     /* create: a znode that has the name is read, whoever has made it */
     int resent;           /* how often it was sent again */
-    bool was_in_doubt;    /* one of its sendings has had no answer */
+    bool was_in_doubt;    /* one attempt has had no reply */
     bool is_reading_back; /* in_doubt_step's: the next answer is what was read of its znode */
 };
 
@@ -57,8 +56,9 @@ enum { IN_DOUBT_RESEND = 1, IN_DOUBT_READ_BACK };
 int in_doubt_resolve(struct in_doubt_write *c, int rc, const struct Stat *stat, const void *bytes,
                      int len);
 
-/* Returns what is next after an answer to the change. IN_DOUBT_READ_BACK: its znode is to be read, and the answer to that to be given
- * here, too, unless it is a IN_DOUBT_AFTER_READ. IN_DOUBT_RESEND: it is to be sent again. Anything else is its outcome. */
+/* Returns what is next after an answer to the change. IN_DOUBT_READ_BACK: its znode is to be read, and the answer to that to
+ * be given here, too, unless it is a IN_DOUBT_AFTER_READ. IN_DOUBT_RESEND: it is to be sent again. Anything else is its
+ * outcome. */
 int in_doubt_step(struct in_doubt_write *c, int rc, const struct Stat *stat, const void *bytes,
                   int len);
 
@@ -69,7 +69,7 @@ bool in_doubt_is_unknown(int rc);
  * its caller that nothing was done; but it may be ZNONODE, which tells that nothing is there. */
 int in_doubt_failure(const struct in_doubt_write *c, int rc);
 
-/* Whether this answer leads a IN_DOUBT_AFTER_READ back to its look. */
+/* Whether an IN_DOUBT_AFTER_READ repeats its read after this result. */
 bool in_doubt_reads_again(int rc);
 
 #endif

@@ -3,8 +3,8 @@
 #define FUSEFS_CORE_BASE_MUTANT_H
 
 /*
- * Planted bugs of the mount. They are in a build of the simulator's own (make sim-mutants), which must find each of them:
- * MUTANT(LOST) is the constant false everywhere else.
+ * Mutants: deliberate bugs that the simulator must detect (make sim-mutants). In every other build MUTANT(name) is the
+ * constant false.
  */
 #ifdef MOUNT_MUTANTS
 
@@ -25,7 +25,7 @@ enum mount_mutant {
     MUTANT_LOST,    /* a write whose answer was lost is taken for done */
     MUTANT_MOVED,   /* a new file whose directory is gone is dropped without an error */
     MUTANT_NAMES,   /* a directory's names are not read again */
-    MUTANT_NEWS,    /* nobody looks whether all news of names have come */
+    MUTANT_NEWS,    /* a listing delta is not checked for completeness */
     MUTANT_OWN,     /* a write of this mount raises a second event */
     MUTANT_PASS,    /* a change reaches readers in the middle of a pass */
     MUTANT_PID,     /* all callers with pid 0 count as one */
@@ -33,7 +33,7 @@ enum mount_mutant {
     MUTANT_SESSION, /* nothing is read again after a lost session */
     MUTANT_SIGNAL,  /* any signal ends a close, or another change that is under way */
     MUTANT_TREE,    /* files' watches are removed though none of the tree stands in for them */
-    MUTANT_TURN,    /* who wants a lock does not wait for his turn */
+    MUTANT_TURN,    /* a lock is granted out of turn */
     MUTANT_TWICE,   /* a new file is told as changed, too */
     MUTANT_UNWATCH, /* watches that nobody needs stay at the server */
     MUTANT_VERSION, /* a value is replaced whatever it is by now */

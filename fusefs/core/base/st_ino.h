@@ -3,9 +3,8 @@
 #define FUSEFS_CORE_BASE_ST_INO_H
 
 /*
- * Inode numbers as programs see them. That of a znode comes from its whole path and its czxid, which no two
- * znodes share, not even those of one multi; so it is the same on every mount, now and later. They are
- * hashes of 61 bits: among a million znodes two are equal with a probability of one in a few million.
+ * Inode numbers as stat(2) reports them. A znode's is a 61-bit hash of its full path and its czxid, so it is stable and the
+ * same on every mount. Among a million znodes, the probability of a collision is one in a few million.
  */
 #include <stdbool.h>
 #include <stdint.h>

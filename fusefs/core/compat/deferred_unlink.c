@@ -31,14 +31,14 @@ enum { PATIENCE_MS = 5000, LOOK_MS = 50 };
 enum { NO_MEMORY_PAUSE_MS = 200 };
 
 struct deferred_unlink {
-    struct list link; /* in core->aways.all */
+    struct list link; /* in core->unlinks.all */
     struct core *core;
     char *path;                   /* owned */
     struct in_doubt_write source; /* the znode's end, as it was at that time */
     struct inode *copy;           /* the scratch file; NULL: gone, or the multi has made it */
     char *copy_path;              /* owned; what the multi makes; NULL: nothing */
     struct value *bytes;          /* counted; what it sends, or NULL */
-    uint64_t copied;              /* scratch.changes of that */
+    uint64_t copied;              /* memfile.changes of that */
     pid_t thread;                 /* that renamed or deleted it; 0: it is not waited for */
     int64_t deadline_ms;          /* monotonic */
     bool is_settling;             /* the multi is on its way */
@@ -48,13 +48,13 @@ struct deferred_unlink {
 };
 
 struct deferred_unlink_waiter {
-    struct list link; /* in core->aways.waiters */
+    struct list link; /* in core->unlinks.waiters */
     char *path;       /* owned */
     void (*done)(void *arg);
     void *arg;
 };
 
-/* ---- what is away ------------------------------------------------------------------------------------------------------ */
+/* ---- hidden names -------------------------------------------------------------------------------------------------------- */
 
 static struct deferred_unlink *find(const struct core *core, const char *path)
 {

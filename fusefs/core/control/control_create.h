@@ -30,7 +30,8 @@ struct control_spec {
  * been told that there is nothing of the name. */
 typedef void (*control_created_fn)(void *arg, int rc, struct inode *take_node);
 
-/* Creates the znode, and calls done in a later step. All that the wish points to is copied or referenced. asker: see zk_request.h. */
+/* Creates the znode, and calls done in a later step. All that spec points to is copied or referenced. requester: see
+ * zk_request.h. */
 void control_create(struct core *core, const struct control_spec *spec, struct request *requester,
                     control_created_fn done, void *arg);
 

@@ -7,7 +7,7 @@
  * first write, with those bytes. It is created empty if its name is read first, or at the last close; an ephemeral one also
  * after half a second.
  *
- * What the ensemble has against it is the errno of that write, read or close, and of all that follow.
+ * If the create fails, that write, read or close returns the error, and so do all later ones.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,7 +22,7 @@ struct request;
 struct value;
 
 struct control_deferred {
-    struct list link; /* in core->births.unborn, until it is born and the kernel has been told */
+    struct list link; /* in core->creates.control, until the kernel has been notified */
     uint64_t id;      /* of the request that opened it */
     unsigned refs;    /* one while it is in that list, one while it is waited for its first bytes */
     struct core *core;
@@ -44,13 +44,13 @@ void control_deferred_add(struct handle *h, const struct request *open);
 /* Cancels all that have not been sent. */
 void control_deferred_stop(struct core *core);
 
-/* Returns that of the handle's file; NULL if it has been born, or will never be. */
+/* Returns the pending create of the handle's file, or NULL. */
 struct control_deferred *control_deferred_find(const struct handle *h);
 
-/* Ends that of a handle which nobody will ever have, unless it has been sent. */
+/* Cancels the create of an abandoned handle, unless it has been sent. */
 void control_deferred_cancel(const struct handle *h);
 
-/* Makes the znode, or waits for whoever does. done gets ZOK or why there is none, once the kernel has been told; it may be NULL. */
+/* Sends the create, or joins the one in flight. done, which may be NULL, gets the result once the kernel has been notified. */
 void control_deferred_start(struct control_deferred *u, done_fn done, void *arg);
 
 /* Waits for the znode, without creating it. For an operation on its directory, which blocks the notification of the kernel

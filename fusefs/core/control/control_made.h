@@ -34,7 +34,7 @@ void control_made_release(struct handle *h);
 void control_made_reopen(struct request *r, const struct op *op, struct inode *made);
 
 /* Returns the inode of the znode that a made file stands for; NULL if its last descriptor is closed, or it could not be made. The
- * file is not unborn any more (control_deferred.h). */
+ * file's create is no longer deferred (control_deferred.h). */
 struct inode *control_made_node(const struct inode *made);
 
 #endif

@@ -13,10 +13,10 @@
  *      D/.zk/ttl/SECONDS/NAME            D/NAME, deleted when nobody has changed it for so long
  *
  * Creating one creates the znode, always a new one: EEXIST if the name is taken. A sequential one and a service may come a
- * moment later, with their first bytes (control_deferred.h). Each write(2) is one setData of its bytes, wherever the descriptor stands.
- * Reading gives the name that was made, a line. An ephemeral znode is deleted when the last descriptor is closed, by exit or
- * kill too: a duplicate, a child's copy and what /proc/PID/fd opens again each hold it. If its session is lost before, every
- * read and write is ESTALE.
+ * moment later, with their first bytes (control_deferred.h). Each write(2) is one setData of its bytes, wherever the
+ * descriptor stands. Reading gives the name that was made, a line. An ephemeral znode is deleted when the last descriptor is
+ * closed, by exit or kill too: a duplicate, a child's copy and what /proc/PID/fd opens again each hold it. If its session is
+ * lost before, every read and write is ESTALE.
  *
  * The znode is announced in this kernel as one that somebody else made: the caller's own system calls have
  * raised their events elsewhere.

@@ -3,9 +3,9 @@
 #define FUSEFS_CORE_FILE_APPEND_WRITEBACK_H
 
 /*
- * What is added to a file that stays open. Others read a log while it grows, so whatever a program has appended is stored
- * a moment later, in whole lines; the rest when the file is closed or synced. What cannot be stored then waits for the next
- * write, or for the close, which says why.
+ * Writeback for appenders that keep their file open, so that other clients can follow a log. Complete lines are stored after a
+ * short delay, the rest at close or fsync. After a failure the bytes wait for the next write, or for the close, which reports
+ * the error.
  */
 #include <stdint.h>
 

@@ -31,7 +31,7 @@ struct commit {
     struct commit_sm sm;
     struct list link;          /* in handle->commit.waiters, then in node->open.appends */
     struct request *requester; /* whose it is; NULL: nobody's */
-    bool is_flush;             /* the asker waits for nothing else */
+    bool is_flush;             /* the requester waits for nothing else */
     done_fn done;              /* may be NULL */
     void *arg;
     struct inode *node;    /* referenced */

@@ -6,7 +6,7 @@
  * Writing values: one setData, the cache brought up to date with it, and certainty about its outcome, also if the
  * connection was lost under it. commit_sm.h decides what is done when.
  *
- * done gets ZOK or the rc of what failed, perhaps before the function returns. It may be NULL. asker: see zk_request.h.
+ * done gets ZOK or the rc of what failed, perhaps before the function returns. It may be NULL. requester: see zk_request.h.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,14 +3,14 @@
 #define FUSEFS_CORE_FILE_COMMIT_SM_H
 
 /*
- * How new data reach a znode, as a pure function: commit_step(commit, event) says what is to be done next. Data that replace
- * others are set at once. A change, such as an append, is made of the data that are there, and again if somebody is faster.
+ * The state machine of a commit: commit_step(commit, event) returns the next action. A replacement is sent at once. A
+ * read-modify-write, such as an append, is retried on a version conflict. Pure.
  *
- *      asked --> WAIT --+--replace---------------------> SET --> SEND --> answer --> END
+ *      start --> WAIT --+--replace---------------------> SET --> SEND --> answer --> END
  *                       |                                 ^       ^          |
- *                       +--change--> WAIT_TURN --> READ --+       +-- LOOK <-+ lost
+ *                       +--change--> WAIT_TURN --> READ --+       READ_BACK <-+ in doubt
  *                                                   ^                        |
- *                                                   +------------------------+ somebody was faster
+ *                                                   +------------------------+ version conflict
  */
 #include <stdbool.h>
 
@@ -38,10 +38,10 @@ struct commit_sm {
 };
 
 struct commit_event {
-    enum commit_action answered; /* READ, SEND or LOOK; END: somebody asks for it */
+    enum commit_action answered; /* READ, SEND or READ_BACK; END: the commit starts */
     int rc;
-    const struct Stat *stat; /* SEND, LOOK: of the znode */
-    const void *bytes;       /* LOOK: its data */
+    const struct Stat *stat; /* SEND, READ_BACK: of the znode */
+    const void *bytes;       /* READ_BACK: its data */
     int len;
     /* What is known when it comes: */
     bool is_busy;      /* something is being stored for the same handle */

@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_FILE_COMPAT_HOOKS_H
 #define FUSEFS_CORE_FILE_COMPAT_HOOKS_H
 
-/* The points at which compat/ changes how files behave. That layer is above this one, which reaches it only through core->compat. */
+/* The points at which compat/ changes how files behave. That layer is above this one, which reaches it only through
+ * core->compat. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>

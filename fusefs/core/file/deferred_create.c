@@ -38,11 +38,11 @@ struct deferred_create {
     struct core *core;
     struct inode *inode; /* referenced once it is sent */
     bool is_sent;
-    bool is_new;           /* see scratch.is_new */
+    bool is_new;           /* see memfile.is_new */
     int flags;             /* of a new file: those of its open(2) */
     char *path;            /* owned; where the znode is being made */
     struct value *value;   /* counted; what it gets, or has been found with */
-    uint64_t changes;      /* scratch.changes of that */
+    uint64_t changes;      /* memfile.changes of that */
     struct ACL_vector acl; /* owned; what it gets; empty: that of new znodes */
     bool has_acl;          /* it is known what it gets */
     bool is_strange;       /* the znode's Stat or ACL is not known */
@@ -285,8 +285,8 @@ static void create_end(struct deferred_create *b, int rc, const struct Stat *sta
 
 static void try_store(struct deferred_create *b);
 
-/* Ends the birth of a new file that another host has made first. Who has it open writes it as one that was there, if he has changed
- * anything. */
+/* Another client has created the new file first. If the writer has changed anything, it writes that znode as an existing
+ * file. */
 static void end_lost_race(struct deferred_create *b, const struct zkc_result *found)
 {
     const struct memfile *s = b->inode->memfile;
@@ -458,7 +458,7 @@ static struct deferred_create *create_new(struct core *core, struct inode *inode
     list_init(&b->waiters);
     s->create = b;
     core->creates.count++;
-    list_remove(&s->link); /* those that are being born are in front */
+    list_remove(&s->link); /* pending creates come first */
     list_push_front(&core->creates.files, &s->link);
     return b;
 }

@@ -76,7 +76,7 @@ static inline struct handle *handle_from_fh(uint64_t fh)
 /* The fh of the event helper's opens, which have no handle. */
 #define HANDLE_HELPER_FH UINT64_MAX
 
-/* ---- lifetime ---------------------------------------------------------------------------------------------------------- */
+/* ---- lifetime ------------------------------------------------------------------------------------------------------------ */
 
 /* Returns a handle of the inode, with one reference, the kernel's. flags are those of open(2). */
 struct handle *handle_new(struct core *core, struct inode *inode, struct inode *node, int flags,
@@ -98,7 +98,7 @@ struct handle *handle_ref(struct handle *h);
 /* Drops a reference. h may be NULL. */
 void handle_unref(struct handle *h);
 
-/* ---- lookup ---- ------------------------------------------------------------------------------------------------------- */
+/* ---- lookup -------------------------------------------------------------------------------------------------------------- */
 
 /* Returns the inode's first handle that satisfies the predicate, or NULL. */
 struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct handle *h));
@@ -113,7 +113,7 @@ struct handle *handle_find_changed(const struct inode *inode, pid_t changer);
  * that it could mean: a read of that many bytes is never cut short. */
 const struct handle *handle_find_for_size(const struct inode *inode, pid_t thread);
 
-/* ---- properties ---- --------------------------------------------------------------------------------------------------- */
+/* ---- properties ---------------------------------------------------------------------------------------------------------- */
 
 /* Whether it has been polled, see poll.h. */
 bool handle_is_polled(const struct handle *h);

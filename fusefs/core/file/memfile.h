@@ -3,13 +3,11 @@
 #define FUSEFS_CORE_FILE_MEMFILE_H
 
 /*
- * Scratch files: the swap files, backups and temporary copies of editors and tools. While they are being worked with
- * they live in this process's memory and are seen in this mount only; what is left of them then becomes a znode
- * (deferred_create.h). Which they are is said by name, scratch_pattern.h. Renamed onto any other name, the bytes become a znode's
- * at once (ops_rename.c); deferred_unlink.h has the other direction.
+ * A file whose bytes are in the daemon's memory, and that only this mount shows: a new file before its create
+ * (deferred_create.h), an unlinked file that is still open (orphan.h), or a scratch file (compat/scratch.h).
  *
- * A scratch file is an inode of kind INODE_MEMFILE, whose Stat holds its size and times. It shadows a znode
- * of the same name that somebody else creates later.
+ * Its inode is of kind INODE_MEMFILE, and its Stat holds the size and times. It shadows a znode of the same name that another
+ * client creates later.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,18 +31,18 @@ enum { MEMFILE_OVERHEAD_BYTES = 512 };
 struct memfile {
     char *data; /* owned */
     size_t len;
-    size_t cap;            /* counted in inode_table.scratch_bytes, with MEMFILE_OVERHEAD_BYTES */
+    size_t cap;            /* counted in inode_table.memfile_bytes, with MEMFILE_OVERHEAD_BYTES */
     uint64_t changes;      /* how often the bytes were changed */
     struct ACL_vector acl; /* owned; that its znode is to get; empty: nothing is said */
     bool
         is_acl_inherited; /* that is the ACL of the znode which it was before a rename, and nobody has set one */
     struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
-    struct list link;      /* in core->births.files */
+    struct list link;      /* in core->creates.files */
     struct inode *inode;   /* whose this is */
     struct deferred_create *create; /* owned until it is sent; NULL: no znode is on its way */
-    bool is_new; /* an ordinary file, which is born with its first value: deferred_create_add */
-    bool is_complete;    /* ... and has been closed, or synced */
-    bool appends;        /* ... and was opened with O_APPEND */
+    bool is_new;                    /* an ordinary new file, see deferred_create_add */
+    bool is_complete;               /* ... and has been closed, or synced */
+    bool appends;                   /* ... and was opened with O_APPEND */
     int error;           /* why it can never be stored; 0: it can, or was deleted on this host */
     bool has_own_length; /* O_TRUNC or truncate(2) has said where it ends */
     pid_t maker;         /* process that made it; 0: not to be seen from here */
@@ -73,7 +71,7 @@ void memfile_drop(struct core *core, struct inode *inode, int err);
 /* Whether the option scratch_max leaves room for one more file of that length. */
 bool memfile_has_room(const struct core *core, size_t len);
 
-/* Turns the inode, whose copy is forgotten, into a scratch file with these bytes, made by this process. 0, or ENOSPC or ENOMEM,
+/* Turns the inode, whose copy is forgotten, into an in-memory file with these bytes, made by this process. 0, or ENOSPC or ENOMEM,
  * and nothing has changed. */
 int memfile_start(struct core *core, struct inode *inode, const char *bytes, size_t len,
                   pid_t maker);
@@ -104,7 +102,7 @@ int memfile_copy_acl(const struct memfile *s, struct ACL_vector *out);
 /* Returns a counted copy of its bytes, or NULL without memory. */
 struct value *memfile_value(const struct inode *inode);
 
-/* Adds the scratch files of dir to its names; *names is replaced. False without memory. */
+/* Adds the in-memory files of dir to its names; *names is replaced. False without memory. */
 bool memfile_add_names(const struct inode *dir, struct listing **names);
 
 /* Makes the inode a znode's again, and drops its bytes. */

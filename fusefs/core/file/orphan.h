@@ -4,7 +4,7 @@
 
 /*
  * Files that this mount has deleted, or renamed another one over, while somebody has them open. As on a local disk they
- * live on without a name: in memory, as a scratch file (memfile.h) that no directory shows, until the last descriptor
+ * live on without a name: as an in-memory file (memfile.h) that no directory shows, until the last descriptor
  * is closed. All descriptors share the bytes.
  */
 #include <stdbool.h>

@@ -138,7 +138,7 @@ void lock_release(struct request *r, const struct lock_spec *spec)
         return;
     }
     request_keep_at(r, &l->requester, REQUEST_STANDS);
-    lock_take_plain(l, LOCK_ON_UNLOCK); /* its move is LOCK_ACTION_COMMIT, of this handle */
+    lock_take_plain(l, LOCK_ON_UNLOCK); /* its action is LOCK_ACTION_COMMIT, of this handle */
     commit_before(spec->handle, NULL, lock_on_committed, l);
 }
 

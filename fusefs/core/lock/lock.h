@@ -41,7 +41,8 @@ struct lock {
     struct list link;         /* in lock_table.all */
     uint64_t id;
     struct core *core;
-    unsigned refs;         /* one until it is over, one for each ask, and one during a step of it */
+    /* one until it is over, one for each ZooKeeper request, and one during a step of it */
+    unsigned refs;
     struct inode *inode;   /* referenced; what is locked */
     struct handle *handle; /* through which; borrowed, NULL once that is released */
     uint64_t owner;

@@ -75,7 +75,7 @@ void lock_unref(struct lock *l)
     free(l);
 }
 
-/* Takes the step, and does all of it but for the answer to the lock's asker, and the asks. */
+/* Takes the step, and does all of it but for the answer to the lock's requester, and the ZooKeeper requests. */
 static void step(struct lock *l, const struct lock_event *ev, struct lock_actions *actions)
 {
     bool bound = lock_sm_binds(&l->sm);
@@ -98,7 +98,7 @@ static void step(struct lock *l, const struct lock_event *ev, struct lock_action
     l->refs -= l->sm.phase == LOCK_OVER && !was_over;
 }
 
-/* Does the rest, and gives the step's reference back or hands it to its ask. */
+/* Does the rest, and gives the step's reference back or hands it to its ZooKeeper request. */
 static void end_step(struct lock *l, const struct lock_actions *actions)
 {
     if (actions->answers) {

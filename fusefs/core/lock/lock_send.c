@@ -46,7 +46,7 @@ static void take_answer(struct lock *l, struct lock_event *ev)
         ev->mine_count = collect_mine(l, mine);
     }
     lock_take(l, ev);
-    lock_unref(l); /* the ask has kept it until now */
+    lock_unref(l); /* the ZooKeeper request has kept it until now */
 }
 
 static struct lock_event answer_to(enum lock_action action, const struct zkc_result *result)

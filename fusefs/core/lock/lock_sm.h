@@ -3,9 +3,8 @@
 #define FUSEFS_CORE_LOCK_LOCK_SM_H
 
 /*
- * How a lock goes its way, as a pure function: lock_step(lock, event) says what is to be done next. Each lock that a process
- * holds or waits for has entries of its own in a queue in ZooKeeper (lock_queue.h), so processes of one host and of many
- * wait in one line.
+ * The state machine of a lock: lock_step(lock, event) returns the next actions. Each lock that a process holds or waits for has
+ * its own entries in a ZooKeeper queue (lock_queue.h), so local and remote processes share one queue. Pure.
  *
  *                     +------------ the session was lost: new entries <-----------+
  *                     v                                                           |
@@ -73,7 +72,7 @@ enum lock_event_type {
     LOCK_ON_CHANGED,   /* a watch has told of the entry `name' */
     LOCK_ON_SESSION,   /* its session has ended; session_id is the next one, or 0 */
     LOCK_ON_UNWATCHED, /* there are no watches any more, but the session is the same */
-    LOCK_ON_ANSWER,    /* to the request `move' */
+    LOCK_ON_ANSWER,    /* to the request `action' */
 };
 
 /* Requests to the ensemble. Each ends with its LOCK_ON_ANSWER. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How one notice is told. Its moves wait for the kernel, and the report of the last one is the next step:
+ * Delivers one notification. Its actions block on the kernel, and the completion of the last one is the next step:
  *
- *      drop what the kernel has cached --> raise the event --> drop the name, if that has failed --> wake who polls
+ *      invalidate the kernel's cache --> raise the event --> invalidate the entry, if that failed --> wake pollers
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -36,13 +36,13 @@ static bool is_reported_as_move(const struct core *core, const struct fs_notific
            (is_always || (n->type == NOTIFICATION_DATA && renames_is_moved_in(n->inode)));
 }
 
-/* Fills in the notice's task. From here on a further change of its inode gets a notice of its own. */
+/* Fills in the notification's task. From here on a further change of its inode gets a notification of its own. */
 static void take_task(struct core *core, struct fs_notification *n)
 {
     struct inode *inode = n->inode;
     struct task *t = &n->task;
     t->keeps_pages = n->type == NOTIFICATION_ATTR || n->type == NOTIFICATION_ACL;
-    /* A change made here leaves readers where they are, but for those who wait for news. Pages are left to readers
+    /* A change made here leaves readers where they are, but for those who poll. Pages are left to readers
      * through them, who ask before each read: one who has just asked would get new pages with the old size. */
     if (n->type == NOTIFICATION_DATA ||
         (n->type == NOTIFICATION_ATTR && handle_find(inode, handle_is_polled))) {
@@ -75,7 +75,7 @@ static void take_task(struct core *core, struct fs_notification *n)
 
 /* ---- moves ------------------------------------------------------------------------------------------------------------- */
 
-/* Goes on with fn once the moves so far have been carried out. */
+/* Goes on with fn once the actions so far have been carried out. */
 static void then(struct core *core, struct fs_notification *n,
                  void (*fn)(struct core *core, const struct action *m, int err))
 {
@@ -245,7 +245,7 @@ static void deliver_new(struct core *core, struct fs_notification *n)
     }
 }
 
-/* ---- one notice -------------------------------------------------------------------------------------------------------- */
+/* ---- one notification ---------------------------------------------------------------------------------------------------- */
 
 static void deliver_alone(struct core *core, struct fs_notification *n)
 {

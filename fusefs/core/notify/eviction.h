@@ -3,18 +3,17 @@
 #define FUSEFS_CORE_NOTIFY_EVICTION_H
 
 /*
- * Lets go of znodes that nobody uses, so that a nightly find or updatedb does not leave two watches a znode at the
- * servers for good. Only the kernel knows what is used: it keeps every name that was ever looked up until it needs the
- * memory, and answers for it without asking us. So once in idle_time= it is made to drop the names that no process
- * holds, by an open file, an inotify watch, a working directory or a mount. Here they are held for one more
- * round, in which whoever uses them all the same finds them again without a request to the ensemble:
+ * Cache eviction, so that a nightly find or updatedb does not leave two watches per znode at the servers. Only the kernel
+ * knows which dentries are in use, and it keeps unused ones until memory is short. So once per idle_time= it is made to drop
+ * those that no open file, inotify watch, working directory or mount pins. Their inodes are kept for one more round, in which
+ * a lookup needs no request:
  *
  *      looked up --> known to the kernel --round--> held here --round--> freed; unwatch.h removes the watches
  *                            ^                          |
  *                            +------ looked up again ---+
  *
- * Up to EVICTION_KNOWN_MAX znodes all stay known. Beyond, as many files stay as have their bytes cached, for a time without a
- * server. ACTION_SHRINK needs a privilege: in an ordinary user's mount the names stay until the kernel drops them.
+ * Nothing is evicted up to EVICTION_KNOWN_MAX znodes. Beyond that, up to as many files with cached values stay, for offline
+ * reads. ACTION_SHRINK needs privileges: in an ordinary user's mount, dentries stay until the kernel drops them.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -40,7 +39,7 @@ struct eviction {
 /* Sets the time of the first round. */
 void eviction_start(struct core *core);
 
-/* Takes the next step of a round, if one is due. For the teller's steps. */
+/* Takes the next step of a round, if one is due. For the notifier's steps. */
 void eviction_run(struct core *core);
 
 /* Ends the rounds. What is held goes with the inode table. */

@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_NOTIFY_NOTIFICATION_H
 #define FUSEFS_CORE_NOTIFY_NOTIFICATION_H
 
-/* One thing that the kernel is to be told; private to notify.c, which queues it, and deliver.c, which tells it. */
+/* A queued notification of the kernel; private to notify.c, which queues it, and deliver.c. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -23,7 +23,7 @@ enum notification_type {
     NOTIFICATION_AFTER, /* nothing for the kernel */
 };
 
-/* What a notice comes to, as its inode was when the telling began. */
+/* What to deliver, according to the inode's state when delivery began. */
 struct task {
     uint64_t parent_ino; /* 0: the root has none */
     char *path;          /* owned; below the mount point, for the helper */
@@ -36,13 +36,13 @@ struct task {
 };
 
 struct fs_notification {
-    struct list link; /* in notices.queue, until it has been told */
+    struct list link; /* in notification_queue.queue, until it is delivered */
     enum notification_type type;
     struct inode *inode; /* referenced; NULL: NOTIFICATION_AFTER */
     struct inode *dir;   /* referenced; NOTIFICATION_DELETED: that it was deleted from; else NULL */
     struct rename_end end; /* NOTIFICATION_CREATED, NOTIFICATION_DELETED and NOTIFICATION_DATA */
     struct task task;
-    /* While it is told as the target of a rename: that of the name which has gone; else NULL. */
+    /* While it is delivered as the target of a rename, the notification of the source; else NULL. */
     struct fs_notification *source;
     void (*after)(struct core *core, uint64_t id);
     uint64_t id;
@@ -54,16 +54,16 @@ static inline bool notification_is_known(const struct inode *inode)
     return inode->nlookup > 0 || !inode->parent;
 }
 
-/* Returns the notice that is being told, or is next; NULL if there is none. */
+/* Returns the head of the queue, or NULL. */
 struct fs_notification *notification_oldest(const struct core *core);
 
-/* Takes the notice out of the queue, and frees it. */
+/* Takes the notification out of the queue, and frees it. */
 void notification_finish(struct core *core, struct fs_notification *n);
 
-/* Tells the oldest notice, in this step and in those of its moves' reports, and finishes it. */
+/* Delivers the oldest notification, which may take several steps, and finishes it. */
 void deliver_notification(struct core *core, struct fs_notification *n);
 
-/* Tells the oldest notice and finishes it, if that takes no move that waits for the kernel. False: it is left to the teller. */
+/* Does the same if that needs no blocking action. False: it is left to the notifier thread. */
 bool deliver_at_once(struct core *core, struct fs_notification *n);
 
 #endif

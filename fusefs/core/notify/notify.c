@@ -125,7 +125,7 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
     }
 }
 
-/* Whether watchers have heard of the inode, or will not: no notice of its creation waits, or is to come. */
+/* Whether watchers have heard of the inode, or will not: no notification of its creation waits, or is to come. */
 static bool is_announced(const struct inode *inode)
 {
     const struct listing *names = inode->parent->dir.listing;

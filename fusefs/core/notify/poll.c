@@ -43,7 +43,7 @@ static bool has_unstored_bytes(const struct handle *h)
 {
     int64_t told = h->inode->notify.poll_state;
     bool is_own = h->is_writable && h->value && h->value->mzxid >= told;
-    /* Nothing new could be read yet: the notice that moves it on will wake it. */
+    /* Nothing new could be read yet: the notification that moves it on will wake it. */
     bool is_early = told != STATE_GONE && page_cache_is_stale(h);
     return told > h->poll.seen && !is_own && !is_early;
 }

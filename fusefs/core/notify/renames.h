@@ -4,8 +4,8 @@
 
 /*
  * Finds out which of the changes that watchers are to hear of are the two ends of a rename. One txn has made both
- * (deletion_record.h), and the bytes are the same. What tells of the second end may still be on its way when the first one is to be
- * announced: so that waits for the names that are being read, for a moment.
+ * (deletion_record.h), and the bytes are the same. What tells of the second end may still be on its way when the first one is
+ * to be announced: so that waits for the names that are being read, for a moment.
  *
  *      elsewhere                         here, queued            announced
  *      create b, delete a   in one txn   a deleted, b created    a moved to b
@@ -21,13 +21,14 @@
 struct core;
 struct inode;
 
-/* One change that is queued; embedded in its notice. */
+/* One change that is queued; embedded in its notification. */
 struct rename_end {
-    struct list link;    /* in renames.queued */
-    struct inode *inode; /* borrowed of the notice; NULL: the notice is of no such change */
-    enum change change;  /* CHANGE_CREATED, CHANGE_DELETED or CHANGE_DATA */
-    int64_t queued_ms;   /* monotonic */
-    bool is_told;        /* with the other end */
+    struct list link; /* in renames.queued */
+    /* borrowed of the notification; NULL: the notification is of no such change */
+    struct inode *inode;
+    enum change change; /* CHANGE_CREATED, CHANGE_DELETED or CHANGE_DATA */
+    int64_t queued_ms;  /* monotonic */
+    bool is_told;       /* with the other end */
 };
 
 struct renames {

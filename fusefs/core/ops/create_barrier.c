@@ -109,7 +109,7 @@ static bool concerns(const struct op *op, const struct inode *inode)
     return op->ino == inode->parent->ino && (name ? strcmp(name, inode_name(inode)) == 0 : is_sent);
 }
 
-/* Returns a file that is being born and that the operation has to do with, or NULL. */
+/* Returns a file with a pending create that the operation has to do with, or NULL. */
 static struct inode *find_pending_create(const struct core *core, const struct op *op)
 {
     list_for_each (l, &core->creates.files) {

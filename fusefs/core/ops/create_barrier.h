@@ -3,8 +3,8 @@
 #define FUSEFS_CORE_OPS_CREATE_BARRIER_H
 
 /*
- * Defers operations that need a znode whose create is deferred (deferred_create.h, control_deferred.h): a lock, a rename, a second writer, fsync, and
- * the STATFS that umount(8) sends first. The other operations need not know of deferred creates.
+ * Defers operations that need a znode whose create is deferred (deferred_create.h, control_deferred.h): a lock, a rename, a
+ * second writer, fsync, and the STATFS that umount(8) sends first. The other operations need not know of deferred creates.
  */
 #include <stdbool.h>
 
@@ -12,7 +12,7 @@ struct inode;
 struct op;
 struct request;
 
-/* Whether the operation has to wait. It is held then (deferred_op.h), and the caller has nothing more to do with it. */
+/* Whether the operation has to wait. It is then deferred (deferred_op.h), and the caller has nothing more to do with it. */
 bool create_barrier_defers(struct request *r, const struct op *op);
 
 /* Does the same for a close that stores the inode. */

@@ -3,8 +3,8 @@
 #define FUSEFS_CORE_OPS_DEFERRED_OP_H
 
 /*
- * An operation that has done nothing yet, and is run again from its beginning when what it waits for has come: a new file's
- * znode (create_barrier.h), or a fact about its caller.
+ * A FUSE operation that has had no effect yet, and is restarted when its prerequisite is there: a znode (create_barrier.h),
+ * the result of a process query, or an ACL.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,10 +14,10 @@
 
 struct inode;
 
-/* What has been found out about the caller of a held operation. */
+/* The results that a deferred operation has collected. */
 struct query_results {
     unsigned known;                  /* a bit for each enum proc_query_kind */
-    int64_t found[PROC_QUERY_COUNT]; /* peek.found of those */
+    int64_t found[PROC_QUERY_COUNT]; /* proc_query.found of those */
     bool has_acl;                    /* deferred_op_query_acl has read an ACL, */
     int acl_rc;                      /* with this result */
 };
@@ -35,12 +35,12 @@ struct deferred_op *deferred_op_new(struct request *r, const struct op *op, enum
 /* Runs the operation again unless its request has been answered or given up, and frees it. */
 void deferred_op_resume(struct deferred_op *take);
 
-/* Whether the answer to this question about the caller is known, and so in *found. If not, the operation is held until it is,
- * and has to return now. The question's thread is filled in here. found may be NULL. */
+/* Returns true if the result of this query about the caller is known, and stores it in *found, which may be NULL. Otherwise
+ * defers the operation, which has to return now. The query's thread is filled in here. */
 bool deferred_op_query(struct request *r, const struct op *op, struct proc_query question,
                        int64_t *found);
 
-/* Does the same for a question that has nothing but its kind. */
+/* Does the same for a query without arguments. */
 bool deferred_op_query_kind(struct request *r, const struct op *op, enum proc_query_kind kind,
                             int64_t *found);
 

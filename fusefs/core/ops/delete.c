@@ -70,7 +70,7 @@ static void gone_end(struct gone *g, int err)
     }
     if (g->inode) {
         g->inode->local.deleting--;
-        /* If the answer was lost, a read may have found it gone, and queued a notice. */
+        /* If the answer was lost, a read may have found it gone, and queued a notification. */
         g->inode->notify.deleted_here = g->inode->notify.deleted_here || is_own;
         if (!is_own && !g->inode->dead && !watch_has_data(g->inode->watch)) {
             fetch_value(core, g->inode, NULL, NULL); /* what its watch has told is news */
@@ -134,7 +134,7 @@ static void on_gone(void *arg, const struct zkc_result *result)
     }
 }
 
-/* ---- deferred ---------------------------------------------------------------------------------------------------------- */
+/* ---- deferred ------------------------------------------------------------------------------------------------------------ */
 
 static void on_dry_run(void *arg, const struct zkc_result *result)
 {

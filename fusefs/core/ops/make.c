@@ -38,7 +38,7 @@ struct make {
     struct in_doubt_write change; /* IN_DOUBT_CLAIM: it must not be there yet */
     bool opens;
     bool is_new; /* we made it */
-    /* renamed away a moment ago: its znode gets the new bytes, see deferred_unlink.h */
+    /* unlinked or renamed a moment ago: its znode gets the new bytes, see deferred_unlink.h */
     bool was_hidden;
     struct fuse_file_info fi;
 };
@@ -107,7 +107,7 @@ static void on_known(void *arg, int rc)
     if (!err && request_is_open(&m->r)) {
         struct fuse_entry_param e;
         attr_fill_entry(core, node, &e);
-        /* If it is as we would have made it, a read that came first has queued a notice of our own doing. */
+        /* If it is as we would have made it, a read that came first has queued a notification of our own doing. */
         node->notify.made_here =
             m->change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
         if (m->is_new && m->change.kind == IN_DOUBT_CLAIM) {

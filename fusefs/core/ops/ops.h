@@ -3,12 +3,12 @@
 #define FUSEFS_CORE_OPS_OPS_H
 
 /*
- * The kernel's operations. Each takes its request and its arguments, and answers the request or keeps it (request.h). The inode
- * that an operation names is held by the kernel for the step; one that waits takes a reference.
+ * The FUSE operations. Each replies to its request or keeps it (request.h). The kernel pins the inode that an operation names
+ * for the step; an operation that waits takes a reference.
  *
- *      ops_run --> create_barrier.h: has it to wait for a new file? --> the helper's (ops_helper.c), or a user's (ops_*.c)
- *         ^                        |                                                                   |
- *         +-- deferred_op.h: runs it again when the file is there, or when a fact about its caller is known --+
+ *      ops_run --> create_barrier.h --> the event helper's (ops_helper.c), or a user's (ops_*.c)
+ *         ^               |                                                       |
+ *         +---------------+------------ deferred_op.h restarts it ----------------+
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -56,8 +56,8 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
 /* delete.c: deletes the znode of op->name in dir, and answers. One that has children stays, and not_empty is the errno. */
 void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty);
 
-/* ops_memfile.c: creates op->name in dir as a scratch file (memfile.h), or as a new file that is born a moment later (deferred_create.h).
- * False: it is to be neither, and nothing has been done. */
+/* ops_memfile.c: creates op->name in dir as a scratch file (scratch.h), or as a new file whose create is deferred
+ * (deferred_create.h). False: it is neither, and nothing has been done. */
 bool ops_memfile_create(struct request *r, const struct op *op, struct inode *dir);
 
 /* ops_memfile.c: opens a file that is in memory, and fills in what the kernel is to do. */

@@ -205,7 +205,7 @@ static void lookup_go_on(struct lookup *l)
         go_on_found(l, child);
         return;
     }
-    /* What is not listed is most likely absent; but the notice of a name that somebody has just made may be on its way. */
+    /* What is not listed is most likely absent; but the notification of a name that somebody has just made may be on its way. */
     l->was_read = true;
     (is_listed ? fetch_node : fetch_value)(core, hold_child(l, child), on_fetched, l);
 }

@@ -29,8 +29,8 @@ static bool is_znode(const struct inode *dir, const struct inode *child, const c
     return dir->dir.listing && listing_has(dir->dir.listing, name);
 }
 
-/* Whether a new file can be born a moment later: nothing is known that stands against it. Should somebody else be faster, a birth
- * can empty his file or add to it, but not both. */
+/* Whether the create can be deferred. If another client creates the name first, its znode can be truncated or appended to,
+ * but not both. */
 static bool may_wait(const struct core *core, const struct inode *dir, const struct op *op)
 {
     bool is_free =

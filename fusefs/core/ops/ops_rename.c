@@ -10,7 +10,7 @@
  * see plan_acls.
  *
  * A scratch file that is renamed to an ordinary name becomes a znode: the multi has no source to delete. A file
- * that is renamed to a scratch file's name is put away, see deferred_unlink.h; and scratch files among themselves
+ * that is renamed to a scratch file's name is only hidden, see deferred_unlink.h; and scratch files among themselves
  * are renamed in memory.
  */
 #include <errno.h>

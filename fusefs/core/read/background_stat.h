@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_READ_BACKGROUND_STAT_H
 #define FUSEFS_CORE_READ_BACKGROUND_STAT_H
 
-/* A look at the Stat of a znode in the background, without a watch and without holding its inode. */
+/* Reads a znode's Stat in the background, without a watch and without pinning its inode. */
 struct core;
 struct inode;
 struct zkc_result;

@@ -6,7 +6,8 @@
  * Every directory whose listing is cached has a child watch of its own. A recursive watch is no substitute: servers filter its
  * events by the ACL of each znode, and those of a child watch by the ACL of the directory.
  *
- * The child watch reports that the listing has changed. The recursive watch only saves the transfer of the names (listing_delta.h):
+ * The child watch reports that the listing has changed. The recursive watch only saves the transfer of the names
+ * (listing_delta.h):
  *
  *      child event --> set the watch again, read the Stat --> cversion matches the events: apply them
  *                                                         +-> it does not: getChildren

@@ -35,14 +35,15 @@ void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_re
  * it is missed. */
 void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Reads enough of a directory for a program that only walks through it (unwatched_listing.h). Arms it for one that comes back. done must be
- * given, here and for fetch_dir. */
+/* Reads enough of a directory for a program that only walks through it (unwatched_listing.h). Arms it for one that comes
+ * back. done must be given, here and for fetch_dir. */
 void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Prepares a directory that has been looked up and is used now: glances again if a walk's glance has grown old, else arms it. */
+/* Prepares a directory that has been looked up and is used now: renews the expired unwatched listing of a traversal, or else
+ * arms it. */
 void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Gives a new inode what a glance has seen of its znode, for a time without a server. */
+/* Gives a new inode what an unwatched listing has seen of its znode, for a time without a server. */
 void fetch_recall(struct core *core, struct inode *inode);
 
 /* Reads what is not known yet of each inode: Stat, kind and ACL. */

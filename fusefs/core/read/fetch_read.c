@@ -369,7 +369,7 @@ static void on_children(void *arg, const struct zkc_result *result)
     end_read(r);
 }
 
-/* Applies the news if the directory's Stat confirms them, and lists it otherwise. */
+/* Applies the delta if the directory's Stat confirms it, and lists it otherwise. */
 static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
 {
     struct core *core = r->core;

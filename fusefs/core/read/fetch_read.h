@@ -3,9 +3,9 @@
 #define FUSEFS_CORE_READ_FETCH_READ_H
 
 /*
- * One read of one znode, from its ask to what the cache learns of its answer; private to this folder. A read either belongs to
- * a batch, which somebody waits for, or is made in the background because a watch fired. An answer may show that more has to be
- * read, which the same batch then waits for.
+ * One read of one znode, from its ZooKeeper request to what the cache learns of its answer; private to this folder. A read
+ * either belongs to a batch, which somebody waits for, or is made in the background because a watch fired. An answer may show
+ * that more has to be read, which the same batch then waits for.
  *
  *      fetch.c, refetch.c --> fetch_planned --> ask --> answer --> cache_learn_...
  *                                 ^                                  |
@@ -88,9 +88,9 @@ void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *ar
  * looks at are let go. */
 bool fetch_is_partial(struct core *core, struct inode *dir);
 
-/* ---- fetch_unwatched.c ---------------------------------------------------------------------------------------------------- */
+/* ---- fetch_unwatched.c --------------------------------------------------------------------------------------------------- */
 
-/* Takes over what a glance has seen of the inode's ACL, if its Stat says that this is still right. */
+/* Takes over what an unwatched listing has seen of the inode's ACL, if its Stat says that this is still right. */
 void fetch_use_unwatched(struct core *core, struct inode *inode);
 
 #endif

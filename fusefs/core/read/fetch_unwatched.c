@@ -39,7 +39,7 @@ void fetch_recall(struct core *core, struct inode *inode)
     }
 }
 
-/* A glance that is being taken. */
+/* An unwatched listing that is being read. */
 struct dir_scan {
     struct core *core;
     struct inode *dir;                           /* referenced */

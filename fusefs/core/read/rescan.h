@@ -3,17 +3,17 @@
 #define FUSEFS_CORE_READ_RESCAN_H
 
 /*
- * Finds the files that have changed while the mount had no connection, in directories of too many files to know each. What
- * is known of a file has a watch that libzookeeper sets again, and the server tells of it then. The watch of a tree, which
- * tells of the others, is told of later changes only, so each name is asked about (watch_gap.h).
+ * Rescans a directory after a reconnect, if it has too many files to cache each. libzookeeper restores the watches of cached
+ * files, and the server reports what those have missed. The recursive watch that covers the others reports only later changes,
+ * so the Stat of each is read (watch_gap.h).
  */
 struct core;
 struct inode;
 
-/* Notes up to which change the directory's files were told of. For a new connection, before its tree is watched again. */
+/* Records the start of the gap. Call it on a new connection, before the recursive watch is restored. */
 void rescan_note_gap(struct core *core, struct inode *dir);
 
-/* Begins the search, now that the directory's tree is watched again. */
+/* Starts the rescan, once that watch is restored. */
 void rescan_start(struct core *core, struct inode *dir);
 
 #endif

@@ -24,8 +24,8 @@ struct inode;
  * wants no such watch, and nothing has been done. */
 bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *arming);
 
-/* Ends the watch of a directory whose children have all been read, if there are directories among them. Its cover then says that
- * it has to be read again. */
+/* Ends the watch of a directory whose children have all been read, if there are directories among them. Its watch state then
+ * says that it has to be read again. */
 void tree_watch_check(struct core *core, struct inode *dir);
 
 /* Watches the tree of an armed directory that has become a large one. */

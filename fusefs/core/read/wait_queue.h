@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_READ_WAIT_QUEUE_H
 #define FUSEFS_CORE_READ_WAIT_QUEUE_H
 
-/* A list of those who wait for one thing that is done once for all of them. */
+/* A queue of callbacks that wait for the same result. */
 struct list;
 
 /* Takes an outcome: ZOK, or the rc of what failed. */
@@ -11,7 +11,7 @@ typedef void (*done_fn)(void *arg, int rc);
 /* Adds a waiter to the list. done may be NULL. */
 void wait_queue_add(struct list *waiters, done_fn done, void *arg);
 
-/* Tells all who are in the list now how it has ended. They may join it again, or free it. */
+/* Calls all present waiters with the result. They may join the queue again, or free it. */
 void wait_queue_wake(struct list *waiters, int rc);
 
 #endif

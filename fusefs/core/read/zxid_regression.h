@@ -3,14 +3,13 @@
 #define FUSEFS_CORE_READ_ZXID_REGRESSION_H
 
 /*
- * The cache takes no notice of an answer that is older than its copy. In a new session such an answer is right: the ensemble
- * went back, as after a restore (zkc_history.h). So each znode that was known is looked at there before it is read again. If it
- * is older than the copy, the copy is made a little older still. The read that follows then finds a change like any other, and
- * announces it.
+ * The cache ignores replies that are older than its copy. In a new session such a reply is valid: zxids have regressed, as
+ * after a restore (zkc_history.h). So the Stat of each cached znode is checked first. If it is older than the copy, the copy
+ * is backdated, and the following read finds and reports an ordinary change.
  */
 struct core;
 
-/* Asks for that look. The reads of the znode have to be asked for after it. */
+/* Issues that check. Call it before the znode is read. */
 void zxid_regression_check(struct core *core, const char *path);
 
 #endif

@@ -31,7 +31,7 @@ struct core;
 struct query_results;
 
 enum request_kind {
-    REQUEST_CHANGES, /* by asks that name it as their asker */
+    REQUEST_CHANGES, /* by ZooKeeper requests that name it as their requester */
     REQUEST_READS,   /* changes nothing, or nothing that would stay */
     REQUEST_QUEUES,  /* ... and waits for another process, which may take for ever */
     REQUEST_STANDS,  /* is carried out whatever becomes of its caller */
@@ -47,7 +47,7 @@ struct request {
     int64_t began_ms;       /* monotonic */
     struct list signalled;  /* in requests.signalled, once its caller has had a signal */
     unsigned changes;       /* that were asked for, less those that have been refused */
-    uint64_t open_change;   /* id of the ask of one that has no answer yet; 0: none */
+    uint64_t open_change;   /* id of the ZooKeeper request of one that has no answer yet; 0: none */
     bool is_withdrawn;      /* the caller has been told that nothing is changed */
     bool is_done;           /* its keeper says: if it is given up now, it has succeeded */
     bool is_given_up;       /* the kernel has had EINTR */
@@ -89,7 +89,7 @@ bool request_is_waiting(const struct core *core, uint64_t id);
 
 /* ---- answering --------------------------------------------------------------------------------------------------------- */
 
-/* Answers a request that is open with this move, whose text and more it takes over. */
+/* Answers a request that is open with this action, whose text and more it takes over. */
 void reply_with(struct request *r, struct action *take);
 
 /* Answers with a positive errno, or with 0 for success. This and the next two do nothing if the request has been given
@@ -105,7 +105,8 @@ void reply_bytes(struct request *r, const void *bytes, size_t len);
 /* Takes in that the caller of the request with this id has had a signal, if it still waits. For mount_step. */
 void request_on_signal(struct core *core, uint64_t id);
 
-/* Counts a change that is asked for on behalf of the request, and returns the id of its ask. For zk_request.c, as the next one. */
+/* Counts a change that is asked for on behalf of the request, and returns the id of its ZooKeeper request. For zk_request.c,
+ * as the next one. */
 uint64_t request_begin_change(struct request *r);
 /* Takes in the answer to that change. */
 void request_end_change(struct request *r, int rc);

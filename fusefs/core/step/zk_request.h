@@ -3,14 +3,13 @@
 #define FUSEFS_CORE_STEP_ZK_REQUEST_H
 
 /*
- * Asks the ensemble, from inside a step. Each function adds one ask to the step's moves, and means what the function of the same
- * name in fusefs/zkc/zkc.h does. done gets the answer in a later step, never before the function has returned; NULL: nobody
- * wants it. Asks are sent, and answered, in the order in which they were made.
+ * Issues ZooKeeper requests from inside a step. Each function queues one, and corresponds to the function of the same name in
+ * fusefs/zkc/zkc.h. done, which may be NULL, gets the reply in a later step. Requests are sent and completed in order.
  *
- * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the answer.
+ * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the reply.
  *
- * A change has an asker: the request that waits for it, and may call it back for as long as nothing of it has been sent
- * (request.h). The answer is ZKC_WITHDRAWN then. NULL: nobody can call it back. The asker has to outlive the ask.
+ * The requester of a write is the FUSE request that waits for it, and must outlive it. It may cancel the write while that is
+ * unsent (request.h); the result is then ZKC_WITHDRAWN. NULL: the write cannot be cancelled.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -55,7 +54,7 @@ void zk_request_unwatch_tree(struct core *core, const char *path, zkc_done_fn do
 void zk_request_thin_watches(struct core *core, const char *path, const char *const *names,
                              size_t count, zkc_done_fn done, void *arg);
 
-/* Calls the change with this id back, if it still waits for a connection. */
+/* Cancels the write with this id, if it still waits for a connection. */
 void zk_request_cancel(struct core *core, uint64_t id);
 
 /* Calls fn once delay_ms have passed; earlier, with is_due false, if the session is closed. */
@@ -63,7 +62,7 @@ void zk_request_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *ar
 /* The same for a timer that defers a read, which counts as a pending request meanwhile. */
 void zk_request_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
 
-/* Hands the answer to whoever has asked, and frees the ask. For mount_step. */
+/* Calls the request's callback, and frees the request. For mount_step. */
 void zk_request_on_reply(struct core *core, struct zk_request *take,
                          const struct zkc_result *result);
 

@@ -442,7 +442,7 @@ static bool learn_name(struct name_diff *diff, const struct listing_delta_item *
     return is_kept;
 }
 
-/* Whether no change of the names that the Stat counts is missing in the news. */
+/* Whether no change of the names that the Stat counts is missing in the delta. */
 static bool are_all_told(const struct inode *dir, const struct Stat *stat)
 {
     int64_t changes = (int64_t)stat->cversion - dir->dir.deletions.cversion;

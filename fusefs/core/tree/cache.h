@@ -57,8 +57,8 @@ struct inode *cache_learn_value(struct cache *c, struct inode *inode, const stru
 struct inode *cache_learn_children(struct cache *c, struct inode *inode, const struct Stat *stat,
                                    const char *const *names, size_t count, int64_t now_ms,
                                    bool *is_kept);
-/* Brings the listing up to date from dir->news, without the names being read. False: the Stat counts changes that the news
- * lack, or there is no memory, and the names have to be read. */
+/* Brings the listing up to date from dir->dir.delta, without the names being read. False: the Stat counts changes that the delta
+ * lacks, or there is no memory, and the names have to be read. */
 bool cache_learn_delta(struct cache *c, struct inode *dir, const struct Stat *stat, int64_t now_ms);
 /* Takes in that the data of a child have changed. If the directory has too many to know each, and this one has no Stat yet,
  * it is read and the change reported; else its own watch tells. */

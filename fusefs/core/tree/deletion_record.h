@@ -3,15 +3,14 @@
 #define FUSEFS_CORE_TREE_DELETION_RECORD_H
 
 /*
- * Which txn has deleted a name, so that what else it did can be told: a rename is a txn that deletes one name and makes or
- * sets another. ZooKeeper tells only which txn was the last to make or delete a name in the directory (pzxid), and how many
- * names have been made and deleted so far (cversion). So the last one is known to have deleted when, since the names were
- * read before,
+ * Infers which txn deleted a name, in order to detect renames: a rename is a txn that deletes one name and creates or sets
+ * another. A directory's Stat has only the last txn that changed its entries (pzxid), and the count of such changes
+ * (cversion). That txn is known to have deleted a name if, since the previous listing:
  *
- *      1 step    a name has gone
- *      2 steps   a name has gone and one has come, and the directory's watch fired before the node's: so the new name was
- *                made first, or by the same txn
- *      2 steps   no name has gone or come: one that was not seen has
+ *      cversion + 1   a name was deleted
+ *      cversion + 2   one was deleted and one created, and the directory's watch fired before the znode's: so the create came
+ *                     first, or in the same txn
+ *      cversion + 2   the listing is unchanged: a name was created and deleted unseen
  */
 #include <stddef.h>
 #include <stdint.h>

@@ -3,21 +3,20 @@
 #define FUSEFS_CORE_TREE_INODE_H
 
 /*
- * The inode table: which znode a FUSE node id stands for, and what is known of it. A node id is one
- * life of one znode: deleted and created again, or turned from a file into a directory, it gets a new
- * one, and the old one answers ESTALE for ever. Numbers are not used twice.
+ * The inode table maps FUSE node ids to znodes and their cached state. A node id stands for one incarnation of a znode. A
+ * znode that is recreated, or turns from a file into a directory, gets a new one, and the old one returns ESTALE. Ids are not
+ * reused.
  *
  *      by_path  live znodes only           by_ino  everything that the kernel or an operation may name
  *         "/app" ----+                        7 ----+
  *                    v                              v
  *                 inode (ino 7, "/app") --parent--> inode (ino 1, "/")
- *                    | kids: the inodes below, alive or dead, each of which counts on its parent
+ *                    | children, alive or dead; each pins its parent
  *                    v
  *                 inode (ino 9, "/app/db")
  *
- * An inode is kept while the kernel remembers it (nlookup), something that waits holds it (refs), something
- * hangs below it, or its directory is armed: then its copy is compared with what the ensemble says, and
- * the differences are raised as events.
+ * An inode is kept while the kernel references it (nlookup), the core does (refs), it has children, or its directory is armed
+ * (watch_state.h).
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -67,30 +66,30 @@ enum inode_kind {
 };
 
 struct inode {
-    /* Which one it is. */
-    struct hlink by_ino; /* first, see inode_from_link */
+    /* Identity and lifetime. */
+    struct hlink by_ino;
     struct hlink by_path;
     struct list all; /* in inode_table.all */
     struct list children;
-    struct list sibling;  /* in parent->kids */
-    struct inode *parent; /* counted by being in its kids; NULL for the root */
-    uint64_t ino;         /* node id, between the kernel and us */
-    uint64_t st_ino;      /* that programs see, see st_ino.h; 0 until there is a znode */
+    struct list sibling;  /* in parent->children */
+    struct inode *parent; /* NULL for the root */
+    uint64_t ino;         /* FUSE node id */
+    uint64_t st_ino;      /* see st_ino.h; 0 until there is a znode */
     char *path;           /* owned; of the znode, or of the control file as shown */
     enum inode_kind kind;
-    bool dead;        /* the znode is gone, or not this inode's any more */
+    bool dead;        /* the znode has been deleted, or belongs to another inode */
     uint64_t nlookup; /* references that the kernel holds */
-    bool is_helpers;  /* all of them come from events: no program has it, so none watches it */
-    unsigned refs;    /* references of handles, and of what waits */
+    bool is_helpers;  /* all are due to the event helper, so no program watches it */
+    unsigned refs;    /* references of handles and pending operations */
 
-    /* The copy of the znode, see cache.h. */
-    struct watch_state watch; /* what watches tell of it */
-    struct Stat stat;         /* zero until stat_known; set by inode_set_stat */
+    /* The cached znode, see cache.h. */
+    struct watch_state watch;
+    struct Stat stat; /* zero until stat_known; set by inode_set_stat */
     bool stat_known;
     bool perms_known;        /* perms are those of the ACL at stat.aversion */
     unsigned perms;          /* ZOO_PERM_ bits that the ACL grants to this session */
-    struct value *value;     /* counted; the bytes of stat.mzxid, NULL if not kept */
-    struct list lru;         /* in inode_table.lru while value is kept */
+    struct value *value;     /* counted; the bytes of stat.mzxid; NULL: not cached */
+    struct list lru;         /* in inode_table.lru while value is cached */
     struct times *times;     /* owned; NULL: the znode has them all. See times.h */
     struct memfile *memfile; /* owned; INODE_MEMFILE only */
     int64_t changed_ms;      /* monotonic time of the last change of the data seen; 0: none */
@@ -108,23 +107,23 @@ struct inode {
     struct inode_made made;
 };
 
-/* The watches that a freed inode has left at the server, or a look at what was not there. */
+/* Watches left at the server by a freed inode, or by a lookup of a missing znode. */
 struct dropped_watch {
     struct list link;
     char *path; /* owned */
     bool data;
     bool children;
-    bool tree; /* one of all below it, see tree_watch.h */
+    bool tree; /* a persistent recursive watch, see tree_watch.h */
 };
 
 struct inode_table {
     struct htable by_ino;
     struct htable by_path;
     struct list all;
-    struct list lru;      /* inodes that keep a value, longest unused first */
+    struct list lru;      /* inodes with a cached value, least recently used first */
     size_t value_bytes;   /* kept in them */
     uint64_t data_bytes;  /* of all live files and znodes that are known */
-    size_t memfile_bytes; /* taken by scratch files */
+    size_t memfile_bytes; /* used by in-memory files */
     size_t memfile_count;
     uint64_t next_ino;
     uint64_t seed;
@@ -132,8 +131,8 @@ struct inode_table {
     size_t count;
     struct inode *root;  /* always there, a directory */
     struct htable times; /* struct times, of znodes that have no inode */
-    struct list dropped; /* struct dropped_watch, whoever takes them out frees them: unwatch.c */
-    /* Frees inode->scratch, which is not NULL, and sets it to NULL. */
+    struct list dropped; /* struct dropped_watch; unwatch.c consumes them */
+    /* Frees inode->memfile, which is not NULL, and sets it to NULL. */
     void (*free_memfile)(struct inode_table *t, struct inode *inode);
 };
 
@@ -161,28 +160,28 @@ struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const ch
 
 void inode_set_kind(struct inode *inode, enum inode_kind kind);
 void inode_set_stat(struct inode_table *t, struct inode *inode, const struct Stat *stat);
-/* Ends the life of an inode whose znode is gone, and of everything below it. They are not found by path any more. */
+/* Marks the inode and its descendants dead. They are no longer found by path. */
 void inode_kill(struct inode_table *t, struct inode *inode);
-/* Has the inode stand for the znode at path, below dir, after a local rename. It keeps its number. */
+/* Moves the inode to path, below dir, after a local rename. It keeps its st_ino. */
 void inode_move(struct inode_table *t, struct inode *inode, struct inode *dir, const char *path);
 
-/* Gives each of two files the other's place. */
+/* Swaps the paths of two files. */
 void inode_exchange(struct inode_table *t, struct inode *a, struct inode *b);
 
 struct inode *inode_ref(struct inode *inode);
-/* Gives a reference back, which may free the inode. NULL is fine. */
+/* Drops a reference, which may free the inode. inode may be NULL. */
 void inode_unref(struct inode_table *t, struct inode *inode);
-/* Gives so many of the kernel's references back, which may free the inode. */
+/* Drops count of the kernel's references, which may free the inode. */
 void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count);
-/* Frees the inode, and ancestors that waited for it, if nobody needs them. A directory that no program has loses its listing, so
- * that the mount does not follow what comes and goes in it. */
+/* Frees the inode if it is unused, and the ancestors that only it has pinned. An unused directory loses its listing, so that
+ * the mount stops following its changes. */
 void inode_reap(struct inode_table *t, struct inode *inode);
-/* Reaps the inode that a read has put in the place of this one, if the caller is the last who holds it and might go on with that. */
+/* Reaps the inode that has replaced this one, if the caller holds the last reference on this one. */
 void inode_reap_successor(struct inode_table *t, const struct inode *held);
-/* Frees the children of a directory that nobody needs. */
+/* Frees the unused children of a directory. */
 void inode_reap_children(struct inode_table *t, struct inode *dir);
 
-/* Whether its copy has to be kept equal to the ensemble. */
+/* Whether its cached state has to be kept current. */
 bool inode_is_needed(const struct inode *inode);
 /* Whether it stands for a znode, or might. */
 bool inode_is_znode(const struct inode *inode);

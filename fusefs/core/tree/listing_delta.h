@@ -3,14 +3,13 @@
 #define FUSEFS_CORE_TREE_LISTING_DELTA_H
 
 /*
- * Names that have come to a directory or gone from it since its names were read, as the watch of a tree tells of them, one
- * by one. ZooKeeper counts such changes in the directory's Stat (cversion): so a look at that says whether these are all,
- * and the names need not be read again.
+ * The names that were created or deleted since a directory was listed, as its recursive watch reports them. The cversion in
+ * its Stat shows whether the delta is complete, which saves a getChildren.
  *
- *      read: a b c, cversion 7 --- b gone, d come ---> the Stat says 9: a c d
- *                                                      the Stat says 10: something was missed, and the names are read
+ *      listed: a b c, cversion 7 --- b deleted, d created ---> cversion 9: a c d
+ *                                                              cversion 10: an event is missing, so list again
  *
- * Places in a lock's queue are counted only, since no listing shows them.
+ * Lock entries are only counted, since no listing shows them.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,7 +32,7 @@ struct listing_delta {
 /* Notes that the name has come, or gone, and returns whether a listing may show the difference. *n is NULL at first;
  * listing_delta_clear frees it. */
 bool listing_delta_add(struct listing_delta **n, const char *name, bool has_come);
-/* Frees the news, and sets *n to NULL. */
+/* Frees the delta, and sets *n to NULL. */
 void listing_delta_clear(struct listing_delta **n);
 /* Whether there are any, and all of them are kept. */
 bool listing_delta_is_complete(const struct listing_delta *n);

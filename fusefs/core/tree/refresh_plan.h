@@ -3,10 +3,9 @@
 #define FUSEFS_CORE_TREE_REFRESH_PLAN_H
 
 /*
- * Which reads of a znode are due: what has happened to it, and what is known of it, say what has to be read, again or for
- * the first time.
+ * Decides which reads a znode needs, from an event and its cached state.
  *
- *      a watch, an answer, a session, a change of our own --> due_...(inode) --> struct refresh_plan --> fetch_planned
+ *      watch event, reply, new session, local write --> refresh_plan_...(inode) --> struct refresh_plan --> fetch_planned
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,7 +22,7 @@ enum { REFRESH_RUN_MS = 20 };
 /* The longest delay before a changed directory is listed again. */
 enum { REFRESH_RELIST_PAUSE_MS_MAX = 1000 };
 
-/* What a watch tells. */
+/* The type of a watch event. */
 enum refresh_trigger {
     REFRESH_DATA_SET,
     REFRESH_CHILDREN_CHANGED,
@@ -36,11 +35,11 @@ struct refresh_plan {
     bool value;             /* the data, and the Stat with it */
     bool stat;              /* the Stat alone */
     bool children;          /* the names of the children */
-    bool children_by_delta; /* ... as inode->news tells them, if the Stat agrees */
+    bool children_by_delta; /* ... as inode->dir.delta has them, if the Stat agrees */
     bool perms;             /* the ACL */
     /* what the data or the Stat tell may make more reads due: refresh_plan_after_answer */
     bool leads_on;
-    bool is_of_names;      /* the reads may show names that have come or gone, see action.h */
+    bool is_of_names;      /* the reads may show created or deleted names, see renames.h */
     int children_delay_ms; /* the names are not to be read before that */
 };
 

@@ -3,14 +3,14 @@
 #define FUSEFS_CORE_TREE_UNWATCHED_LISTING_H
 
 /*
- * What a program that only walks through a directory is told of the names in it: what they are, and their inode numbers.
- * One request a name, which leaves no watch; to arm the directory takes three, and leaves two.
+ * A listing with file types and inode numbers, for a program that only traverses the directory. It costs one request per name
+ * and sets no watch; arming the directory costs three, and sets two.
  *
- *      find, updatedb   have read one, look the next up --> glance --> read its names, and go on
- *      all others       look it up, or a file in it, or come back --> fetch_arm
+ *      find, updatedb   look it up after reading another one --> fetch_unwatched
+ *      all others       look it up, or a file in it, or return to it --> fetch_arm
  *
- * No watch covers a glance, so it is good for one reading of the names, at once, and for what is asked without a server.
- * What it has seen of the ACLs lasts: no watch covers those anyway, and a Stat tells whether they are still the same.
+ * Being unwatched, it is valid for one immediate readdir, and for offline use. Its ACLs last longer: they have no watch
+ * anyway, and a Stat shows whether they have changed.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -35,23 +35,23 @@ struct unwatched_listing {
     bool is_second;  /* the one before was too old when they were to be */
 };
 
-/* Returns a glance at these names that has seen nothing yet, with one reference; NULL without memory. */
+/* Returns one with no entry read yet, and one reference; NULL without memory. */
 struct unwatched_listing *unwatched_listing_new(struct listing *names);
 struct unwatched_listing *unwatched_listing_ref(struct unwatched_listing *g);
 /* Gives a reference back. NULL is fine. */
 void unwatched_listing_unref(struct unwatched_listing *g);
 
-/* Returns what the glance has seen of that name; NULL if nothing, or if g is NULL. */
+/* Returns the entry of that name; NULL if it was not read, or if g is NULL. */
 const struct unwatched_entry *unwatched_listing_find(const struct unwatched_listing *g,
                                                      const char *name);
-/* Returns what the glance of the inode's directory has seen of it; NULL, too, if that was another life of the znode. */
+/* Returns the inode's entry in its directory; also NULL if that is of another incarnation of the znode. */
 const struct unwatched_entry *unwatched_listing_find_inode(const struct inode *inode);
-/* Whether the directory has a glance that still tells its attributes: its names and data are watched, and a walk takes a
- * while. */
+/* Whether the directory has one that is still valid for its attributes: its names and data are watched, and a traversal
+ * takes a while. */
 bool unwatched_listing_lasts(const struct inode *dir, int64_t now_ms);
 /* Whether it also tells what the names are now. */
 bool unwatched_listing_is_fresh(const struct inode *dir, int64_t now_ms);
-/* Whether a walker who finds no fresh glance is given another one. If not, he is taken for somebody who has come back. */
+/* Whether a traversal that finds no fresh one gets another. If not, the caller counts as a regular user. */
 bool unwatched_listing_is_enough(const struct inode *dir);
 
 #endif

@@ -3,14 +3,12 @@
 #define FUSEFS_CORE_TREE_WATCH_GAP_H
 
 /*
- * The files that may have changed without a word while the mount had no connection, in a directory of too many to know each.
- * Whoever is the first to read a file's Stat afterwards finds out: the search of rescan.h, or a program that looks at the file.
+ * A range of zxids in which a large directory's recursive watch was not set, so that changes of uncached files went
+ * unreported. The first read of a file's Stat afterwards detects them, whether by rescan.h or for a program.
  *
- *      the connection ends     there is one again,        the file's Stat says:
- *      when all up to          and the tree is watched    mzxid 7 and less: it was told
- *      zxid 7 was told         from zxid 9 on             8, 9: it was missed       more: it is told
+ *      disconnected after zxid 7, watched again after zxid 9:    mzxid 8 and 9 were missed, all others are reported
  *
- * A directory has a list of such gaps, oldest first. The last one is open until the tree is watched again.
+ * A directory has a list of gaps, oldest first. The last one stays open until the watch is restored.
  */
 #include <stdbool.h>
 #include <stdint.h>

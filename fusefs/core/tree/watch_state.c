@@ -13,7 +13,7 @@ enum {
 
 /* What each event makes of the znode's own watches. */
 static const uint8_t own_after[][WATCH_OWN_COUNT] = {
-    /*                       NONE   DATA    KIDS   BOTH    STRAY   DATA_S */
+    /*                       NONE   DATA    LIST   BOTH    STRAY   DATA_S */
     [WATCH_DATA_KNOWN]   = { DATA,  DATA,   BOTH,  BOTH,   DATA_S, DATA_S },
     [WATCH_CHILDREN_KNOWN]   = { LIST,  BOTH,   LIST,  BOTH,   LIST,   BOTH   },
     [WATCH_CHILDREN_DROPPED] = { STRAY, DATA_S, STRAY, DATA_S, STRAY,  DATA_S },

@@ -3,20 +3,19 @@
 #define FUSEFS_CORE_TREE_WATCH_STATE_H
 
 /*
- * What watches tell the mount of a znode, and so how far its copy can be relied on. watch_state.c has a table of what each event
- * makes of each state, and what is to be done then.
+ * Which watches are set for a znode, and so how far its cached state can be trusted. watch_state.c has the transition table.
  *
  * The znode's own watches:
  *
- *      NONE ----- the data were read ----> DATA ----- the names were read ----> BOTH
- *        ^                                   |                                    |
- *        +------------ fired ----------------+--------------- fired --------------+      and the same by way of KIDS
+ *      NONE ----- data read -----> DATA ----- listing read -----> BOTH
+ *        ^                           |                              |
+ *        +--------- fired -----------+----------- fired ------------+      and likewise through CHILDREN
  *
- * A directory is armed when each of its children is watched, too, so that an inotify watch on it misses nothing:
+ * A directory is armed when each of its children is watched too, so that an inotify watch on it misses nothing:
  *
- *      LOOSE --- somebody looks at it ---> ASKED --- all children are known ---> ARMED
- *        ^                                   |                                     |
- *        +---------- no answer --------------+--------- nobody needs it -----------+
+ *      UNARMED ----- used -----> ARMING ----- all children read -----> ARMED
+ *         ^                        |                                     |
+ *         +------- no reply -------+-------------- unused ---------------+
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -64,14 +63,13 @@ struct child_watch {
 
 enum watch_state_event {
     /* Of its own watches. */
-    WATCH_DATA_KNOWN,     /* an answer has told the data or the Stat, and has left a watch */
-    WATCH_CHILDREN_KNOWN, /* the same of the names */
-    /* the same, but they are not cached: no memory, or the news were incomplete */
-    WATCH_CHILDREN_DROPPED,
-    WATCH_DATA_FIRED,     /* the watch of the data has fired */
-    WATCH_CHILDREN_FIRED, /* that of the names */
-    WATCH_ALL_FIRED,      /* the znode was deleted, or made */
-    WATCH_SESSION_LOST,   /* and all its watches */
+    WATCH_DATA_KNOWN,       /* an answer has told the data or the Stat, and has left a watch */
+    WATCH_CHILDREN_KNOWN,   /* the same of the names */
+    WATCH_CHILDREN_DROPPED, /* the same, but not cached: no memory, or an incomplete delta */
+    WATCH_DATA_FIRED,       /* the watch of the data has fired */
+    WATCH_CHILDREN_FIRED,   /* that of the names */
+    WATCH_ALL_FIRED,        /* the znode was deleted, or made */
+    WATCH_SESSION_LOST,     /* and all its watches */
     /* Of both. */
     WATCH_UNUSED,    /* nobody looks at the directory any more, and its names are not kept */
     WATCH_FORGOTTEN, /* the inode stands for another znode, of which nothing is known */

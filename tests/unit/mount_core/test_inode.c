@@ -154,7 +154,7 @@ static void test_exchange(void **state)
     assert_ptr_equal(two->parent, table.root);
 }
 
-/* What the inode has left at the server: "path data kids;" for each of those that were freed. */
+/* What the inode has left at the server: "path data children;" for each of those that were freed. */
 static void expect_dropped(const char *expected)
 {
     char text[128] = "";

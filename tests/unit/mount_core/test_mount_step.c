@@ -143,7 +143,7 @@ static void test_old_pages_are_told_of_until_new_ones_are_read(void **state)
     assert_true(replied.entry.attr_timeout > 0);
 }
 
-/* The teller has not come to the change yet. */
+/* The notifier has not come to the change yet. */
 static void test_who_reads_on_in_a_file_that_has_grown_gets_the_rest(void **state)
 {
     (void)state;

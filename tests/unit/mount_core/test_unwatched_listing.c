@@ -13,7 +13,8 @@ enum { READ_MS = 5000 };
 
 static struct cache cache;
 static struct inode
-    *dir; /* "/d", watched, with a glance at its names a and b, of which only a was read */
+    /* "/d", watched, with an unwatched listing of its names a and b, of which only a was read */
+    *dir;
 
 static void on_change(void *owner, enum change change, struct inode *inode)
 {
