@@ -94,7 +94,7 @@ static void text_read(struct request *r, struct handle *h, const struct op *op)
     t->handle = handle_ref(h);
     t->size = op->size;
     t->offset = op->offset;
-    poll_mark_seen(h); /* before: what changes meanwhile is news */
+    poll_mark_seen(h); /* first, so that a change meanwhile is reported */
     action_add(r->core, &(struct action){ .kind = ACTION_PRINT,
                                           .more = control_report(r->core, h->inode),
                                           .report = REPORT_ALWAYS,

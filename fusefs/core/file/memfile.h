@@ -34,8 +34,8 @@ struct memfile {
     size_t cap;            /* counted in inode_table.memfile_bytes, with MEMFILE_OVERHEAD_BYTES */
     uint64_t changes;      /* how often the bytes were changed */
     struct ACL_vector acl; /* owned; that its znode is to get; empty: nothing is said */
-    bool
-        is_acl_inherited; /* that is the ACL of the znode which it was before a rename, and nobody has set one */
+    /* that is the ACL of the znode which it was before a rename, and nobody has set one */
+    bool is_acl_inherited;
     struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
     struct list link;      /* in core->creates.files */
     struct inode *inode;   /* whose this is */

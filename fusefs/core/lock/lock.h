@@ -48,9 +48,9 @@ struct lock {
     uint64_t owner;
     bool is_flock;
     pid_t pid;
-    char identity
-        [LOCK_IDENTITY_BYTES]; /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
-    char *queue;               /* owned; path of the znode whose children are the entries */
+    /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
+    char identity[LOCK_IDENTITY_BYTES];
+    char *queue; /* owned; path of the znode whose children are the entries */
     struct lock_sm sm;
 };
 

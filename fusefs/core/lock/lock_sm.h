@@ -99,9 +99,9 @@ struct lock_event {
     int64_t owner;           /* session that the entry is of */
     int64_t czxid;           /* of the entry */
     const char *name;        /* of an entry */
-    const char *const
-        *names;   /* of a CREATE: one for each form, or NULL; else the queue's children */
-    size_t count; /* of the queue's children */
+    /* of a CREATE: one for each form, or NULL; else the queue's children */
+    const char *const *names;
+    size_t count;            /* of the queue's children */
     const char *const *mine; /* GUIDs of the locks that the owner has of the file */
     size_t mine_count;
 };
@@ -114,8 +114,8 @@ struct lock_actions {
     int err;
     enum lock_action request;
     char name[LOCK_NAME_SIZE]; /* of the entry that a WATCH or a CHECK looks at */
-    const char *extra
-        [LOCK_EXTRA_MAX]; /* entries of a create that was sent twice, to be deleted; of the event's names */
+    /* entries of a create that was sent twice, to be deleted; of the event's names */
+    const char *extra[LOCK_EXTRA_MAX];
     size_t extra_count;
 };
 

@@ -32,8 +32,8 @@ struct eviction {
     size_t cap;
     size_t next; /* EVICTION_RELEASING: index of the first one that has not been looked at */
     size_t kept; /* ... and how many before it stay */
-    struct inode *
-        last; /* referenced; EVICTION_HOLDING: where the walk through all inodes goes on; NULL: at the first */
+    /* referenced; EVICTION_HOLDING: where the walk through all inodes goes on; NULL: at the first */
+    struct inode *last;
 };
 
 /* Sets the time of the first round. */

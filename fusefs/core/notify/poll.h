@@ -20,7 +20,7 @@ struct inode;
 /* Notes that h, a file of the control directory, has seen the state of this moment. */
 void poll_mark_seen(struct handle *h);
 
-/* Returns the events of poll(2) that h has news for. They count as told. */
+/* Returns the events of poll(2) that are pending for h, and marks them reported. */
 unsigned poll_report(struct handle *h);
 
 /* Makes the inode's present state the one that is told, and wakes whoever polls it. Call it after the kernel has dropped its

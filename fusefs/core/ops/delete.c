@@ -73,7 +73,7 @@ static void gone_end(struct gone *g, int err)
         /* If the answer was lost, a read may have found it gone, and queued a notification. */
         g->inode->notify.deleted_here = g->inode->notify.deleted_here || is_own;
         if (!is_own && !g->inode->dead && !watch_has_data(g->inode->watch)) {
-            fetch_value(core, g->inode, NULL, NULL); /* what its watch has told is news */
+            fetch_value(core, g->inode, NULL, NULL); /* its watch event was not of this delete */
         }
     }
     reply_err(&g->r, err);

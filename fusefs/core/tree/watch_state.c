@@ -7,36 +7,36 @@
 enum {
     NONE = WATCH_NONE, DATA = WATCH_DATA, LIST = WATCH_CHILDREN, BOTH = WATCH_BOTH,
     STRAY = WATCH_STRAY, DATA_S = WATCH_DATA_STRAY,
-    LOOSE = WATCH_UNARMED, ASKED = WATCH_ARMING, ASKED_M = WATCH_ARMING_MANY,
+    UNARMED = WATCH_UNARMED, ARMING = WATCH_ARMING, ARMING_M = WATCH_ARMING_MANY,
     OUTDATED = WATCH_OUTDATED, ARMED = WATCH_ARMED, ARMED_M = WATCH_ARMED_MANY,
 };
 
 /* What each event makes of the znode's own watches. */
 static const uint8_t own_after[][WATCH_OWN_COUNT] = {
-    /*                       NONE   DATA    LIST   BOTH    STRAY   DATA_S */
-    [WATCH_DATA_KNOWN]   = { DATA,  DATA,   BOTH,  BOTH,   DATA_S, DATA_S },
+    /*                           NONE   DATA    LIST   BOTH    STRAY   DATA_S */
+    [WATCH_DATA_KNOWN]       = { DATA,  DATA,   BOTH,  BOTH,   DATA_S, DATA_S },
     [WATCH_CHILDREN_KNOWN]   = { LIST,  BOTH,   LIST,  BOTH,   LIST,   BOTH   },
     [WATCH_CHILDREN_DROPPED] = { STRAY, DATA_S, STRAY, DATA_S, STRAY,  DATA_S },
-    [WATCH_DATA_FIRED]   = { NONE,  NONE,   LIST,  LIST,   STRAY,  STRAY  },
+    [WATCH_DATA_FIRED]       = { NONE,  NONE,   LIST,  LIST,   STRAY,  STRAY  },
     [WATCH_CHILDREN_FIRED]   = { NONE,  DATA,   NONE,  DATA,   NONE,   DATA   },
-    [WATCH_ALL_FIRED]    = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
-    [WATCH_SESSION_LOST] = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
-    [WATCH_UNUSED]       = { NONE,  DATA,   STRAY, DATA_S, STRAY,  DATA_S },
-    [WATCH_FORGOTTEN]    = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
-    [WATCH_DEAD]         = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_ALL_FIRED]        = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_SESSION_LOST]     = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_UNUSED]           = { NONE,  DATA,   STRAY, DATA_S, STRAY,  DATA_S },
+    [WATCH_FORGOTTEN]        = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
+    [WATCH_DEAD]             = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
 };
 
 /* What it makes of those of the children. After a lost session they are set again one by one, and the directory stays
  * armed. */
 static const uint8_t below_after[][WATCH_BELOW_COUNT] = {
-    /*                          LOOSE  ASKED     ASKED_M   OUTDATED  ARMED    ARMED_M */
-    [WATCH_UNUSED]          = { LOOSE, ASKED,    ASKED_M,  OUTDATED, LOOSE,   LOOSE   },
-    [WATCH_FORGOTTEN]       = { LOOSE, OUTDATED, OUTDATED, OUTDATED, LOOSE,   LOOSE   },
-    [WATCH_DEAD]            = { LOOSE, ASKED,    ASKED,    ASKED,    LOOSE,   LOOSE   },
-    [WATCH_WANTED]          = { ASKED, ASKED,    ASKED_M,  OUTDATED, ARMED,   ARMED_M },
-    [WATCH_TOO_MANY]        = { LOOSE, ASKED_M,  ASKED_M,  OUTDATED, ARMED_M, ARMED_M },
-    [WATCH_ARMING_DONE]  = { LOOSE, ARMED,    ARMED_M,  ASKED,    ARMED,   ARMED_M },
-    [WATCH_ARMING_FAILED] = { LOOSE, LOOSE,    LOOSE,    ASKED,    ARMED,   ARMED_M },
+    /*                        UNARMED  ARMING    ARMING_M  OUTDATED  ARMED    ARMED_M */
+    [WATCH_UNUSED]        = { UNARMED, ARMING,   ARMING_M, OUTDATED, UNARMED, UNARMED },
+    [WATCH_FORGOTTEN]     = { UNARMED, OUTDATED, OUTDATED, OUTDATED, UNARMED, UNARMED },
+    [WATCH_DEAD]          = { UNARMED, ARMING,   ARMING,   ARMING,   UNARMED, UNARMED },
+    [WATCH_WANTED]        = { ARMING,  ARMING,   ARMING_M, OUTDATED, ARMED,   ARMED_M },
+    [WATCH_TOO_MANY]      = { UNARMED, ARMING_M, ARMING_M, OUTDATED, ARMED_M, ARMED_M },
+    [WATCH_ARMING_DONE]   = { UNARMED, ARMED,    ARMED_M,  ARMING,   ARMED,   ARMED_M },
+    [WATCH_ARMING_FAILED] = { UNARMED, UNARMED,  UNARMED,  ARMING,   ARMED,   ARMED_M },
 };
 /* clang-format on */
 
