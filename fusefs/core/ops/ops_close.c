@@ -39,7 +39,7 @@ static bool knows_closer(struct request *r, struct handle *h, const struct op *o
 static bool does_any_close_store(struct handle *h, uint64_t owner)
 {
     bool unlocks = lock_find_held(&(struct lock_spec){ .handle = h, .owner = owner });
-    return unlocks || (h->opener.is_written && (h->writer.is_append || h->lock.guard));
+    return unlocks || (h->opener.is_written && (h->writer.is_append || handle_is_locked(h)));
 }
 
 /* A writer that is not the opener stores nothing, but its exit status may be the only one that is checked, as in dash's

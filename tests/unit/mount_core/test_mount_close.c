@@ -2,6 +2,8 @@
 /* Which close stores a file, and what direct reads return. */
 #include "tests/unit/mount_calls.h"
 
+#include "fusefs/core/file/handle.h"
+
 enum { CHILD = THREAD + 1 };
 
 static const struct Stat saved = { .czxid = 5,
@@ -84,6 +86,16 @@ static void test_a_file_whose_child_got_an_error_is_never_stored(void **state)
     assert_int_equal(reply, EACCES);
     call_on(OP_RELEASE, file, fi, NULL);
     expect_silence();
+}
+
+static void test_the_close_of_a_child_reports_a_lost_lock(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = open_file(O_WRONLY | O_TRUNC);
+    call_as_child(OP_WRITE, fi, "new");
+    handle_from_fh(fi.fh)->lock.is_lost = true;
+    call_as_child(OP_FLUSH, fi, NULL);
+    assert_int_equal(reply, EIO);
 }
 
 static void test_release_does_not_repeat_a_failed_close(void **state)
@@ -194,6 +206,7 @@ int main(void)
         TEST(test_another_thread_of_the_opener_stores),
         TEST(test_a_writer_that_cannot_be_inspected_stores),
         TEST(test_a_file_whose_child_got_an_error_is_never_stored),
+        TEST(test_the_close_of_a_child_reports_a_lost_lock),
         TEST(test_release_does_not_repeat_a_failed_close),
         TEST(test_a_bare_o_trunc_is_stored_at_release),
         TEST(test_a_truncation_after_the_close_of_the_opener_is_stored_at_release),
