@@ -108,6 +108,7 @@ def main():
         with scratch_bench(complaints) as bench:
             # Through JSON, as a later run will find it.
             results[part] = json.loads(json.dumps(PARTS[part](bench)))
+        results.setdefault("commits", {})[part] = results["machine"]["commit"]
         saved.write_text(json.dumps(results, indent=1) + "\n")
     write_report(results, options.out)
     print((options.out / "RESULTS.md").read_text())

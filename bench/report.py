@@ -248,14 +248,14 @@ def write_report(results, folder):
     about = results["machine"]
     text = [
         "# Results of `make bench`\n",
-        f"{about['processors']}, Linux {about['kernel']}, commit {about['commit']}, {about['date']}. The load"
+        f"{about['processors']}, Linux {about['kernel']}, {about['date']}. The load"
         " generators run on the same machine. Every write is on disk before it is answered, Redis' too."
         " docs/performance.md tells what the figures mean.\n",
     ]
     plots = {"server": results.get("server"), "ensembles": results.get("ensembles", {}).get("rows")}
     for part, title, describe in SECTIONS:
         if part in results:
-            text.append(f"## {title}\n")
+            text.append(f"## {title}\n\nMeasured at commit {results['commits'].get(part, 'unknown')}.\n")
             if plots.get(part):
                 plot_rates(plots[part], folder / f"{part}.svg")
                 text.append(f"![{title}: requests a second]({part}.svg)\n")
