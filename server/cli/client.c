@@ -157,14 +157,29 @@ static void take_queue(struct client *c)
     }
 }
 
+/* Not in libzookeeper's public headers. The first two take and drop a reference to the handle. */
+void api_prolog(zhandle_t *zh);
+int api_epilog(zhandle_t *zh, int rc);
+void process_completions(zhandle_t *zh);
+
+/* libzookeeper's completion thread can exit before its I/O thread, whose last callbacks would then be leaked. The extra
+ * reference keeps the handle until both have exited and those callbacks have run. */
+static void close_handle(struct client *c)
+{
+    zhandle_t *zh = c->zh;
+    c->zh = NULL;
+    api_prolog(zh);
+    zookeeper_close(zh);
+    process_completions(zh);
+    api_epilog(zh, ZOK);
+}
+
 /* A session whose login was refused ends, or libzookeeper would try again for ever. */
 static void take_arrivals(struct client *c)
 {
     take_queue(c);
     if (c->is_refused && c->zh) {
-        zhandle_t *zh = c->zh;
-        c->zh = NULL;
-        zookeeper_close(zh);
+        close_handle(c);
         take_queue(c);
     }
 }
@@ -210,9 +225,7 @@ void client_close(struct client *c)
 {
     side_session_close(&c->side);
     if (c->zh) {
-        zhandle_t *zh = c->zh;
-        c->zh = NULL;
-        zookeeper_close(zh);
+        close_handle(c);
     }
     take_arrivals(c);
     watch_list_clear(&c->watches);
