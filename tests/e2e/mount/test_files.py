@@ -73,6 +73,7 @@ def test_null_data_is_a_directory_and_empty_data_a_file(server, mount, zk):
 def test_mkdir_creates_null_data_and_a_new_file_empty_data(server, mount):
     (mount / "d").mkdir()
     (mount / "f").touch()
+    mount.sync()
     conn = server.raw()
     assert conn.ok(z.GET_DATA, z.watched("/d"))[0] is None
     assert conn.ok(z.GET_DATA, z.watched("/f"))[0] == b""
