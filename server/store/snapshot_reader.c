@@ -138,8 +138,11 @@ static int read_header(struct stream *s)
         return rc;
     }
     struct wire w = take_wire(s, SNAPSHOT_HEADER_BYTES);
-    /* Version and database id are not looked at, by us as by Apache. */
-    return wire_int(&w) == SNAPSHOT_MAGIC ? 0 : bad(s, "not a snapshot");
+    int32_t magic = wire_int(&w);
+    wire_int(&w); /* the version, which Apache's server ignores too */
+    int64_t database_id = wire_long(&w);
+    s->info->database_id = database_id > 0 ? database_id : 0;
+    return magic == SNAPSHOT_MAGIC ? 0 : bad(s, "not a snapshot");
 }
 
 static int read_count(struct stream *s, int32_t *count)

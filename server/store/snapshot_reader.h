@@ -28,6 +28,7 @@ struct snapshot_sink {
 extern const struct snapshot_sink snapshot_sink_none;
 
 struct snapshot_info {
+    int64_t database_id; /* 0: unknown */
     int64_t session_count;
     int64_t node_count;
     int64_t byte_count; /* unpacked */

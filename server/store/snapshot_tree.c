@@ -55,6 +55,7 @@ int snapshot_load_tree(const struct fsops *fs, const char *dir, const struct ver
     struct snapshot_sink sink = sink_of(&load);
     data_tree_clear(tree);
     int rc = snapshot_read(fs, dir, file, &sink, info);
+    tree->database_id = rc == 0 ? info->database_id : 0;
     return rc != 0 ? rc : finish_load(tree, file->zxid, info);
 }
 
@@ -79,6 +80,7 @@ int snapshot_write_tree(const struct fsops *fs, const char *dir, struct data_tre
     if (rc != 0) {
         return rc;
     }
+    snapshot_writer_set_database_id(w, tree->database_id);
     struct buf head = BUF_EMPTY;
     saved_sessions_encode(&head, sessions, session_count);
     rc = snapshot_writer_write(w, buf_head(&head), buf_readable(&head));

@@ -67,16 +67,18 @@ int snapshot_writer_write(struct snapshot_writer *w, const void *data, size_t le
     return w->failed;
 }
 
-static int write_header(struct snapshot_writer *w)
+void snapshot_writer_set_database_id(struct snapshot_writer *w, int64_t database_id)
 {
     struct buf header = BUF_EMPTY;
+    zk_assert(snapshot_writer_bytes(w) <= SNAPSHOT_HEADER_BYTES);
+    buf_reset(&w->pending);
+    w->checksum = 1;
     put_int(&header, SNAPSHOT_MAGIC);
     put_int(&header, SNAPSHOT_VERSION);
-    put_long(&header, -1); /* database id: never used */
+    put_long(&header, database_id > 0 ? database_id : -1);
     zk_assert(buf_readable(&header) == SNAPSHOT_HEADER_BYTES);
-    int rc = snapshot_writer_write(w, buf_head(&header), buf_readable(&header));
+    snapshot_writer_write(w, buf_head(&header), buf_readable(&header)); /* buffered: cannot fail */
     buf_fini(&header);
-    return rc;
 }
 
 int snapshot_writer_open(const struct fsops *fs, const char *dir, int64_t zxid,
@@ -97,9 +99,8 @@ int snapshot_writer_open(const struct fsops *fs, const char *dir, int64_t zxid,
     w->temporary = temporary;
     w->zxid = zxid;
     w->fd = fd;
-    w->checksum = 1;
     free(name);
-    write_header(w); /* fits into pending: cannot fail */
+    snapshot_writer_set_database_id(w, 0);
     *out = w;
     return 0;
 }

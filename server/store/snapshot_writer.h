@@ -32,6 +32,8 @@ struct snapshot_writer;
 /* Starts snapshot.<zxid> in dir. 0 or -errno; *out must be finished or aborted. */
 int snapshot_writer_open(const struct fsops *fs, const char *dir, int64_t zxid,
                          struct snapshot_writer **out);
+/* Sets the header's database id (core/identity.h); 0: unknown, the default. Only before the payload. */
+void snapshot_writer_set_database_id(struct snapshot_writer *w, int64_t database_id);
 /* Adds a piece of payload. After an error only abort is left. */
 int snapshot_writer_write(struct snapshot_writer *w, const void *data, size_t len);
 /* Seals the file, gives it its name and frees w. digest: of the tree at zxid. On failure nothing is

@@ -619,6 +619,7 @@ static void init_tables(struct data_tree *t)
     acl_table_init(&t->acls, t->hash_seed);
     t->root = NULL;
     t->last_zxid = 0;
+    t->database_id = 0;
     t->digest = 0;
     t->data_size = 0;
     t->quota_count = 0;

@@ -59,6 +59,7 @@ struct data_tree {
     size_t ahead_bytes;        /* while it is: to come before the next xalloc_ahead */
     struct acl_table acls;
     int64_t last_zxid;         /* last txn applied as a whole (L7) */
+    int64_t database_id;       /* see core/identity.h; 0: unknown */
     uint64_t digest;           /* sum of znode_digest over all digested nodes */
     struct digest_log digests; /* of before */
     int64_t data_size;         /* bytes of all paths and data */
