@@ -465,7 +465,8 @@ static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
     h->node->local.closing--;
-    if (rc != ZOK) {
+    bool is_moot = rc == ZNONODE && h->writer.only_truncated; /* no bytes are lost */
+    if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
     }
 }

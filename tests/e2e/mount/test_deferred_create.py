@@ -301,3 +301,16 @@ def test_same_name_from_two_hosts(folder, mount, new_mount, zk):
     for number in range(1, 31):
         assert zk.get(f"/d/set{number}")[0] in (b"0\n", b"1\n")
         assert sorted(zk.get(f"/d/added{number}")[0].split()) == [b"0", b"1"]
+
+
+def test_truncation_of_a_deleted_file_is_no_loss(new_mount, tap, zk):
+    """As after `exec 9> lock`, if another host removes the lock file before the truncation is stored."""
+    zk.create("/lock", b"old")
+    mount = new_mount(hosts=tap.hosts)
+    fd = os.open(mount / "lock", os.O_WRONLY | os.O_TRUNC)
+    tap.hold()
+    os.close(fd)
+    zk.delete("/lock")
+    tap.release()
+    mount.sync()
+    assert "cannot store" not in mount.process.log() and zk.exists("/lock") is None
