@@ -369,3 +369,16 @@ const char *jaas_get(const struct jaas_section *s, const char *name)
     }
     return NULL;
 }
+
+/* Packages differ between vendors, so only the class name counts. ZooKeeper reads just the options
+ * of a password module, and Kafka sites commonly name one of Kafka's. */
+enum jaas_mechanism jaas_get_mechanism(const struct jaas_section *s)
+{
+    if (strstr(s->module, "Krb5LoginModule")) {
+        return JAAS_KERBEROS;
+    }
+    bool has_passwords = strstr(s->module, "DigestLoginModule") ||
+                         strstr(s->module, "PlainLoginModule") ||
+                         strstr(s->module, "ScramLoginModule");
+    return has_passwords ? JAAS_PASSWORD : JAAS_UNKNOWN_MODULE;
+}

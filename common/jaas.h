@@ -40,4 +40,10 @@ void jaas_section_fini(struct jaas_section *s);
 /* The value of an option; NULL: it is not there. */
 const char *jaas_get(const struct jaas_section *s, const char *name);
 
+enum jaas_mechanism { JAAS_UNKNOWN_MODULE, JAAS_PASSWORD, JAAS_KERBEROS };
+/* The mechanism that the section's login module selects. */
+enum jaas_mechanism jaas_get_mechanism(const struct jaas_section *s);
+/* The supported modules, for error messages. */
+#define JAAS_MODULES "DigestLoginModule, PlainLoginModule, ScramLoginModule or Krb5LoginModule"
+
 #endif

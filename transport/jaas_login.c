@@ -53,6 +53,20 @@ static const char *take_ticket(struct security *s, const struct jaas_section *se
     return NULL;
 }
 
+static const char *take_section(struct security *s, const struct jaas_section *section)
+{
+    switch (jaas_get_mechanism(section)) {
+    case JAAS_PASSWORD:
+        return take_password(s, section);
+    case JAAS_KERBEROS:
+        return take_ticket(s, section);
+    case JAAS_UNKNOWN_MODULE:
+        break;
+    }
+    return *section->module ? "unknown login module; use " JAAS_MODULES
+                            : "the section has no login module";
+}
+
 int security_read_jaas(struct security *s, char **error)
 {
     if (!s->jaas) {
@@ -64,13 +78,7 @@ int security_read_jaas(struct security *s, char **error)
     if (found < 0) {
         return -EINVAL;
     }
-    const char *module = found ? file.section.module : "";
-    const char *fault = !found                                ? "there is no such section"
-                        : !*module                            ? "the section has no login module"
-                        : strstr(module, "DigestLoginModule") ? take_password(s, &file.section)
-                        : strstr(module, "Krb5LoginModule")
-                            ? take_ticket(s, &file.section)
-                            : "only DigestLoginModule and Krb5LoginModule are known";
+    const char *fault = found ? take_section(s, &file.section) : "there is no such section";
     if (fault) {
         *error = xasprintf("%s: %s: %s", s->jaas, name, fault);
     }

@@ -34,6 +34,7 @@ static int open_clients(const struct config *cfg, struct sasl_identity *out)
         .domain = "zk-sasl-md5",
         .names = { cfg->short_names, cfg->principals_without_host, cfg->principals_without_realm },
         .super_password = cfg->sasl_super_password,
+        .data_dir = cfg->data_dir,
     };
     int status = sasl_identity_open(&options, out);
     if (status == 0 && is_required(cfg)) {
@@ -54,6 +55,7 @@ static int open_member(const struct config *cfg, const char *section, const char
         .service = "zookeeper-quorum",
         .domain = "zk-quorum-sasl-md5",
         .peer_principal = peer_principal,
+        .data_dir = cfg->data_dir,
     };
     int status = sasl_identity_open(&options, out);
     if (status == 0) {

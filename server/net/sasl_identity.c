@@ -5,6 +5,7 @@
 #include <krb5.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -57,12 +58,16 @@ static char *find_default_realm(void)
     return copy;
 }
 
-/* Java's class names; those of IBM's Java end likewise. */
-static bool is_module(const struct jaas_section *s, const char *name)
+/* MIT Kerberos fails every login if it cannot write its replay cache, which is in /var/tmp by
+ * default. Returns the name of a cache in data_dir for that case, or NULL. */
+static char *choose_replay_cache(const char *data_dir)
 {
-    size_t len = strlen(s->module);
-    size_t name_len = strlen(name);
-    return len >= name_len && strcmp(s->module + len - name_len, name) == 0;
+    const char *default_dir = getenv("TMPDIR");
+    if (!data_dir || getenv("KRB5RCACHEDIR") || getenv("KRB5RCACHENAME") ||
+        getenv("KRB5RCACHETYPE") || access(default_dir ? default_dir : "/var/tmp", W_OK) == 0) {
+        return NULL;
+    }
+    return xasprintf("file2:%s/krb5.rcache2", data_dir);
 }
 
 /* NULL, or what is wrong. */
@@ -86,12 +91,13 @@ static const char *take_section(struct sasl_identity *i, const struct sasl_ident
 {
     i->names = o->names;
     i->super_password = o->super_password;
-    if (is_module(&i->file.section, "Krb5LoginModule")) {
+    enum jaas_mechanism mechanism = jaas_get_mechanism(&i->file.section);
+    if (mechanism == JAAS_KERBEROS) {
+        i->replay_cache = choose_replay_cache(o->data_dir);
         return take_kerberos(i, o->peer_principal);
     }
-    if (!is_module(&i->file.section, "DigestLoginModule")) {
-        return "needs the module org.apache.zookeeper.server.auth.DigestLoginModule, or "
-               "com.sun.security.auth.module.Krb5LoginModule";
+    if (mechanism != JAAS_PASSWORD) {
+        return "needs the module " JAAS_MODULES;
     }
     i->service = xstrdup(o->service);
     i->host = xstrdup(o->domain);
@@ -168,5 +174,6 @@ void sasl_identity_close(struct sasl_identity *i)
     free(i->service);
     free(i->host);
     free(i->default_realm);
+    free(i->replay_cache);
     *i = (struct sasl_identity){ 0 };
 }

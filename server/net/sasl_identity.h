@@ -27,6 +27,7 @@ struct sasl_identity_options {
     const char *super_password; /* of the user `super', whatever the file says; NULL: as the file says */
     /* Where we log in by Kerberos: the other side's SERVICE/HOST, _HOST being its name. NULL: others log in. */
     const char *peer_principal;
+    const char *data_dir; /* for Kerberos' replay cache, if its default directory is read-only */
 };
 
 struct sasl_identity {
@@ -39,6 +40,7 @@ struct sasl_identity {
     const char *principal; /* NULL: not is_kerberos */
     const char *keytab;  /* NULL: Kerberos' default */
     char *default_realm; /* owned; of Kerberos */
+    char *replay_cache;  /* owned; NULL: Kerberos' default */
     struct principal_rules names;
     const char *super_password; /* borrowed; NULL: the file has it, if any */
 };

@@ -2,6 +2,7 @@
 #include "server/net/sasl_login.h"
 
 #include <errno.h>
+#include <gssapi/gssapi_ext.h>
 #include <gssapi/gssapi_krb5.h>
 #include <sasl/saslplug.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@ struct sasl_login {
     const struct sasl_identity *identity; /* borrowed */
     sasl_conn_t *conn;                    /* NULL: libsasl2 has refused to begin */
     sasl_callback_t callbacks[CALLBACKS];
+    gss_cred_id_t credential; /* owned; the acceptor's, for Kerberos */
     bool has_begun;
     char *claimed; /* the name that a password was looked up for; owned, as the name */
     char *name;
@@ -176,7 +178,9 @@ void sasl_login_free(struct sasl_login *l)
     if (!l) {
         return;
     }
+    OM_uint32 ignored;
     sasl_dispose(&l->conn);
+    gss_release_cred(&ignored, &l->credential);
     free(l->claimed);
     free(l->name);
     free(l);
@@ -221,6 +225,48 @@ static bool take_name(struct sasl_login *l)
     return true;
 }
 
+static void describe_gss_error(struct sasl_login *l, OM_uint32 minor)
+{
+    OM_uint32 ignored;
+    OM_uint32 more = 0;
+    gss_buffer_desc text = GSS_C_EMPTY_BUFFER;
+    gss_display_status(&ignored, minor, GSS_C_MECH_CODE, GSS_C_NO_OID, &more, &text);
+    snprintf(l->error, sizeof(l->error), "cannot use the key of %s: %.*s", l->identity->principal,
+             (int)text.length, text.value ? (const char *)text.value : "");
+    gss_release_buffer(&ignored, &text);
+}
+
+/* Accepts tickets for exactly the configured principal. libsasl2 would use a host-based name, which
+ * Kerberos canonicalizes through DNS. The keytab is read for each login, so it can be replaced. */
+static bool acquire_credential(struct sasl_login *l)
+{
+    const struct sasl_identity *i = l->identity;
+    gss_key_value_element_desc elements[2];
+    gss_key_value_set_desc store = { 0, elements };
+    if (i->keytab) {
+        elements[store.count++] = (gss_key_value_element_desc){ "keytab", i->keytab };
+    }
+    if (i->replay_cache) {
+        elements[store.count++] = (gss_key_value_element_desc){ "rcache", i->replay_cache };
+    }
+    OM_uint32 minor;
+    gss_name_t name = GSS_C_NO_NAME;
+    gss_buffer_desc text = { strlen(i->principal), (void *)i->principal };
+    OM_uint32 major = gss_import_name(&minor, &text, GSS_KRB5_NT_PRINCIPAL_NAME, &name);
+    if (major == GSS_S_COMPLETE) {
+        major = gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, gss_mech_set_krb5,
+                                      GSS_C_ACCEPT, store.count > 0 ? &store : GSS_C_NO_CRED_STORE,
+                                      &l->credential, NULL, NULL);
+    }
+    if (major == GSS_S_COMPLETE) {
+        sasl_setprop(l->conn, SASL_GSS_CREDS, l->credential);
+    } else {
+        describe_gss_error(l, minor);
+    }
+    gss_release_name(&minor, &name);
+    return major == GSS_S_COMPLETE;
+}
+
 static int step(struct sasl_login *l, const char *token, unsigned len, const char **answer,
                 unsigned *answer_len)
 {
@@ -245,9 +291,8 @@ enum sasl_outcome sasl_login_take(struct sasl_login *l, const uint8_t *token, si
         snprintf(l->error, sizeof(l->error), "a response that no client makes");
         return SASL_LOGIN_FAILED;
     }
-    if (l->identity->is_kerberos) {
-        /* Of the whole process, and read when a login begins. */
-        krb5_gss_register_acceptor_identity(l->identity->keytab);
+    if (l->identity->is_kerberos && !l->has_begun && !acquire_credential(l)) {
+        return SASL_LOGIN_FAILED;
     }
     int rc = step(l, (const char *)token, (unsigned)len, &out, &out_len);
     if (rc == SASL_OK && !take_name(l)) {
