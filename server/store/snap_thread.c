@@ -18,13 +18,14 @@
 
 static const char module[] = "snap";
 
-enum snap_item_kind { SNAP_BEGIN, SNAP_WRITE, SNAP_FINISH, SNAP_ABORT, SNAP_PURGE };
+enum snap_item_kind { SNAP_BEGIN, SNAP_DATABASE_ID, SNAP_WRITE, SNAP_FINISH, SNAP_ABORT, SNAP_PURGE };
 
 struct snap_item {
     struct queue_item item; /* first */
     enum snap_item_kind kind;
     int64_t zxid;        /* BEGIN */
     uint64_t digest;     /* BEGIN */
+    int64_t database_id; /* DATABASE_ID */
     size_t retain_count; /* PURGE */
     struct buf payload;  /* WRITE; owned */
 };
@@ -131,6 +132,11 @@ static void handle_item(struct snap_thread *t, struct snap_item *item)
     case SNAP_BEGIN:
         begin(t, item);
         break;
+    case SNAP_DATABASE_ID:
+        if (t->writer) {
+            snapshot_writer_set_database_id(t->writer, item->database_id);
+        }
+        break;
     case SNAP_WRITE:
         write_payload(t, &item->payload);
         atomic_fetch_sub(&t->backlog_bytes, (int64_t)buf_readable(&item->payload));
@@ -186,6 +192,11 @@ static void push(struct snap_thread *t, const struct snap_item *item)
 void snap_thread_begin(struct snap_thread *t, int64_t zxid, uint64_t digest)
 {
     push(t, &(struct snap_item){ .kind = SNAP_BEGIN, .zxid = zxid, .digest = digest });
+}
+
+void snap_thread_set_database_id(struct snap_thread *t, int64_t database_id)
+{
+    push(t, &(struct snap_item){ .kind = SNAP_DATABASE_ID, .database_id = database_id });
 }
 
 void snap_thread_write(struct snap_thread *t, struct buf *payload)

@@ -34,6 +34,8 @@ int snap_thread_start(const struct snap_thread_config *config, struct snap_threa
 
 /* Begins snapshot.<zxid>; digest: of the tree at that zxid. */
 void snap_thread_begin(struct snap_thread *t, int64_t zxid, uint64_t digest);
+/* Sets the header's database id; right after snap_thread_begin. */
+void snap_thread_set_database_id(struct snap_thread *t, int64_t database_id);
 /* Takes the content of payload and leaves it empty. */
 void snap_thread_write(struct snap_thread *t, struct buf *payload);
 /* The payload is complete: STORE_SNAP_WRITTEN or STORE_SNAP_FAILED follows. A failure may be
