@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/acl_reader.h"
 #include "common/buf.h"
 #include "common/hosts.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/acl_text.h"
 #include "fusefs/options/option_table.h"
 #include "fusefs/core/compat/scratch_pattern.h"
 #include "transport/auth_file.h"
@@ -245,16 +245,17 @@ static int control_name_check(const struct fusefs_options *o, char **error)
 /* An ACL that the ensemble would refuse at every creation is refused now. */
 static int acl_check(const struct fusefs_options *o, char **error)
 {
-    struct ACL_vector acl;
-    if (acl_parse(o->acl, strlen(o->acl), &acl) != 0) {
-        *error = xasprintf("acl=%s: expected scheme:id:perms, perms of the letters cdrwa", o->acl);
+    struct acl_reader r;
+    bool needs_auth = false;
+    int status;
+    acl_reader_init(&r, o->acl, strlen(o->acl));
+    while ((status = acl_reader_next(&r)) > 0) {
+        needs_auth = needs_auth || strncmp(r.entry, "auth:", 5) == 0;
+    }
+    if (status < 0) {
+        *error = xasprintf("acl=%.*s: %s", (int)r.entry_len, r.entry, acl_fault_text(r.fault));
         return -EINVAL;
     }
-    bool needs_auth = false;
-    for (int i = 0; i < acl.count; i++) {
-        needs_auth = needs_auth || strcmp(acl.data[i].id.scheme, "auth") == 0;
-    }
-    acl_free(&acl);
     const struct security *s = &o->security;
     if (needs_auth && s->auths.count == 0 && !s->has_kerberos && !s->files.key_store.location) {
         *error = xstrdup(

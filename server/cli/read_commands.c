@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/cli/acl_argument.h"
+#include "common/acl_reader.h"
 #include "server/cli/client_extra.h"
 #include "server/cli/command_table.h"
 #include "server/cli/data_file.h"
@@ -171,12 +171,12 @@ enum cli_status command_ls(struct cli *cli, const struct command_args *args)
 static void print_acl_json(const char *path, const struct answer *a)
 {
     json_t *list = json_array();
-    char perms[6];
+    char perms[ACL_PERMS_BYTES];
     for (int32_t i = 0; i < a->acl.count; i++) {
         const struct ACL *entry = &a->acl.data[i];
         json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "scheme", entry->id.scheme, "id",
                                               entry->id.id, "perms",
-                                              acl_argument_perms(entry->perms, perms)));
+                                              acl_perms_format(entry->perms, perms)));
     }
     print_json(
         json_pack("{s:s, s:o, s:o}", "path", path, "acl", list, "stat", print_stat_json(&a->stat)));
@@ -196,14 +196,14 @@ enum cli_status command_get_acl(struct cli *cli, const struct command_args *args
     if (cli->has_json) {
         print_acl_json(path, a);
     } else {
-        char perms[6];
+        char perms[ACL_PERMS_BYTES];
         for (int32_t i = 0; i < a->acl.count; i++) {
             const struct ACL *entry = &a->acl.data[i];
             putchar('\'');
             print_id(entry->id.scheme);
             fputs(",'", stdout);
             print_id(entry->id.id);
-            printf("\n: %s\n", acl_argument_perms(entry->perms, perms));
+            printf("\n: %s\n", acl_perms_format(entry->perms, perms));
         }
         if (command_args_has(args, "s")) {
             print_stat(&a->stat);

@@ -5,16 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/acl_reader.h"
 #include "common/buf.h"
 #include "common/try_alloc.h"
-
-/* In zkCli's order. */
-static const struct {
-    char letter;
-    int perm;
-} letters[] = { { 'c', 4 }, { 'd', 8 }, { 'r', 1 }, { 'w', 2 }, { 'a', 16 } };
-
-enum { LETTER_COUNT = sizeof(letters) / sizeof(letters[0]) };
 
 /* A line's two colons and its end. */
 enum { LINE_EXTRA_BYTES = 3 };
@@ -24,38 +17,17 @@ int acl_print(const struct ACL_vector *acl, struct buf *out)
     size_t bytes = 1; /* printf's NUL */
     for (int i = 0; acl && i < acl->count; i++) {
         const struct Id *id = &acl->data[i].id;
-        bytes += strlen(id->scheme) + strlen(id->id) + LETTER_COUNT + LINE_EXTRA_BYTES;
+        bytes += strlen(id->scheme) + strlen(id->id) + ACL_PERMS_BYTES + LINE_EXTRA_BYTES;
     }
     if (!buf_try_reserve(out, bytes)) {
         return -ENOMEM;
     }
     for (int i = 0; acl && i < acl->count; i++) {
         const struct ACL *entry = &acl->data[i];
-        buf_printf(out, "%s:%s:", entry->id.scheme, entry->id.id);
-        for (size_t k = 0; k < LETTER_COUNT; k++) {
-            if (entry->perms & letters[k].perm) {
-                buf_append(out, &letters[k].letter, 1);
-            }
-        }
-        buf_append(out, "\n", 1);
+        char perms[ACL_PERMS_BYTES];
+        buf_printf(out, "%s:%s:%s\n", entry->id.scheme, entry->id.id,
+                   acl_perms_format(entry->perms, perms));
     }
-    return 0;
-}
-
-static int perms_parse(const char *text, size_t len, int32_t *out)
-{
-    int32_t perms = 0;
-    for (size_t i = 0; i < len; i++) {
-        size_t k = 0;
-        while (k < LETTER_COUNT && letters[k].letter != text[i]) {
-            k++;
-        }
-        if (k == LETTER_COUNT) {
-            return -EINVAL;
-        }
-        perms |= letters[k].perm;
-    }
-    *out = perms;
     return 0;
 }
 
@@ -74,20 +46,6 @@ static int entry_init(struct ACL *out, const char *scheme, size_t scheme_len, co
     return -ENOMEM;
 }
 
-static int entry_parse(const char *line, size_t len, struct ACL *out)
-{
-    const char *first = memchr(line, ':', len);
-    const char *last = memrchr(line, ':', len);
-    if (!first || first == last || first == line) {
-        return -EINVAL;
-    }
-    int32_t perms = 0;
-    int err = perms_parse(last + 1, (size_t)(line + len - last - 1), &perms);
-    return err ? err
-               : entry_init(out, line, (size_t)(first - line), first + 1,
-                            (size_t)(last - first - 1), perms);
-}
-
 /* One more entry, which is not counted yet; 0 or -ENOMEM. */
 static int make_room(struct ACL_vector *acl)
 {
@@ -99,20 +57,17 @@ static int make_room(struct ACL_vector *acl)
 int acl_parse(const char *text, size_t len, struct ACL_vector *out)
 {
     struct ACL_vector acl = { 0, NULL };
-    int err = memchr(text, '\0', len) ? -EINVAL : 0;
-    for (size_t at = 0; !err && at < len;) {
-        const char *end = memchr(text + at, '\n', len - at);
-        size_t line_len = end ? (size_t)(end - text) - at : len - at;
-        if (line_len > 0) {
-            err = make_room(&acl);
-            err = err ? err : entry_parse(text + at, line_len, &acl.data[acl.count]);
-            acl.count += err == 0;
+    struct acl_reader r;
+    acl_reader_init(&r, text, len);
+    for (int status; (status = acl_reader_next(&r)) != 0; acl.count++) {
+        int err = status < 0 ? -EINVAL : make_room(&acl);
+        err =
+            err ? err
+                : entry_init(&acl.data[acl.count], r.entry, r.scheme_len, r.id, r.id_len, r.perms);
+        if (err) {
+            acl_free(&acl);
+            return err;
         }
-        at += line_len + 1;
-    }
-    if (err || acl.count == 0) {
-        acl_free(&acl);
-        return err ? err : -EINVAL;
     }
     *out = acl;
     return 0;

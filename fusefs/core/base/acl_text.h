@@ -2,21 +2,16 @@
 #ifndef FUSEFS_CORE_BASE_ACL_TEXT_H
 #define FUSEFS_CORE_BASE_ACL_TEXT_H
 
-/*
- * ACLs as text: a line `scheme:id:perms` for each entry, perms of the letters c d r w a, as zkCli has them.
- * The scheme ends at the first colon and the perms begin after the last, so an id may have colons itself
- * (digest, IPv6). Pure.
- */
+/* Converts between libzookeeper's ACLs and text, whose syntax is in common/acl_reader.h. Pure. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <zookeeper/zookeeper.h>
 
 struct buf;
 
-/* Appends the lines; NULL is an empty ACL. 0 or -ENOMEM. */
+/* Appends a line `scheme:id:perms` for each entry; NULL is an empty ACL. 0 or -ENOMEM. */
 int acl_print(const struct ACL_vector *acl, struct buf *out);
-/* Reads an ACL from its text, passing empty lines over; the caller calls acl_free. Returns 0, -ENOMEM, or -EINVAL: no
- * entry, a line that is none, an unknown letter, a null byte. */
+/* The caller calls acl_free. Returns 0, -ENOMEM, or -EINVAL, whose cause acl_find_fault returns. */
 int acl_parse(const char *text, size_t len, struct ACL_vector *out);
 void acl_free(struct ACL_vector *acl);
 /* Returns the ACL for a new owner, and leaves an empty one in its place. */

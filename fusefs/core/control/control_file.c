@@ -6,6 +6,7 @@
 
 #include <fuse_lowlevel.h>
 
+#include "common/acl_reader.h"
 #include "common/buf.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
@@ -122,7 +123,7 @@ static void on_acl_committed(void *arg, int err)
 }
 
 /* Parses what the file contains: 0, ENOMEM or EINVAL. */
-static int parse_written(const struct handle *h, struct ACL_vector *out)
+static int parse_written(struct core *core, const struct handle *h, struct ACL_vector *out)
 {
     struct buf text = BUF_EMPTY;
     size_t old_len = h->writer.is_append && h->value ? h->value->len : 0;
@@ -134,6 +135,13 @@ static int parse_written(const struct handle *h, struct ACL_vector *out)
     }
     buf_append(&text, h->writer.data, h->writer.len);
     int err = -acl_parse((const char *)buf_head(&text), buf_readable(&text), out);
+    if (err == EINVAL) {
+        int line;
+        const char *fault =
+            acl_find_fault((const char *)buf_head(&text), buf_readable(&text), &line);
+        action_log(core, LOG_WARN, "acl", "cannot set the ACL path=%s line=%d: %s", h->inode->path,
+                   line, fault);
+    }
     buf_fini(&text);
     return err;
 }
@@ -143,7 +151,7 @@ static void acl_flush(struct request *r, struct handle *h)
     /* A shell closes a duplicate between truncating and writing. */
     bool has_text = h->writer.is_dirty && !h->writer.only_truncated && !h->writer.sticky_error;
     struct ACL_vector acl = { 0, NULL };
-    int err = has_text ? parse_written(h, &acl) : h->writer.sticky_error;
+    int err = has_text ? parse_written(r->core, h, &acl) : h->writer.sticky_error;
     if (!has_text || err) {
         reply_err(r, err);
         return;

@@ -7,6 +7,7 @@
 
 #include <fuse_lowlevel.h>
 
+#include "common/acl_reader.h"
 #include "common/buf.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
@@ -23,6 +24,7 @@
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -285,6 +287,12 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
 {
     struct ACL_vector acl = { 0, NULL };
     int err = -acl_parse(op->bytes, op->size, &acl);
+    if (err == EINVAL) {
+        int line;
+        const char *fault = acl_find_fault(op->bytes, op->size, &line);
+        action_log(r->core, LOG_WARN, "acl", "cannot set the ACL path=%s line=%d: %s", inode->path,
+                   line, fault);
+    }
     if (err) {
         reply_err(r, err);
     } else if (memfile_is(inode)) {

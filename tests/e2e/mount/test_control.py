@@ -85,7 +85,8 @@ def test_acl_can_be_set(mount, zk):
 
 
 @pytest.mark.apache_ci
-def test_acl_that_is_none(mount, zk):
+def test_acl_that_is_none(bench, mount, zk):
+    bench.expect_log("cannot set the ACL path=/f line=1: expected scheme:id:perms")
     zk.create("/f", b"v")
     mount.shows("f")
     for text in (b"", b"x", b"world:anyone:rx", b"world:anyone", b"nosuchscheme:x:r"):
@@ -246,10 +247,22 @@ def test_acl_file(bench, mount, zk):
     assert mount.read("d/.zk/acl") == b"world:anyone:ra\nworld:anyone:cdrwa\n"
 
 
-def test_acl_file_says_at_close_what_is_wrong(mount, zk):
+def test_acl_with_commas_or_crlf(new_mount, zk):
+    mount = new_mount(options=[r"acl=world:anyone:ra\,ip:127.0.0.1:cdrw"])
+    os.mkdir(mount / "d")
+    assert mount.read("d/.zk/acl") == b"world:anyone:ra\nip:127.0.0.1:cdrw\n"
+    mount.write("d/.zk/acl", b"\xef\xbb\xbfworld:anyone:a \r\nip:127.0.0.1:r\r\n")
+    assert [(entry.id.id, entry.perms) for entry in zk.get_acls("/d")[0]] == [("anyone", 16), ("127.0.0.1", 1)]
+    os.setxattr(mount / "d", "user.zk.acl", b"ip:127.0.0.1:w, world:anyone:ra")
+    assert [(entry.id.id, entry.perms) for entry in zk.get_acls("/d")[0]] == [("127.0.0.1", 2), ("anyone", 17)]
+
+
+def test_acl_file_says_at_close_what_is_wrong(bench, mount, zk):
+    bench.expect_log("cannot set the ACL path=/d/.zk/acl line=2: expected scheme:id:perms")
     zk.create("/d", None)
     mount.shows("d")
-    fails_with(errno.EINVAL, mount.write, "d/.zk/acl", b"nonsense\n")
+    fails_with(errno.EINVAL, mount.write, "d/.zk/acl", b"world:anyone:r\nnonsense\n")
+    assert "path=/d/.zk/acl line=2: " in mount.process.log()
     fails_with(errno.EACCES, os.truncate, mount / "d/.zk/acl", 0)
     assert mount.read("d/.zk/acl") == b"world:anyone:cdrwa\n"
     with open(mount / "d/.zk/acl", "wb"):

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/acl_reader.h"
 #include "common/buf.h"
 #include "server/cli/acl_argument.h"
 #include "server/cli/advice.h"
@@ -25,11 +26,16 @@ static void test_acl_entries(void **state)
     assert_int_equal(acl.count, 3);
     assert_string_equal(acl.data[0].id.scheme, "world");
     assert_string_equal(acl.data[0].id.id, "anyone");
-    assert_string_equal(acl_argument_perms(acl.data[0].perms, perms), "r");
+    assert_string_equal(acl_perms_format(acl.data[0].perms, perms), "r");
     assert_string_equal(acl.data[1].id.id, "u:x+/=");
-    assert_string_equal(acl_argument_perms(acl.data[1].perms, perms), "cdrwa");
+    assert_string_equal(acl_perms_format(acl.data[1].perms, perms), "cdrwa");
     assert_string_equal(acl.data[2].id.id, "fe80::1");
     assert_int_equal(acl.data[2].perms, 0);
+    deallocate_ACL_vector(&acl);
+    assert_null(acl_argument_parse("x509:CN=a,O=b:r, world:anyone:r\r", &acl));
+    assert_int_equal(acl.count, 2);
+    assert_string_equal(acl.data[0].id.id, "CN=a,O=b");
+    assert_string_equal(acl.data[1].id.scheme, "world");
     deallocate_ACL_vector(&acl);
 }
 
@@ -40,7 +46,7 @@ static void test_no_part_of_a_wrong_acl_is_taken(void **state)
         { "", " does not have the form scheme:id:perm" },
         { "world:anyone", "world:anyone does not have the form scheme:id:perm" },
         { "world:anyone:r,b", "b does not have the form scheme:id:perm" },
-        { "world:anyone:r,", " does not have the form scheme:id:perm" },
+        { "sasl:a,b:r", "sasl:a,b:r: a sasl id is one name, without quotes or surrounding spaces" },
         { "world:anyone:rx", "Unknown perm type: x" },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/acl_reader.h"
 #include "common/buf.h"
 #include "fusefs/core/base/acl_text.h"
 #include "tests/lib/alloc_fault.h"
@@ -28,6 +29,13 @@ static void test_text_comes_back(void **state)
         { "ip:::1:r", "ip:::1:r\n" },
         { "x509:CN=a,O=b:r", "x509:CN=a,O=b:r\n" },
         { "world:anyone:", "world:anyone:\n" },
+        { "sasl:alice:cdrwa,world:anyone:r", "sasl:alice:cdrwa\nworld:anyone:r\n" },
+        { "ip:::1:r, auth::a,", "ip:::1:r\nauth::a\n" },
+        { "x509:CN=a:r, O=b:r,x509:CN=c,O=d:w", "x509:CN=a:r, O=b:r\nx509:CN=c,O=d:w\n" },
+        { "x509:CN=a:r\\,world:anyone:r", "x509:CN=a:r\\,world:anyone:r\n" },
+        { "digest:Doe, J:hash:r", "digest:Doe, J:hash:r\n" },
+        { "\xef\xbb\xbf# a:b:c,d\r\n sasl:a:r \r\n\tsasl:b:w\rsasl:c:a",
+          "sasl:a:r\nsasl:b:w\nsasl:c:a\n" },
         { "", NULL },
         { "\n", NULL },
         { "world:anyone", NULL },
@@ -50,6 +58,34 @@ static void test_text_comes_back(void **state)
         assert_string_equal(shown, cases[i].want);
         free(shown);
         acl_free(&acl);
+    }
+}
+
+static void test_faults_have_line_and_cause(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        int line;
+        enum acl_fault fault;
+    } cases[] = {
+        { "# nothing", 1, ACL_FAULT_EMPTY },
+        { "\xff\xfew", 1, ACL_FAULT_ENCODING },
+        { "auth::r\r\n\r\nworld:anyone\r\n", 3, ACL_FAULT_FORM },
+        { "\"world:anyone:r\"", 1, ACL_FAULT_FORM },
+        { "auth::r\nsasl:alice:rx,world:anyone:r", 2, ACL_FAULT_PERMS },
+        { "sasl:alice:r # since May", 1, ACL_FAULT_PERMS },
+        { "sasl:alice:cdrwa;world:anyone:r", 1, ACL_FAULT_SEPARATOR },
+        { "sasl:alice:cdrwa sasl:bob:r", 1, ACL_FAULT_SEPARATOR },
+        { "sasl:alice,world:anyone:r", 1, ACL_FAULT_SEPARATOR },
+        { "sasl:alice,bob:r", 1, ACL_FAULT_SASL_NAME },
+        { "sasl: alice:r", 1, ACL_FAULT_SASL_NAME },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        int line;
+        const char *fault = acl_find_fault(cases[i].text, strlen(cases[i].text), &line);
+        assert_ptr_equal(fault, acl_fault_text(cases[i].fault));
+        assert_int_equal(line, cases[i].line);
     }
 }
 
@@ -112,6 +148,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_text_comes_back),
+        cmocka_unit_test(test_faults_have_line_and_cause),
         cmocka_unit_test(test_null_byte_is_refused),
         cmocka_unit_test(test_copies_are_equal),
         cmocka_unit_test(test_each_allocation_may_fail),
