@@ -6,11 +6,15 @@
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "common/clock.h"
 #include "common/host_lookup.h"
+#include "common/xalloc.h"
 
 struct line {
     int fd;
@@ -18,7 +22,7 @@ struct line {
     const atomic_bool *is_stopping; /* looked at every LOOK_MS */
 };
 
-enum { LOOK_MS = 100 };
+enum { LOOK_MS = 100, REDIRECTS_MAX = 5 };
 
 static bool wait_for(const struct line *l, short events)
 {
@@ -114,16 +118,47 @@ static BIO *add_tls(BIO *line, const char *host)
     return NULL;
 }
 
-/* Over line, which is connected. */
+/* Reads len bytes, or until the end of the stream if len is 0. A truncated body fails when it is decoded. */
+static BIO *read_body(BIO *stream, size_t len, size_t bytes_max)
+{
+    char chunk[16 * 1024];
+    size_t total = 0;
+    int got = 0;
+    BIO *body = BIO_new(BIO_s_mem());
+    xalloc_check(body != NULL);
+    BIO_set_flags(body, BIO_FLAGS_NONCLEAR_RST);
+    BIO_set_mem_eof_return(body, 0);
+    while ((len == 0 || total < len) && (got = BIO_read(stream, chunk, sizeof(chunk))) > 0) {
+        total += (size_t)got;
+        if (total > bytes_max || BIO_write(body, chunk, got) != got) {
+            BIO_free(body);
+            return NULL;
+        }
+    }
+    return body;
+}
+
+/* Over line, which is connected. *location is set by a redirect, and freed with OPENSSL_free. */
 static BIO *transfer(const struct authority_request *r, BIO *line, bool is_tls, const char *host,
-                     const char *port, const char *path)
+                     const char *port, const char *path, char **location)
 {
     BIO *bio = is_tls ? add_tls(line, host) : line;
     if (!bio) {
         return NULL;
     }
-    BIO *answer = OSSL_HTTP_transfer(NULL, host, port, path, 0, NULL, NULL, bio, bio, NULL, NULL, 0,
-                                     NULL, r->body_type, r->body, r->type, 1, r->bytes_max, 0, 0);
+    BIO *answer = NULL;
+    bool is_der = r->body != NULL;
+    OSSL_HTTP_REQ_CTX *http = OSSL_HTTP_open(host, port, NULL, NULL, 0, bio, bio, NULL, NULL, 0, 0);
+    if (http && OSSL_HTTP_set1_request(http, path, NULL, r->body_type, r->body, r->type, is_der,
+                                       r->bytes_max, 0, 0)) {
+        answer = OSSL_HTTP_exchange(http, location);
+    }
+    if (answer && !is_der) {
+        BIO *stream = answer;
+        answer = read_body(stream, OSSL_HTTP_REQ_CTX_get_resp_len(http), r->bytes_max);
+        BIO_free(stream);
+    }
+    OSSL_HTTP_close(http, answer != NULL);
     if (is_tls) {
         BIO_pop(bio);
         BIO_free(bio);
@@ -131,10 +166,11 @@ static BIO *transfer(const struct authority_request *r, BIO *line, bool is_tls, 
     return answer;
 }
 
-BIO *authority_line_ask(const struct authority_request *r)
+static BIO *ask_once(const struct authority_request *r, const char *url, int64_t deadline_ms,
+                     char **location)
 {
-    int64_t begin_ms = clock_now_ms();
-    struct line l = { -1, begin_ms + AUTHORITY_CONNECT_MS, r->is_stopping };
+    int64_t connect_ms = clock_now_ms() + AUTHORITY_CONNECT_MS;
+    struct line l = { -1, connect_ms < deadline_ms ? connect_ms : deadline_ms, r->is_stopping };
     char *host = NULL;
     char *port = NULL;
     char *path = NULL;
@@ -143,13 +179,12 @@ BIO *authority_line_ask(const struct authority_request *r)
     BIO *answer = NULL;
     BIO_METHOD *method = line_method();
     BIO *bio = method ? BIO_new(method) : NULL;
-    if (bio &&
-        OSSL_HTTP_parse_url(r->url, &is_tls, NULL, &host, &port, &number, &path, NULL, NULL) &&
+    if (bio && OSSL_HTTP_parse_url(url, &is_tls, NULL, &host, &port, &number, &path, NULL, NULL) &&
         dial(&l, host, number)) {
-        l.deadline_ms = begin_ms + r->wait_ms;
+        l.deadline_ms = deadline_ms;
         BIO_set_data(bio, &l);
         BIO_set_init(bio, 1);
-        answer = transfer(r, bio, is_tls != 0, host, port, path);
+        answer = transfer(r, bio, is_tls != 0, host, port, path, location);
         close(l.fd);
     }
     BIO_free(bio);
@@ -157,5 +192,42 @@ BIO *authority_line_ask(const struct authority_request *r)
     OPENSSL_free(host);
     OPENSSL_free(port);
     OPENSSL_free(path);
+    return answer;
+}
+
+/* The URL to which location refers, which the caller frees. NULL: it has another scheme. */
+static char *resolve_location(const char *url, const char *location)
+{
+    const char *separator = strstr(url, "://");
+    if (!separator) {
+        return NULL;
+    }
+    size_t scheme_len = (size_t)(separator - url) + strlen(":");
+    if (location[strcspn(location, ":/?")] == ':') {
+        return strncasecmp(location, url, scheme_len) == 0 ? xstrdup(location) : NULL;
+    }
+    size_t origin_len = scheme_len + strlen("//") + strcspn(separator + strlen("://"), "/?");
+    if (location[0] == '/') {
+        return xasprintf("%.*s%s", (int)(location[1] == '/' ? scheme_len : origin_len), url,
+                         location);
+    }
+    const char *slash = memrchr(url + origin_len, '/', strcspn(url + origin_len, "?"));
+    return xasprintf("%.*s/%s", (int)(slash ? (size_t)(slash - url) : origin_len), url, location);
+}
+
+BIO *authority_line_ask(const struct authority_request *r)
+{
+    int64_t deadline_ms = clock_now_ms() + r->wait_ms;
+    BIO *answer = NULL;
+    char *url = xstrdup(r->url);
+    for (int i = 0; url && i <= REDIRECTS_MAX; i++) {
+        char *location = NULL;
+        answer = ask_once(r, url, deadline_ms, &location);
+        char *next = !answer && location ? resolve_location(url, location) : NULL;
+        OPENSSL_free(location);
+        free(url);
+        url = next;
+    }
+    free(url);
     return answer;
 }

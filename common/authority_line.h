@@ -20,7 +20,8 @@ struct authority_request {
 
 enum { AUTHORITY_CONNECT_MS = 3000 };
 
-/* Returns the answer, which must be DER and which the caller frees. NULL: there was none. */
+/* Returns the response body, which the caller frees, or NULL. The response to a POST must be DER. That to a GET can be
+ * rewound with BIO_reset. A GET follows up to five redirects (301, 302) that keep the scheme, as Java does. */
 BIO *authority_line_ask(const struct authority_request *r);
 
 #endif

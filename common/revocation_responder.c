@@ -7,9 +7,6 @@
 
 #include "common/xalloc.h"
 
-/* How far the responder's clock may be from ours. */
-enum { SKEW_S = 5 * 60 };
-
 /* The handshake has judged the dates of the issuer, with which every chain ends here. */
 static int on_verified(int ok, X509_STORE_CTX *ctx)
 {
@@ -51,7 +48,8 @@ static enum revocation_status judge(OCSP_BASICRESP *answer, OCSP_CERTID *id, X50
     if (OCSP_resp_find_status(answer, id, &status, NULL, NULL, &since, &until) != 1) {
         return REVOCATION_UNKNOWN;
     }
-    if (OCSP_check_validity(since, until, SKEW_S, -1) != 1) {
+    /* Without nextUpdate, a response is valid only at the time of its thisUpdate (RFC 6960, 4.2.2.1). */
+    if (OCSP_check_validity(since, until ? until : since, REVOCATION_SKEW_S, -1) != 1) {
         *why = "its OCSP responder's answer is not of this time";
         return REVOCATION_UNKNOWN;
     }

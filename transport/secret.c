@@ -86,7 +86,8 @@ static bool is_good(struct secret *s)
     static const atomic_bool is_stopping = false;
     const struct tls_options *o = &s->security->files;
     STACK_OF(X509) *chain = tls_peer_chain(s->tls);
-    struct authorities authorities = { .is_stopping = &is_stopping };
+    struct authorities authorities;
+    authorities_init(&authorities, &is_stopping);
     bool ok = true;
     for (int i = 0; ok && i + 1 < sk_X509_num(chain); i++) {
         ok = certificate_status_is_good(&authorities, o->asks_responders, sk_X509_value(chain, i),

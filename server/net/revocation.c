@@ -13,12 +13,12 @@ enum { THREADS = 4 };
 struct revocation_thread {
     struct revocation *revocation;
     struct worker worker;
-    struct authorities authorities;
 };
 
 struct revocation {
     struct loop *loop;
     bool by_ocsp;
+    struct authorities authorities; /* shared by the threads */
     struct revocation_thread threads[THREADS];
     unsigned next; /* thread, by OCSP */
     struct thread_queue answered;
@@ -41,7 +41,7 @@ static void handle(void *arg, struct queue_item *chain)
         chain = chain->next;
         int i = 0;
         while (i + 1 < sk_X509_num(c->chain) && is_wanted(t->revocation, c) &&
-               certificate_status_is_good(&t->authorities, t->revocation->by_ocsp,
+               certificate_status_is_good(&t->revocation->authorities, t->revocation->by_ocsp,
                                           sk_X509_value(c->chain, i),
                                           sk_X509_value(c->chain, i + 1), c->refusal)) {
             i++;
@@ -88,15 +88,15 @@ static void stop_threads(struct revocation *r, int number)
 {
     while (number-- > 0) {
         worker_stop(&r->threads[number].worker);
-        authorities_fini(&r->threads[number].authorities);
     }
+    authorities_fini(&r->authorities);
 }
 
 static int start_threads(struct revocation *r)
 {
+    authorities_init(&r->authorities, &r->is_stopping);
     for (int i = 0; i < THREADS; i++) {
         r->threads[i].revocation = r;
-        r->threads[i].authorities.is_stopping = &r->is_stopping;
         int err = worker_start(&r->threads[i].worker, "zk-revocation", handle, &r->threads[i]);
         if (err < 0) {
             stop_threads(r, i);
@@ -150,7 +150,7 @@ void revocation_stop(struct revocation *r)
     free(r);
 }
 
-/* Each authority has a thread that knows its lists, and holds up no other's certificates. Responders are asked so often that
+/* One thread fetches a CA's CRLs, so that it does not delay the certificates of other CAs. Responders are asked so often that
  * all threads do it. */
 static struct revocation_thread *thread_for(struct revocation *r, X509 *certificate)
 {

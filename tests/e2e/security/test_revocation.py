@@ -99,11 +99,12 @@ def test_clients_of_an_authority_that_is_silent(authority, new_server, bench):
     """The list takes a responder's place; without either nobody new is let in, and the server serves on."""
     bench.expect_log("TLS: ")
     authority.make_telling("listed", by=["crl"])
+    authority.make_telling("asked", by=["ocsp"])
     server, port = start(authority, new_server, ssl__ocsp="true")
     wait_until_in(authority, port, "listed")
     authority.close()
     # The log has one such line in ten seconds.
-    wait_for("the reason", lambda: not lets_in(authority, port, "client")
+    wait_for("the reason", lambda: not lets_in(authority, port, "asked")
              and "its OCSP responder does not answer" in server.process.log())
     assert server.client().exists("/")
 
@@ -175,3 +176,12 @@ def test_servers(authority, new_ensemble, bench):
     wait_for("a refusal", lambda: any("certificate revoked" in server.process.log() for server in others))
     assert not follower.is_serving()
     client.set("/a", b"2")
+
+
+def test_all_threads_use_the_cached_crl(authority, new_server):
+    """With ssl.ocsp, connections are spread over the threads."""
+    authority.make_telling("listed", by=["crl"])
+    _, port = start(authority, new_server, ssl__ocsp="true")
+    wait_until_in(authority, port, "listed")
+    authority.close()
+    assert all(lets_in(authority, port, "listed") for _ in range(8))

@@ -7,6 +7,8 @@
 
 #include <arpa/inet.h>
 #include <openssl/x509v3.h>
+#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -34,7 +36,7 @@ static int set_up(void **state)
                                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     socklen_t len = sizeof(address);
     certificates_init(&f->made);
-    f->authorities.is_stopping = &f->is_stopping;
+    authorities_init(&f->authorities, &f->is_stopping);
     f->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(f->fd, (struct sockaddr *)&address, len), 0);
     assert_int_equal(getsockname(f->fd, (struct sockaddr *)&address, &len), 0);
@@ -96,10 +98,9 @@ static X509_CRL *make_list(const struct certificates *by, long until_s, const X5
 /* As if it had been read so long ago. Takes list. */
 static void put_list(struct fixture *f, X509_CRL *list, int64_t ago_ms)
 {
-    authorities_fini(&f->authorities);
-    f->authorities.known[0] = (struct authority){ .url = xstrdup(f->url),
-                                                  .list = list,
-                                                  .asked_ms = clock_now_ms() - ago_ms };
+    authorities_cache_list(&f->authorities, f->url, f->made.authority, list);
+    X509_CRL_free(list);
+    f->authorities.known[0].asked_ms -= ago_ms;
 }
 
 static void expect(struct fixture *f, X509 *x, enum revocation_status status, const char *reason)
@@ -131,7 +132,7 @@ static void test_lists_that_say_nothing(void **state)
     X509 *x = make_certificate(f, f->url);
     put_list(f, make_list(&strangers, HOUR_S, NULL), 0);
     expect(f, x, REVOCATION_UNKNOWN, "CRL signature failure");
-    put_list(f, make_list(&f->made, -60, NULL), 0);
+    put_list(f, make_list(&f->made, -REVOCATION_SKEW_S - 60, NULL), 0);
     expect(f, x, REVOCATION_UNKNOWN, "CRL has expired");
     X509_free(x);
     certificates_fini(&strangers);
@@ -156,12 +157,71 @@ static void test_an_authority_that_is_away(void **state)
     X509_free(x);
 }
 
+struct download {
+    int listener;
+    X509_CRL *list;
+};
+
+/* Answers one request, without Content-Length. */
+static void *serve_list(void *arg)
+{
+    const struct download *d = arg;
+    char line[256] = "";
+    FILE *client = fdopen(accept4(d->listener, NULL, NULL, SOCK_CLOEXEC), "r");
+    while (strcmp(line, "\r\n") != 0 && fgets(line, sizeof(line), client)) {
+    }
+    BIO *out = BIO_new_fd(fileno(client), BIO_NOCLOSE);
+    BIO_puts(out, "HTTP/1.0 200 OK\r\n\r\n");
+    i2d_X509_CRL_bio(out, d->list);
+    BIO_free(out);
+    fclose(client);
+    return NULL;
+}
+
+/* The status of x when the cached CRL is due and the server returns list. Takes list. */
+static void expect_after_download(struct fixture *f, X509_CRL *list, X509 *x,
+                                  enum revocation_status status)
+{
+    pthread_t thread;
+    struct download d = { f->fd, list };
+    assert_int_equal(listen(f->fd, 1), 0);
+    assert_int_equal(pthread_create(&thread, NULL, serve_list, &d), 0);
+    fake_clock_ms += 60000;
+    expect(f, x, status, NULL);
+    pthread_join(thread, NULL);
+    expect(f, x, status, NULL);
+    X509_CRL_free(list);
+}
+
+static void test_only_a_verified_crl_replaces_the_cached_one(void **state)
+{
+    struct fixture *f = *state;
+    struct certificates strangers;
+    certificates_init(&strangers);
+    X509 *x = make_certificate(f, f->url);
+    expect_after_download(f, make_list(&f->made, HOUR_S, NULL), x, REVOCATION_NONE);
+    expect_after_download(f, make_list(&strangers, HOUR_S, x), x, REVOCATION_NONE);
+    expect_after_download(f, make_list(&f->made, -HOUR_S / 2, x), x, REVOCATION_NONE);
+    expect_after_download(f, make_list(&f->made, HOUR_S, x), x, REVOCATION_REVOKED);
+
+    X509_CRL *older = make_list(&f->made, HOUR_S, NULL);
+    ASN1_TIME *since = X509_gmtime_adj(NULL, -2L * HOUR_S);
+    X509_CRL_set1_lastUpdate(older, since);
+    ASN1_TIME_free(since);
+    assert_true(X509_CRL_sign(older, f->made.key, EVP_sha256()) > 0);
+    expect_after_download(f, older, x, REVOCATION_REVOKED);
+    X509_free(x);
+    certificates_fini(&strangers);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_who_is_on_the_list, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_lists_that_say_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_an_authority_that_is_away, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_only_a_verified_crl_replaces_the_cached_one, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
