@@ -69,7 +69,8 @@ static void on_auth_packet(struct server *s, struct client *c, int32_t xid, stru
     ev.auth.client = c;
     ev.auth.xid = xid;
     ev.auth.ok = auth_packet_decode(w, &packet) &&
-                 auth_check(&s->auth, packet.scheme, packet.auth, &ids, &count);
+                 (auth_is_proved_by_tls(packet.scheme, client_ids(c)) ||
+                  auth_check(&s->auth, packet.scheme, packet.auth, &ids, &count));
     ev.auth.ids = (struct vec){ count, { ids.data, (int32_t)ids.len } };
     if (!ev.auth.ok) {
         s->counters.auth_failed++;

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/jute/records.h"
+
 /* Java's names, and OpenSSL's. */
 static const struct {
     const char *java;
@@ -90,6 +92,20 @@ bool auth_check(const struct auth_options *options, struct slice scheme, struct 
     if (slice_eq_str(scheme, "ip")) {
         *count = 0;
         return true;
+    }
+    return false;
+}
+
+bool auth_is_proved_by_tls(struct slice scheme, struct vec ids)
+{
+    struct wire w;
+    wire_init_vec(&w, ids);
+    for (int32_t i = 0; i < ids.count && slice_eq_str(scheme, "x509"); i++) {
+        struct id id;
+        id_decode(&w, &id);
+        if (slice_eq(id.scheme, scheme)) {
+            return true;
+        }
     }
     return false;
 }

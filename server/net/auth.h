@@ -11,6 +11,7 @@
  *               SHA-1 unless DigestAuthenticationProvider.digestAlg says otherwise; a connection
  *               whose result is the configured super digest is also ("super", "")
  *      ip       proves nothing new: each connection has the id of its address from the start
+ *      x509     proves nothing new either, and fails on a connection without a client certificate
  *
  * Any thread; no state.
  */
@@ -36,5 +37,8 @@ void auth_put_ip(const char *host, struct buf *out);
  * appended. */
 bool auth_check(const struct auth_options *options, struct slice scheme, struct slice proof,
                 struct buf *out, int32_t *count);
+
+/* Whether scheme is x509 and the connection, which has these ids, has presented a certificate. */
+bool auth_is_proved_by_tls(struct slice scheme, struct vec ids);
 
 #endif
