@@ -175,7 +175,7 @@ static bool set_key(SSL_CTX *ctx, const struct tls_options *o, char **error)
 static bool set_trust(SSL_CTX *ctx, const struct tls_options *o, char **error)
 {
     if (o->trust_store.location) {
-        return tls_store_load_trust(ctx, &o->trust_store, error);
+        return tls_store_load_trust(ctx, &o->trust_store, o->is_client, error);
     }
     if (o->client_auth == TLS_CLIENT_AUTH_NONE) {
         return true;

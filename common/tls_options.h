@@ -17,10 +17,10 @@ enum tls_client_auth {
 /* A key store (our private key and its certificates) or a trust store (the authorities). */
 struct tls_store_options {
     char *location;
-    char *type;          /* as Java names it: PEM, PKCS12 ...; NULL: by the file's name */
+    char *type;          /* as Java names it: PEM, PKCS12 ...; only checked, the content decides */
     char *password;      /* of the file or of the private key in it */
     char *password_path; /* a file that holds it, and goes first */
-    char *key_location;  /* a PEM file with the private key, if that is not in the store */
+    char *key_location;  /* a file with the private key, if that is not in the store */
 };
 
 struct tls_options {

@@ -3,32 +3,16 @@
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/pkcs12.h>
-#include <openssl/provider.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
 
-#include "common/buf.h"
 #include "common/byte_order_mark.h"
+#include "common/tls_file.h"
 #include "common/xalloc.h"
 
 enum { PASSWORD_BYTES_MAX = 1024 };
-
-/* What a file held. All of it owned. */
-struct store {
-    EVP_PKEY *key;
-    STACK_OF(X509) * certificates; /* in the file's order; PKCS12: the key's own first */
-};
-
-static void store_fini(struct store *s)
-{
-    EVP_PKEY_free(s->key);
-    sk_X509_pop_free(s->certificates, X509_free);
-}
 
 /* Returns false, for `return fail(...)`. */
 static bool fail(char **error, const struct tls_store_options *o, const char *why)
@@ -73,172 +57,53 @@ static bool read_password(const struct tls_store_options *o, char *out, char **e
     return true;
 }
 
-static int give_password(char *out, int size, int is_writing, void *password)
-{
-    (void)is_writing;
-    int len = (int)strlen(password);
-    if (len == 0 || len > size) {
-        return -1; /* OpenSSL must not ask at a terminal */
-    }
-    memcpy(out, password, (size_t)len);
-    return len;
-}
-
-/* ---- formats --------------------------------------------------------------------------------- */
-
-static bool read_certificates(BIO *bio, struct store *s, char **error,
-                              const struct tls_store_options *o)
-{
-    X509 *certificate;
-    while ((certificate = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL) {
-        if (!sk_X509_push(s->certificates, certificate)) {
-            X509_free(certificate);
-            return fail(error, o, "out of memory");
-        }
-    }
-    /* The end of the file shows as a block that does not begin. */
-    if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        return fail_openssl(error, o);
-    }
-    ERR_clear_error();
-    return true;
-}
-
-static bool read_pem(BIO *bio, char *password, struct store *s, char **error,
-                     const struct tls_store_options *o)
-{
-    if (!read_certificates(bio, s, error, o)) {
-        return false;
-    }
-    if (BIO_seek(bio, 0) < 0) {
-        return fail(error, o, "cannot be read");
-    }
-    /* A trust store has none, and OpenSSL does not say why it found none. */
-    s->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, password);
-    ERR_clear_error();
-    return true;
-}
-
-/* Java's keytool encrypted certificates with RC2 until version 16, which OpenSSL keeps in a module of its own. */
-static bool read_pkcs12(BIO *bio, const char *password, struct store *s, char **error,
-                        const struct tls_store_options *o)
-{
-    OSSL_PROVIDER *legacy = OSSL_PROVIDER_try_load(NULL, "legacy", 1);
-    PKCS12 *p12 = d2i_PKCS12_bio(bio, NULL);
-    X509 *own = NULL;
-    STACK_OF(X509) *others = NULL;
-    bool ok = p12 && PKCS12_parse(p12, password, &s->key, &own, &others);
-    ok = ok && (!own || sk_X509_push(s->certificates, own));
-    while (ok && others && sk_X509_num(others) > 0) {
-        ok = sk_X509_push(s->certificates, sk_X509_shift(others));
-    }
-    sk_X509_pop_free(others, X509_free);
-    PKCS12_free(p12);
-    if (!ok && ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE) {
-        fail(error, o, "its password does not open it");
-    } else if (!ok) {
-        fail_openssl(error, o);
-    }
-    if (legacy) {
-        OSSL_PROVIDER_unload(legacy);
-    }
-    return ok;
-}
-
-static bool ends_with(const char *text, const char *end)
-{
-    size_t len = strlen(text);
-    size_t end_len = strlen(end);
-    return len >= end_len && strcasecmp(text + len - end_len, end) == 0;
-}
-
-static bool is_of_type(const struct tls_store_options *o, const char *type, const char *suffix)
-{
-    return o->type ? strcasecmp(o->type, type) == 0 : ends_with(o->location, suffix);
-}
-
-/* By its first bytes: keytool has written PKCS12 since Java 9, whatever the file's name. */
-static bool is_jks(BIO *bio)
-{
-    uint8_t magic[4] = { 0 };
-    BIO_read(bio, magic, sizeof(magic));
-    return BIO_seek(bio, 0) < 0 || memcmp(magic, "\xfe\xed\xfe\xed", sizeof(magic)) == 0;
-}
-
-static bool read_store(BIO *bio, char *password, struct store *s, char **error,
-                       const struct tls_store_options *o)
-{
-    if (is_of_type(o, "PEM", ".pem")) {
-        return read_pem(bio, password, s, error, o);
-    }
-    if (!is_of_type(o, "PKCS12", ".p12") && !is_of_type(o, "PKCS12", ".pfx") &&
-        !is_of_type(o, "JKS", ".jks")) {
-        return fail(error, o,
-                    o->type ? "its type must be PEM or PKCS12"
-                            : "its name must end in .pem or .p12, or its type be set");
-    }
-    if (is_jks(bio)) {
-        return fail(error, o,
-                    "JKS is Java's own format, which only Java reads; convert it with "
-                    "keytool -importkeystore -deststoretype PKCS12");
-    }
-    return read_pkcs12(bio, password, s, error, o);
-}
-
-/* NULL: *error says why. OpenSSL would search a device such as /dev/zero for PEM forever. */
-static BIO *open_store(const struct tls_store_options *o, char **error)
-{
-    struct stat st;
-    bool is_device = stat(o->location, &st) == 0 && (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode));
-    BIO *bio = is_device ? NULL : BIO_new_file(o->location, "re");
-    if (!bio) {
-        fail(error, o, is_device ? "is a device, not a file" : strerror(errno));
-    }
-    return bio;
-}
+/* ---- files ----------------------------------------------------------------------------------- */
 
 /* The key from a file of its own, in place of the store's. */
-static bool read_key(char *password, struct store *s, const struct tls_store_options *o,
+static bool read_key(const char *password, struct tls_file *s, const struct tls_store_options *o,
                      char **error)
 {
     const struct tls_store_options key = { .location = o->key_location };
+    struct tls_file file;
     if (!key.location) {
         return true;
     }
-    BIO *bio = open_store(&key, error);
-    if (!bio) {
-        return false;
-    }
+    bool ok = tls_file_read(&file, key.location, password, error);
     EVP_PKEY_free(s->key);
-    s->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, password);
-    BIO_free(bio);
-    ERR_clear_error();
-    return s->key ||
-           fail(error, &key, "there is no private key in it, or its password does not open it");
+    s->key = file.key;
+    file.key = NULL;
+    tls_file_fini(&file);
+    return ok &&
+           (s->key ||
+            fail(error, &key, "there is no private key in it, or its password does not open it"));
 }
 
-static bool load(struct store *s, const struct tls_store_options *o, char **error)
+/* The content decides how a file is read: keytool has written PKCS12 since Java 9, whatever the name and type. */
+static bool is_known_type(const char *type)
+{
+    return !type || strcasecmp(type, "PEM") == 0 || strcasecmp(type, "PKCS12") == 0 ||
+           strcasecmp(type, "JKS") == 0;
+}
+
+static bool load(struct tls_file *s, const struct tls_store_options *o, char **error)
 {
     char password[PASSWORD_BYTES_MAX];
-    *s = (struct store){ .certificates = sk_X509_new_null() };
-    ERR_clear_error();
-    if (!o->location || !s->certificates) {
+    *s = (struct tls_file){ NULL, NULL, NULL };
+    if (!o->location) {
         return fail(error, o, "needed for TLS");
     }
-    BIO *bio = open_store(o, error);
-    if (!bio) {
-        return false;
+    if (!is_known_type(o->type)) {
+        return fail(error, o, "its type must be PEM or PKCS12");
     }
-    bool ok = read_password(o, password, error) && read_store(bio, password, s, error, o) &&
+    bool ok = read_password(o, password, error) && tls_file_read(s, o->location, password, error) &&
               read_key(password, s, o, error);
     OPENSSL_cleanse(password, sizeof(password));
-    BIO_free(bio);
     return ok;
 }
 
 /* ---- use ------------------------------------------------------------------------------------- */
 
-static bool use_key(SSL_CTX *ctx, const struct store *s, char **error,
+static bool use_key(SSL_CTX *ctx, const struct tls_file *s, char **error,
                     const struct tls_store_options *o)
 {
     if (!s->key) {
@@ -264,9 +129,9 @@ static bool use_key(SSL_CTX *ctx, const struct store *s, char **error,
 
 bool tls_store_load_key(SSL_CTX *ctx, const struct tls_store_options *o, char **error)
 {
-    struct store s;
+    struct tls_file s;
     bool ok = load(&s, o, error) && use_key(ctx, &s, error, o);
-    store_fini(&s);
+    tls_file_fini(&s);
     return ok;
 }
 
@@ -293,22 +158,47 @@ static bool is_believed(X509_STORE_CTX *ctx)
     return false;
 }
 
-/* To OpenSSL, "any" is no use at all. */
-static bool is_for_any_use(X509 *certificate)
+static bool is_verifying_client(X509_STORE_CTX *ctx)
 {
-    return (X509_get_extended_key_usage(certificate) & XKU_ANYEKU) &&
-           (X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE);
+    const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
+    return ssl && SSL_is_server(ssl);
 }
 
-/* Java looks at the extended key usage of the certificate that is shown, and of no authority above it. */
+/* True also if there is no key usage extension. */
+static bool may_sign(X509 *certificate)
+{
+    return X509_get_key_usage(certificate) & KU_DIGITAL_SIGNATURE;
+}
+
+static bool has_netscape_type(const X509 *certificate, bool of_client)
+{
+    enum { SSL_CLIENT_BIT, SSL_SERVER_BIT };
+    ASN1_BIT_STRING *type = X509_get_ext_d2i(certificate, NID_netscape_cert_type, NULL, NULL);
+    bool ok = !type || ASN1_BIT_STRING_get_bit(type, of_client ? SSL_CLIENT_BIT : SSL_SERVER_BIT);
+    ASN1_BIT_STRING_free(type);
+    return ok;
+}
+
+/* Java checks the extended key usage of no CA, and accepts anyExtendedKeyUsage, which OpenSSL does not. */
 static bool has_needless_purpose(X509_STORE_CTX *ctx)
 {
     X509 *certificate = X509_STORE_CTX_get_current_cert(ctx);
-    return X509_STORE_CTX_get_error_depth(ctx) > 0 ? X509_check_ca(certificate) == 1
-                                                   : is_for_any_use(certificate);
+    if (X509_STORE_CTX_get_error_depth(ctx) > 0) {
+        return X509_check_ca(certificate) == 1;
+    }
+    return (X509_get_extended_key_usage(certificate) & XKU_ANYEKU) && may_sign(certificate) &&
+           has_netscape_type(certificate, is_verifying_client(ctx));
 }
 
-/* What Java accepts all the same. */
+/* A client signs the handshake. OpenSSL also accepts keyAgreement for that; Java does only if the certificate itself is
+ * in the trust store. */
+static bool is_client_without_signature_usage(X509_STORE_CTX *ctx)
+{
+    return X509_STORE_CTX_get_error_depth(ctx) == 0 && is_verifying_client(ctx) &&
+           !may_sign(X509_STORE_CTX_get0_cert(ctx)) && !is_believed(ctx);
+}
+
+/* Where Java's verdict differs from OpenSSL's. */
 static int on_verified(int ok, X509_STORE_CTX *ctx)
 {
     int error = X509_STORE_CTX_get_error(ctx);
@@ -317,6 +207,10 @@ static int on_verified(int ok, X509_STORE_CTX *ctx)
                 (error == X509_V_ERR_INVALID_PURPOSE && has_needless_purpose(ctx)))) {
         X509_STORE_CTX_set_error(ctx, X509_V_OK);
         return 1;
+    }
+    if (ok == 1 && is_client_without_signature_usage(ctx)) {
+        X509_STORE_CTX_set_error(ctx, X509_V_ERR_KEYUSAGE_NO_DIGITAL_SIGNATURE);
+        return 0;
     }
     return ok;
 }
@@ -351,20 +245,29 @@ static int get_issuer(X509 **issuer, X509_STORE_CTX *ctx, X509 *certificate)
     return found;
 }
 
+/* Java enforces a CA's policy constraints, and accepts any policy. OpenSSL ignores them unless asked. */
+static void check_policies(SSL_CTX *ctx)
+{
+    X509_VERIFY_PARAM *param = SSL_CTX_get0_param(ctx);
+    xalloc_check(X509_VERIFY_PARAM_add0_policy(param, OBJ_nid2obj(NID_any_policy)));
+    X509_VERIFY_PARAM_set_flags(param, X509_V_FLAG_POLICY_CHECK);
+}
+
 /* The names are what a client is told that it may show certificates of. As in Java, what stands in the store is
  * trusted by itself: an authority below another one, or just somebody's certificate. */
-static bool use_trust(SSL_CTX *ctx, const struct store *s, char **error,
+static bool use_trust(SSL_CTX *ctx, const STACK_OF(X509) * trusted, char **error,
                       const struct tls_store_options *o)
 {
     X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx), X509_V_FLAG_PARTIAL_CHAIN);
     X509_STORE_set_verify_cb(SSL_CTX_get_cert_store(ctx), on_verified);
     X509_STORE_set_get_issuer(SSL_CTX_get_cert_store(ctx), get_issuer);
-    int count = sk_X509_num(s->certificates);
+    check_policies(ctx);
+    int count = sk_X509_num(trusted);
     if (count == 0) {
         return fail(error, o, "there is no certificate in it");
     }
     for (int i = 0; i < count; i++) {
-        X509 *authority = sk_X509_value(s->certificates, i);
+        X509 *authority = sk_X509_value(trusted, i);
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), authority) != 1 ||
             SSL_CTX_add_client_CA(ctx, authority) != 1) {
             return fail_openssl(error, o);
@@ -373,10 +276,18 @@ static bool use_trust(SSL_CTX *ctx, const struct store *s, char **error,
     return true;
 }
 
-bool tls_store_load_trust(SSL_CTX *ctx, const struct tls_store_options *o, char **error)
+bool tls_store_load_trust(SSL_CTX *ctx, const struct tls_store_options *o, bool is_client,
+                          char **error)
 {
-    struct store s;
-    bool ok = load(&s, o, error) && use_trust(ctx, &s, error, o);
-    store_fini(&s);
+    struct tls_file s;
+    bool ok = load(&s, o, error);
+    bool has_entries = sk_X509_num(s.trusted) > 0;
+    if (ok && s.trusted && !has_entries && s.key && !is_client) {
+        ok = fail(error, o,
+                  "the trust store has only a private key entry, whose chain is not trusted; add "
+                  "the CA with keytool -importcert, or use a PEM file");
+    }
+    ok = ok && use_trust(ctx, has_entries ? s.trusted : s.certificates, error, o);
+    tls_file_fini(&s);
     return ok;
 }

@@ -2,10 +2,7 @@
 #ifndef COMMON_TLS_STORE_H
 #define COMMON_TLS_STORE_H
 
-/*
- * Reads key stores and trust stores: PEM, and PKCS12 as far as OpenSSL reads it. Java's own JKS is
- * refused with a word on how to convert it. Any thread.
- */
+/* Configures OpenSSL with a key store or a trust store, in the formats of tls_file.h. Any thread. */
 #include <openssl/ssl.h>
 
 #include "common/tls_options.h"
@@ -15,7 +12,9 @@
 /* Our key, its certificate and those between it and its authority become ctx's. False: *error says
  * why. */
 bool tls_store_load_key(SSL_CTX *ctx, const struct tls_store_options *o, char **error);
-/* The authorities become those whose certificates ctx accepts. False: *error says why. */
-bool tls_store_load_trust(SSL_CTX *ctx, const struct tls_store_options *o, char **error);
+/* The CAs become those whose certificates ctx accepts. Of a PKCS12 file with trusted entries only those count, as in
+ * Java; a server never trusts the chain of a private key entry. False: *error says why. */
+bool tls_store_load_trust(SSL_CTX *ctx, const struct tls_store_options *o, bool is_client,
+                          char **error);
 
 #endif

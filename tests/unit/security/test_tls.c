@@ -414,8 +414,8 @@ static void test_what_cannot_be_used_is_refused_with_a_reason(void **state)
     expect_refusal(&bad, "keytool -importkeystore");
     free(jks);
     bad.key_store.location = o.key_store.location;
-    bad.key_store.type = (char *)"PKCS12";
-    expect_refusal(&bad, "locked.pem: ");
+    bad.key_store.type = (char *)"BCFKS";
+    expect_refusal(&bad, "locked.pem: its type must be PEM or PKCS12");
     bad.key_store.type = NULL;
     bad.trust_store.location = NULL;
     expect_refusal(&bad, "trustStore.location is not set");

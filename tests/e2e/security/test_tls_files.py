@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Key stores and trust stores in the forms in which users save them: read as meant, or refused with file, line and cause."""
+import textwrap
+
+import pytest
+from cryptography.hazmat.primitives.serialization import (BestAvailableEncryption, Encoding, NoEncryption,
+                                                          PrivateFormat, pkcs7, pkcs12)
+from harness.bench import ZKCLI, ZKSERVER
+from harness.pki import LOCALHOST, Identity
+from harness.ports import free_port
+
+CA, OTHER = Identity("CA", is_ca=True), Identity("other", is_ca=True)
+SERVER, CLIENT = Identity("server", CA, [LOCALHOST]), Identity("client", CA)
+BOM = b"\xef\xbb\xbf"
+
+
+def indent(text, prefix):
+    return textwrap.indent(text.decode(), prefix).encode()
+
+
+def der(identity):
+    return identity.certificate.public_bytes(Encoding.DER)
+
+
+def key(encoding, form=PrivateFormat.PKCS8, password=None):
+    return CLIENT.key.private_bytes(encoding, form, BestAvailableEncryption(password) if password else NoEncryption())
+
+
+@pytest.fixture
+def zkcli(bench, new_server):
+    """Connects with files of these contents, whose names say nothing of the format."""
+    bench.expect_log("TLS: ")
+    port = free_port()
+    bench.path("ca.cer").write_bytes(der(CA))
+    new_server("zkserver", secureClientPort=port, ssl__keyStore__location=SERVER.write(bench.path("server.crt")),
+               ssl__trustStore__location=bench.path("ca.cer")).start()
+
+    def run(**files):
+        files = {"tls_ca": CA.pem(), "tls_cert": key(Encoding.PEM) + CLIENT.pem(), **files}
+        for name, content in files.items():
+            bench.path(name).write_bytes(content)
+        options = ",".join(f"{name}={bench.path(name)}" for name in files)
+        done = bench.run([ZKCLI, "-server", f"localhost:{port}", "-o", f"tls,{options}", "ls", "/"], check=False)
+        return done.stdout or done.stderr
+
+    return run
+
+
+def test_trust_stores_that_are_read(zkcli):
+    both, certificates = OTHER.pem() + CA.pem(), [OTHER.certificate, CA.certificate]
+    forms = {
+        "indented": OTHER.pem() + indent(CA.pem(), "    "),
+        "tabs and CRLF": indent(both, "\t").replace(b"\n", b" \r\n"),
+        "no-break spaces": indent(both, "\u00a0"),
+        "CR": both.replace(b"\n", b"\r"),
+        "byte order marks": BOM + OTHER.pem() + BOM + CA.pem(),
+        "no final line break": OTHER.pem().strip() + CA.pem().strip(),
+        "one line": both.replace(b"\n", b" "),
+        "empty lines": both.replace(b"\n", b"\n\n"),
+        "text between": b"0 s:CN=other\n" + OTHER.pem() + b"subject=CN=CA\n" + CA.pem(),
+        "TRUSTED CERTIFICATE": OTHER.pem() + CA.pem().replace(b" CERT", b" TRUSTED CERT"),
+        "DER": der(CA),
+        "concatenated DER": der(OTHER) + der(CA),
+        "PKCS7 in PEM": pkcs7.serialize_certificates(certificates, Encoding.PEM),
+        "PKCS7 in DER": pkcs7.serialize_certificates(certificates, Encoding.DER),
+        "PKCS12 without a key": pkcs12.serialize_key_and_certificates(None, None, None, certificates, NoEncryption()),
+    }
+    assert {name: zkcli(tls_ca=content) for name, content in forms.items()} == dict.fromkeys(forms, "[zookeeper]\n")
+
+
+def test_keys_that_are_read(zkcli):
+    traditional = PrivateFormat.TraditionalOpenSSL
+    forms = {
+        "indented": indent(key(Encoding.PEM), "  "),
+        "indented, with headers": indent(key(Encoding.PEM, traditional, b"secret"), "  "),
+        "DER": key(Encoding.DER),
+        "DER, traditional": key(Encoding.DER, traditional),
+        "DER, encrypted": key(Encoding.DER, password=b"secret"),
+    }
+    results = {name: zkcli(tls_cert=der(CLIENT), tls_key=content, tls_password_file=b"secret\n")
+               for name, content in forms.items()}
+    assert results == dict.fromkeys(forms, "[zookeeper]\n")
+
+
+def test_a_certificate_that_is_commented_out_is_not_trusted(zkcli):
+    for comment in indent(CA.pem(), "# "), b"#" + CA.pem():
+        assert "certificate verify failed" in zkcli(tls_ca=comment + OTHER.pem())
+
+
+def test_files_that_are_refused(bench, new_server):
+    path = bench.path("trust.pem")
+    server = new_server("zkserver", secureClientPort=free_port(), ssl__trustStore__location=path,
+                        ssl__keyStore__location=SERVER.write(bench.path("server.pem")))
+    first, lines = OTHER.pem(), CA.pem().splitlines(keepends=True)
+    at = first.count(b"\n") + 1  # the second block's first line
+    own = pkcs12.serialize_key_and_certificates(b"own", SERVER.key, SERVER.certificate, [CA.certificate], NoEncryption())
+    for content, error in [
+        (first + b"".join(lines[:-1]), f":{at}: PEM block without a matching END line"),
+        (first + b"".join(lines[:-1]) + first, f":{at}: PEM block without a matching END line"),
+        (first + b"".join(lines[1:]), f":{at + len(lines) - 2}: END line without a BEGIN line"),
+        (first + b"".join(lines[:2] + lines[3:]), f":{at}: cannot decode the CERTIFICATE block"),
+        (first + b"".join([*lines[:2], b"...\n", *lines[2:]]), f":{at + 2}: invalid base64 character"),
+        (first + indent(CA.pem(), "> "), f":{at}: text before -----BEGIN on the same line"),
+        (first + CA.pem().replace(b"\n", b"\\n"), f":{at}: backslash in a PEM block"),
+        (first.decode().encode("utf-16"), ": is saved as UTF-16"),
+        (der(OTHER) + der(CA)[:-1], f": cannot decode the DER or PKCS12 data at byte {len(der(OTHER))}"),
+        (b"".join(lines[1:-1]), ": unknown format"),
+        (b"", ": the file is empty"),
+        (own, ": the trust store has only a private key entry"),
+    ]:
+        path.write_bytes(content)
+        done = bench.run([ZKSERVER, "check-config", server.config], check=False)
+        assert done.returncode == 2 and f"error: ssl: {path}{error}" in done.stdout
