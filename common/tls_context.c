@@ -198,7 +198,7 @@ struct tls_context *tls_context_load(const struct tls_options *o, char **error)
         goto err_free;
     }
     struct tls_context *c = xcalloc(1, sizeof(*c));
-    *c = (struct tls_context){ 1, ctx, bytes, accept_verify(o->client_auth) };
+    *c = (struct tls_context){ 1, ctx, bytes, accept_verify(o->client_auth), tls_validity_of(ctx) };
     return c;
 
 err_free:
@@ -206,6 +206,16 @@ err_free:
     BIO_meth_free(bytes);
     SSL_CTX_free(ctx);
     return NULL;
+}
+
+bool tls_context_replace(struct tls_context **current, struct tls_context *next, int64_t now_s)
+{
+    if (*current && !tls_validity_may_replace(&(*current)->validity, &next->validity, now_s)) {
+        return false;
+    }
+    tls_context_unref(*current);
+    *current = next;
+    return true;
 }
 
 struct tls_context *tls_context_ref(struct tls_context *c)

@@ -141,6 +141,23 @@ static void fill_latency(struct server_view *v)
         u->count == 0 || (r->count > 0 && r->ms_min < u->ms_min) ? r->ms_min : u->ms_min;
 }
 
+/* 0 stands for no certificate. */
+static int64_t earlier(int64_t a_s, int64_t b_s)
+{
+    return a_s == 0 || (b_s != 0 && b_s < a_s) ? b_s : a_s;
+}
+
+static int64_t first_certificate_expiry_s(const struct server *s)
+{
+    int64_t first_s =
+        earlier(atomic_load(&s->client_tls.not_after_s), atomic_load(&s->quorum_tls.not_after_s));
+    for (size_t i = 0; i < HTTP_ENTRANCES; i++) {
+        const struct tls_front *front = s->admin.http[i].front;
+        first_s = earlier(first_s, front ? tls_front_not_after_s(front) : 0);
+    }
+    return first_s;
+}
+
 void server_fill_view(struct server *s, struct server_view *view)
 {
     const struct peer *p = s->peer;
@@ -209,6 +226,7 @@ void server_fill_view(struct server *s, struct server_view *view)
         .rollbacks = times_of(&s->counters.rollbacks_ms, 1),
         .rollback_errors = s->counters.rollback_errors,
         .rollbacks_refused = s->counters.rollbacks_refused,
+        .certificate_expiry_s = first_certificate_expiry_s(s),
         .snapshot_zxid = snap->last_zxid,
         .snapshot_wall_ms = snap->last_wall_ms,
     };

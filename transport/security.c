@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/prctl.h>
 
+#include "common/clock.h"
 #include "common/xalloc.h"
 #include "transport/ticket.h"
 
@@ -75,22 +75,9 @@ void security_copy(struct security *to, const struct security *from)
 
 /* ---- the files ------------------------------------------------------------------------------- */
 
-/* PEM has many names: .pem, .crt, .cer, .key, or none. */
-static char *type_of(const char *file)
-{
-    static char pem[] = "PEM";
-    static char pkcs12[] = "PKCS12";
-    const char *end = file ? strrchr(file, '.') : NULL;
-    return end && (strcasecmp(end, ".p12") == 0 || strcasecmp(end, ".pfx") == 0 ||
-                   strcasecmp(end, ".jks") == 0)
-               ? pkcs12
-               : pem;
-}
-
 /* Sets what the user has left out; nothing new is owned. */
 static void complete_store(struct tls_store_options *store, char *password_file)
 {
-    store->type = store->type ? store->type : type_of(store->location);
     if (!store->password_path && !store->password) {
         store->password_path = password_file;
     }
@@ -109,6 +96,18 @@ struct tls_context *security_load_tls(const struct security *s, char **error)
     complete_store(&tls.key_store, s->password_file);
     complete_store(&tls.trust_store, s->password_file);
     return tls_context_load(&tls, error);
+}
+
+char *security_reload_tls(const struct security *s, struct tls_context **current)
+{
+    char *error = NULL;
+    struct tls_context *next = security_load_tls(s, &error);
+    int64_t now_s = clock_wall_ms() / 1000;
+    if (next && !tls_context_replace(current, next, now_s)) {
+        error = tls_validity_describe(&next->validity, s->files.key_store.location, now_s);
+        tls_context_unref(next);
+    }
+    return error;
 }
 
 /* ---- the login ------------------------------------------------------------------------------- */

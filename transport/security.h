@@ -47,6 +47,9 @@ int security_check(const struct security *s, char **error);
 int security_begin(struct security *s, char **error);
 /* Reads the files as they are now. NULL: no TLS is wanted, or *error says what is wrong, as above. */
 struct tls_context *security_load_tls(const struct security *s, char **error);
+/* Replaces *current, which may be NULL, with the files as they are now. If they cannot be used, or their certificate is
+ * invalid while the current one is valid, it stays and the cause is returned, which the caller frees. */
+char *security_reload_tls(const struct security *s, struct tls_context **current);
 
 bool security_has_login(const struct security *s);
 /* What can be told of the login before it. */

@@ -138,6 +138,10 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     print_metric(out, "zkfs_requests_waiting_for_connection", "gauge", info.parked);
     print_metric(out, "zkfs_reconnects_total", "counter", info.reconnects);
     print_metric(out, "zkfs_sessions_expired_total", "counter", info.expiries);
+    if (info.certificate_expiry_s > 0) {
+        print_metric(out, "zkfs_certificate_expiry_timestamp_seconds", "gauge",
+                     (uint64_t)info.certificate_expiry_s);
+    }
 }
 
 void report_print(struct zkc *zkc, const struct report *report, struct buf *out)

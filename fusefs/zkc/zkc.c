@@ -157,6 +157,7 @@ void zkc_get_info(struct zkc *z, struct zkc_info *out)
     out->last_zxid = z->history.zxid;
     out->reconnects = z->connections ? z->connections - 1 : 0;
     out->expiries = z->expiries;
+    out->certificate_expiry_s = atomic_load(&z->dial.expiry.not_after_s);
     out->parked = z->parked_count;
     out->in_flight = z->in_flight_count;
     if (z->connected) {

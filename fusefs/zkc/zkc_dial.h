@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "fusefs/zkc/zkc.h"
+#include "fusefs/zkc/zkc_expiry.h"
 #include "fusefs/zkc/zkc_line.h"
 #include "transport/answer_heads.h"
 #include "transport/first_answer.h"
@@ -33,6 +34,7 @@ struct zkc_dial {
     struct answer_heads answers; /* of the connection, as this and the next */
     struct first_answer first_answer;
     struct tls_context *tls; /* a reference; NULL: no TLS */
+    struct zkc_expiry expiry;
     struct zkc_line line;
     struct zkc_scout *scout; /* owned */
     bool is_trying;          /* an attempt is under way */

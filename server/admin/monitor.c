@@ -243,6 +243,9 @@ void monitor_for_each(const struct server_view *view, const char *version,
     show_op_counts(&v, view);
     show_times(&v, "restore_time", &view->rollbacks);
     show_counter(&v, "snapshot_rate_limited_count", 0); /* as many may be asked for as one wants */
+    if (view->certificate_expiry_s != 0) {
+        show_gauge(&v, "certificate_expiry_timestamp_seconds", view->certificate_expiry_s);
+    }
 }
 
 /* Apache tells the quantiles of some times only. */

@@ -137,6 +137,7 @@ struct server_view {
     int64_t rollbacks_refused;    /* ... or came while there was another one */
     int64_t snapshot_zxid;    /* of the last one, also before the start; 0: there is none */
     int64_t snapshot_wall_ms; /* when it was written */
+    int64_t certificate_expiry_s; /* the earliest of all ports, since 1970; 0: no TLS */
 
     bool has_ensemble; /* ensemble means something */
     struct ensemble_view ensemble;

@@ -280,13 +280,7 @@ static void look_up(struct client *c, const char *hosts)
 /* With the files as they are now, or as they were when they could last be read. */
 static void plan_transport(struct client *c)
 {
-    char *error = NULL;
-    struct tls_context *now = security_load_tls(&c->security, &error);
-    free(error);
-    if (now) {
-        tls_context_unref(c->tls);
-        c->tls = now;
-    }
+    free(security_reload_tls(&c->security, &c->tls));
     transport_set_plan(&(struct transport_plan){ .tls = c->tls,
                                                  .security = &c->security,
                                                  .may_wait = true,

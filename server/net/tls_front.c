@@ -327,6 +327,11 @@ int tls_front_port(const struct tls_front *f)
     return f->listener.port;
 }
 
+int64_t tls_front_not_after_s(const struct tls_front *f)
+{
+    return atomic_load(&f->source.not_after_s);
+}
+
 void tls_front_close(struct tls_front *f)
 {
     if (!f) {

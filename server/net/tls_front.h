@@ -35,6 +35,8 @@ struct tls_front_options {
 int tls_front_open(const struct tls_front_options *options, struct tls_front **out);
 /* The port that is bound. */
 int tls_front_port(const struct tls_front *f);
+/* When its certificate expires, in seconds since 1970. Any thread. */
+int64_t tls_front_not_after_s(const struct tls_front *f);
 /* Closes the port and all its connections; nothing is taken any more. NULL is fine. */
 void tls_front_close(struct tls_front *f);
 

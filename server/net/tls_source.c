@@ -10,7 +10,7 @@
 #include "common/log.h"
 #include "common/revocation_list.h"
 
-enum { LOOK_MS = 1000, TURN_US_MAX = 4000 };
+enum { LOOK_MS = 1000, EXPIRY_CHECK_MS = 60 * 1000, TURN_US_MAX = 4000 };
 
 static void stamp_file(const char *path, struct tls_file_stamp *out)
 {
@@ -48,39 +48,82 @@ static void warn_of_lists(const struct tls_source *s)
     }
 }
 
+static int64_t now_s(void)
+{
+    return clock_wall_ms() / 1000;
+}
+
+static void check_expiry(struct tls_source *s)
+{
+    const struct tls_validity *v = &s->context->validity;
+    int64_t now = now_s();
+    atomic_store(&s->not_after_s, v->not_after_s);
+    if (tls_validity_warning_is_due(&s->warning, v, now)) {
+        char *text = tls_validity_describe(v, s->options->key_store.location, now);
+        log_warn("net", "%s: %s", s->name, text);
+        free(text);
+    }
+}
+
+static bool use_pending(struct tls_source *s, int64_t now)
+{
+    if (!tls_context_replace(&s->context, s->pending, now)) {
+        return false;
+    }
+    s->pending = NULL;
+    log_info("net", "%s: new connections have the new certificates", s->name);
+    return true;
+}
+
 static void read_again(struct tls_source *s)
 {
     char *error = NULL;
-    struct tls_context *context = tls_context_load(s->options, &error);
-    if (!context) {
+    tls_context_unref(s->pending);
+    s->pending = tls_context_load(s->options, &error);
+    int64_t now = now_s();
+    if (s->pending && !use_pending(s, now)) {
+        error = tls_validity_describe(&s->pending->validity, s->options->key_store.location, now);
+    }
+    if (error) {
         log_error("net", "%s: keeping the old certificates, the new ones cannot be used: %s",
                   s->name, error);
         free(error);
-        return;
     }
-    tls_context_unref(s->context);
-    s->context = context;
-    log_info("net", "%s: new connections have the new certificates", s->name);
+}
+
+static void set_timer(struct tls_source *s)
+{
+    loop_timer_set(s->loop, &s->timer, clock_now_ms() + (s->reloads ? LOOK_MS : EXPIRY_CHECK_MS));
 }
 
 /* The stamps are taken before the files are read: what changes meanwhile is seen the next time. */
-static void look(void *arg)
+static void look_at_files(struct tls_source *s)
 {
-    struct tls_source *s = arg;
     struct tls_file_stamp now[TLS_SOURCE_FILES];
     stamp_all(s->options, now);
     if (memcmp(now, s->stamps, sizeof(now)) != 0) {
         memcpy(s->stamps, now, sizeof(now));
         read_again(s);
+    } else if (s->pending) {
+        use_pending(s, now_s());
     }
-    loop_timer_set(s->loop, &s->timer, s->loop->now_ms + LOOK_MS);
+}
+
+static void look(void *arg)
+{
+    struct tls_source *s = arg;
+    if (s->reloads) {
+        look_at_files(s);
+    }
+    check_expiry(s);
+    set_timer(s);
 }
 
 int tls_source_open(struct tls_source *s, struct loop *loop, const char *name,
                     const struct tls_options *options, bool reloads)
 {
     char *error = NULL;
-    *s = (struct tls_source){ .loop = loop, .name = name, .options = options };
+    *s = (struct tls_source){ .loop = loop, .name = name, .options = options, .reloads = reloads };
     s->timer = (struct loop_timer){ .fn = look, .arg = s };
     stamp_all(options, s->stamps);
     s->context = tls_context_load(options, &error);
@@ -98,9 +141,8 @@ int tls_source_open(struct tls_source *s, struct loop *loop, const char *name,
             return err;
         }
     }
-    if (reloads) {
-        loop_timer_set(loop, &s->timer, clock_now_ms() + LOOK_MS);
-    }
+    check_expiry(s);
+    set_timer(s);
     return 0;
 }
 
@@ -113,6 +155,9 @@ void tls_source_close(struct tls_source *s)
     s->revocation = NULL;
     tls_context_unref(s->context);
     s->context = NULL;
+    tls_context_unref(s->pending);
+    s->pending = NULL;
+    atomic_store(&s->not_after_s, 0);
 }
 
 bool tls_source_may_shake_hands(struct tls_source *s)

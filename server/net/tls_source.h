@@ -6,11 +6,13 @@
  * Where the connections of one kind of port get their TLS context from. If it is to be so, the files are
  * looked at once a second, and when one has changed they are read again: connections from then on have the
  * new certificates, those that there are keep theirs. Files that cannot be used leave everything as it is,
- * with one line in the log.
+ * with one line in the log. So does a certificate that has expired or is not valid yet, while the current one is valid.
+ * A certificate that is about to expire is logged once a day.
  *
  * It also says how much of a turn handshakes may take, for each costs a signature, of a millisecond with
  * RSA, and a flood of them must not hold up the sessions that there are. Loop thread only.
  */
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
@@ -33,8 +35,12 @@ struct tls_source {
     const char *name;                 /* of its keys in zoo.cfg, for log lines; static */
     const struct tls_options *options; /* borrowed */
     struct tls_context *context;      /* a reference; for the next connection */
+    struct tls_context *pending;      /* a reference; read, but may not replace context yet */
+    _Atomic int64_t not_after_s;      /* of context; any thread may read it. 0: not open */
+    struct tls_validity_warning warning;
+    bool reloads;
     struct revocation *revocation;    /* owned; NULL: nobody is asked for it */
-    struct loop_timer timer;          /* set if changes are looked for */
+    struct loop_timer timer;
     struct tls_file_stamp stamps[TLS_SOURCE_FILES]; /* of what was read last, or could not be */
     int64_t turn_ms;                  /* the turn that spent_us belongs to */
     int64_t spent_us;                 /* on handshakes */

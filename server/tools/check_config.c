@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/xalloc.h"
 #include "server/config/config_http.h"
 #include "server/config/login_sections.h"
@@ -53,6 +54,12 @@ static bool can_speak_tls(const char *name, const struct tls_options *options)
         printf("error: %s: %s\n", name, error);
         free(error);
         return false;
+    }
+    char *expiry = tls_validity_describe(&context->validity, options->key_store.location,
+                                         clock_wall_ms() / 1000);
+    if (expiry) {
+        printf("warning: %s: %s\n", name, expiry);
+        free(expiry);
     }
     tls_context_unref(context);
     return true;
