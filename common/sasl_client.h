@@ -7,8 +7,7 @@
  *
  *      new --take(nothing)--> GOES_ON --take(token)--> ... --> DONE, or FAILED
  *
- * DIGEST-MD5 with a user and a password, GSSAPI with the ticket of this thread (common/kerberos_ticket.h), or that of
- * kinit(1). With GSSAPI it asks the KDC, and waits for it.
+ * DIGEST-MD5 with a user and a password, GSSAPI with the ticket of this thread (kerberos_ticket_select).
  */
 #include <stdbool.h>
 

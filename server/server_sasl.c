@@ -7,6 +7,7 @@
 
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "server/net/ticket_renewer.h"
 
 /* The largest that libkrb5 makes; DIGEST-MD5 needs some hundred bytes. */
 enum { TOKEN_BYTES_MAX = 65536 };
@@ -259,6 +260,12 @@ int server_sasl_start(struct server *s)
     err = start_threads(s);
     if (err < 0) {
         close_sections(s);
+    } else if (s->sasl.known.self.is_kerberos) {
+        err = ticket_renewer_start(&s->loop, &s->membership.members, &s->sasl.known.self,
+                                   &s->sasl.between.renewer);
+    }
+    if (err < 0) {
+        server_sasl_stop(s);
     }
     return err;
 }
@@ -266,6 +273,8 @@ int server_sasl_start(struct server *s)
 void server_sasl_stop(struct server *s)
 {
     if (s->sasl.is_open) {
+        ticket_renewer_stop(s->sasl.between.renewer);
+        s->sasl.between.renewer = NULL;
         sasl_thread_stop(&s->sasl.accepting);
         sasl_thread_stop(&s->sasl.connecting);
         close_sections(s);

@@ -40,6 +40,7 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
     if (plan->security && security_has_login(plan->security)) {
         c->gate = xcalloc(1, sizeof(*c->gate));
         gate_init(c->gate, plan->security, plan->host, plan->may_wait);
+        c->gate->asks_identity = plan->asks_identity;
     }
     return c;
 }
@@ -272,6 +273,11 @@ const struct identity *connection_identity(const struct connection *c)
 bool connection_is_refused(const struct connection *c)
 {
     return c->gate && c->gate->is_refused;
+}
+
+bool connection_lacks_who_am_i(const struct connection *c)
+{
+    return c->gate && c->gate->lacks_who_am_i;
 }
 
 const char *connection_error(const struct connection *c)

@@ -28,6 +28,7 @@ struct connection_plan {
     struct tls_context *tls;         /* of what is said there; NULL: no TLS */
     const char *host;                /* as the user writes it, "zk1:2281" */
     bool may_wait;                   /* for Kerberos, if there is no ticket yet */
+    bool asks_identity;              /* send whoAmI after a login; needs ZooKeeper 3.7 */
 };
 
 struct connection *connection_new(int fd, const struct connection_plan *plan);
@@ -50,10 +51,12 @@ bool connection_wants_room(const struct connection *c);
 bool connection_has_input(const struct connection *c);
 /* Whether all that came with the last recv has been taken, and the socket had no more. Asked once: false after that. */
 bool connection_was_drained(struct connection *c);
-/* Who the server says that we are; NULL: it has not been asked, or not answered. */
+/* The identity that the server reports, or the configured one if it was not asked. NULL: not logged in. */
 const struct identity *connection_identity(const struct connection *c);
 /* The server does not believe that we are who we say. */
 bool connection_is_refused(const struct connection *c);
+/* The connection has failed because the server does not implement whoAmI. */
+bool connection_lacks_who_am_i(const struct connection *c);
 /* What is wrong, for the user; "": nothing, or nothing that errno does not say. */
 const char *connection_error(const struct connection *c);
 

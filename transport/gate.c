@@ -9,6 +9,7 @@
 #include "common/xalloc.h"
 #include "server/jute/opcode.h"
 #include "server/jute/records.h"
+#include "server/jute/zk_err.h"
 #include "transport/address.h"
 #include "transport/ticket.h"
 
@@ -53,12 +54,21 @@ static void shut(struct gate *g, const char *why)
     g->error = xstrdup(why);
 }
 
+/* The server's key may have changed, so the next login needs a new ticket. */
+static void discard_ticket(const struct gate *g)
+{
+    if (!g->user) {
+        ticket_discard(g->security, g->host);
+    }
+}
+
 /* why: "", or more of it. */
 static void refuse(struct gate *g, const char *why)
 {
     const char *name = g->identity.name;
     g->state = GATE_IS_SHUT;
     g->is_refused = true;
+    discard_ticket(g);
     g->error = xasprintf("the login%s%s is refused%s", *name ? " of " : "", name, why);
 }
 
@@ -78,10 +88,12 @@ static void ask(struct gate *g, int32_t op, const struct buf *token)
     buf_fini(&request);
 }
 
-static void ask_who(struct gate *g)
+static void finish_login(struct gate *g)
 {
-    g->state = GATE_ASKS_WHO;
-    ask(g, OP_WHO_AM_I, NULL);
+    g->state = g->asks_identity ? GATE_ASKS_WHO : GATE_IS_OPEN;
+    if (g->asks_identity) {
+        ask(g, OP_WHO_AM_I, NULL);
+    }
 }
 
 /* Gives the login what the server has said, first of all nothing, and the server what it answers. */
@@ -98,7 +110,7 @@ static void go_on(struct gate *g, struct slice said)
     } else if (has_token) {
         ask(g, OP_SASL, &token);
     } else {
-        ask_who(g);
+        finish_login(g);
     }
     buf_fini(&token);
 }
@@ -128,6 +140,7 @@ static void log_in(struct gate *g)
         options.service = g->server.service;
         options.host = g->server.host;
         error = error ? error : get_ticket(g);
+        ticket_select(g->security, g->host);
     }
     if (error) {
         shut(g, error);
@@ -160,7 +173,7 @@ static void on_token(struct gate *g, const struct reply_header *header, struct w
         return;
     }
     if (g->is_last) {
-        ask_who(g);
+        finish_login(g);
     } else if (g->user && slice_size(answer) == 0) {
         refuse(g, ": the server wants a ticket of Kerberos, not a password");
     } else {
@@ -168,9 +181,13 @@ static void on_token(struct gate *g, const struct reply_header *header, struct w
     }
 }
 
-/* Servers before 3.7 do not know the question: then the server should think what we do. */
 static void on_identities(struct gate *g, const struct reply_header *header, struct wire *w)
 {
+    if (header->err == ZK_UNIMPLEMENTED) {
+        g->lacks_who_am_i = true;
+        shut(g, "ZooKeeper before 3.7 closes the connection after whoAmI; reconnecting without it");
+        return;
+    }
     int32_t count = header->err == 0 ? wire_int(w) : 0;
     for (int32_t i = 0; i < count && wire_ok(w); i++) {
         struct slice scheme = wire_slice(w);
@@ -251,7 +268,7 @@ void gate_end(struct gate *g)
         g->state = GATE_IS_OPEN;
         pass(g, buf_readable(&g->in));
     } else if (g->state == GATE_LOGS_IN) {
-        shut(g,
-             "the connection has ended in the middle of the login"); /* who refuses one says so */
+        discard_ticket(g); /* ZooKeeper 3.5 refuses a login by closing the connection */
+        shut(g, "the connection has ended in the middle of the login");
     }
 }

@@ -28,6 +28,8 @@ struct gate {
     char host[256];                  /* without a port */
     struct server_name server;       /* for Kerberos */
     bool may_wait;
+    bool asks_identity;  /* set after gate_init: send whoAmI after the login */
+    bool lacks_who_am_i; /* why it is shut: the server does not implement that request */
     char *user;     /* owned, and wiped: with the password behind it; NULL: Kerberos knows us */
     size_t password_len;
     struct sasl_client *client; /* owned; NULL: the login has not begun */

@@ -2,35 +2,22 @@
 #include "transport/ticket.h"
 
 #include <krb5.h>
-#include <pthread.h>
 #include <stdlib.h>
-#include <time.h>
+#include <string.h>
 
 #include "common/kerberos_ticket.h"
 #include "common/xalloc.h"
 #include "transport/security.h"
 
-/* A ticket is renewed when less than this part of its life is left. */
-enum { LAST_PART = 5 };
-
 /* krb5 frees nothing by itself. */
 struct tickets {
     krb5_context context;
-    krb5_ccache cache;
     krb5_principal client;
-    krb5_principal server;
 };
-
-/* Of those who get tickets: one is enough. */
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 static void close_tickets(struct tickets *t)
 {
     krb5_free_principal(t->context, t->client);
-    krb5_free_principal(t->context, t->server);
-    if (t->cache) {
-        krb5_cc_close(t->context, t->cache);
-    }
     krb5_free_context(t->context);
 }
 
@@ -99,95 +86,53 @@ char *ticket_begin(struct security *s)
         return NULL;
     }
     krb5_error_code err = krb5_init_context(&t.context);
-    char *error = describe(&t, err ? err : complete_principal(&t, s));
-    if (!error) {
-        char *cache = xasprintf("MEMORY:%s", s->principal); /* where kerberos_ticket_use has it */
-        setenv("KRB5CCNAME", cache, 1);
-        free(cache);
-    }
-    return error;
+    return describe(&t, err ? err : complete_principal(&t, s));
 }
 
-/* ---- for a server --------------------------------------------------------------------------------------- */
+/* ---- for a server ---------------------------------------------------------------------------- */
 
-static krb5_error_code open_tickets(struct tickets *t, const struct security *s, const char *host)
+/* The result borrows from s and server. */
+static struct kerberos_login login_at(const struct security *s, const char *host,
+                                      struct server_name *server)
 {
-    struct server_name server;
-    security_name_server(s, host, &server);
-    *t = (struct tickets){ .context = NULL };
-    krb5_error_code err = krb5_init_context(&t->context);
-    if (!err) {
-        err = krb5_cc_default(t->context, &t->cache);
-    }
-    if (!err) {
-        err = krb5_cc_get_principal(t->context, t->cache, &t->client);
-    }
-    if (!err) {
-        err = krb5_sname_to_principal(t->context, server.host, server.service, KRB5_NT_SRV_HST,
-                                      &t->server);
-    }
-    return err;
-}
-
-/* options: KRB5_GC_CACHED, or 0. */
-static krb5_error_code get_for_server(struct tickets *t, krb5_flags options, bool *is_fresh)
-{
-    krb5_creds wanted = { .client = t->client, .server = t->server };
-    krb5_creds *found = NULL;
-    krb5_error_code err = krb5_get_credentials(t->context, options, t->cache, &wanted, &found);
-    if (!err) {
-        int64_t left = (int64_t)found->times.endtime - time(NULL);
-        int64_t life = (int64_t)found->times.endtime - found->times.starttime;
-        *is_fresh = left > life / LAST_PART;
-        err = left > 0 ? 0 : KRB5KRB_AP_ERR_TKT_EXPIRED;
-        krb5_free_creds(t->context, found);
-    }
-    return err;
-}
-
-/* As kinit -R: the ticket that says who we are, by which a new one for the server is got. What cannot be renewed does until
- * its end. */
-static void renew(struct tickets *t)
-{
-    krb5_creds fresh = { .magic = 0 };
-    bool is_fresh;
-    if (krb5_get_renewed_creds(t->context, &fresh, t->client, t->cache, NULL) == 0) {
-        if (krb5_cc_initialize(t->context, t->cache, t->client) == 0) {
-            krb5_cc_store_cred(t->context, t->cache, &fresh);
-        }
-        krb5_free_cred_contents(t->context, &fresh);
-        get_for_server(t, 0, &is_fresh);
-    }
+    const char *configured = s->server ? s->server : s->service;
+    security_name_server(s, host, server);
+    return (struct kerberos_login){ .principal = s->keytab ? s->principal : NULL,
+                                    .keytab = s->keytab,
+                                    .service = server->service,
+                                    .host = server->host,
+                                    .is_host_literal = configured && strchr(configured, '/') };
 }
 
 char *ticket_get(const struct security *s, const char *host)
 {
-    struct tickets t;
-    char *error = NULL;
-    bool is_fresh = true;
-    pthread_mutex_lock(&lock);
-    if (!s->keytab || kerberos_ticket_use(s->keytab, s->principal, &error)) {
-        krb5_error_code err = open_tickets(&t, s, host);
-        if (!err) {
-            err = get_for_server(&t, 0, &is_fresh);
-        }
-        if (!err && !is_fresh && !s->keytab) {
-            renew(&t);
-        }
-        error = describe(&t, err);
+    struct server_name server;
+    const struct kerberos_login login = login_at(s, host, &server);
+    char *error = kerberos_ticket_refresh(&login, NULL);
+    if (error && kerberos_ticket_is_valid(&login)) {
+        free(error);
+        return NULL;
     }
-    pthread_mutex_unlock(&lock);
     return error;
 }
 
 bool ticket_is_there(const struct security *s, const char *host)
 {
-    struct tickets t;
-    bool is_fresh;
-    krb5_error_code err = open_tickets(&t, s, host);
-    if (!err) {
-        err = get_for_server(&t, KRB5_GC_CACHED, &is_fresh);
-    }
-    close_tickets(&t);
-    return err == 0;
+    struct server_name server;
+    const struct kerberos_login login = login_at(s, host, &server);
+    return kerberos_ticket_is_valid(&login);
+}
+
+void ticket_select(const struct security *s, const char *host)
+{
+    struct server_name server;
+    const struct kerberos_login login = login_at(s, host, &server);
+    kerberos_ticket_select(&login);
+}
+
+void ticket_discard(const struct security *s, const char *host)
+{
+    struct server_name server;
+    const struct kerberos_login login = login_at(s, host, &server);
+    kerberos_ticket_discard(&login);
 }

@@ -3,9 +3,8 @@
 #define TRANSPORT_TICKET_H
 
 /*
- * Kerberos' tickets for the servers: GSSAPI finds them in the ticket cache, so that a login need not wait for the KDC. They
- * are got by the ticket that says who we are, from a key tab (common/kerberos_ticket.h) or by kinit, which is renewed in
- * time. Any thread.
+ * Kerberos tickets for the servers of a mount or of zkcli: maps their options to
+ * common/kerberos_ticket.h. Any thread.
  */
 #include <stdbool.h>
 
@@ -19,5 +18,9 @@ char *ticket_begin(struct security *s);
 char *ticket_get(const struct security *s, const char *host);
 /* Whether there is, without asking anybody. */
 bool ticket_is_there(const struct security *s, const char *host);
+/* Makes this thread's next login use that ticket. */
+void ticket_select(const struct security *s, const char *host);
+/* Discards it after the server has refused it. */
+void ticket_discard(const struct security *s, const char *host);
 
 #endif

@@ -25,6 +25,9 @@ struct transport_plan {
     const struct address *addresses;
     size_t count;
     bool may_wait; /* who reads may wait for Kerberos */
+    /* Send whoAmI after each login, for transport_get_identity. ZooKeeper before 3.7 closes the
+     * connection then, and the process stops asking. */
+    bool asks_identity;
     /* A server does not believe that we are who we say; from who reads. NULL: none */
     void (*on_refused)(void *arg);
     /* Hears all that the library receives, from who reads and before it does; NULL and 0: that connection is over. NULL: none */

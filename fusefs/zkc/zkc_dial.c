@@ -250,6 +250,7 @@ static void plan_transport(struct zkc *z)
                                   .security = &d->security,
                                   .addresses = &d->line.targets[d->line.current].address,
                                   .count = 1,
+                                  .asks_identity = true,
                                   .on_refused = on_refused,
                                   .on_received = on_received,
                                   .arg = z });

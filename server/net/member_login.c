@@ -154,6 +154,7 @@ static void say(struct member_login *l, struct slice token)
 static void take_packet(struct member_login *l, int32_t status, struct slice token)
 {
     if (l->is_ours && status == STATUS_ERROR) {
+        l->talk->is_refused = true;
         refuse(l, "it refuses our SASL login");
     } else if (l->is_ours && status == STATUS_SUCCESS && l->talk->outcome == SASL_LOGIN_DONE) {
         finish(l);

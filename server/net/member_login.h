@@ -23,6 +23,8 @@
 
 enum { MEMBER_LOGIN_MS_MAX = 5000 };
 
+struct ticket_renewer;
+
 /* What zoo.cfg says of it, for all connections. */
 struct member_logins {
     struct loop *loop;                   /* borrowed, as all of these */
@@ -33,6 +35,7 @@ struct member_logins {
     bool is_required;                    /* who does not log in here, or fails, is not heard */
     struct quiet *told;                  /* of those who fail here; theirs is a try a moment */
     struct quiet *told_ours;             /* of our own failures */
+    struct ticket_renewer *renewer;      /* owned by the server; NULL: the learner has no Kerberos */
 };
 
 enum member_login_state { MEMBER_LOGIN_OVER, MEMBER_LOGIN_UNDER_WAY, MEMBER_LOGIN_REFUSED };

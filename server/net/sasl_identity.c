@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/net/sasl_identity.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <krb5.h>
 #include <stdlib.h>
@@ -176,4 +177,22 @@ void sasl_identity_close(struct sasl_identity *i)
     free(i->default_realm);
     free(i->replay_cache);
     *i = (struct sasl_identity){ 0 };
+}
+
+char *sasl_identity_principal_host(const char *host)
+{
+    char *lower = xstrdup(host);
+    for (char *c = lower; *c; c++) {
+        *c = (char)tolower((unsigned char)*c);
+    }
+    return lower;
+}
+
+struct kerberos_login sasl_identity_kerberos_login(const struct sasl_identity *i, const char *host)
+{
+    return (struct kerberos_login){ .principal = i->principal,
+                                    .keytab = i->keytab,
+                                    .service = i->service,
+                                    .host = strcmp(i->host, "_HOST") == 0 ? host : i->host,
+                                    .is_host_literal = true };
 }

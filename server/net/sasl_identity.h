@@ -16,6 +16,7 @@
 #include <stdbool.h>
 
 #include "common/jaas_file.h"
+#include "common/kerberos_ticket.h"
 #include "server/net/principal_name.h"
 
 struct sasl_identity_options {
@@ -52,5 +53,10 @@ void sasl_identity_close(struct sasl_identity *i);
 
 /* NULL: there is no such user. */
 const char *sasl_identity_password(const struct sasl_identity *i, const char *user, size_t len);
+
+/* A member's host as principals have it, in lower case. The caller frees it. */
+char *sasl_identity_principal_host(const char *host);
+/* The login at the member on that host. It borrows from both arguments. */
+struct kerberos_login sasl_identity_kerberos_login(const struct sasl_identity *i, const char *host);
 
 #endif

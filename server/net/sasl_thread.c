@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/net/sasl_thread.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +22,11 @@ static void forget_token(struct sasl_talk *talk)
 
 static void free_talk(struct sasl_talk *talk)
 {
+    if (talk->is_refused && talk->identity->is_kerberos) {
+        const struct kerberos_login login =
+            sasl_identity_kerberos_login(talk->identity, talk->host);
+        kerberos_ticket_discard(&login);
+    }
     sasl_login_free(talk->login);
     sasl_client_free(talk->client);
     forget_token(talk);
@@ -42,19 +46,32 @@ static void take_accepted(struct sasl_talk *talk, struct buf *answer)
     snprintf(talk->error, sizeof(talk->error), "%s", sasl_login_error(talk->login));
 }
 
+/* Contacts the KDC only if there is no valid ticket. False: talk->error says why. */
+static bool select_ticket(struct sasl_talk *talk, const struct kerberos_login *login)
+{
+    char *error = kerberos_ticket_is_valid(login) ? NULL : kerberos_ticket_refresh(login, NULL);
+    bool ok = !error || kerberos_ticket_is_valid(login);
+    if (ok) {
+        kerberos_ticket_select(login);
+    } else {
+        snprintf(talk->error, sizeof(talk->error), "%s", error);
+    }
+    free(error);
+    return ok;
+}
+
 /* NULL: talk->error says why. */
 static struct sasl_client *begin_client(struct sasl_talk *talk)
 {
     const struct sasl_identity *i = talk->identity;
-    char *error = NULL;
-    if (i->is_kerberos && !kerberos_ticket_use(i->keytab, i->principal, &error)) {
-        snprintf(talk->error, sizeof(talk->error), "%s", error);
-        free(error);
-        return NULL;
+    struct sasl_client_options o = { i->service, i->host, i->user, i->password };
+    if (i->is_kerberos) {
+        const struct kerberos_login login = sasl_identity_kerberos_login(i, talk->host);
+        if (!select_ticket(talk, &login)) {
+            return NULL;
+        }
+        o.host = login.host;
     }
-    const struct sasl_client_options o = { i->service,
-                                           strcmp(i->host, "_HOST") == 0 ? talk->host : i->host,
-                                           i->user, i->password };
     return sasl_client_begin(&o);
 }
 
@@ -181,10 +198,7 @@ struct sasl_talk *sasl_talk_new_to(struct sasl_thread *t, const struct sasl_iden
                                    const char *host, void (*fn)(void *arg), void *arg)
 {
     struct sasl_talk *talk = sasl_talk_new(t, identity, fn, arg);
-    talk->host = xstrdup(host);
-    for (char *c = talk->host; *c; c++) {
-        *c = (char)tolower((unsigned char)*c); /* as principals are */
-    }
+    talk->host = sasl_identity_principal_host(host);
     return talk;
 }
 

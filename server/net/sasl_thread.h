@@ -43,6 +43,7 @@ struct sasl_talk {
     void (*fn)(void *arg);                 /* called once there is an outcome */
     void *arg;
     bool is_with_thread;                   /* the loop's */
+    bool is_refused;                       /* set before sasl_talk_free to discard our Kerberos ticket */
     bool is_over;                          /* sent there only to be freed */
     atomic_bool is_abandoned;              /* nobody waits: not worked on any more, and freed when it comes back */
 };

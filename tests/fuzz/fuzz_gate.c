@@ -15,6 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     size_t half = len / 2;
     auth_list_add(&security.auths, "sasl", "bob:secret");
     gate_init(&gate, &security, "zk1:2181", false);
+    gate.asks_identity = true;
     gate_receive(&gate, data, half);
     if (gate.state < GATE_IS_OPEN) {
         gate_receive(&gate, data + half, len - half);

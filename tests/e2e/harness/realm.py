@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A Kerberos realm of a test's own: a KDC on loopback, with its files in one folder."""
+import calendar
 import re
 import socket
+import struct
+import time
 
 from .ports import free_port
 from .waiting import wait_for
@@ -29,6 +32,7 @@ kdc_tcp_listen = 127.0.0.1:{port}
 {name} = {{
   database_name = {folder}/principal
   key_stash_file = {folder}/stash
+  max_renewable_life = 1d
 }}
 [logging]
 kdc = FILE:{folder}/kdc.log
@@ -75,6 +79,26 @@ class Realm:
             self._run(["kadmin.local", "-q", f"addprinc -randkey {principal}"])
             self._run(["kadmin.local", "-q", f"ktadd -k {path} {principal}"])
         return path
+
+    def rotate(self, principal, keytab, keeps_old_keys=False):
+        """Gives the principal a new key and atomically replaces the keytab."""
+        new = self.folder / "new.keytab"
+        if keeps_old_keys:
+            new.write_bytes(keytab.read_bytes())
+        self._run(["kadmin.local", "-q", f"ktadd -k {new} {principal}"])
+        new.replace(keytab)
+
+    def count_service_tickets(self, service):
+        issued = re.compile(rf"TGS_REQ .*ISSUE: .* for {service}@{NAME}")
+        return len(issued.findall((self.folder / "kdc.log").read_text()))
+
+    def backdate(self, cache, seconds):
+        """Makes the tickets in a file cache look older to a client. They stay valid."""
+        listing = self.bench.run(["klist", cache], env={**self.environment, "TZ": "UTC", "LC_ALL": "C"}).stdout
+        for row in re.findall(r"(?m)^(\d\S+ \S+)  (\S+ \S+)  ", listing):
+            start, end = (calendar.timegm(time.strptime(at, "%m/%d/%y %H:%M:%S")) for at in row)
+            fresh, old = (struct.pack(">II", at, end) for at in (start, start - seconds))
+            cache.write_bytes(cache.read_bytes().replace(fresh, old))
 
     def limit(self, life_s, *principals):
         """How long their tickets are good."""

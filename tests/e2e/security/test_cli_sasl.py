@@ -1,15 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkcli logs in by SASL."""
-import calendar
 import os
 import re
-import struct
 import subprocess
-import time
 
 import pytest
 from harness.bench import ZKCLI
-from harness.realm import Realm
 from harness.sasl import DIGEST, keytab_section, section, server_of
 from harness.terminal import Terminal
 
@@ -148,15 +144,6 @@ def test_what_does_not_fit_together(server, zkcli, bob):
     assert "sasl:USER:PASSWORD" in refusal(f"auth_file={bob}")
 
 
-@pytest.fixture
-def realm(bench):
-    made = Realm(bench)
-    conf = made.folder / "kdc.conf"
-    conf.write_text(conf.read_text().replace("database_name", "max_renewable_life = 1d\n  database_name"))
-    yield made.start()
-    made.stop()
-
-
 @pytest.fixture(params=SERVERS)
 def kerberos_server(request, bench, new_server, realm):
     path = bench.path("jaas.conf")
@@ -220,19 +207,12 @@ def test_old_tickets_of_kinit_are_renewed(bench, kerberos_server, realm, zkcli):
     bench.run(["kinit", "-l", "1h", "-r", "2h", "-k", "-t", realm.folder / "carol.keytab", "carol"], env=carol)
     cache = realm.folder / "carol.cache"
 
-    def lifetimes():
-        """(start, end) of each cached ticket."""
-        rows = re.findall(r"(?m)^(\d\S+ \S+)  (\S+ \S+)  ", bench.run(["klist"], env=carol).stdout)
-        return [[calendar.timegm(time.strptime(at, "%m/%d/%y %H:%M:%S")) for at in row] for row in rows]
-
     def renewals_after_a_login():
         assert "sasl: carol@TEST.ZK" in zkcli(kerberos_server, "-o", "kerberos", "whoami", env=carol)[1]
         return len(re.findall("TGS_REQ .*ISSUE: .* for krbtgt/", (realm.folder / "kdc.log").read_text()))
 
     assert renewals_after_a_login() == 0
     # The client computes a ticket's age from the cache: backdated, it has one of ten hours left.
-    for start, end in lifetimes():
-        fresh, old = (struct.pack(">II", at, end) for at in (start, start - 9 * 3600))
-        cache.write_bytes(cache.read_bytes().replace(fresh, old))
+    realm.backdate(cache, 9 * 3600)
     assert renewals_after_a_login() == 1
     assert renewals_after_a_login() == 1, "the cache has the renewed ticket"

@@ -105,17 +105,18 @@ def test_it_is_turned_on_without_an_outage(bench, new_ensemble, kinds):
     assert set(writer.acknowledged) <= set(tree)
 
 
-def configure_kerberos(bench, realm, ensemble):
+def configure_kerberos(bench, realm, ensemble, learner=None):
     """Members are told by the host in their principals."""
     principal = "zkquorum/localhost"
     keytab = realm.keytab(principal)
     file = bench.path("jaas.conf")
-    file.write_text("".join(keytab_section(name, keytab, f"{principal}@TEST.ZK")
-                            for name in ("QuorumServer", "QuorumLearner")))
+    own = (realm.keytab(learner), f"{learner}@TEST.ZK") if learner else (keytab, f"{principal}@TEST.ZK")
+    file.write_text(keytab_section("QuorumServer", keytab, f"{principal}@TEST.ZK") + keytab_section("QuorumLearner", *own))
     for server in ensemble.servers:
         configure(server, file)
         server.jvm.append(f"-Djava.security.krb5.conf={realm.config}")
         server.environment = {**realm.environment}
+    return keytab
 
 
 @pytest.mark.parametrize("kinds", [["zkserver"] * 3, ["apache", "zkserver", "apache"]], ids="-".join)
@@ -130,7 +131,8 @@ def test_by_kerberos(bench, new_ensemble, realm, kinds):
 
 
 def test_members_find_one_another_once_the_kdc_is_back(bench, new_ensemble, realm):
-    bench.expect_log("sasl cannot log in at another server: no Kerberos ticket", "net election connection")
+    bench.expect_log("sasl cannot log in at another server: no Kerberos ticket", "net election connection",
+                     "sasl cannot renew the Kerberos ticket")
     ensemble = new_ensemble(hosts=[Host("localhost", ())] * 3)
     configure_kerberos(bench, realm, ensemble)
     realm.stop()

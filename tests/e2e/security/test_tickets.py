@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The life of Kerberos tickets: renewal, key rotation, and users' ticket caches."""
+import os
+import shutil
+
+import pytest
+from harness.mounts import Mount
+from harness.servers import Host
+from harness.tap import Tap
+from harness.waiting import wait_for
+
+from .test_login_environments import kerberos_server, whoami
+from .test_quorum_sasl import configure_kerberos
+
+QUORUM = "zkquorum/localhost"
+SERVICE = "zookeeper/localhost"
+NOBODY = 65534
+
+
+@pytest.fixture
+def ensemble(new_ensemble):
+    return new_ensemble(hosts=[Host("localhost", ())] * 3)
+
+
+def replace_leader(ensemble):
+    ensemble.leader().stop()
+    ensemble.leader()
+    ensemble.wait_until_serving().client().create("/after")
+
+
+@pytest.mark.threads
+def test_members_renew_tickets_without_a_login(bench, realm, ensemble):
+    """They get long-lived tickets in place of short-lived ones, and then elect without the KDC."""
+    bench.expect_log("sasl ", "net election connection", "net dropping quorum link")  # if a short one expires
+    configure_kerberos(bench, realm, ensemble, learner="learner/localhost")
+    realm.limit(4, QUORUM)
+    traces = [bench.path(f"{server.name}.trace") for server in ensemble.servers]
+    for server, trace in zip(ensemble.servers, traces):
+        server.environment["KRB5_TRACE"] = str(trace)
+    ensemble.start_led_by_the_last()
+
+    def count_tickets():
+        return [trace.read_text().count("Received creds for desired service") for trace in traces]
+
+    wait_for("each member has a ticket", lambda: all(trace.exists() for trace in traces) and all(count_tickets()))
+    realm.stop()
+    realm.limit(3600, QUORUM)
+    before = count_tickets()
+    realm.start()
+    wait_for("each member renews", lambda: all(now > old for now, old in zip(count_tickets(), before)))
+    realm.stop()
+    replace_leader(ensemble)
+
+
+def test_member_warns_while_renewal_fails(bench, realm, ensemble):
+    bench.expect_log("sasl ", "net election connection", "net dropping quorum link")
+    configure_kerberos(bench, realm, ensemble)
+    realm.limit(2, QUORUM)
+    member = ensemble.servers[0].start(wait=False)
+    wait_for("a ticket", lambda: realm.count_service_tickets(QUORUM) > 0)
+    realm.stop()
+    wait_for("the warning", lambda: f"cannot renew the Kerberos ticket for {QUORUM}" in member.process.log())
+    realm.start()
+    wait_for("the recovery", lambda: "Kerberos tickets are renewed again" in member.process.log())
+
+
+@pytest.mark.threads
+@pytest.mark.parametrize("keeps_old_keys", [True, False], ids=["added", "replaced"])
+def test_keytab_rotation_between_members(bench, realm, ensemble, keeps_old_keys):
+    """No restart is needed. While the keytab has the old key too, no login is refused."""
+    if not keeps_old_keys:
+        bench.expect_log("sasl a server has failed to log in", "net election connection", "net dropping quorum link",
+                         "it refuses our SASL login")
+    keytab = configure_kerberos(bench, realm, ensemble)
+    ensemble.start_led_by_the_last()
+    realm.rotate(QUORUM, keytab, keeps_old_keys)
+    replace_leader(ensemble)
+
+
+@pytest.mark.threads
+@pytest.mark.parametrize("source", ["keytab", "kinit"])
+def test_mount_discards_a_refused_ticket(bench, new_server, realm, source):
+    bench.expect_log("refusing the SASL login", r"(WARN|ERROR) +zkc ")
+    keytab = realm.keytab(SERVICE)
+    server = kerberos_server(bench, new_server, realm, SERVICE, keytab).start()
+    tap = Tap(bench, server.port)
+    env = realm.log_in("alice")
+    options = ["kerberos", "acl=auth::cdrwa", "session_timeout=600"]
+    options += [f"kerberos_keytab={realm.folder}/alice.keytab"] if source == "keytab" else []
+    mount = Mount(bench, f"localhost:{tap.port}", options=options, env=env).start()
+    realm.rotate(SERVICE, keytab)
+    tap.cut()
+    wait_for("the connection is lost", lambda: mount.session()["state"] != "connected")
+    tap.mend()
+    wait_for("the mount reconnects", lambda: mount.session()["state"] == "connected")
+    mount.write("f", b"1")
+    assert "refusing the SASL login" in server.process.log()
+    assert "sasl: alice@" in whoami(bench, f"localhost:{server.port}", "kerberos", env), "the cache has the old ticket"
+    mount.close()
+    tap.close()
+
+
+@pytest.fixture
+def server(bench, new_server, realm):
+    return kerberos_server(bench, new_server, realm, SERVICE, realm.keytab(SERVICE)).start()
+
+
+def test_renewal_keeps_the_owner_of_a_ticket_cache(bench, realm, server):
+    env = realm.log_in("alice")
+    cache = realm.folder / "alice.cache"
+    for principal in ("alice", "krbtgt/TEST.ZK"):
+        bench.run(["kadmin.local", "-q", f"modprinc -maxrenewlife 1day {principal}"], env=env)
+    bench.run(["kinit", "-l", "1h", "-r", "2h", "-k", "-t", realm.folder / "alice.keytab", "alice"], env=env)
+    realm.backdate(cache, 9 * 3600)
+    os.chown(cache, NOBODY, NOBODY)
+    cache.chmod(0o640)
+    assert "sasl: alice@" in whoami(bench, f"localhost:{server.port}", "kerberos", env)
+    assert realm.count_service_tickets("krbtgt/TEST.ZK") == 1, "the ticket was renewed"
+    after = cache.stat()
+    assert (after.st_uid, after.st_gid, after.st_mode & 0o777) == (NOBODY, NOBODY, 0o640)
+    assert bench.run(["klist"], env=env).stdout.count("krbtgt/") == 1
+
+
+def test_cached_service_ticket_serves_while_the_kdc_is_down(bench, realm, server):
+    env = realm.log_in("alice")
+    assert "sasl: alice@" in whoami(bench, f"localhost:{server.port}", "kerberos", env)
+    realm.stop()
+    assert "sasl: alice@" in whoami(bench, f"localhost:{server.port}", "kerberos", env)
+
+
+def test_mount_with_a_read_only_ticket_cache(bench, realm, server):
+    """As in a container that gets the cache from a volume."""
+    env = realm.log_in("alice")
+    volume = bench.path("volume")
+    volume.mkdir()
+    shutil.copy(realm.folder / "alice.cache", volume)
+    bench.run(["mount", "-o", "bind,ro", volume, volume])
+    try:
+        options = ["kerberos", f"kerberos_ccache={volume}/alice.cache", "acl=auth::cdrwa"]
+        mount = Mount(bench, f"localhost:{server.port}", options=options, env=env).start()
+        mount.write("f", b"1")
+        mount.close()
+    finally:
+        bench.run(["umount", volume])
