@@ -5,15 +5,16 @@
 /*
  * What all TLS connections of one kind of port share: our key and certificates, the authorities, the
  * protocols and cipher suites. Immutable; each connection holds a reference to the one that it began
- * with, so that another can take its place at any time. One thread.
+ * with, so that another can take its place at any time. Any thread.
  */
 #include <openssl/ssl.h>
+#include <stdatomic.h>
 
 #include "common/tls_options.h"
 #include "common/tls_validity.h"
 
 struct tls_context {
-    int refcount;
+    atomic_int refcount;
     SSL_CTX *ctx;      /* owned */
     BIO_METHOD *bytes; /* owned; of the BIOs that lead to a struct tls */
     int accept_verify; /* SSL_VERIFY_*: what who connects to us must show */

@@ -235,16 +235,12 @@ static void on_received(void *arg, const void *data, size_t len)
 static void plan_transport(struct zkc *z)
 {
     struct zkc_dial *d = &z->dial;
-    char *error = NULL;
-    struct tls_context *now = security_load_tls(&d->security, &error);
+    char *error = security_reload_tls(&d->security, &d->tls);
     if (error) {
         log_warn("zkc", "%s; going on with what was there before", error);
         free(error);
     }
-    if (now) {
-        tls_context_unref(d->tls);
-        d->tls = now;
-    }
+    zkc_expiry_check(&d->expiry, &d->security, d->tls);
     transport_set_plan(
         &(struct transport_plan){ .tls = d->tls,
                                   .security = &d->security,
@@ -380,6 +376,7 @@ static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
 struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh)
 {
     notice_pause(z, zh);
+    zkc_expiry_check(&z->dial.expiry, &z->dial.security, z->dial.tls);
     if (z->options->security.has_kerberos && clock_now_ms() - z->dial.looked_up_ms >= RENEW_MS) {
         look_up(&z->dial, clock_now_ms()); /* an old ticket cannot be renewed */
     }

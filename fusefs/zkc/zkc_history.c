@@ -74,7 +74,7 @@ void zkc_history_on_refusal(struct zkc *z, int64_t now_ms)
         }
     } else if (refusing && z->offline && now_ms - r->asked_ms >= ASK_PAUSE_MS) {
         r->asked_ms = now_ms;
-        zkc_scout_ask_zxid(z->dial.scout, refusing, &z->dial.security);
+        zkc_scout_ask_zxid(z->dial.scout, refusing, &z->dial.security, z->dial.tls);
     }
 }
 

@@ -46,7 +46,7 @@ bool zkc_read_only_find_better(struct zkc *z, char address[ADDRESS_BYTES])
     }
     int64_t now_ms = clock_now_ms();
     if (now_ms >= r->seek_ms) {
-        zkc_scout_seek_writable(z->dial.scout, &z->dial.security);
+        zkc_scout_seek_writable(z->dial.scout, &z->dial.security, z->dial.tls);
         r->pause_ms = r->pause_ms < SEEK_MS_MAX / 2 ? 2 * r->pause_ms : SEEK_MS_MAX;
         r->seek_ms = now_ms + r->pause_ms;
     }

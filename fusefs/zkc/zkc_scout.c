@@ -254,21 +254,20 @@ static void end_question(struct errand *e)
     security_fini(&e->security);
 }
 
-/* Sends a thread out for a question, with the files as they are now. False: they cannot be read, as for the next
- * connection, or there is no thread. */
+/* Sends a thread out for a question, with the certificate that the next connection would use. False: there is no thread. */
 static bool send_to_ask(struct zkc_scout *s, void *(*run)(void *errand),
-                        const struct address *address, const struct security *security)
+                        const struct address *address, const struct security *security,
+                        struct tls_context *tls)
 {
-    char *error = NULL;
     struct errand e = { .scout = s,
                         .address = *address,
-                        .plan = { .tls = security_load_tls(security, &error), .may_wait = true } };
+                        .plan = { .tls = tls ? tls_context_ref(tls) : NULL, .may_wait = true } };
+    free(security_reload_tls(security, &e.plan.tls));
     security_copy(&e.security, security);
-    bool is_out = !error && send_out(s, run, &e);
+    bool is_out = (e.plan.tls || !security->has_tls) && send_out(s, run, &e);
     if (!is_out) {
         end_question(&e);
     }
-    free(error);
     return is_out;
 }
 
@@ -304,11 +303,12 @@ static void *seek_writable(void *arg)
     return NULL;
 }
 
-void zkc_scout_seek_writable(struct zkc_scout *s, const struct security *security)
+void zkc_scout_seek_writable(struct zkc_scout *s, const struct security *security,
+                             struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    s->is_seeking =
-        s->is_seeking || send_to_ask(s, seek_writable, &(struct address){ .host = NULL }, security);
+    s->is_seeking = s->is_seeking ||
+                    send_to_ask(s, seek_writable, &(struct address){ .host = NULL }, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -336,10 +336,10 @@ static void *ask_zxid(void *arg)
 }
 
 void zkc_scout_ask_zxid(struct zkc_scout *s, const struct address *address,
-                        const struct security *security)
+                        const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    s->is_asking = s->is_asking || send_to_ask(s, ask_zxid, address, security);
+    s->is_asking = s->is_asking || send_to_ask(s, ask_zxid, address, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -16,6 +16,7 @@
 struct buf;
 struct fusefs_options;
 struct security;
+struct tls_context;
 struct zkc_scout;
 
 /* options: borrowed until zkc_scout_free. on_news(owner): there is an answer; with a lock held that these functions take. */
@@ -33,14 +34,16 @@ void zkc_scout_fill_line(struct zkc_scout *s, struct zkc_line *line);
 /* Appends what is wrong with each name: "zk1:2181: Name or service not known". */
 void zkc_scout_describe(struct zkc_scout *s, struct buf *out);
 
-/* Looks for a server with a quorum among the addresses, with the login as it is now. One search at a time. */
-void zkc_scout_seek_writable(struct zkc_scout *s, const struct security *security);
+/* Looks for a server with a quorum among the addresses, with the login as it is now. One search at a time.
+ * tls: the context in use, or NULL; it is the fallback if the files cannot be used. */
+void zkc_scout_seek_writable(struct zkc_scout *s, const struct security *security,
+                             struct tls_context *tls);
 /* Whether one was found since the last call: its address. */
 bool zkc_scout_take_writable(struct zkc_scout *s, char out[ADDRESS_BYTES]);
 
 /* Asks the server how far the ensemble has got: zkc_ask_zxid, with the login as it is now. One question at a time. */
 void zkc_scout_ask_zxid(struct zkc_scout *s, const struct address *address,
-                        const struct security *security);
+                        const struct security *security, struct tls_context *tls);
 /* The answer since the last call, 0: none. */
 int64_t zkc_scout_take_zxid(struct zkc_scout *s);
 

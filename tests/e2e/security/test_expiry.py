@@ -7,6 +7,7 @@ import ssl
 import pytest
 from harness.admin import AdminPort
 from harness.bench import BROKEN_LINE, REPO, ZKSERVER
+from harness.mounts import Mount
 from harness.pki import DAY, HOUR, LOCALHOST, MINUTE, Identity
 from harness.ports import free_port
 from harness.waiting import wait_for
@@ -129,3 +130,27 @@ def test_members_keep_their_valid_certificate(bench, files, new_ensemble):
 def test_the_alerts_name_the_metrics():
     rules = (REPO / "examples/prometheus/alerts.yml").read_text()
     assert set(re.findall(r"expr: (\w+) - time\(\)", rules)) == {METRIC, f"zkfs_{METRIC}"}
+
+
+def test_a_mount_keeps_its_valid_certificate(bench, files, new_server):
+    bench.expect_log("the certificate expire", BROKEN_LINE)
+    files.issue("server")
+    first, port = files.issue("client", **SOON), free_port()
+    server = new_server("zkserver", secureClientPort=port, **files.stores("ssl", "server")).start()
+    options = ["tls", f"tls_ca={files.trust}", f"tls_cert={files.path('client')}"]
+    mount = Mount(bench, f"localhost:{port}", options=options).start()
+
+    def expiry_after_reconnect():
+        server.kill9()
+        wait_for("the disconnect", lambda: mount.session()["state"] != "connected")
+        server.start()
+        wait_for("the connection", lambda: mount.session()["state"] == "connected")
+        return mount.stats()[f"zkfs_{METRIC}"]
+
+    files.issue("client", **EXPIRED)
+    assert expiry_after_reconnect() == first.not_after
+    assert re.search(f"client.pem: the certificate expired on {DATE}; renew it; going on with", mount.process.log())
+    renewed = files.issue("client")
+    assert expiry_after_reconnect() == renewed.not_after
+    assert mount.process.log().count("the certificate expires on") == 1
+    mount.close()
