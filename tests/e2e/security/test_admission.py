@@ -7,13 +7,18 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, pkcs12
 from cryptography.x509.oid import ExtendedKeyUsageOID as Purpose
 from harness import rawzk
+from harness.bench import ZKCLI
 from harness.pki import DAY, HOUR, LOCALHOST, MINUTE, Identity, Web, crl_at, key_usage, ocsp_at
 from harness.ports import free_port
+from harness.sasl import keytab_section, server_of
 from harness.servers import NEVER_MS, QUICK_JVM
+
+from .test_login_environments import ALIAS, with_aliases  # noqa: F401
 
 ADMIT, REFUSE = (True, True), (False, False)  # by Apache's server, by zkserver
 ONLY_APACHE = (True, False)  # each such row is in docs/differences.md
 
+CANONICAL = "zookeeper/node7.example.test"
 POLICY = x509.CertificatePolicies([x509.PolicyInformation(x509.ObjectIdentifier("1.2.3.4"), None)])
 NEEDS_POLICY = x509.PolicyConstraints(require_explicit_policy=0, inhibit_policy_mapping=None)
 NETSCAPE_SERVER = x509.UnrecognizedExtension(x509.ObjectIdentifier("2.16.840.1.113730.1.1"), b"\x03\x02\x06\x40")
@@ -89,6 +94,10 @@ TABLE = [
 
     ("addauth x509 with a certificate", ADMIT, lambda s: s.tls(s.issue(), then=adds_x509)),
     ("addauth x509 on the plain port", REFUSE, lambda s: s.plain(then=adds_x509)),
+
+    # The JAAS file names zookeeper/ALIAS. The keytab also has the key of the canonical host name.
+    ("ticket for the principal on an alias", ADMIT, lambda s: s.by_kerberos(f"zookeeper/{ALIAS}")),
+    ("ticket for the canonical name", REFUSE, lambda s: s.by_kerberos(CANONICAL)),
 ]
 
 
@@ -104,13 +113,16 @@ def adds_x509(conn):
 class Site:
     """A server that checks revocation, its CAs, and the ways to connect to it."""
 
-    def __init__(self, bench, new_server, kind, web):
+    def __init__(self, bench, new_server, kind, web, realm, aliases):
         self.bench, self.web, self.port = bench, web, free_port()
+        self.alice, jaas = realm.log_in("alice"), bench.path("jaas.conf")
+        keytab = realm.keytab(f"zookeeper/{ALIAS}", CANONICAL)
+        jaas.write_text(keytab_section("Server", keytab, f"zookeeper/{ALIAS}@TEST.ZK"))
         self.ca, self.servers_ca = Identity("CA", is_ca=True), Identity("servers' CA", is_ca=True)
         self.own = self.issue(LOCALHOST, by=self.servers_ca, name="server")
         self.pinned = Identity("pinned", until=-MINUTE)
         self.pinned_server = Identity("pinned server", extensions=[purposes(Purpose.SERVER_AUTH)])
-        self.server = new_server(kind, **{
+        self.server = server_of(new_server, kind, jaas, jvm=[f"-Djava.security.krb5.conf={realm.config}"], **{
             "secureClientPort": self.port,
             "serverCnxnFactory": "org.apache.zookeeper.server.NettyServerCnxnFactory",
             "ssl.keyStore.location": self.own.write(bench.path("server.pem")),
@@ -119,7 +131,10 @@ class Site:
             "ssl.crl": "true",
             "ssl.ocsp": "true",
             "ssl.handshakeDetectionTimeoutMillis": NEVER_MS,
-        }).start()
+        })
+        self.server.environment = {**realm.environment}
+        self.server.host = self.server.host._replace(prefix=aliases)
+        self.server.start()
 
     def _trust_store(self, *trusted):
         store, entry = self.bench.path("trust.p12"), self.bench.path("entry.crt")
@@ -173,6 +188,12 @@ class Site:
     def plain(self, then):
         return then(self.server.raw())
 
+    def by_kerberos(self, principal):
+        command = [ZKCLI, "-server", self.server.hosts, "-o", f"kerberos,kerberos_service={principal}@TEST.ZK", "whoami"]
+        done = self.bench.run(command, env=self.alice, check=False)
+        assert "sasl: alice@" in done.stdout or "is refused" in done.stderr, done.stderr
+        return done.returncode == 0
+
 
 @pytest.fixture
 def web():
@@ -188,8 +209,8 @@ def test_no_row_admits_a_client_that_apache_refuses():
 
 @pytest.mark.apache_ci
 @pytest.mark.parametrize("kind", ["apache", "zkserver"])
-def test_table(kind, bench, new_server, web):
-    bench.expect_log("TLS: ")
-    site = Site(bench, new_server, kind, web)
+def test_table(kind, bench, new_server, web, realm, with_aliases):  # noqa: F811
+    bench.expect_log("TLS: ", "refusing the SASL login")
+    site = Site(bench, new_server, kind, web, realm, with_aliases)
     wrong = [name for name, verdicts, attempt in TABLE if attempt(site) != verdicts[kind == "zkserver"]]
     assert not wrong, "; ".join(wrong)
