@@ -64,6 +64,7 @@ static const struct command {
     { "version", NULL, tool_version, "print the version" },
     { "check-config", NULL, tool_check_config, "say what is wrong with a configuration" },
     { "initialize", NULL, tool_initialize, "make the data directories of a new server" },
+    { "force-members", NULL, tool_force_members, "replace the member list without a quorum" },
     { "last-zxid", NULL, tool_last_zxid, "print how far a server's data go" },
     { "loglevel", NULL, tool_loglevel, "change how much a running server logs" },
     { "snapshot", NULL, tool_snapshot, "write a snapshot now; look into snapshot files" },

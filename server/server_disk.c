@@ -16,7 +16,9 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "server/config/member_record.h"
 #include "server/core/zxid.h"
+#include "server/store/discard.h"
 #include "server/store/rebuild.h"
 #include "server/store/replaced.h"
 #include "server/store/restore.h"
@@ -74,8 +76,9 @@ void server_disk_save_accepted_epoch(struct server *s, int64_t epoch)
 
 void server_disk_save_current_epoch(struct server *s, int64_t epoch)
 {
-    check(s, epochs_write_current(&fsops_posix, s->recovered.snapshot_dir, epoch),
-          "save currentEpoch");
+    const char *dir = s->recovered.snapshot_dir;
+    int err = member_record_confirm(&fsops_posix, dir, &s->membership.ensemble);
+    check(s, err != 0 ? err : epochs_write_current(&fsops_posix, dir, epoch), "save currentEpoch");
 }
 
 /* ---- trees ----------------------------------------------------------------------------------- */
@@ -132,6 +135,7 @@ void server_disk_abandon_snapshot(struct server *s)
 enum disk_work {
     DISK_TRUNCATE,
     DISK_RELOAD,
+    DISK_DISCARD,
     DISK_BEGIN_ANEW,
     DISK_STOP,
     DISK_RESUME,
@@ -293,6 +297,13 @@ static void run_disk_work(struct store_job *job)
     case DISK_RELOAD:
         read_state(d);
         break;
+    case DISK_DISCARD:
+        failed(d, discard_history(&fsops_posix, r->snapshot_dir, r->log_dir),
+               "begin an empty database");
+        if (d->rc == 0) {
+            read_state(d);
+        }
+        break;
     case DISK_BEGIN_ANEW:
         keep(replaced_move_files(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid));
         failed(d, rebuild_from_snapshot(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid),
@@ -355,6 +366,7 @@ static void tell(struct server *s, const struct disk_job *d)
         tell_reloaded(s, &d->state);
         break;
     case DISK_RELOAD:
+    case DISK_DISCARD:
         tell_reloaded(s, &d->state);
         break;
     case DISK_ROLL_BACK:
@@ -460,6 +472,11 @@ void server_disk_truncate(struct server *s, int64_t zxid)
 void server_disk_reload(struct server *s)
 {
     push(s, DISK_RELOAD, 0, NULL);
+}
+
+void server_disk_discard(struct server *s)
+{
+    push(s, DISK_DISCARD, 0, NULL);
 }
 
 void server_disk_begin_anew(struct server *s, int64_t zxid)

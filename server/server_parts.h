@@ -87,6 +87,7 @@ struct replication {
     struct loop_timer lonely; /* set while it looks for a leader, or leads others */
     struct split_watch split;
     struct quiet unreadable;  /* votes */
+    struct quiet unrelated;   /* databases */
 };
 
 /* SIGTERM: a leader hands over, then clients get their answers, then the loop ends. */
@@ -320,6 +321,7 @@ void server_disk_save_current_epoch(struct server *s, int64_t epoch);
  * that follows says so. */
 void server_disk_truncate(struct server *s, int64_t zxid);
 void server_disk_reload(struct server *s);
+void server_disk_discard(struct server *s);
 /* The tree that came as SNAP is durable as snapshot.<zxid>: the log begins anew behind it. */
 void server_disk_begin_anew(struct server *s, int64_t zxid);
 /* Alone: a new history begins with the tree of this backup, which is taken. What was there is kept for a week, and no client is

@@ -8,6 +8,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
+#include "server/config/member_record.h"
 #include "server/store/txnlog_tail.h"
 
 /* Bytes on their way to the disk before clients that wait for it are not read any more. */
@@ -62,8 +63,9 @@ static int recover(const struct server *s, bool is_locked, struct recovery *out)
 void server_store_set_config_node(const struct server *s, struct data_tree *tree)
 {
     if (!server_is_alone(s)) {
-        data_tree_set_config(tree, slice_of_str(s->membership.ensemble.active->text),
-                             s->membership.ensemble.active->version, clock_wall_ms());
+        const struct quorum_config *c = s->membership.ensemble.active;
+        data_tree_set_config(tree, slice_of_str(c->text), quorum_config_shown_version(c),
+                             clock_wall_ms());
     }
 }
 
@@ -73,6 +75,13 @@ int server_store_recover(struct server *s)
     int err = recover(s, false, &s->recovered);
     if (err < 0) {
         return err;
+    }
+    /* After a restore, currentEpoch is about to be created from the backup. */
+    err = server_is_alone(s) ? 0
+                             : member_record_confirm(&fsops_posix, s->recovered.snapshot_dir,
+                                                     &s->membership.ensemble);
+    if (err < 0) {
+        log_warn(module, "cannot update %s/members: %s", s->recovered.snapshot_dir, strerror(-err));
     }
     server_store_set_config_node(s, s->recovered.tree);
     struct server_counters *n = &s->counters;

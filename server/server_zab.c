@@ -307,6 +307,17 @@ static void report_gone_back(const struct zab_action *a)
              a->sid, (uint64_t)a->zxid, (uint64_t)a->until_zxid);
 }
 
+static void report_unrelated(struct server *s, const struct zab *z, int64_t sid)
+{
+    if (quiet_may_tell(&s->replication.unrelated, z->now_ms)) {
+        log_error(module,
+                  "refusing server.%" PRId64 ": its database is unrelated to the one in %s (id "
+                  "0x%" PRIx64 "). Stop the server whose data you do not need, and run `zkserver "
+                  "initialize --force --join` there, which keeps a copy",
+                  sid, s->recovered.snapshot_dir, (uint64_t)z->tree->database_id);
+    }
+}
+
 /* ---- a configuration that changes (ZAB-15) ------------------------------------------------------ */
 
 static void set_ports(struct server *s, const struct ensemble *e)
@@ -471,6 +482,14 @@ void server_zab_on_action(struct server *s, const struct zab *z, const struct za
         break;
     case ZAB_DO_TELL_GONE_BACK:
         report_gone_back(a);
+        break;
+    case ZAB_DO_TELL_UNRELATED:
+        report_unrelated(s, z, a->sid);
+        break;
+    case ZAB_DO_DISCARD:
+        log_info(module, "beginning with an empty database: %s", z->reason);
+        stop_receiving(r);
+        server_disk_discard(s);
         break;
     default:
         break; /* the peer's own */

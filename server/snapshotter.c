@@ -36,6 +36,7 @@ void snapshotter_begin(struct snapshotter *s, bool is_awaited)
     tree_image_begin(&s->image, s->peer->tree);
     s->zxid = s->image.zxid;
     snap_thread_begin(s->thread, s->image.zxid, s->image.digest);
+    snap_thread_set_database_id(s->thread, s->peer->tree->database_id);
     snap_thread_write(s->thread, &sessions);
     buf_fini(&sessions);
 }

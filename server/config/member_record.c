@@ -7,34 +7,72 @@
 #include <string.h>
 
 #include "common/xalloc.h"
+#include "server/core/zxid.h"
+#include "server/store/epoch_file.h"
+#include "server/store/number_file.h"
+#include "server/store/restore.h"
+#include "server/tree/mutant.h"
 
 enum { RECORD_BYTES_MAX = 1024 * 1024 };
 
 static const char active_name[] = "members";
 static const char next_name[] = "members.next";
 static const char heeded_key[] = "\n#heeded=";
+static const char epoch_key[] = "\n#epoch=";
+static const char sid_key[] = "\n#myid=";
+static const char accepted_name[] = "acceptedEpoch";
+static const char current_name[] = "currentEpoch";
 
 /* ---- reading ----------------------------------------------------------------------------------- */
 
-/* NULL, and 0: there is none. */
-static int read_one(const struct fsops *fs, const char *dir, const char *name,
-                    struct quorum_config **out, uint64_t *heeded)
+/* One of the two files. */
+struct record {
+    struct quorum_config *config; /* owned reference; NULL: there is no file */
+    uint64_t heeded;
+    int64_t epoch; /* -1: the file does not say */
+    int64_t sid;   /* likewise */
+};
+
+static uint64_t read_field(const struct buf *text, const char *key, uint64_t missing)
+{
+    const char *line = strstr((const char *)text->data, key);
+    return line ? strtoull(line + strlen(key), NULL, 16) : missing;
+}
+
+static int read_one(const struct fsops *fs, const char *dir, const char *name, struct record *out)
 {
     struct buf text = BUF_EMPTY;
     const char *error;
     char *path = fs_join(dir, name);
     int err = fs_read_file(fs, path, RECORD_BYTES_MAX, &text);
     free(path);
-    *out = NULL;
+    *out = (struct record){ .epoch = -1, .sid = -1 };
     if (err == 0) {
         buf_append(&text, "", 1);
-        const char *line = strstr((const char *)text.data, heeded_key);
-        *heeded = line ? strtoull(line + strlen(heeded_key), NULL, 16) : 0;
-        *out = quorum_config_parse((const char *)text.data, text.len - 1, -1, &error);
-        err = *out ? 0 : -EBADMSG;
+        out->heeded = read_field(&text, heeded_key, 0);
+        out->epoch = (int64_t)read_field(&text, epoch_key, UINT64_MAX);
+        out->sid = (int64_t)read_field(&text, sid_key, UINT64_MAX);
+        out->config = quorum_config_parse((const char *)text.data, text.len - 1, -1, &error);
+        err = out->config ? 0 : -EBADMSG;
     }
     buf_fini(&text);
     return err == -ENOENT ? 0 : err;
+}
+
+/* 0 if the file is missing or malformed; epochs_read reports the latter. */
+static int read_epoch(const struct fsops *fs, const char *dir, const char *name, int64_t *epoch)
+{
+    int err = number_file_read(fs, dir, name, epoch);
+    if (err < 0) {
+        *epoch = 0;
+    }
+    return err == -ENOENT || err == -EBADMSG ? 0 : err;
+}
+
+/* F8: this server updates the record before currentEpoch. If that is later, another program has run on the data. */
+static bool is_stale(const struct record *r, int64_t current_epoch)
+{
+    return r->epoch >= 0 && current_epoch > r->epoch && !MUTANT(F8);
 }
 
 /* Where members are found, and this server itself, zoo.cfg says. */
@@ -48,41 +86,59 @@ static struct quorum_config *locate(struct quorum_config *c, const struct ensemb
     return located;
 }
 
+static void take(struct ensemble *e, const struct record *r, struct quorum_config *seen)
+{
+    struct ensemble recorded;
+    struct quorum_config *active = locate(quorum_config_ref(r->config), e);
+    struct quorum_config *next = locate(seen ? quorum_config_ref(seen) : NULL, e);
+    bool is_next = next && next->version > active->version;
+    ensemble_init(&recorded, e->self_sid, active, is_next ? next : NULL);
+    ensemble_want(&recorded, e->wanted, r->heeded);
+    ensemble_fini(e);
+    *e = recorded;
+    quorum_config_unref(active);
+    quorum_config_unref(next);
+}
+
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,
                        const char **name)
 {
-    struct quorum_config *active;
-    struct quorum_config *next = NULL;
-    uint64_t heeded;
-    uint64_t unused;
+    struct record active;
+    struct record next = { 0 };
+    int64_t current_epoch = 0;
     *name = active_name;
-    int err = read_one(fs, dir, active_name, &active, &heeded);
+    int err = read_one(fs, dir, active_name, &active);
     if (err == 0) {
         *name = next_name;
-        err = read_one(fs, dir, next_name, &next, &unused);
+        err = read_one(fs, dir, next_name, &next);
     }
-    if (err == 0 && active && active->version > e->active->version) {
-        struct ensemble recorded;
-        active = locate(active, e);
-        next = locate(next, e);
-        bool is_next = next && next->version > active->version;
-        ensemble_init(&recorded, e->self_sid, active, is_next ? next : NULL);
-        ensemble_want(&recorded, e->wanted, heeded);
-        ensemble_fini(e);
-        *e = recorded;
+    if (err == 0 && active.config) {
+        *name = current_name;
+        err = read_epoch(fs, dir, current_name, &current_epoch);
     }
-    quorum_config_unref(active);
-    quorum_config_unref(next);
+    if (err == 0 && active.config && active.config->version > e->active->version) {
+        e->former_sid = active.sid >= 0 ? active.sid : e->self_sid;
+        if (is_stale(&active, current_epoch)) {
+            err = MEMBER_RECORD_STALE;
+        } else if (ensemble_is_renumbered(e, active.config)) {
+            err = MEMBER_RECORD_RENUMBERED;
+        } else {
+            take(e, &active, next.config);
+        }
+    }
+    quorum_config_unref(active.config);
+    quorum_config_unref(next.config);
     return err;
 }
 
 /* ---- writing ----------------------------------------------------------------------------------- */
 
 static int write_one(const struct fsops *fs, const char *dir, const char *name,
-                     const struct quorum_config *c, uint64_t heeded)
+                     const struct record *r)
 {
     struct buf text = BUF_EMPTY;
-    buf_printf(&text, "%s%s%" PRIx64 "\n", c->message, heeded_key, heeded);
+    buf_printf(&text, "%s%s%" PRIx64 "%s%" PRIx64 "%s%" PRIx64 "\n", r->config->message, heeded_key,
+               r->heeded, epoch_key, (uint64_t)r->epoch, sid_key, (uint64_t)r->sid);
     int err = fs_replace_file(fs, dir, name, text.data, text.len);
     buf_fini(&text);
     return err;
@@ -98,12 +154,70 @@ static int remove_one(const struct fsops *fs, const char *dir, const char *name)
 
 int member_record_save(const struct fsops *fs, const char *dir, const struct ensemble *e)
 {
-    int err = write_one(fs, dir, active_name, e->active, e->heeded);
+    struct record r = { .config = e->active, .heeded = e->heeded, .sid = e->self_sid };
+    int err = read_epoch(fs, dir, accepted_name, &r.epoch);
+    err = err != 0 ? err : write_one(fs, dir, active_name, &r);
     if (err == 0) {
-        err = ensemble_is_pending(e) ? write_one(fs, dir, next_name, e->last_seen, e->heeded)
+        r.config = e->last_seen;
+        err = ensemble_is_pending(e) ? write_one(fs, dir, next_name, &r)
                                      : remove_one(fs, dir, next_name);
     }
     return err;
+}
+
+int member_record_confirm(const struct fsops *fs, const char *dir, const struct ensemble *e)
+{
+    struct record r;
+    int64_t accepted = 0;
+    int err = read_one(fs, dir, active_name, &r);
+    err = err != 0 ? err : read_epoch(fs, dir, accepted_name, &accepted);
+    if (err == 0 && r.config && r.config->version == e->active->version &&
+        (r.epoch != accepted || r.sid != e->self_sid)) {
+        r.epoch = accepted;
+        r.sid = e->self_sid;
+        err = write_one(fs, dir, active_name, &r);
+    }
+    quorum_config_unref(r.config);
+    return err;
+}
+
+/* The latest epoch that the directory or e knows of. A record that cannot be parsed is about to be replaced. */
+static int find_latest_epoch(const struct fsops *fs, const char *dir, const struct ensemble *e,
+                             int64_t *latest)
+{
+    const char *const names[] = { active_name, next_name };
+    int64_t epoch = restore_choose_epoch(fs, dir, dir, false, e->last_seen->version) - 1;
+    for (size_t i = 0; i < 2; i++) {
+        struct record r;
+        int err = read_one(fs, dir, names[i], &r);
+        if (err < 0 && err != -EBADMSG) {
+            return err;
+        }
+        if (r.config && zxid_epoch(r.config->version) > epoch) {
+            epoch = zxid_epoch(r.config->version);
+        }
+        quorum_config_unref(r.config);
+    }
+    *latest = epoch;
+    return 0;
+}
+
+/* The list gets an epoch of its own: it supersedes every list that this server has seen, and every later leader's
+ * changes supersede it. */
+int member_record_force(const struct fsops *fs, const char *dir, struct ensemble *e, bool is_static)
+{
+    int64_t latest = 0;
+    int err = find_latest_epoch(fs, dir, e, &latest);
+    err = err != 0 ? err : epochs_write_accepted(fs, dir, latest + 1);
+    if (err != 0) {
+        return err;
+    }
+    struct quorum_config *c =
+        quorum_config_derive(e->wanted, NULL, zxid_make(latest + 1, 0), is_static);
+    ensemble_see(e, c);
+    ensemble_activate(e);
+    quorum_config_unref(c);
+    return member_record_save(fs, dir, e);
 }
 
 int member_record_remove(const struct fsops *fs, const char *dir)

@@ -7,18 +7,31 @@
  * changed says who is to be a member, not who is one (ZAB-21).
  *
  *      members         the configuration in force, as other servers are sent it, and a line
- *                      #heeded=HEX for the votes in the last zoo.cfg that is no news any more
+ *                      #heeded=HEX for the votes in the last zoo.cfg that is no news any more,
+ *                      #epoch=HEX for the last epoch in which it was known to be valid, and #myid=HEX
  *      members.next    one that has been seen, and is not known to be in force
  */
 #include "server/core/ensemble.h"
 #include "server/store/fsops.h"
 
+/* Why a record is ignored. */
+enum {
+    MEMBER_RECORD_STALE = 1, /* a server that does not maintain it has run on the data since (F8) */
+    MEMBER_RECORD_RENUMBERED, /* zoo.cfg has its servers under other ids (F9) */
+};
+
 /* Takes the recorded members into e, which has those of zoo.cfg; those become a wish. Does nothing if there is no
- * record, or an older one. 0, or -errno with *name, a constant string, for the file. */
+ * record, or an older one. 0, one of the above, or -errno with *name, a constant string, for the file. */
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,
                        const char **name);
 /* Durable and whole when it returns 0; else -errno. */
 int member_record_save(const struct fsops *fs, const char *dir, const struct ensemble *e);
+/* Notes that the record is valid up to acceptedEpoch, if e uses it. Call it before currentEpoch is written. 0 or
+ * -errno. */
+int member_record_confirm(const struct fsops *fs, const char *dir, const struct ensemble *e);
+/* Puts the members of e's own file in force, in e and in the record, whatever was recorded. 0 or -errno. */
+int member_record_force(const struct fsops *fs, const char *dir, struct ensemble *e,
+                        bool is_static);
 /* This server has no ensemble. 0 or -errno. */
 int member_record_remove(const struct fsops *fs, const char *dir);
 

@@ -117,10 +117,12 @@ static void tell_difference(const struct ensemble *e, bool is_reconfig_enabled)
     static const char text[] = "zoo.cfg names other members than the ensemble has, which are%s; %s";
     if (is_reconfig_enabled) {
         log_warn(module, text, names,
-                 "with reconfigEnabled only the command reconfig changes them");
+                 "with reconfigEnabled only the command reconfig changes them, or without a quorum "
+                 "`zkserver force-members`");
     } else {
         log_info(module, text, names,
-                 "it counts once more than half of those that it names have the same");
+                 "it counts once more than half of those that it names have the same; if "
+                 "the present members are lost, run `zkserver force-members`");
     }
     free(names);
 }
@@ -132,11 +134,17 @@ static int recall_members(struct membership *m, bool is_reconfig_enabled)
     int err = member_record_load(&fsops_posix, m->record_dir, &m->ensemble, &name);
     if (err < 0) {
         log_error(module, "%s/%s, which says who the members are: %s", m->record_dir, name,
-                  err == -EBADMSG ? "cannot be read" : strerror(-err));
-    } else {
-        tell_difference(&m->ensemble, is_reconfig_enabled);
+                  err == -EBADMSG ? "cannot be parsed; `zkserver force-members` replaces it"
+                                  : strerror(-err));
+        return err;
     }
-    return err;
+    if (err > 0) {
+        log_info(module, "ignoring %s/members and using the server.N lines: %s", m->record_dir,
+                 err == MEMBER_RECORD_STALE ? "another server version has run on these data since"
+                                            : "the servers were renumbered");
+    }
+    tell_difference(&m->ensemble, is_reconfig_enabled);
+    return 0;
 }
 
 int membership_init(struct membership *m, const struct config *cfg)

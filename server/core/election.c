@@ -68,7 +68,7 @@ static struct election_member *get(struct election *e, int64_t sid)
         forget_others(e);
     }
     struct election_member *m = &e->members[e->member_count++];
-    *m = (struct election_member){ .sid = sid };
+    *m = (struct election_member){ .sid = sid, .heard_epoch = ELECTION_UNHEARD };
     return m;
 }
 
@@ -279,6 +279,20 @@ bool election_is_backer(const struct election *e, int64_t sid)
     return !m || !m->is_deserter;
 }
 
+int64_t election_heard_epoch(const struct election *e, int64_t sid)
+{
+    const struct election_member *m = find(e, sid);
+    return m ? m->heard_epoch : ELECTION_UNHEARD;
+}
+
+static int64_t epoch_of_vote(const struct notification *n)
+{
+    if (n->state != STATE_LOOKING || n->peer_epoch < 0) {
+        return ELECTION_UNHEARD;
+    }
+    return n->zxid == ZXID_UNINITIALISED ? ELECTION_NO_DATABASE : n->peer_epoch;
+}
+
 static void forget_ballots(struct election *e)
 {
     for (int32_t i = 0; i < e->member_count; i++) {
@@ -312,6 +326,7 @@ void election_start(struct election *e, int64_t zxid, int64_t peer_epoch, int64_
     forget_ballots(e);
     for (int32_t i = 0; i < e->member_count; i++) {
         e->members[i].outside.is_set = false;
+        e->members[i].heard_epoch = ELECTION_UNHEARD;
     }
     e->resend_after_ms = RESEND_FIRST_MS;
     e->resend_at_ms = now_ms + RESEND_FIRST_MS;
@@ -463,6 +478,7 @@ void election_on_notification(struct election *e, int64_t from, const struct not
         }
         return;
     }
+    get(e, from)->heard_epoch = epoch_of_vote(n);
     if (n->state == STATE_LOOKING && n->election_epoch < e->logical_clock) {
         answer(e, from);
     }

@@ -37,11 +37,14 @@ struct ballot {
     struct vote vote;
 };
 
+enum { ELECTION_UNHEARD = -2, ELECTION_NO_DATABASE = -1 };
+
 /* What is known of one voter. */
 struct election_member {
     int64_t sid;
     struct ballot received; /* of this round */
     struct ballot outside;  /* while it was settled, whatever its round */
+    int64_t heard_epoch;    /* see election_heard_epoch */
     bool is_missing;        /* nobody knows where it is */
     bool is_deserter;       /* it does not stand behind current, for all we have heard */
 };
@@ -99,6 +102,9 @@ void election_avoid(struct election *e, int64_t sid, int64_t until_ms);
 void election_set_missing(struct election *e, int64_t sid, bool is_missing);
 /* Whether this voter stands behind the settled vote, for all we have heard. */
 bool election_is_backer(const struct election *e, int64_t sid);
+/* Returns the peerEpoch of this voter's last vote since election_start; ELECTION_NO_DATABASE if it abstains;
+ * ELECTION_UNHEARD if it is silent or has a leader. */
+int64_t election_heard_epoch(const struct election *e, int64_t sid);
 /* Votes again, if what has been heard looks different by now. */
 void election_reconsider(struct election *e, int64_t now_ms);
 /* Gives our first vote of the next election to sid, whose log is no worse than ours, because we could lead but are not

@@ -18,6 +18,7 @@ void ensemble_init(struct ensemble *e, int64_t self_sid, struct quorum_config *a
                    struct quorum_config *last_seen)
 {
     *e = (struct ensemble){ .self_sid = self_sid,
+                            .former_sid = self_sid,
                             .active = quorum_config_ref(active),
                             .last_seen =
                                 quorum_config_ref(last_seen && !MUTANT(D2) ? last_seen : active),
@@ -77,6 +78,36 @@ static void settle_wish(struct ensemble *e)
 bool ensemble_wants_news(const struct ensemble *e)
 {
     return quorum_config_votes(e->wanted) != e->heeded;
+}
+
+struct renumbering {
+    const struct quorum_config *old;
+    const struct quorum_config *new;
+};
+
+static bool keeps_its_id(const void *arg, int64_t sid)
+{
+    const struct renumbering *r = arg;
+    const struct quorum_server *old = quorum_config_find(r->old, sid);
+    for (size_t i = 0; i < r->new->server_count; i++) {
+        const struct quorum_server *new = &r->new->servers[i];
+        if (new->sid != sid && quorum_config_same_address(old, new)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool ensemble_is_renumbered(const struct ensemble *e, const struct quorum_config *c)
+{
+    const struct renumbering r = { c, e->wanted };
+    if (quorum_config_votes(c) == quorum_config_votes(e->wanted)) {
+        return false;
+    }
+    bool has_new_id =
+        quorum_config_is_voter(c, e->former_sid) && !quorum_config_find(c, e->self_sid) &&
+        !quorum_config_find(e->wanted, e->former_sid) && c->voter_count == e->wanted->voter_count;
+    return has_new_id || !quorum_config_has_quorum(c, keeps_its_id, &r);
 }
 
 void ensemble_replace_active(struct ensemble *e, struct quorum_config *c)

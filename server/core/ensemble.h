@@ -12,6 +12,7 @@
 
 struct ensemble {
     int64_t self_sid;
+    int64_t former_sid; /* under which this server's data were written; as a rule self_sid */
     bool is_alone;    /* there is no ensemble */
     bool is_observer; /* of the active one; who is not a member follows without a vote */
     struct quorum_config *active;    /* owned reference */
@@ -33,6 +34,8 @@ void ensemble_fini(struct ensemble *e);
 void ensemble_want(struct ensemble *e, struct quorum_config *c, uint64_t heeded);
 /* Whether the own file has been changed since the active configuration came into force. */
 bool ensemble_wants_news(const struct ensemble *e);
+/* Whether the own file names the servers of c under other ids, so that c can never have a quorum again (F9). */
+bool ensemble_is_renumbered(const struct ensemble *e, const struct quorum_config *c);
 /* Makes c the last configuration seen, and takes a reference on it. */
 void ensemble_see(struct ensemble *e, struct quorum_config *c);
 /* Forgets a change that was proposed behind zxid, where the log ends: it was never acked. */

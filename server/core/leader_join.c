@@ -3,6 +3,7 @@
 
 #include "server/core/sync.h"
 #include "server/core/zab_config.h"
+#include "server/core/zab_identity.h"
 #include "server/core/zxid.h"
 #include "server/tree/mutant.h"
 
@@ -24,6 +25,9 @@ static void send_leaderinfo(struct zab *z, struct handler *h)
 {
     struct buf data = BUF_EMPTY;
     put_int(&data, ZAB_PROTOCOL_VERSION);
+    if (h->understands_handover) {
+        zab_print_identity(z, &data);
+    }
     leader_send(z, h->link, ZAB_LEADERINFO, zxid_make(z->leader.epoch, 0),
                 (struct slice){ data.data, (int32_t)data.len });
     buf_fini(&data);

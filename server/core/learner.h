@@ -41,6 +41,7 @@ struct learner {
     int64_t leader_sid;
     int64_t link;         /* 0: none */
     int64_t epoch;        /* the leader's */
+    int64_t database_id;  /* the leader's; 0: unknown */
     bool is_rebuilding;   /* a tree from SNAP is being saved, or the log cut: nothing is logged */
     bool must_reload;     /* memory is not what is on disk: is_rebuilding (S5), or a cut failed */
     bool wants_snap;      /* the disk has no way back to where the leader wanted it, or S14 */

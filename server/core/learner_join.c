@@ -2,6 +2,7 @@
 #include "server/core/learner_parts.h"
 
 #include "server/core/zab_config.h"
+#include "server/core/zab_identity.h"
 #include "server/core/zxid.h"
 #include "server/tree/mutant.h"
 
@@ -25,6 +26,9 @@ void learner_on_leaderinfo(struct zab *z, const struct quorum_packet *packet)
                       !ensemble_is_voter(&z->ensemble, z->ensemble.self_sid);
     if (l->state != LEARNER_INFO || !may_follow) {
         zab_look(z, "the leader's epoch is older than one accepted before");
+        return;
+    }
+    if (!zab_admit_leader(z, packet->data)) {
         return;
     }
     if (epoch != z->current_epoch + 1) {

@@ -5,6 +5,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
+#include "server/core/identity.h"
 #include "server/core/zxid.h"
 
 void peer_close_all_clients(struct peer *p)
@@ -28,12 +29,30 @@ static void show_config(struct peer *p)
 {
     const struct quorum_config *c = p->zab.ensemble.active;
     const struct znode *n = data_tree_find(p->tree, slice_of_str("/zookeeper/config"));
-    if (p->zab.ensemble.is_alone || !n || slice_eq_str(znode_data(n), c->text)) {
+    int64_t mzxid = quorum_config_shown_version(c);
+    if (p->zab.ensemble.is_alone || !n ||
+        (slice_eq_str(znode_data(n), c->text) && n->stat.mzxid == mzxid)) {
         return;
     }
     if (zxid_counter(c->version) == 0 || c->version <= p->tree->last_zxid) {
-        data_tree_set_config(p->tree, slice_of_str(c->text), c->is_static ? 0 : c->version,
-                             p->wall_ms);
+        data_tree_set_config(p->tree, slice_of_str(c->text), mzxid, p->wall_ms);
+    }
+}
+
+/* A member stores a new id at once: after a restart it cannot tell whether its log is committed. */
+static void set_database_id(struct peer *p, int64_t id)
+{
+    p->tree->database_id = id;
+    if (id != 0 && !p->zab.ensemble.is_alone) {
+        peer_act(p, (struct peer_action){ .type = PEER_DO_SNAPSHOT });
+    }
+}
+
+void peer_identify(struct peer *p)
+{
+    if (p->is_serving && p->tree->database_id == 0) {
+        int64_t id = p->zab.role == STATE_LEADING ? 0 : p->zab.learner.database_id;
+        set_database_id(p, id != 0 ? id : identity_derive(p->tree));
     }
 }
 
@@ -70,6 +89,7 @@ static void on_serve(struct peer *p, const struct zab_action *a)
         p->tree->last_zxid = epoch_start; /* what Apache's clients may have seen already (W5) */
     }
     show_config(p);
+    peer_identify(p);
 }
 
 /* A hand-over has begun. Clients stay; what the server itself would ask for is the next leader's. */
@@ -388,7 +408,10 @@ void peer_step(struct peer *p, const struct peer_event *event)
         reap_containers(p);
         break;
     case PEER_ZAB:
-        p->is_tree_fuzzy = p->is_tree_fuzzy || event->zab->type == ZAB_ON_SNAP_LOADED;
+        if (event->zab->type == ZAB_ON_SNAP_LOADED) {
+            p->is_tree_fuzzy = true;
+            p->tree->database_id = p->zab.learner.database_id; /* the stream has no header */
+        }
         peer_run_zab(p, event->zab);
         break;
     }
@@ -469,6 +492,11 @@ int64_t peer_start(struct peer *p, const struct zab_start *start)
     };
     zab_init(&p->zab, &config, start, p->tree, &p->sessions, p->now_ms);
     watch_tree(p);
+    bool has_no_replica =
+        start->accepted_epoch == 0 && start->last_zxid > 0 && zxid_epoch(start->last_zxid) == 0;
+    if (has_no_replica && p->tree->database_id == 0) {
+        set_database_id(p, identity_assign(p->tree));
+    }
     zab_begin(&p->zab, p->now_ms);
     run_actions(p);
     return killed;

@@ -190,6 +190,7 @@ void peer_deliver(struct peer *p, const struct proposal *prop)
     if (txn.has_digest) {
         compare_digests(p, (uint64_t)txn.digest.digest);
     }
+    peer_identify(p);
     count_commit(p, txn.hdr.time_ms);
     answer_origin(p, prop);
     count_for_snapshot(p);

@@ -25,6 +25,9 @@ static inline void peer_act(struct peer *p, struct peer_action a)
 /* Takes one step of replication, and carries its actions out. */
 void peer_run_zab(struct peer *p, struct zab_event *ev);
 
+/* Sets the database id of a serving server's tree once it is known (identity.h). */
+void peer_identify(struct peer *p);
+
 /* Closes every client, as peer_close_client does. */
 void peer_close_all_clients(struct peer *p);
 

@@ -119,6 +119,11 @@ void quorum_config_print_server(const struct quorum_server *server, struct buf *
 const struct quorum_server *quorum_config_find(const struct quorum_config *c, int64_t sid);
 /* Whether sid is a member with a vote. */
 bool quorum_config_is_voter(const struct quorum_config *c, int64_t sid);
+/* Returns the version that clients and Apache's servers see: the mzxid of /zookeeper/config. */
+static inline int64_t quorum_config_shown_version(const struct quorum_config *c)
+{
+    return c->is_static ? 0 : c->version;
+}
 /* Returns a hash of the members, their roles, weights and groups, but not of their addresses. */
 uint64_t quorum_config_votes(const struct quorum_config *c);
 /* Whether both have the same members, addresses, roles, weights and groups, whatever their versions. */

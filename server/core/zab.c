@@ -8,6 +8,7 @@
 #include "common/xalloc.h"
 #include "server/core/invariants.h"
 #include "server/core/zab_config.h"
+#include "server/core/zab_identity.h"
 #include "server/core/zxid.h"
 #include "server/jute/opcode.h"
 #include "server/jute/txn.h"
@@ -44,9 +45,15 @@ static void add_votes(struct zab *z)
         const struct election_send *s = &z->election.out[i];
         struct zab_action *a = zab_add(z, ZAB_DO_SEND_VOTE);
         a->sid = s->sid;
+        struct notification message = s->message;
+        struct buf config = BUF_EMPTY;
+        buf_append(&config, message.config.data, slice_size(message.config));
+        zab_print_identity(z, &config);
+        message.config = (struct slice){ config.data, (int32_t)config.len };
         a->at = z->bytes.len;
-        notification_encode(&z->bytes, &s->message);
+        notification_encode(&z->bytes, &message);
         a->len = z->bytes.len - a->at;
+        buf_fini(&config);
     }
     z->election.out_count = 0;
 }
@@ -134,6 +141,9 @@ static void start_election(struct zab *z)
         election_appoint(&z->election, z->next_leader, z->history.logged_zxid, z->current_epoch);
         z->next_leader = NOBODY;
         zab_take_role(z);
+        return;
+    }
+    if (zab_discard_standalone_history(z)) {
         return;
     }
     election_start(&z->election, z->history.logged_zxid, z->current_epoch, z->now_ms);
@@ -247,7 +257,8 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
     if (z->is_draining) {
         return; /* what we would answer is not settled yet; the sender asks again */
     }
-    if (win_over(z, ev->notification.sid, ev->notification.message)) {
+    if (!zab_admit_vote(z, ev->notification.sid, ev->notification.message) ||
+        win_over(z, ev->notification.sid, ev->notification.message)) {
         return;
     }
     if (z->role == STATE_LOOKING &&
@@ -258,9 +269,9 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
     if (is_learner(z) && learner_is_pausing(z) && ev->notification.sid == z->learner.leader_sid &&
         ev->notification.message->state == STATE_LOOKING) {
         zab_look(z, "the elected leader looks for one itself");
-        if (z->is_draining) {
-            return;
-        }
+    }
+    if (z->is_draining) {
+        return;
     }
     election_on_notification(&z->election, ev->notification.sid, ev->notification.message,
                              z->now_ms);
@@ -268,6 +279,7 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
     if (z->role == STATE_LEADING) {
         leader_look_if_deserted(z);
     }
+    zab_complete_first_quorum(z);
 }
 
 static void on_missing(struct zab *z, int64_t sid, bool is_missing)
@@ -341,14 +353,12 @@ static void on_diverged(struct zab *z)
     }
 }
 
-/* S13, ZAB-13: what memory holds may not be on the disk, so nothing is voted for, acked or served any more.
- */
-static void on_disk_failed(struct zab *z)
+void zab_disable(struct zab *z, const char *reason)
 {
     z->is_disabled = true;
     z->is_draining = true;
     z->next_leader = NOBODY;
-    zab_look(z, "the disk has failed");
+    zab_look(z, reason);
 }
 
 static void on_link(struct zab *z, int64_t link, bool is_up)
@@ -522,7 +532,8 @@ void zab_step(struct zab *z, const struct zab_event *ev)
         handover_yield(z, ev->leaves);
         break;
     case ZAB_ON_DISK_FAILED:
-        on_disk_failed(z);
+        /* S13, ZAB-13: memory may hold what the disk does not. */
+        zab_disable(z, "the disk has failed");
         break;
     case ZAB_ON_RELOADED:
         on_reloaded(z, ev->disk);

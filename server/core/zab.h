@@ -93,14 +93,14 @@ struct zab_event {
 };
 
 enum zab_action_type {
-    ZAB_DO_SEND_VOTE,    /* sid, bytes: a notification */
-    ZAB_DO_CONNECT,      /* sid, link: dial the quorum port of the leader; LINK_UP or LINK_DOWN */
-    ZAB_DO_LISTEN,       /* on: accept learners on our quorum port, or stop and close the port */
-    ZAB_DO_SEND,         /* link, bytes: a packet */
-    ZAB_DO_CLOSE,        /* link */
+    ZAB_DO_SEND_VOTE, /* sid, bytes: a notification */
+    ZAB_DO_CONNECT,   /* sid, link: dial the quorum port of the leader; LINK_UP or LINK_DOWN */
+    ZAB_DO_LISTEN,    /* on: accept learners on our quorum port, or stop and close the port */
+    ZAB_DO_SEND,      /* link, bytes: a packet */
+    ZAB_DO_CLOSE,     /* link */
     ZAB_DO_SAVE_ACCEPTED_EPOCH, /* epoch */
     ZAB_DO_SAVE_CURRENT_EPOCH,  /* epoch */
-    ZAB_DO_LOG_APPEND,   /* proposal */
+    ZAB_DO_LOG_APPEND,          /* proposal */
     /* zxid: cut the log behind it; if the tree is beyond, reload it (S10). TRUNCATED follows; or
      * NOT_TRUNCATED: it cannot be done, and nothing has changed. */
     ZAB_DO_LOG_TRUNCATE,
@@ -126,10 +126,13 @@ enum zab_action_type {
     /* zab.ensemble.last_seen is another one; equal to the active one: nothing is pending. Members
      * that vote in it are members from here on. */
     ZAB_DO_SAVE_SEEN_CONFIG,
-    ZAB_DO_CONFIG,       /* zab.ensemble.active is another one: files, ports, /zookeeper/config */
-    ZAB_DO_ROLE,         /* role has changed: for logs, figures and `srvr` */
+    ZAB_DO_CONFIG, /* zab.ensemble.active is another one: files, ports, /zookeeper/config */
+    ZAB_DO_ROLE,   /* role has changed: for logs, figures and `srvr` */
     /* sid, zxid, until_zxid: this voter's log ends at zxid, and it has acked until_zxid (D6) */
     ZAB_DO_TELL_GONE_BACK,
+    ZAB_DO_TELL_UNRELATED, /* sid: its database and ours are unrelated, and neither yields (I3) */
+    /* Replace the history by an empty database in epoch 0, for zab.reason. RELOADED follows (I2). */
+    ZAB_DO_DISCARD,
 };
 
 struct zab_action {
@@ -258,7 +261,9 @@ void zab_deliver(struct zab *z);
 void zab_serve(struct zab *z, int64_t epoch);
 /* Gives the role up and looks for a leader again. */
 void zab_look(struct zab *z, const char *reason);
-/* Does the same once clients have the answers to what is committed, but everybody who is told so takes leader_sid for
+/* Gives the role up, and takes part in nothing until RELOADED. */
+void zab_disable(struct zab *z, const char *reason);
+/* Does what zab_look does once clients have the answers to what is committed, but everybody who is told so takes leader_sid for
  * the leader without an election. */
 void zab_follow_designated(struct zab *z, int64_t leader_sid, const char *reason);
 

@@ -91,6 +91,16 @@ bool zab_config_is_committed(const struct zab *z)
     return zxid_counter(version) == 0 || version <= z->history.committed_zxid;
 }
 
+/* A server that has dropped an outdated record must not get it back from one that has missed the change (F8, F9). */
+static bool is_outdated(const struct zab *z, const struct quorum_config *c,
+                        const struct notification *n)
+{
+    bool is_behind = c->is_static && n->peer_epoch >= 0 && n->peer_epoch < z->current_epoch &&
+                     zxid_epoch(c->version) < z->current_epoch;
+    return z->ensemble.active->version == 0 &&
+           (is_behind || ensemble_is_renumbered(&z->ensemble, c));
+}
+
 bool zab_adopt_config(struct zab *z, const struct notification *n)
 {
     struct quorum_config *active = z->ensemble.active;
@@ -98,7 +108,7 @@ bool zab_adopt_config(struct zab *z, const struct notification *n)
         return false;
     }
     struct quorum_config *c = parse(n->config);
-    if (!c || c->version <= active->version) {
+    if (!c || c->version <= active->version || is_outdated(z, c, n)) {
         quorum_config_unref(c);
         return false;
     }

@@ -23,6 +23,8 @@ enum zab_mutant {
     MUTANT_E8,  /* an epoch goes on when its zxids are used up */
     MUTANT_F1,  /* who starts with another zoo.cfg takes its members for those in force */
     MUTANT_F2,  /* a leader begins an epoch for the members in its file without a quorum of the old ones */
+    MUTANT_F8,  /* a member record that is older than the data is trusted */
+    MUTANT_I1,  /* database identities are not compared */
     MUTANT_H2,  /* what clients want during a hand-over is forgotten */
     MUTANT_H3,  /* what a learner has sent on is sent again, though it is committed */
     MUTANT_R1,  /* a change of the members is committed by a quorum of the old ones alone */

@@ -32,7 +32,7 @@ static const char *const mutants[MUTANT_COUNT] = {
     NAME(E3),           NAME(E5), NAME(E6),  NAME(S1),  NAME(S2),  NAME(S3),  NAME(S4),  NAME(S5),
     NAME(S6),           NAME(S8), NAME(S10), NAME(S11), NAME(S12), NAME(S13), NAME(L6),  NAME(W1),
     NAME(W2),           NAME(W3), NAME(W4),  NAME(W5),  NAME(W6),  NAME(W8),  NAME(W11), NAME(SYNC),
-    NAME(E8),           NAME(F1), NAME(F2),  NAME(H2),  NAME(H3),  NAME(R1),
+    NAME(E8),           NAME(F1), NAME(F2),  NAME(H2),  NAME(H3),  NAME(R1),  NAME(F8),  NAME(I1),
 };
 
 static bool plant(const char *name)

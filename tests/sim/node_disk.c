@@ -7,6 +7,7 @@
 
 #include "common/assert.h"
 #include "server/config/member_record.h"
+#include "server/store/discard.h"
 #include "server/store/rebuild.h"
 #include "server/store/txnlog_tail.h"
 #include "tests/sim/world.h"
@@ -218,7 +219,8 @@ int node_read_epochs(struct world *w, struct node *n, const struct recovery *sta
                      struct epochs *out)
 {
     int64_t last_zxid = state->abstains ? 0 : state->last_zxid;
-    int rc = epochs_read(fake_fs_ops(n->fs), state->snapshot_dir, last_zxid, out);
+    int rc = member_record_confirm(fake_fs_ops(n->fs), state->snapshot_dir, &n->ensemble);
+    rc = rc != 0 ? rc : epochs_read(fake_fs_ops(n->fs), state->snapshot_dir, last_zxid, out);
     if (rc != 0 && !fake_fs_has_failed(n->fs)) {
         sim_fail(w, "server %d does not start: its epochs do not fit to its log", n->index + 1);
     }
@@ -233,6 +235,7 @@ int node_recall_members(struct world *w, struct node *n)
         ensemble_init(&n->ensemble, n->sid, n->file, NULL);
     }
     int rc = member_record_load(fake_fs_ops(n->fs), version_dir, &n->ensemble, &name);
+    rc = rc > 0 ? 0 : rc; /* the record is ignored */
     if (rc != 0 && !fake_fs_has_failed(n->fs)) {
         sim_fail(w, "server %d does not start: %s: %s", n->index + 1, name, strerror(-rc));
     }
@@ -268,7 +271,7 @@ void node_restore_sessions(struct world *w, struct node *n, const struct recover
 void node_set_config_node(struct node *n)
 {
     const struct quorum_config *c = n->ensemble.active;
-    data_tree_set_config(n->tree, slice_of_str(c->text), c->version, 0);
+    data_tree_set_config(n->tree, slice_of_str(c->text), quorum_config_shown_version(c), 0);
 }
 
 void node_replace_tree(struct world *w, struct node *n, struct recovery *state)
@@ -296,7 +299,10 @@ void node_save_epoch(struct world *w, struct node *n, const struct zab_action *a
     const struct fsops *fs = fake_fs_ops(n->fs);
     bool is_accepted = a->type == ZAB_DO_SAVE_ACCEPTED_EPOCH;
     int rc = is_accepted ? epochs_write_accepted(fs, n->snapshot_dir, a->epoch)
-                         : epochs_write_current(fs, n->snapshot_dir, a->epoch);
+                         : member_record_confirm(fs, n->snapshot_dir, &n->ensemble);
+    if (rc == 0 && !is_accepted) {
+        rc = epochs_write_current(fs, n->snapshot_dir, a->epoch);
+    }
     if (rc != 0) {
         disk_failed(w, n, "cannot save the epoch", rc);
     }
@@ -510,6 +516,33 @@ static void end_log_thread(struct node *n)
     }
     txnlog_free(n->log);
     n->log = NULL;
+}
+
+static void discard_event(struct world *w, const struct event *ev)
+{
+    struct node *n = &w->nodes[ev->node];
+    if ((uint64_t)ev->b != n->job_serial) {
+        return;
+    }
+    end_log_thread(n);
+    int rc = discard_history(fake_fs_ops(n->fs), n->snapshot_dir, n->log_dir);
+    world_note(w, n->index, "discard", 0, rc);
+    truth_durable(w, n, 0);
+    n->is_blank = n->is_blank && rc != 0;
+    rc = rc != 0 ? rc : reload(w, n);
+    if (rc != 0) {
+        disk_failed(w, n, "cannot discard the history", rc);
+        node_finish_turn(w, n);
+    }
+}
+
+void node_discard_later(struct world *w, struct node *n)
+{
+    buf_reset(&n->log_queue);
+    n->log_serial++;
+    node_give_up_snapshot(n);
+    n->is_snapping = false;
+    world_plan_event(w, node_job_us(w, n), n->index, discard_event)->b = (int64_t)++n->job_serial;
 }
 
 static void try_to_resume_event(struct world *w, const struct event *ev)

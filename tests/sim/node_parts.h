@@ -67,6 +67,7 @@ void node_save_members(struct world *w, struct node *n, const struct ensemble *e
 void node_truncate_log(struct world *w, struct node *n, int64_t zxid);
 void node_save_tree_later(struct world *w, struct node *n, int64_t zxid);
 void node_reload_later(struct world *w, struct node *n);
+void node_discard_later(struct world *w, struct node *n);
 bool node_disk_hangs(const struct world *w, const struct node *n);
 /* How long something takes that is larger than a write. */
 int64_t node_job_us(struct world *w, const struct node *n);

@@ -114,6 +114,14 @@ void node_on_action(struct node *n, const struct zab *z, const struct zab_action
         world_note(w, (int32_t)a->sid - 1, "gone back", a->zxid, a->until_zxid);
         truth_told_gone_back(w, &w->nodes[a->sid - 1]);
         break;
+    case ZAB_DO_DISCARD:
+        node_discard_later(w, n);
+        break;
+    case ZAB_DO_TELL_UNRELATED:
+        if (w->sights[SEEN_STRANGER] == 0) {
+            sim_fail(w, "server %d refuses server %d, a replica", n->index + 1, (int)a->sid);
+        }
+        break;
     default:
         break;
     }

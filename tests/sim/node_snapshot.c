@@ -25,6 +25,7 @@ int node_write_tree(struct node *n, const struct fsops *fs, const char *dir)
     if (rc != 0) {
         return rc;
     }
+    snapshot_writer_set_database_id(writer, n->tree->database_id);
     peer_encode_sessions(n->peer, &sessions);
     rc = snapshot_writer_write(writer, buf_head(&sessions), buf_readable(&sessions));
     buf_fini(&sessions);
@@ -91,6 +92,7 @@ void node_begin_snapshot(struct world *w, struct node *n)
         end_snapshot(w, n, rc);
         return;
     }
+    snapshot_writer_set_database_id(n->writer, n->tree->database_id);
     peer_encode_sessions(n->peer, &sessions);
     rc = snapshot_writer_write(n->writer, buf_head(&sessions), buf_readable(&sessions));
     buf_fini(&sessions);

@@ -21,6 +21,7 @@
 #include "tests/sim/net.h"
 
 struct fake_fs;
+struct node;
 struct quorum_config;
 struct world;
 
@@ -55,6 +56,15 @@ void operator_fini(struct world *w);
 /* A server that lost its data knows those whom its file names, and nobody else. Where none of them is a member any
  * more, it gets the file of one who is. */
 void operator_mend_files(struct world *w);
+
+/* ---- operator_mistakes.c: done to a healthy ensemble ---- */
+
+/* Replaces the leader by a host with an unrelated history, and returns it. NULL: the ensemble cannot spare it. */
+struct node *operator_add_stranger(struct world *w, bool has_data);
+/* Checks that a stranger with data was refused and has kept them, then runs `initialize --force --join' on it. */
+void operator_rejoin_stranger(struct world *w, struct node *n);
+/* Restarts all servers as after a member change under Apache's server. False: not possible in this run. */
+bool operator_outdate_records(struct world *w);
 
 /* ---- for operator.c ---- */
 

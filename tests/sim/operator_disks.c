@@ -18,7 +18,8 @@ static void image_event(struct world *w, const struct event *ev)
     if (!w->is_hostile) {
         return;
     }
-    if (!o->image || world_chance(w, 2)) {
+    /* A disk without a database is DISK_EMPTY, which has stricter preconditions. */
+    if (!n->is_blank && (!o->image || world_chance(w, 2))) {
         if (o->image) {
             fake_fs_free(o->image);
         }

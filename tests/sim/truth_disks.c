@@ -72,10 +72,25 @@ static bool can_vote(const void *arg, int64_t sid)
     return n == loss->lost ? loss->votes : !n->is_blank;
 }
 
+/* A server with a new database and servers without one form a new ensemble if their files name nobody else (I4). */
+static bool may_form_new_ensemble(const struct loss *loss)
+{
+    bool has_new = loss->votes;
+    bool has_blank = !loss->votes;
+    for (int32_t i = 0; i < loss->w->plan.server_count; i++) {
+        const struct node *n = &loss->w->nodes[i];
+        if (n != loss->lost) {
+            has_blank |= n->is_blank;
+            has_new |= !n->is_blank && (n->durable_zxid == 0 || n->ensemble.active->version == 0);
+        }
+    }
+    return loss->w->plan.has_operator && has_new && has_blank;
+}
+
 bool truth_can_spare(const struct world *w, const struct node *lost, bool votes)
 {
     const struct loss loss = make_loss(w, lost, votes);
-    bool is_possible = !is_led(w, lost->sid);
+    bool is_possible = !is_led(w, lost->sid) && !may_form_new_ensemble(&loss);
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         const struct ensemble *e = &w->nodes[i].ensemble;
         const struct quorum_config *known[] = { e->active, e->last_seen };

@@ -113,4 +113,12 @@ void truth_check_members(const struct world *w, const struct node *n)
     if (!shown || !slice_eq_str(znode_data(shown), e->active->text)) {
         sim_fail(w, "server %d shows other members than it has", n->index + 1);
     }
+    if (shown->stat.mzxid != (e->active->is_static ? 0 : e->active->version)) {
+        sim_fail(w, "server %d shows its members with mzxid 0x%" PRIx64, n->index + 1,
+                 shown->stat.mzxid);
+    }
+    if (n->tree->database_id != 0 && w->nodes[0].tree->database_id != 0 &&
+        n->tree->database_id != w->nodes[0].tree->database_id) {
+        sim_fail(w, "servers 1 and %d end with different database ids", n->index + 1);
+    }
 }

@@ -129,16 +129,17 @@ void world_note(struct world *w, int32_t node, const char *what, int64_t a, int6
 const char *sight_name(enum sight sight)
 {
     static const char *const names[SIGHTS] = {
-        "reign",       "diff",           "log-sent",       "trunc",        "half-cut",
-        "not-trunc",   "snap",           "half-saved",     "reload",       "disk-failed",
-        "disk-works",  "snapshot",       "session-moved",  "expiry",       "watch-fired",
-        "watch-again", "sync-read",      "multi-failed",   "denied",       "observing",
-        "informed",    "observer-snap",  "observer-write", "read-only",    "ro-read",
-        "ro-refused",  "ro-over",        "local-write",    "upgrade",      "handover",
-        "roll",        "held",           "left",           "joined",       "demoted",
-        "promoted",    "leader-left",    "change-refused", "installed",    "hanging",
-        "disk-empty",  "disk-forgotten", "disk-old",       "disk-swapped", "gone-back",
-        "restored",    "outlived",       "missing",
+        "reign",        "diff",           "log-sent",       "trunc",        "half-cut",
+        "not-trunc",    "snap",           "half-saved",     "reload",       "disk-failed",
+        "disk-works",   "snapshot",       "session-moved",  "expiry",       "watch-fired",
+        "watch-again",  "sync-read",      "multi-failed",   "denied",       "observing",
+        "informed",     "observer-snap",  "observer-write", "read-only",    "ro-read",
+        "ro-refused",   "ro-over",        "local-write",    "upgrade",      "handover",
+        "roll",         "held",           "left",           "joined",       "demoted",
+        "promoted",     "leader-left",    "change-refused", "installed",    "hanging",
+        "disk-empty",   "disk-forgotten", "disk-old",       "disk-swapped", "gone-back",
+        "restored",     "outlived",       "missing",        "stranger",     "empty-stranger",
+        "stale-record",
     };
     return names[sight];
 }
@@ -374,6 +375,39 @@ static void wait_for_agreement(struct world *w)
     } while (!truth_servers_agree(w) && w->now_us - since_us <= w->plan.heal_us);
 }
 
+/* A wish in some file could change the members meanwhile. */
+static bool is_settled(const struct world *w)
+{
+    bool is = truth_servers_agree(w);
+    for (int32_t i = 0; i < w->plan.server_count; i++) {
+        is = is && !ensemble_wants_news(&w->nodes[i].ensemble);
+    }
+    return is;
+}
+
+/* The healthy ensemble must go on serving, with all its data. */
+static void serve_despite_a_mistake(struct world *w)
+{
+    if (!w->plan.changes_disks) {
+        return;
+    }
+    wait_for_agreement(w);
+    if (!is_settled(w)) {
+        return;
+    }
+    int64_t mistake = world_below(w, 3);
+    bool has_data = mistake == 0;
+    struct node *stranger = mistake < 2 ? operator_add_stranger(w, has_data) : NULL;
+    if (stranger || operator_outdate_records(w)) {
+        run_until(w, w->now_us + 1000000);
+        wait_for_service(w);
+    }
+    if (stranger && has_data) {
+        operator_rejoin_stranger(w, stranger);
+        wait_for_blank_disks(w);
+    }
+}
+
 struct world *world_live(uint64_t seed, bool is_verbose)
 {
     struct world *w = xcalloc(1, sizeof(*w));
@@ -391,6 +425,7 @@ struct world *world_live(uint64_t seed, bool is_verbose)
     world_note(w, NOBODY, "healed", 0, 0);
     wait_for_service(w);
     serve_around_a_grey_failure(w);
+    serve_despite_a_mistake(w);
     w->is_ending = true;
     run_until(w, w->now_us + 2000000);
     wait_for_agreement(w);

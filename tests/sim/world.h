@@ -91,10 +91,13 @@ enum sight {
     SEEN_DISK_FORGOTTEN,
     SEEN_DISK_OLD,
     SEEN_DISK_SWAPPED,
-    SEEN_GONE_BACK, /* a leader notices */
-    SEEN_RESTORED, /* all servers begin anew with a backup, ... */
-    SEEN_OUTLIVED, /* and a user hears that its session is over */
-    SEEN_MISSING,  /* a server is heard whose name cannot be resolved yet */
+    SEEN_GONE_BACK,      /* a leader notices */
+    SEEN_RESTORED,       /* all servers begin anew with a backup, ... */
+    SEEN_OUTLIVED,       /* and a user hears that its session is over */
+    SEEN_MISSING,        /* a server is heard whose name cannot be resolved yet */
+    SEEN_STRANGER,       /* a member is replaced by a host with unrelated data, ... */
+    SEEN_EMPTY_STRANGER, /* or with an unrelated history that has no znodes */
+    SEEN_STALE_RECORD,   /* the member records are older than the data */
     SIGHTS,
 };
 

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/core/zab_identity.h"
+
+#include "server/core/zxid.h"
+#include "server/tree/mutant.h"
+
+static struct identity own_identity(const struct zab *z)
+{
+    return identity_of(z->tree, &z->history, z->current_epoch);
+}
+
+void zab_print_identity(const struct zab *z, struct buf *out)
+{
+    const struct identity own = own_identity(z);
+    identity_print(&own, out);
+}
+
+/* The server takes no part in anything until RELOADED. */
+static void discard(struct zab *z, const char *reason)
+{
+    zab_disable(z, reason);
+    z->reason = reason;
+    quorum_init(&z->witnessed);
+    zab_add(z, ZAB_DO_DISCARD);
+}
+
+/* The recorded members belong to the discarded history. */
+static void yield(struct zab *z)
+{
+    struct ensemble *e = &z->ensemble;
+    discard(z, "another member has an unrelated database, and this one has no users' znodes");
+    if (quorum_config_votes(e->wanted) != quorum_config_votes(e->active)) {
+        ensemble_see(e, e->wanted);
+        ensemble_activate(e);
+        zab_add(z, ZAB_DO_CONFIG);
+    }
+}
+
+static void tell_unrelated(struct zab *z, int64_t sid)
+{
+    zab_add(z, ZAB_DO_TELL_UNRELATED)->sid = sid;
+}
+
+static enum identity_verdict judge(const struct zab *z, const struct identity *other, bool leads)
+{
+    const struct identity own = own_identity(z);
+    return MUTANT(I1) ? IDENTITY_ACCEPT : identity_compare(&own, other, leads);
+}
+
+bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
+{
+    const struct ensemble *e = &z->ensemble;
+    if (z->role != STATE_LOOKING && !z->is_serving && z->role != STATE_LEADING) {
+        return true; /* it is synchronising, and its tree is in transition */
+    }
+    const struct identity other = identity_parse(n->config);
+    enum identity_verdict verdict = judge(z, &other, false);
+    bool is_voter = ensemble_is_voter(e, sid) || quorum_config_is_voter(e->wanted, sid);
+    if (verdict == IDENTITY_YIELD && is_voter) {
+        yield(z);
+        return false;
+    }
+    /* Nobody yields to a server without a vote. */
+    if (verdict == IDENTITY_CONFLICT ||
+        (verdict == IDENTITY_PREVAIL && n->state == STATE_LEADING && !ensemble_is_self_voter(e))) {
+        tell_unrelated(z, sid);
+    }
+    /* A settled server only answers, which tells the sender of the conflict. */
+    return verdict == IDENTITY_ACCEPT || z->role != STATE_LOOKING;
+}
+
+bool zab_admit_leader(struct zab *z, struct slice leaderinfo)
+{
+    const struct identity leader = identity_parse(leaderinfo);
+    enum identity_verdict verdict = judge(z, &leader, true);
+    if (verdict == IDENTITY_ACCEPT) {
+        z->learner.database_id = leader.id;
+        return true;
+    }
+    if (verdict == IDENTITY_YIELD) {
+        yield(z);
+        return false;
+    }
+    if (verdict == IDENTITY_CONFLICT) {
+        tell_unrelated(z, z->learner.leader_sid);
+    }
+    zab_look(z, "the elected leader has an unrelated database");
+    return false;
+}
+
+/* Every standalone server counts its zxids from 1 in epoch 0, so they say nothing about another server's history. The
+ * others may be Apache's, which announce no identity: this cannot wait for their votes. */
+bool zab_discard_standalone_history(struct zab *z)
+{
+    const struct identity own = own_identity(z);
+    if (own.zxid == 0 || zxid_epoch(own.zxid) != 0 || own.content == IDENTITY_DATA ||
+        z->ensemble.active->server_count < 2) {
+        return false;
+    }
+    discard(z, "it has run standalone, and has no users' znodes");
+    return true;
+}
+
+/* Those with a database, and those without one that begin one before this server does. */
+static bool votes_before_self(const void *arg, int64_t sid)
+{
+    const struct zab *z = arg;
+    return sid < z->ensemble.self_sid ||
+           (sid > z->ensemble.self_sid && election_heard_epoch(&z->election, sid) >= 0);
+}
+
+/* Every voter has been heard, so the best history that exists takes part. No more servers begin a database than a
+ * quorum needs, so they cannot elect one of their own. */
+void zab_complete_first_quorum(struct zab *z)
+{
+    const struct ensemble *e = &z->ensemble;
+    if (z->role != STATE_LOOKING || z->history.logged_zxid >= 0 ||
+        z->tree->root->num_children > 1 || !ensemble_is_self_voter(e)) {
+        return;
+    }
+    int64_t voters[ENSEMBLE_VOTERS_MAX];
+    int32_t count = ensemble_voters(e, voters);
+    int64_t latest = ELECTION_NO_DATABASE;
+    for (int32_t i = 0; i < count; i++) {
+        int64_t epoch = voters[i] == e->self_sid ? ELECTION_NO_DATABASE
+                                                 : election_heard_epoch(&z->election, voters[i]);
+        if (epoch == ELECTION_UNHEARD) {
+            return;
+        }
+        latest = epoch > latest ? epoch : latest;
+    }
+    bool are_members_new = e->active->version == 0 || zxid_epoch(e->active->version) > latest;
+    if (latest >= 0 && are_members_new && !ensemble_has_quorum(e, votes_before_self, z)) {
+        discard(z, "all voters of a new ensemble are present, and a quorum needs this one");
+    }
+}

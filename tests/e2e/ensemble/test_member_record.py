@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""version-2/members when it is outdated, and `zkserver force-members`."""
+import re
+from pathlib import Path
+
+import pytest
+
+from harness.bench import ZKSERVER
+from harness.members import CONFIG, Changing, Filed, everybody_has, join
+
+OURS, APACHE = "zkserver", "apache"
+THREE = (1, 2, 3)
+
+
+def with_data(ensemble):
+    ensemble.client(ensemble.running()).create("/paid")
+    ensemble.wait_until_applied()
+    ensemble.close()
+    return ensemble
+
+
+def record(server):
+    return server.data / "version-2" / "members"
+
+
+def test_a_record_that_is_older_than_the_data_is_ignored(bench):
+    """Apache's server and release 0.1.0 neither write nor remove it."""
+    ensemble = with_data(Filed(bench, [OURS] * 5).start_some(THREE, THREE))
+    old = record(ensemble.servers[2]).read_bytes()
+    ensemble.write_file(ensemble.servers[2], (3, 4, 5))
+    bench.run([ZKSERVER, "force-members", ensemble.servers[2].config])
+    ensemble.start_some((3, 4, 5), (3, 4, 5)).close()
+    for server in ensemble.servers[3:]:
+        record(server).unlink()
+    record(ensemble.servers[2]).write_bytes(old)
+    ensemble.start_some((3, 4, 5), (3, 4, 5))
+    everybody_has(ensemble, [3, 4, 5])
+    assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
+
+
+@pytest.mark.parametrize("keeps_addresses", [True, False])
+@pytest.mark.parametrize("ids", [(4, 5, 6), (1, 5, 6)])
+def test_renumbered_servers_elect(bench, ids, keeps_addresses):
+    ensemble = with_data(Filed(bench, [OURS] * 6).start_some(THREE, THREE))
+    for server, sid in zip(ensemble.servers, ids):
+        (server.data / "myid").write_text(f"{sid}\n")
+        if keeps_addresses:
+            ensemble.lines[sid] = ensemble.lines[server.sid]
+    ensemble.start_some(THREE, ids)
+    everybody_has(ensemble, list(ids))
+    assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
+
+
+def test_force_members_lets_two_of_five_serve(bench):
+    ensemble = with_data(Filed(bench, [OURS] * 5).start_some((1, 2, 3, 4, 5), (1, 2, 3, 4, 5)))
+    for server in ensemble.servers[:2]:
+        ensemble.write_file(server, (1, 2))
+        assert "server.2=" in bench.run([ZKSERVER, "force-members", server.config]).stdout
+    ensemble.start_some((1, 2), (1, 2))
+    everybody_has(ensemble, [1, 2])
+    refused = bench.run([ZKSERVER, "force-members", ensemble.servers[0].config], check=False)
+    assert refused.returncode == 1 and "in use" in refused.stderr
+    ensemble.start_some((3,), THREE).roll((1, 2), THREE)
+    everybody_has(ensemble, [1, 2, 3])
+    assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
+
+
+def test_force_members_with_new_members_that_join(bench):
+    bench.expect_log(r" WARN +store .* has no database")
+    ensemble = with_data(Filed(bench, [OURS] * 5).start_some(THREE, THREE))
+    record(ensemble.servers[0]).write_text("damaged")
+    ensemble.write_file(ensemble.servers[0], (1, 4, 5))
+    bench.run([ZKSERVER, "force-members", ensemble.servers[0].config])
+    for server in ensemble.servers[3:]:
+        bench.run([ZKSERVER, "initialize", "--join", f"--myid={server.sid}", server.config])
+    ensemble.start_some((1, 4, 5), (1, 4, 5))
+    assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
+
+
+@pytest.mark.parametrize("survivors", [1, 2])
+def test_force_members_with_reconfig(bench, survivors):
+    ensemble = with_data(Changing(bench, [OURS] * 5, standaloneEnabled="false").start())
+    for server in ensemble.servers[:survivors]:
+        dynamic = Path(re.search(r"^dynamicConfigFile=(.*)", server.config.read_text(), re.M)[1])
+        dynamic.write_text("".join(f"server.{s.sid}={s.line}\n" for s in ensemble.servers[:survivors]))
+        assert str(dynamic) in bench.run([ZKSERVER, "force-members", server.config]).stdout
+        server.start(wait=False)
+    ensemble.wait_until_serving()
+    remaining = list(range(1, survivors + 1))
+    everybody_has(ensemble, remaining)
+    new = ensemble.servers[-1]
+    bench.run([ZKSERVER, "initialize", "--force", f"--myid={new.sid}", new.config])
+    new.settings.update({f"server.{s.sid}": None for s in ensemble.servers[survivors:-1]})
+    new.write_config()
+    new.start()
+    join(ensemble.admin(ensemble.servers[:1]), new)
+    everybody_has(ensemble, [*remaining, new.sid])
+    assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
+
+
+@pytest.mark.parametrize("kind", [OURS, pytest.param(APACHE, marks=pytest.mark.apache)])
+@pytest.mark.parametrize("reconfig", [False, True])
+def test_replicas_agree_on_the_mzxid_of_the_config(bench, kind, reconfig):
+    ensemble = (Changing if reconfig else Filed)(bench, [kind, OURS, OURS]).start()
+    ensemble.servers[1].restart()
+    ensemble.wait_until_applied()
+    mzxids = {ensemble.client([server]).get(CONFIG)[1].mzxid for server in ensemble.servers}
+    assert len(mzxids) == 1 and (mzxids != {0}) == reconfig
+    ensemble.close()
