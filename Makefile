@@ -85,7 +85,7 @@ ARCHIVES   := common transport $(PURE) $(SHELL_) server cli fusefs mountd
 
 lib_of  = $(B)/lib/$(1).a
 objs_of = $(patsubst %.c,$(B)/obj/%.o,$(1))
-SERVER_A := $(foreach m,server $(SHELL_) $(SERVER_PURE) common,$(call lib_of,$(m)))
+SERVER_A := $(foreach m,server $(SHELL_) transport $(SERVER_PURE) common,$(call lib_of,$(m)))
 CLI_A    := $(foreach m,cli zookeeper_threads zookeeper transport jute common,$(call lib_of,$(m)))
 MOUNT_A  := $(foreach m,mountd fusefs mount_core zookeeper transport jute common,$(call lib_of,$(m)))
 
