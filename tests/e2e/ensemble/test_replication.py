@@ -308,6 +308,8 @@ def test_S14_a_tree_that_differs_from_the_leaders_is_replaced(three, bench):
     bench.expect_log(r" WARN +server .*digest")
     follower = three.followers()[0]
     client = three.client([three.leader()])
+    client.create("/first")
+    wait_for("it stores the database id", lambda: "snapshot written" in follower.process.log())
     client.create("/a", b"as it was written")
     # The other follower's acknowledgement may have been enough for the answer.
     wait_for("it has the txn", lambda: b"as it was written" in log_bytes(follower))
