@@ -18,6 +18,7 @@
 #include "server/config/config_dynamic.h"
 #include "server/config/config_http.h"
 #include "server/config/config_keys.h"
+#include "server/config/config_security.h"
 #include "server/config/key_guess.h"
 #include "server/net/auth_to_local.h"
 
@@ -264,7 +265,12 @@ static bool set_member(struct load *l, const struct config_key *key, const char 
 static bool set_inert(struct load *l, const struct config_key *key, const char *name,
                       const char *text)
 {
-    if (!key->default_text || strcasecmp(text, key->default_text) != 0) {
+    if (strcmp(name, "requireClientAuthScheme") == 0) {
+        warn(l, l->line,
+             "%s has no effect, as on Apache's server: clients without a login are "
+             "admitted unless sessionRequireClientSASLAuth=true",
+             name);
+    } else if (!key->default_text || strcasecmp(text, key->default_text) != 0) {
         warn(l, l->line, "%s has no effect on this server", name);
     }
     return true;
@@ -362,7 +368,14 @@ static bool take_entry(struct load *l, const char *full_name, const char *value)
     if (quorum_config_is_key(name)) {
         return add_member(l, name, value);
     }
+    const char *refusal = config_security_refusal(name, value);
+    if (refusal) {
+        return fail(l, l->line, "%s: %s", name, refusal);
+    }
     const char *guess = is_certain(key, name) ? NULL : key_guess(name);
+    if (guess && config_security_is_at_stake(guess, value)) {
+        return fail(l, l->line, "unknown security key %s; did you mean %s?", full_name, guess);
+    }
     if (!key || guess) {
         warn(l, l->line, "unknown key %s is ignored%s%s%s", full_name,
              guess ? "; did you mean " : "", guess ? guess : "", guess ? "?" : "");
@@ -584,6 +597,28 @@ static void settle_ports(struct config *cfg)
     }
 }
 
+/* Clients are verified by ssl.server.trustStore.* if it is set, and then by it alone. */
+static bool settle_trust_store(struct load *l)
+{
+    const struct tls_store_options *from = &l->cfg->server_trust_store;
+    struct tls_store_options *to = &l->cfg->client_tls.trust_store;
+    if (!from->location) {
+        return !(from->type || from->password || from->password_path) ||
+               fail(l, 0, "ssl.server.trustStore.* needs ssl.server.trustStore.location");
+    }
+    free(to->location);
+    free(to->type);
+    free(to->password_path);
+    undumped_free_text(to->password);
+    *to = (struct tls_store_options){
+        .location = xstrdup(from->location),
+        .type = from->type ? xstrdup(from->type) : NULL,
+        .password = from->password ? undumped_copy_text(from->password) : NULL,
+        .password_path = from->password_path ? xstrdup(from->password_path) : NULL,
+    };
+    return true;
+}
+
 /* What one key says about another, once all are read. */
 static bool settle(struct load *l)
 {
@@ -591,6 +626,7 @@ static bool settle(struct load *l)
     settle_ports(l->cfg);
     bool ok = settle_session_timeouts(l);
     ok = settle_sasl(l) && ok;
+    ok = settle_trust_store(l) && ok;
     ok = settle_short_names(l) && ok;
     ok = settle_enforced_auth(l) && ok;
     if (l->cfg->client_port < 0 && l->cfg->secure_client_port < 0 && !l->cfg->dynamic_config_file &&

@@ -46,6 +46,7 @@ struct config {
     char *secure_client_port_address; /* NULL: all addresses */
     bool client_port_unification;     /* TLS on client_port as well */
     struct tls_options client_tls;
+    struct tls_store_options server_trust_store; /* if set, client_tls.trust_store is a copy of it */
     bool client_cert_reload;   /* its files are read again when they change */
     int client_port_backlog;   /* 0 or less: the system's */
     int client_cnxns_max;      /* per address; 0: no limit */

@@ -1,27 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/config/config_doubt.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <string.h>
 
 #include "common/invisible.h"
+#include "common/value_check.h"
 #include "common/xalloc.h"
 #include "server/config/config_keys.h"
 #include "server/core/quorum_config.h"
-
-static bool is_quoted(const char *value)
-{
-    size_t len = strlen(value);
-    return len > 1 && (value[0] == '"' || value[0] == '\'') && value[len - 1] == value[0];
-}
-
-static bool has_comment(const char *value)
-{
-    const char *hash = strchr(value, '#');
-    return hash && hash > value && isblank((unsigned char)hash[-1]);
-}
 
 /* HOST:PORT or [IPV6]:PORT; an IPv6 address alone has more colons. */
 static bool has_port(const char *value)
@@ -79,11 +67,9 @@ const char *config_doubt(const struct config_key *key, const char *name, const c
     if (invisible || !key) {
         return invisible;
     }
-    if (is_quoted(value)) {
-        return "the quotes are a part of the value";
-    }
-    if (has_comment(value)) {
-        return "the comment is a part of the value; it needs a line of its own";
+    const char *warning = value_warning(value);
+    if (warning) {
+        return warning;
     }
     /* Without these ports a server serves all the same. */
     if ((strcmp(key->name, "admin.serverAddress") == 0 ||

@@ -345,15 +345,12 @@ static void test_what_is_not_understood_warns(void **state)
                    "zoo.cfg:3: unknown key maxClientCnxn is ignored; did you mean maxClientCnxns?");
     expect_warning(MINIMAL "ticktiem=1000\n",
                    "zoo.cfg:3: unknown key ticktiem is ignored; did you mean tickTime?");
-    expect_warning(MINIMAL "audit.enabled=true\n",
+    expect_warning(MINIMAL "audit.enabled=false\n",
                    "zoo.cfg:3: unknown key audit.enabled is ignored; did you mean audit.enable?");
     expect_warning(MINIMAL "nio=4\n", "zoo.cfg:3: unknown key nio is ignored");
-    expect_warning(MINIMAL "ssl.context.supplier.class=a.B\n",
-                   "zoo.cfg:3: ssl.context.supplier.class has no effect on this server");
     expect_warning(
         MINIMAL "metricsProvider.httpsPort=7001\n",
         "zoo.cfg:3: metricsProvider.httpsPort has no effect without metricsProvider.className");
-    expect_warning(MINIMAL "fips-mode=true\n", "zoo.cfg:3: fips-mode has no effect on this server");
     expect_warning(MINIMAL "autopurge.snapRetainCount=1\n",
                    "zoo.cfg:3: autopurge.snapRetainCount=1 is too small, using 3");
     expect_warning(MINIMAL "clientPort=1\n",
@@ -376,7 +373,8 @@ static void test_what_is_not_understood_warns(void **state)
     config_free(parse_ok(with_jaas));
     free(with_jaas);
     expect_warning(MINIMAL "requireClientAuthScheme=sasl\n",
-                   "zoo.cfg:3: requireClientAuthScheme has no effect on this server");
+                   "zoo.cfg:3: requireClientAuthScheme has no effect, as on Apache's server: "
+                   "clients without a login are admitted unless sessionRequireClientSASLAuth=true");
     /* A key without effect that asks for what happens anyway is fine. */
     config_free(parse_ok(MINIMAL "admin.enableServer=false\nreconfigEnabled=false\nelectionAlg=3\n"
                                  "snapshot.compression.method=\nfips-mode=false\n"));
@@ -385,6 +383,50 @@ static void test_what_is_not_understood_warns(void **state)
         MINIMAL "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n"
                 "authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider\n"
                 "ssl.authProvider=x509\n"));
+}
+
+static void test_security_settings_are_not_dropped(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        { "sessionRequireClientSASLAuth=true # since May",
+          ":3: sessionRequireClientSASLAuth: must be true or false" },
+        { "quorum.auth.enableSasl=yes", ":3: quorum.auth.enableSasl: must be true or false" },
+        { "sessionRequireClientSaslAuth=true",
+          ":3: unknown security key sessionRequireClientSaslAuth; did you mean "
+          "sessionRequireClientSASLAuth?" },
+        { "ssl.truststore.location=/a", ":3: unknown security key ssl.truststore.location; did you "
+                                        "mean ssl.trustStore.location?" },
+        { "ssl.quorum.server.trustStore.password=secret",
+          ":3: ssl.quorum.server.trustStore.password: not supported; ssl.quorum.trustStore.* is "
+          "used in both directions" },
+        { "ssl.quorum.context.supplier.class=a.B",
+          ":3: ssl.quorum.context.supplier.class: Java classes cannot be loaded; set "
+          "keyStore.location and trustStore.location" },
+        { "ssl.authProvider=mine", ":3: ssl.authProvider: only x509 is supported" },
+        { "authProvider.1=a.B", ":3: authProvider.1: Java classes cannot be loaded; the schemes "
+                                "are digest, ip, sasl and x509" },
+        { "fips-mode=true", ":3: fips-mode: there is no FIPS mode, and DIGEST-MD5 logins would be "
+                            "accepted; remove the line" },
+        { "ssl.server.trustStore.type=PEM",
+          ": ssl.server.trustStore.* needs ssl.server.trustStore.location" },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char *text = xasprintf(MINIMAL "%s\n", cases[i][0]);
+        char *error = xasprintf("zoo.cfg%s", cases[i][1]);
+        expect_error(text, error);
+        free(text);
+        free(error);
+    }
+    expect_warning(
+        MINIMAL "sessionRequireClientSASLAuth=no\n",
+        "zoo.cfg:3: sessionRequireClientSASLAuth=no: taken for false, as Apache's server does");
+    struct config *cfg =
+        parse_ok(MINIMAL "ssl.server.trustStore.location=/clients.pem\n"
+                         "ssl.trustStore.location=/all.p12\nssl.trustStore.password=a\n");
+    assert_string_equal(cfg->client_tls.trust_store.location, "/clients.pem");
+    assert_null(cfg->client_tls.trust_store.password);
+    config_free(cfg);
 }
 
 /* What people write, and what it means to the server. */
@@ -686,6 +728,7 @@ int main(void)
         cmocka_unit_test(test_all_errors_are_told),
         cmocka_unit_test(test_apaches_keys_are_known),
         cmocka_unit_test(test_what_is_not_understood_warns),
+        cmocka_unit_test(test_security_settings_are_not_dropped),
         cmocka_unit_test(test_what_is_surely_not_meant),
         cmocka_unit_test(test_members_that_were_copied),
         cmocka_unit_test(test_a_member_with_an_invisible_character),
