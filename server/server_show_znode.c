@@ -20,11 +20,23 @@ struct vec server_identify(const struct server *s, const char *user, const char 
     return (struct vec){ count, { bytes->data, (int32_t)bytes->len } };
 }
 
+/* Where a login is required, a request needs a password, and a client with only that must be admitted too. */
+static bool is_admitted(const struct server *s, struct vec ids)
+{
+    struct wire schemes;
+    wire_init(&schemes, s->enforced_schemes.data, s->enforced_schemes.len);
+    for (int32_t i = 0; i < s->enforced_scheme_count; i++) {
+        struct slice scheme = wire_slice(&schemes);
+        if (slice_eq_str(scheme, "digest") || slice_eq_str(scheme, "ip")) {
+            return ids.count > 0;
+        }
+    }
+    return s->enforced_scheme_count == 0;
+}
+
 static bool may_read(const struct server *s, struct vec ids, const struct znode *n)
 {
-    struct vec acl = data_tree_acl(s->peer->tree, n);
-    bool is_known = ids.count > 0 || !s->cfg->auth_is_enforced;
-    return is_known && acl_permits(s->peer->config.acl_rules, acl, PERM_READ, ids);
+    return acl_permits(s->peer->config.acl_rules, data_tree_acl(s->peer->tree, n), PERM_READ, ids);
 }
 
 /* The child behind which to go on may be gone by now: then from the beginning. */
@@ -60,7 +72,9 @@ void server_show_znode(const struct server *s, struct znode_view *v)
     v->is_editor = server_is_editor(s, ids);
     const struct znode *n = path_is_valid(path) ? data_tree_find(t, path) : NULL;
     bool is_serving = s->peer->is_serving || s->peer->is_read_only;
-    if (!is_serving || !n) {
+    if (!is_admitted(s, ids)) {
+        v->err = ZK_SESSION_CLOSED_REQUIRES_AUTH;
+    } else if (!is_serving || !n) {
         v->err = ZK_NO_NODE;
     } else if (!may_read(s, ids, n)) {
         v->err = ZK_NO_AUTH;

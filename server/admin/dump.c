@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "common/xalloc.h"
+#include "server/tree/path.h"
 
 /* Something that ends at a time. */
 struct expiring {
@@ -143,9 +144,17 @@ static void print_sessions(const struct server_view *view, const struct server_l
     print_expiring_sessions(lists, false, out);
 }
 
+/* A client can watch any bytes, such as a terminal's escape sequence. Valid paths have no control characters. */
 static void print_path(struct slice path, struct buf *out)
 {
-    buf_append(out, path.data, slice_size(path));
+    if (path_is_valid(path)) {
+        buf_append(out, path.data, slice_size(path));
+        return;
+    }
+    for (size_t i = 0; i < slice_size(path); i++) {
+        uint8_t byte = path.data[i];
+        buf_printf(out, byte >= ' ' && byte <= '~' && byte != '\\' ? "%c" : "\\x%02x", byte);
+    }
 }
 
 static void print_owners(const struct path_list *list, struct buf *out)

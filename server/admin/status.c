@@ -204,6 +204,10 @@ json_t *znode_to_json(const struct question *q)
     put(out, "is_editor", json_boolean(v->is_editor));
     if (!q->view.is_serving) {
         put(out, "error", json_string("not serving"));
+    } else if (v->err == ZK_SESSION_CLOSED_REQUIRES_AUTH) {
+        put(out, "error",
+            json_string(
+                "this server requires a login; this page can only log in by the scheme digest"));
     } else if (v->err != ZK_OK) {
         put(out, "error", json_string(v->err == ZK_NO_AUTH ? "no permission" : "no such znode"));
     } else {
