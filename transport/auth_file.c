@@ -8,12 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/byte_order_mark.h"
 #include "common/line_read.h"
 #include "common/log.h"
+#include "common/value_check.h"
 #include "common/xalloc.h"
 
 enum { AUTH_FILE_BYTES_MAX = 64 * 1024 };
@@ -65,32 +67,83 @@ static bool is_scheme(const char *text, size_t len)
     return len > 0;
 }
 
-static int auth_line_add(struct auth_list *l, const char *path, char *line, int number,
-                         char **error)
+/* A password may contain anything, so these are warnings. NULL: none. */
+static const char *credentials_warning(const char *scheme, const char *credentials)
 {
-    if (number == 1 && byte_order_mark_is_utf16(line, strlen(line))) {
-        *error = xasprintf("%s: is saved as UTF-16; save it as UTF-8", path);
-        return -EINVAL;
+    size_t len = strlen(credentials);
+    const char *colon = strchr(credentials, ':');
+    if (len > 0 && isblank((unsigned char)credentials[len - 1])) {
+        return "the blank at its end counts";
     }
-    if (number == 1) {
-        line += byte_order_mark_len(line, strlen(line));
+    if (isblank((unsigned char)credentials[0]) ||
+        (colon && (isblank((unsigned char)colon[-1]) || isblank((unsigned char)colon[1])))) {
+        return "the space beside a colon is a part of the credentials";
     }
+    if (!colon && strcmp(scheme, "digest") == 0) {
+        return "there is no password; expected digest:USER:PASSWORD";
+    }
+    const char *warning = value_warning(credentials);
+    return warning || !colon ? warning : value_warning(colon + 1);
+}
+
+/* Any other spelling of sasl would go to the server as an addauth, with the password in plain text. */
+static bool has_wrong_case(const char *scheme)
+{
+    return (strcasecmp(scheme, "sasl") == 0 && strcmp(scheme, "sasl") != 0) ||
+           (strcasecmp(scheme, "digest") == 0 && strcmp(scheme, "digest") != 0);
+}
+
+/* line: without its end. Returns NULL, or the cause as a constant string. */
+static const char *auth_line_add(struct auth_list *l, const char *path, char *line, int number)
+{
+    line += byte_order_mark_len(line, strlen(line));
     line += strspn(line, " \t");
     if (*line == '\0' || *line == '#') {
-        return 0;
+        return NULL;
     }
     char *colon = strchr(line, ':');
     if (colon == NULL || !is_scheme(line, (size_t)(colon - line))) {
-        *error = xasprintf("%s: line %d: expected scheme:credentials, such as digest:USER:PASSWORD",
-                           path, number);
-        return -EINVAL;
-    }
-    if (isblank((unsigned char)colon[strlen(colon) - 1])) {
-        log_warn("auth", "%s: line %d: the blank at its end counts", path, number);
+        return "expected scheme:credentials, such as digest:USER:PASSWORD";
     }
     *colon = '\0';
+    if (has_wrong_case(line)) {
+        return "write the scheme in lower case";
+    }
+    if (strcmp(line, "sasl") == 0 && (colon[1] == ':' || !strchr(colon + 1, ':'))) {
+        return "an identity of the scheme sasl is sasl:USER:PASSWORD";
+    }
+    const char *warning = credentials_warning(line, colon + 1);
+    if (warning) {
+        log_warn("auth", "%s: line %d: %s", path, number, warning);
+    }
     auth_list_add(l, line, colon + 1);
-    return 0;
+    return NULL;
+}
+
+/* text: up to a line feed. A carriage return ends a line too. *number counts the lines. */
+static int auth_text_add(struct auth_list *l, const char *path, char *text, size_t len, int *number,
+                         char **error)
+{
+    if (byte_order_mark_is_utf16(text, len)) {
+        *error = xasprintf("%s: is saved as UTF-16; save it as UTF-8", path);
+        return -EINVAL;
+    }
+    const char *fault = NULL;
+    if (memchr(text, '\0', len)) {
+        fault = "contains a NUL byte; save the file as UTF-8";
+        ++*number;
+    }
+    for (char *line = text; !fault && *line;) {
+        char *end = line + strcspn(line, "\r\n");
+        char *next = end + (strncmp(end, "\r\n", 2) == 0 ? 2 : *end != '\0');
+        *end = '\0';
+        fault = auth_line_add(l, path, line, ++*number);
+        line = next;
+    }
+    if (fault) {
+        *error = xasprintf("%s: line %d: %s", path, *number, fault);
+    }
+    return fault ? -EINVAL : 0;
 }
 
 /* Checked on the open descriptor, so that nothing can be swapped between the check and the
@@ -120,7 +173,7 @@ static int auth_lines_read(struct auth_list *l, const char *path, FILE *file, ch
     size_t cap = 0;
     size_t total = 0;
     int err = 0;
-    for (int number = 1; err == 0; number++) {
+    for (int number = 0; err == 0;) {
         ssize_t len = line_read(&line, &cap, AUTH_FILE_BYTES_MAX - total, file);
         if (len == 0) {
             break;
@@ -132,11 +185,12 @@ static int auth_lines_read(struct auth_list *l, const char *path, FILE *file, ch
             break;
         }
         total += (size_t)len;
-        line[strcspn(line, "\r\n")] = '\0';
-        err = auth_line_add(l, path, line, number, error);
+        err = auth_text_add(l, path, line, (size_t)len, &number, error);
     }
     if (err != 0) {
         auth_list_fini(l);
+    } else if (l->count == 0) {
+        log_warn("auth", "%s: has no identity; expected a line such as digest:USER:PASSWORD", path);
     }
     if (line != NULL) {
         explicit_bzero(line, cap);

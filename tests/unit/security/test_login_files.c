@@ -137,11 +137,41 @@ static void test_a_bad_auth_file_leaves_the_list_empty(void **state)
     assert_int_equal(f->security.auths.count, 0);
 }
 
+static void test_auth_file_with_any_line_ends(void **state)
+{
+    struct fixture *f = *state;
+    char *error = NULL;
+    write_file(f, "# users\rdigest:a:b\r\n\xef\xbb\xbf  digest:c:d\rsasl:bob:pw");
+    assert_int_equal(auth_file_read(f->path, &f->security.auths, &error), 0);
+    assert_int_equal(f->security.auths.count, 3);
+    assert_string_equal(f->security.auths.entry[1].credentials, "c:d");
+    assert_string_equal(login(f), "bob:pw");
+}
+
+static void test_auth_file_errors_have_line_and_cause(void **state)
+{
+    struct fixture *f = *state;
+    static const char *const cases[][2] = {
+        { "digest:a:b\r\n\r\nSASL:bob:pw\r\n", ": line 3: write the scheme in lower case" },
+        { "digest:a:b\rsasl:bob\r",
+          ": line 2: an identity of the scheme sasl is sasl:USER:PASSWORD" },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char *error = NULL;
+        write_file(f, cases[i][0]);
+        assert_true(auth_file_read(f->path, &f->security.auths, &error) < 0);
+        assert_string_equal(error + strlen(f->path), cases[i][1]);
+        free(error);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_new_password_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_file_of_no_use_changes_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_auth_file_with_any_line_ends, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_auth_file_errors_have_line_and_cause, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_file_of_java, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_bad_auth_file_leaves_the_list_empty, setup,
                                         teardown),
