@@ -230,12 +230,27 @@ static void tell_of_silence(void *arg)
     }
 }
 
+/* The words are not shown: they may be part of a password. */
+static void warn_of_extra_words(const struct command *command, const struct command_args *args)
+{
+    bool has_data = command->run == command_set || command->run == command_create;
+    size_t max = command->operands_max - (has_data && command_args_has(args, "file"));
+    /* addWatch refuses them itself. */
+    if (args->operand_count > max && command->run != command_add_watch) {
+        size_t extra = args->operand_count - max;
+        fprintf(stderr,
+                "zkcli: %s: ignoring %zu extra word%s; quote an argument that contains spaces\n",
+                command->name, extra, extra == 1 ? "" : "s");
+    }
+}
+
 static enum cli_status run_command(struct cli *cli, const struct command *command,
                                    const struct command_args *args)
 {
     if (args->operand_count < command->operands_min) {
         return cli_show_usage(command->name);
     }
+    warn_of_extra_words(command, args);
     if (!command->is_local && !client_is_open(&cli->client)) {
         fputs("Not connected\n", stderr);
         return CLI_NO_SERVER;

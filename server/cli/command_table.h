@@ -12,6 +12,7 @@ struct command {
     const char *usage;   /* behind the name, as help shows it */
     const char *options; /* command_args_parse's */
     size_t operands_min;
+    size_t operands_max; /* more are ignored, as in zkCli, but with a warning */
     bool is_local; /* works without a session */
     command_fn *run;
 };

@@ -8,15 +8,19 @@
 #include <strings.h>
 
 #include "common/buf.h"
+#include "common/byte_order_mark.h"
+#include "common/invisible.h"
 #include "common/properties.h"
+#include "common/value_check.h"
 #include "common/xalloc.h"
 #include "server/cli/data_file.h"
 
 enum kind {
     IS_ON,        /* a word without a value */
     IS_TEXT,      /* char * */
-    IS_BOOL,      /* "true", or anything else */
+    IS_BOOL,      /* true or false */
     IS_NOT,       /* the opposite of that */
+    IS_NOT_HTTPS, /* bool; HTTPS is false, and nothing is true */
     IS_AUTH_FILE, /* struct auth_list */
 };
 
@@ -65,12 +69,20 @@ static const struct option properties[] = {
     { "zookeeper.server.principal", IS_TEXT, AT(server) },
     { "zookeeper.ssl.crl", IS_BOOL, AT(files.checks_revocation) },
     { "zookeeper.ssl.ocsp", IS_BOOL, AT(files.asks_responders) },
+    /* Kafka's names. Those for the stores differ only in case. */
+    { "zookeeper.ssl.client.enable", IS_BOOL, AT(has_tls) },
+    { "zookeeper.ssl.endpoint.identification.algorithm", IS_NOT_HTTPS, AT(any_name) },
+    { "zookeeper.ssl.enabled.protocols", IS_TEXT, AT(files.enabled_protocols) },
+    { "zookeeper.ssl.cipher.suites", IS_TEXT, AT(files.ciphersuites) },
+    { "zookeeper.ssl.crl.enable", IS_BOOL, AT(files.checks_revocation) },
+    { "zookeeper.ssl.ocsp.enable", IS_BOOL, AT(files.asks_responders) },
 };
 
-static const struct option *find(const struct option *options, size_t count, const char *name)
+static const struct option *find(const struct option *options, size_t count, const char *name,
+                                 int (*compare)(const char *, const char *))
 {
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(options[i].name, name) == 0) {
+        if (compare(options[i].name, name) == 0) {
             return &options[i];
         }
     }
@@ -103,6 +115,9 @@ static bool store(struct security *s, const struct option *o, const char *value)
     case IS_NOT:
         *(bool *)field = !is_true;
         return true;
+    case IS_NOT_HTTPS:
+        *(bool *)field = !value || !*value;
+        return true;
     case IS_TEXT:
         free(*(char **)field);
         *(char **)field = value && *value ? xstrdup(value) : NULL;
@@ -121,7 +136,7 @@ static bool take_word(struct security *s, char *word)
     if (value) {
         *value++ = '\0';
     }
-    const struct option *o = find(words, sizeof(words) / sizeof(words[0]), word);
+    const struct option *o = find(words, sizeof(words) / sizeof(words[0]), word, strcmp);
     if (!o) {
         fprintf(stderr, "zkcli: -o %s: there is no such option\n", word);
     } else if ((o->kind == IS_TEXT || o->kind == IS_AUTH_FILE) && !(value && *value)) {
@@ -153,11 +168,120 @@ bool security_options_parse(struct security *s, const char *list)
 
 /* ---- -client-configuration --------------------------------------------------------------------------- */
 
-static bool take_property(struct security *s, const struct properties_reader *r)
+struct load {
+    struct security *security;
+    const char *file;
+    struct properties_reader reader;
+    bool is_tls_off;  /* the file says so */
+    int tls_key_line; /* of the first setting that needs TLS; 0: none */
+};
+
+static void report(const struct load *l, const char *message)
 {
+    fprintf(stderr, "zkcli: %s: line %d: %s: %s\n", l->file, l->reader.line,
+            properties_key(&l->reader), message);
+}
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* The file may be shared with other programs, so only keys that look like this client's TLS settings are errors. */
+static bool is_unsupported_tls_key(const char *key)
+{
+    static const char *const harmless[] = {
+        "zookeeper.ssl.quorum.",
+        "zookeeper.ssl.server.",
+        "zookeeper.ssl.clientAuth",
+        "zookeeper.ssl.clientHostnameVerification",
+        "zookeeper.ssl.authProvider",
+        "zookeeper.ssl.sslProvider",
+        "zookeeper.ssl.allowReverseDnsLookup",
+        "zookeeper.ssl.handshakeDetectionTimeoutMillis",
+    };
+    for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++) {
+        if (has_prefix(key, harmless[i])) {
+            return false;
+        }
+    }
+    return strcasestr(key, "zookeeper.ssl.") || strcasestr(key, "client.secur");
+}
+
+/* Why the line cannot be obeyed, or NULL. o: NULL for an unknown key. */
+static const char *find_fault(const struct load *l, const struct option *o)
+{
+    const char *key = properties_key(&l->reader);
+    const char *value = properties_value(&l->reader);
+    if (!o) {
+        return invisible_find(key)           ? invisible_find(key)
+               : is_unsupported_tls_key(key) ? "unknown TLS key; `man zkcli` lists the keys"
+                                             : NULL;
+    }
+    if (o->kind == IS_NOT_HTTPS) {
+        return !*value || strcasecmp(value, "https") == 0 ? NULL : "must be HTTPS or empty";
+    }
+    if (o->kind == IS_TEXT) {
+        return NULL;
+    }
+    bool is_true = strcasecmp(value, "true") == 0;
+    if (!is_true && !value_is_off(value)) {
+        return "must be true or false, without quotes or a comment";
+    }
+    bool turns_tls_off = o->offset == AT(has_tls) && !is_true && l->security->has_tls;
+    return turns_tls_off ? "is false, but -o tls or an earlier line turns TLS on" : NULL;
+}
+
+static bool take_property(struct load *l)
+{
+    const char *key = properties_key(&l->reader);
+    const char *value = properties_value(&l->reader);
     const struct option *o =
-        find(properties, sizeof(properties) / sizeof(properties[0]), properties_key(r));
-    return !o || store(s, o, properties_value(r));
+        find(properties, sizeof(properties) / sizeof(properties[0]), key, strcasecmp);
+    const char *fault = find_fault(l, o);
+    if (fault) {
+        report(l, fault);
+        return false;
+    }
+    if (!o) {
+        if (has_prefix(key, "zookeeper.sasl.") || has_prefix(key, "java.security.")) {
+            report(l, "has no effect");
+        }
+        return true;
+    }
+    if (value_warning(value)) {
+        report(l, value_warning(value));
+    }
+    if (o->offset == AT(has_tls)) {
+        l->is_tls_off = value_is_off(value);
+    } else if (has_prefix(key, "zookeeper.ssl.") && *value && !value_is_off(value) &&
+               !l->tls_key_line) {
+        l->tls_key_line = l->reader.line;
+    }
+    return store(l->security, o, value);
+}
+
+static bool take_properties(struct load *l)
+{
+    const char *fault = NULL;
+    int more;
+    while ((more = properties_next(&l->reader, &fault)) > 0) {
+        if (!take_property(l)) {
+            return false;
+        }
+    }
+    if (more < 0) {
+        fprintf(stderr, "zkcli: %s: line %d: %s\n", l->file, l->reader.line, fault);
+        return false;
+    }
+    if (l->tls_key_line > 0 && !l->security->has_tls && !l->is_tls_off) {
+        fprintf(stderr,
+                "zkcli: %s: line %d: this TLS setting needs zookeeper.client.secure=true; "
+                "set it to false for a plain connection\n",
+                l->file, l->tls_key_line);
+        return false;
+    }
+    return true;
 }
 
 /* Java's client does not look at the rest then. */
@@ -179,27 +303,24 @@ bool security_options_load(struct security *s, const char *file)
     if (!data_file_read(file, &text, &len)) {
         return false;
     }
-    struct properties_reader r;
-    const char *fault = NULL;
-    int more;
-    bool ok = true;
-    properties_init(&r, text, (size_t)len);
-    while (ok && (more = properties_next(&r, &fault)) != 0) {
-        if (more < 0) {
-            fprintf(stderr, "zkcli: %s: line %d: %s\n", file, r.line, fault);
-            ok = false;
-        } else {
-            ok = take_property(s, &r);
-        }
+    bool had_any_name = s->any_name;
+    struct load l = { .security = s, .file = file };
+    properties_init(&l.reader, text, (size_t)len);
+    bool ok = !byte_order_mark_is_utf16(text, (size_t)len);
+    if (!ok) {
+        fprintf(stderr, "zkcli: %s: is saved as UTF-16; save it as UTF-8\n", file);
     }
-    if (!s->has_tls) {
+    ok = ok && take_properties(&l);
+    if (l.is_tls_off) {
         drop_tls(s);
+    } else if (!s->has_tls) {
+        s->any_name = had_any_name;
     }
     if (s->ignores_jaas) {
         free(s->jaas);
         s->jaas = NULL;
     }
-    properties_fini(&r);
+    properties_fini(&l.reader);
     explicit_bzero(text, (size_t)len);
     free(text);
     return ok;

@@ -56,6 +56,24 @@ static bool read_value(struct cli *cli, const struct command_args *args, struct 
     return true;
 }
 
+/* Apache's server closes the connection on a request that is too large, and so does zkserver far above its limit. */
+static void explain_size(const struct cli *cli, const char *path, const struct value *value)
+{
+    enum { DEFAULT_MAXBUFFER = 1048575, BYTES_BESIDE_PATH = 20 };
+    bool is_over_default =
+        value->len + (int64_t)strlen(path) + BYTES_BESIDE_PATH > DEFAULT_MAXBUFFER;
+    if (cli->failure == ZCONNECTIONLOSS && is_over_default) {
+        fprintf(stderr,
+                "zkcli: %d bytes are too large for a znode, unless jute.maxbuffer is raised "
+                "above %d on every server\n",
+                value->len, DEFAULT_MAXBUFFER);
+    } else if (cli->failure == ZMARSHALLINGERROR && cli->stdin_is_commands) {
+        /* Outside of scripts cli_advise says it. */
+        fprintf(stderr, "zkcli: %d bytes are too large for the servers' jute.maxbuffer\n",
+                value->len);
+    }
+}
+
 /* What get -b prints, or base64(1), which breaks lines. */
 static bool decode_base64(struct value *value)
 {
@@ -178,6 +196,7 @@ enum cli_status command_create(struct cli *cli, const struct command_args *args)
     const char *acl_text = *value.rest;
     if (!acl_text || read_acl(acl_text, &acl)) {
         status = create(cli, path, &creation, &value, &acl);
+        explain_size(cli, path, &value);
         if (acl_text) {
             deallocate_ACL_vector(&acl);
         }
@@ -220,6 +239,7 @@ enum cli_status command_set(struct cli *cli, const struct command_args *args)
         print_new_stat(cli, path, &a->stat, command_args_has(args, "s"));
         answer_free(a);
     }
+    explain_size(cli, path, &value);
     free(value.data);
     return status;
 }

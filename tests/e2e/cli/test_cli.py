@@ -266,3 +266,23 @@ def test_a_server_that_is_silent_is_given_up_with_ctrl_c(bench, zkserver):
     terminal.wait_to_see("\n[zookeeper]\n")
     terminal.press("quit\n")
     assert terminal.end() == OK, terminal.shown
+
+
+def test_extra_words_draw_a_warning(bench, zkcli):
+    warning = "zkcli: {}: ignoring {}; quote an argument that contains spaces\n"
+    assert zkcli("create", "/f", "a", "world:anyone:cdrwa") == (OK, "Created /f\n", "")
+    assert zkcli(stdin="set /f hello wide world\nget /f\n") == (OK, "hello\n", warning.format("set", "2 extra words"))
+    assert zkcli("set", "-file", "-", "/f", "b", stdin="c") == (OK, "", warning.format("set", "1 extra word"))
+    assert zkcli("setAcl", "/f", "world:anyone:cdrwa", "ip:10.0.0.1:r")[2] == warning.format("setAcl", "1 extra word")
+
+
+@pytest.mark.parametrize("megabytes, status", [(2, FAILED), (20, NO_SERVER)])
+def test_a_value_that_is_too_large(bench, zkcli, megabytes, status):
+    """The server refuses the first, and closes the connection on the second."""
+    bench.expect_log("jute.maxbuffer")
+    value = bench.path("value")
+    value.write_bytes(bytes(megabytes << 20))
+    zkcli("create", "/f", "old")
+    for done in (zkcli("set", "-file", value, "/f"), zkcli(stdin=f"create -file {value} /g\n")):
+        assert done[0] == status and done[2].count("too large") == 1, done
+    assert zkcli("get", "/f")[1] == "old\n"
