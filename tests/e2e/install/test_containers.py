@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from harness import sasl
 from harness.bench import BIN, REPO, ZKCLI
 from harness.machines import Machines
 from harness.ports import free_port
@@ -61,6 +62,34 @@ CONFIGURATIONS = {
         {"server.2": "b:1:2;2181", "admin.enableServer": "false"},
         "1",
     ),
+    "Bitnami, behind a service called zkserver": (
+        {"ZOO_SERVERS": "a.zkserver.svc:1:2::1,[fd00::2]:1:2::2;[fd00::3]:1:2"},
+        {"server.1": "a.zkserver.svc:1:2;2181", "server.2": "[fd00::2]:1:2;2181", "server.3": "[fd00::3]:1:2;2181"},
+        "1",
+    ),
+    "CRLF and commas": (
+        {"ZOO_MY_ID": "2\r", "ZOO_SERVERS": MEMBERS.replace(" ", ",") + "\r", "ZOO_RECONFIG_ENABLED": "no\r"},
+        {"server.1": "a:2888:3888;2181", "server.2": "b:2888:3888;2181", "reconfigEnabled": "false"},
+        "2",
+    ),
+    "Confluent": (
+        {
+            "ZOOKEEPER_SERVER_ID": "2",
+            "ZOOKEEPER_SERVERS": "a:1:2;b:1:2",
+            "ZOOKEEPER_CLIENT_PORT": "22181",
+            "ZOOKEEPER_JUTE_MAX_BUFFER": "4096",
+            "ZOOKEEPER_SSL_OCPS": "true",
+            "KAFKA_OPTS": "-Dzookeeper.4lw.commands.whitelist=ruok",
+            "ZOOKEEPER_PORT": "tcp://10.0.0.1:2181",
+        },
+        {"server.2": "b:1:2", "clientPort": "22181", "jute.maxbuffer": "4096", "ssl.ocsp": "true", "4lw.commands.whitelist": "ruok"},
+        "2",
+    ),
+    "Java's options": (
+        {"JVMFLAGS": "-Xmx1g \\\n-Dzookeeper.admin.enableServer=false", "SERVER_JVMFLAGS": "-cp a -Djute.maxbuffer=4096"},
+        {"admin.enableServer": "false", "jute.maxbuffer": "4096"},
+        "1",
+    ),
 }
 
 
@@ -83,6 +112,39 @@ def test_certificates_and_a_password_in_a_file(bench, container):
     written = settings(file.read_text())
     assert (written["secureClientPort"], written["ssl.keyStore.location"]) == ("3181", "/certs/zk.p12")
     assert written["ssl.keyStore.password"] == "s3cret" and file.stat().st_mode & 0o007 == 0
+
+
+def test_confluents_secure_port_alone_and_a_backslash_in_a_password(bench, container, authority):
+    store = bench.path("own.p12")
+    bench.run(["openssl", "pkcs12", "-export", "-in", authority.folder / "server.pem", "-out", store, "-passout", "pass:se\\cret"])
+    variables = {
+        "ZOOKEEPER_SECURE_CLIENT_PORT": "2182",
+        "ZOOKEEPER_SSL_KEYSTORE_LOCATION": store,
+        "ZOOKEEPER_SSL_KEYSTORE_PASSWORD": "se\\cret",
+        "ZOOKEEPER_SSL_TRUSTSTORE_LOCATION": authority.pem,
+    }
+    assert container("zkserver", "check-config", **variables).returncode == 0
+    written = settings(bench.path("conf/zoo.cfg").read_text())
+    assert written["secureClientPort"] == "2182" and "clientPort" not in written
+
+
+@pytest.mark.parametrize("name", ["JVMFLAGS", "SERVER_JVMFLAGS", "KAFKA_OPTS"])
+def test_a_required_login_is_obeyed_or_refused(bench, container, name):
+    jaas, config = bench.path("jaas"), bench.path("conf/zoo.cfg")
+    jaas.write_text(sasl.section("Server", sasl.DIGEST, user_bob="pw"))
+    jaas.chmod(0o600)
+    flags = {name: f"-Djava.security.auth.login.config={jaas} -Dzookeeper.sessionRequireClientSASLAuth=true"}
+    for _ in ("first start", "restart"):
+        done = container("zkserver", "check-config", **flags)
+        assert (done.returncode, done.stderr) == (0, "")
+    assert settings(config.read_text())["sessionRequireClientSASLAuth"] == "true"
+    config.write_text(config.read_text().replace("SASLAuth=true", "SASLAuth = false"))
+    for variables in (flags, {"ZOO_ENABLE_AUTH": "yes"}):
+        done = container("zkserver", "check-config", **variables)
+        assert done.returncode == 1 and f"set sessionRequireClientSASLAuth, but {config} exists and does not" in done.stderr
+    bench.path("conf/java.env").write_text(f'# flags\nexport {name}="{flags[name]}"\n')
+    done = container("zkserver", "check-config")
+    assert done.returncode == 1 and "java.env:2: this file is not read" in done.stderr
 
 
 def test_what_is_there_stays(bench, container):
@@ -112,6 +174,26 @@ def test_variables_that_cannot_be_heeded(bench, container):
         ("ZOO_MY_ID", "'2'", ": the quotes are a part of its value; leave them out"),
         ("ZOO_ENABLE_AUTH", "on", "=on: must be yes or no"),
         ("ALLOW_ANONYMOUS_LOGIN", '"no"', '="no": must be yes or no'),
+        ("ALLOW_ANONYMOUS_LOGIN", "no", "=no needs ZOO_ENABLE_AUTH=yes"),
+        ("ZOO_MY_ID", "zk-1", "=zk-1: must be a number"),
+        ("ZOO_TICK_TIME", "1\nskipACL=yes", ": the value has more than one line"),
+        ("JVMFLAGS", '"-Dzookeeper.sslQuorum=true"', ": word 1 is not an option; leave out quotes, and spaces in values"),
+        ("JVMFLAGS", "-DsslQuorum=true", ": -DsslQuorum is not known; did you mean -Dzookeeper.sslQuorum?"),
+        (
+            "SERVER_JVMFLAGS",
+            "-Djavax.net.ssl.trustStore=/a",
+            ": -Djavax.net.ssl.trustStore is a security setting of Java, which this server cannot obey; use the keys of zoo.cfg",
+        ),
+        (
+            "ZOOKEEPER_REQUIRE_SASL",
+            "true",
+            " is not known, and seems to be a security setting; correct or remove it, or set its key in ZOO_CFG_EXTRA",
+        ),
+        (
+            "ZOO_CFG_EXTRA",
+            "sslQuorum = true",
+            ": expected KEY=VALUE, separated by spaces; write a space in a value as \\u0020",
+        ),
     ],
 )
 def test_values_that_cannot_be_meant(bench, container, name, value, says):
