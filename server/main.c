@@ -67,6 +67,7 @@ static const struct command {
     { "force-members", NULL, tool_force_members, "replace the member list without a quorum" },
     { "last-zxid", NULL, tool_last_zxid, "print how far a server's data go" },
     { "loglevel", NULL, tool_loglevel, "change how much a running server logs" },
+    { "close-session", NULL, tool_close_session, "end one client session" },
     { "snapshot", NULL, tool_snapshot, "write a snapshot now; look into snapshot files" },
     { "restore", NULL, tool_restore, "put a snapshot in place of a server's data" },
     { "cleanup", NULL, tool_cleanup, "remove old snapshots and logs" },

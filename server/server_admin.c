@@ -11,6 +11,7 @@
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "server/admin/fourletter.h"
+#include "server/server_control.h"
 
 /* ---- questions ------------------------------------------------------------------------------- */
 
@@ -88,6 +89,7 @@ static void take_sample(struct server *s)
 bool server_admin_turn(struct server *s)
 {
     struct admin *a = &s->admin;
+    control_port_turn(a->control);
     if (recent_is_due(&a->recent, s->loop.now_ms)) {
         take_sample(s);
     }
@@ -262,6 +264,7 @@ int server_admin_start(struct server *s)
         goto err_questions;
     }
     server_audit_start(s);
+    a->control = control_port_open(s);
     err = server_http_start(s);
     if (err < 0) {
         server_admin_stop(s);
@@ -278,6 +281,8 @@ err_answers:
 void server_admin_stop(struct server *s)
 {
     struct admin *a = &s->admin;
+    control_port_close(a->control);
+    a->control = NULL;
     thread_queue_close(&a->questions);
     on_questions(s, 0);
     server_edit_stop(s);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "server/server_control.h"
 #include "server/store/version_dir.h"
 
 static bool is_in_charge(const struct server *s, struct vec ids)
@@ -99,6 +100,7 @@ void server_backup_begin(struct server *s, struct question *q)
 
 void server_backup_written(struct server *s, int64_t zxid, int error)
 {
+    control_port_on_snapshot(s->admin.control, zxid, error);
     list_for_each_safe (it, next, &s->admin.backups) {
         struct backup *b = list_entry(it, struct backup, link);
         if (error == 0 && b->zxid > zxid) {

@@ -14,6 +14,7 @@
  *      server_split.c      two leaders
  *      server_leave.c      how it gives its role away, and how it ends
  *      server_admin.c      what administration asks: four-letter words, HTTP
+ *      server_control.c    the control socket, for local commands
  *      server_http.c       the ports that speak HTTP
  *      server_audit.c      the audit log
  *      server_fill_view.c  figures for administration
@@ -135,6 +136,7 @@ struct admin {
     int64_t rollback_ms;       /* monotonic: it began */
     int64_t trace_mask; /* `stmk` */
     struct recent recent;
+    struct control_port *control; /* NULL: there is no socket */
 };
 
 struct audit {

@@ -356,6 +356,7 @@ void server_store_carry_out_log(struct server *s)
     size_t len = buf_readable(batch);
     if (len > 0 && s->log) {
         s->log_bytes += (int64_t)len;
+        snap_thread_note_logged(s->snap, (int64_t)len);
         log_thread_append(s->log, batch);
         expect_sync(s);
         /* The next is likely to be like it, and need not grow step by step. */
@@ -369,7 +370,15 @@ void server_snapshot(struct server *s)
     loop_wake(&s->loop);
 }
 
-/* snapCount, snapSizeLimitInKb, or somebody asked for one. The log is rolled at the same point, so that a purge can drop
+static bool is_due_by_space(const struct server *s)
+{
+    enum { SNAPSHOT_BYTES_PER_ZNODE = 80 }; /* Stat, ACL id and lengths */
+    const struct data_tree *tree = s->peer->tree;
+    int64_t tree_bytes = tree->data_size + data_tree_count(tree) * SNAPSHOT_BYTES_PER_ZNODE;
+    return s->snap && snap_thread_wants_snapshot(s->snap, s->log_bytes, tree_bytes);
+}
+
+/* snapCount, snapSizeLimitInKb, free space, or a request. The log is rolled at the same point, so that a purge can drop
  * whole files. The tree has one image at a time. */
 static void begin_snapshot(struct server *s)
 {
@@ -377,8 +386,9 @@ static void begin_snapshot(struct server *s)
         s->outbox.snapshot_due = true; /* until one has begun */
     }
     int64_t limit = s->cfg->snap_size_limit_kb * 1024;
-    bool is_due = (s->outbox.snapshot_due || (limit > 0 && s->log_bytes > limit)) &&
-                  s->peer->tree->last_zxid >= 0; /* else it has none of its own (recovery.h) */
+    bool is_due =
+        (s->outbox.snapshot_due || (limit > 0 && s->log_bytes > limit) || is_due_by_space(s)) &&
+        s->peer->tree->last_zxid >= 0; /* else it has none of its own (recovery.h) */
     if (is_due && s->log && !s->snapshotter.is_writing && !s->replication.sender.is_walking) {
         s->outbox.snapshot_due = false;
         s->log_bytes = 0;

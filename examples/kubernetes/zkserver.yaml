@@ -69,6 +69,8 @@ spec:
                 server.3=zk-2.zk-members:2888:3888;2181
             # Snapshots and log on one disk.
             - {name: ZOO_DATA_LOG_DIR, value: /data}
+            # The image, like Apache's, does not purge by default.
+            - {name: ZOO_AUTOPURGE_PURGEINTERVAL, value: "1"}
           ports:
             - {name: client, containerPort: 2181}
             - {name: quorum, containerPort: 2888}

@@ -19,11 +19,12 @@
 #include "common/log_file.h"
 #include "common/owner.h"
 #include "common/xalloc.h"
+#include "server/control/control_socket.h"
 #include "server/control/instance.h"
 #include "server/control/probe.h"
 #include "server/control/process.h"
 
-enum { YIELD_WAIT_MS = 15000, YIELD_POLL_MS = 20 };
+enum { STATUS_WAIT_MS = 5000, YIELD_WAIT_MS = 15000, YIELD_POLL_MS = 20 };
 enum { START_WAIT_MS = 30000, STOP_WAIT_MS = 20000, KILL_WAIT_MS = 5000 };
 
 /* The files of the instance at hand. */
@@ -253,7 +254,8 @@ static void tell_of_others(const struct control *c)
                 (int)pid, c->cfg->data_dir, (int)pid);
     } else if (process_answers(c->cfg) && probe_find(c->cfg, &target)) {
         fprintf(stderr,
-                "But a server answers at port %d. Stop it as it was started: with its own zoo.cfg, or, if "
+                "But a server answers at port %d. Stop it as it was started: with its own zoo.cfg, "
+                "or, if "
                 "it is Apache's, by `systemctl stop zookeeper`\n",
                 target.port);
     }
@@ -290,19 +292,27 @@ int control_restart(const struct control *c)
     return status == 0 ? control_start(c) : status;
 }
 
-static bool has_mode(const struct control *c, char *mode, size_t size)
+/* Asks through the control socket, or at the client port if there is none that this user may open. 0: text is the
+ * mode; -EREMOTEIO: text says why the server does not serve; or another -errno. */
+static int ask_mode(const struct control *c, char text[CONTROL_LINE_BYTES_MAX])
 {
-    struct probe_target target;
-    return probe_find(c->cfg, &target) && probe_mode(&target, mode, size) == 0;
+    int fd = control_socket_send(c->cfg->data_dir, "status");
+    if (fd < 0) {
+        struct probe_target target;
+        return probe_find(c->cfg, &target) ? probe_mode(&target, text, CONTROL_LINE_BYTES_MAX) : fd;
+    }
+    int err = control_socket_receive(fd, STATUS_WAIT_MS, text);
+    close(fd);
+    return err;
 }
 
 /* Whether somebody else leads when the time is up, at the latest. */
 static bool wait_until_yielded(const struct control *c)
 {
     int64_t deadline_ms = clock_now_ms() + YIELD_WAIT_MS;
-    char mode[64];
+    char mode[CONTROL_LINE_BYTES_MAX];
     do {
-        if (has_mode(c, mode, sizeof(mode)) && strcmp(mode, "leader") != 0) {
+        if (ask_mode(c, mode) == 0 && strcmp(mode, "leader") != 0) {
             return true;
         }
         poll(NULL, 0, YIELD_POLL_MS);
@@ -312,14 +322,16 @@ static bool wait_until_yielded(const struct control *c)
 
 int control_yield(const struct control *c)
 {
-    char mode[64] = "unknown";
+    char mode[CONTROL_LINE_BYTES_MAX];
     int status = 1;
     pid_t pid = process_find(c->cfg);
     printf("Yielding the lead ... ");
     fflush(stdout);
     if (pid <= 0) {
         printf("no zookeeper to ask\n");
-    } else if (!has_mode(c, mode, sizeof(mode)) || strcmp(mode, "leader") != 0) {
+    } else if (ask_mode(c, mode) != 0) {
+        printf("it does not lead (mode: unknown)\n");
+    } else if (strcmp(mode, "leader") != 0) {
         printf("it does not lead (mode: %s)\n", mode);
     } else if (process_signal(pid, SIGUSR1) != 0) {
         printf("FAILED: process %d is not a zkserver, or not yours\n", (int)pid);
@@ -356,11 +368,16 @@ int control_status(const struct control *c)
     printf("Client port found: %d. Client address: %s. Client SSL: %s.\n", target.port, target.host,
            target.tls ? "true" : "false");
     fflush(stdout);
-    char mode[64];
-    if (!has_mode(c, mode, sizeof(mode))) {
+    char mode[CONTROL_LINE_BYTES_MAX];
+    int err = ask_mode(c, mode);
+    if (err != 0) {
         printf("Error contacting service. It is probably not running.\n");
         fflush(stdout);
-        tell_why_silent(c);
+        if (err == -EREMOTEIO) {
+            fprintf(stderr, "The server runs, but does not serve: %s\n", mode);
+        } else {
+            tell_why_silent(c);
+        }
         return 1;
     }
     printf("Mode: %s\n", mode);

@@ -209,6 +209,9 @@ static inline int64_t peer_outstanding(const struct peer *p)
     return p->in_process > proposed ? p->in_process : proposed;
 }
 
+/* Ends a local session and disconnects its client. False: there is no such local session. */
+bool peer_close_local_session(struct peer *p, int64_t session_id);
+
 /* Whether no client waits for an answer, and no answer is on its way to one. */
 bool peer_is_quiet(const struct peer *p);
 

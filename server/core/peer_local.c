@@ -90,6 +90,16 @@ void peer_end_local_session(struct peer *p, struct session *s)
     session_remove(&p->locals, s);
 }
 
+bool peer_close_local_session(struct peer *p, int64_t session_id)
+{
+    struct session *s = session_find(&p->locals, session_id);
+    if (!s || s->is_upgrading) {
+        return false;
+    }
+    peer_end_local_session(p, s);
+    return true;
+}
+
 void peer_expire_local_sessions(struct peer *p)
 {
     struct session *s;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/owner.h"
@@ -174,6 +175,40 @@ static int posix_lock_dir(void *ctx, const char *path)
     return fd;
 }
 
+static bool posix_is_volume(void *ctx, const char *path)
+{
+    (void)ctx;
+    struct statx st;
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) < 0) {
+        return false;
+    }
+    if (S_ISLNK(st.stx_mode) || (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)) {
+        return true;
+    }
+    /* A btrfs subvolume, or a mount point before Linux 5.8. */
+    struct statx parent;
+    char *parent_path = fs_join(path, "..");
+    int rc = statx(AT_FDCWD, parent_path, 0, STATX_TYPE, &parent);
+    free(parent_path);
+    return rc == 0 &&
+           (st.stx_dev_major != parent.stx_dev_major || st.stx_dev_minor != parent.stx_dev_minor);
+}
+
+static int posix_space(void *ctx, const char *path, struct fs_space *space)
+{
+    (void)ctx;
+    struct statvfs st;
+    if (statvfs(path, &st) < 0) {
+        return -errno;
+    }
+    if (st.f_blocks == 0) {
+        return -ENOTSUP; /* ramfs, and some FUSE file systems */
+    }
+    space->total_bytes = (int64_t)(st.f_blocks * st.f_frsize);
+    space->free_bytes = (int64_t)(st.f_bavail * st.f_frsize);
+    return 0;
+}
+
 const struct fsops fsops_posix = {
     .open = posix_open,
     .close = posix_close,
@@ -188,6 +223,8 @@ const struct fsops fsops_posix = {
     .list_dir = posix_list_dir,
     .fsync_dir = posix_fsync_dir,
     .lock_dir = posix_lock_dir,
+    .is_volume = posix_is_volume,
+    .space = posix_space,
 };
 
 /* ---- built on the table ---------------------------------------------------------------------- */

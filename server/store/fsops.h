@@ -28,6 +28,11 @@ enum fs_mode {
 /* Called for each name in a directory but "." and ".."; name is borrowed. */
 typedef void fs_name_fn(void *arg, const char *name);
 
+struct fs_space {
+    int64_t total_bytes;
+    int64_t free_bytes; /* available to an unprivileged process */
+};
+
 struct fsops {
     void *ctx; /* handed to every call */
 
@@ -47,6 +52,9 @@ struct fsops {
     /* Locks a directory against other processes, and against other users of this table, until the
      * descriptor that is returned is closed. -EBUSY: locked already. */
     int (*lock_dir)(void *ctx, const char *path);
+    /* Whether path is a mount point or a symbolic link: its files cannot be renamed to a sibling directory. */
+    bool (*is_volume)(void *ctx, const char *path);
+    int (*space)(void *ctx, const char *path, struct fs_space *space); /* of path's file system */
 };
 
 /* The real thing; ctx is not used. */

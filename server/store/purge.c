@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "server/store/disk_space.h"
 #include "server/store/snapshot_reader.h"
 
 /* Finds the oldest snapshot to keep. 1 found, 0 there are too few, -errno; *zxid is the result for
@@ -89,6 +90,67 @@ int purge_run(const struct fsops *fs, const char *snapshot_dir, const char *log_
         if (rc == 0) {
             rc = remove_logs(fs, log_dir, oldest_kept, &result->logs);
         }
+    }
+    version_list_fini(&snapshots);
+    return rc;
+}
+
+/* ---- by free space --------------------------------------------------------------------------- */
+
+static int64_t newest_snapshot_bytes(const struct fsops *fs, const char *dir)
+{
+    struct version_list list;
+    int64_t bytes = 0;
+    if (version_list_read(fs, dir, VERSION_SNAPSHOT, &list) != 0) {
+        return 0;
+    }
+    if (list.count > 0) {
+        char *path = fs_join(dir, list.files[list.count - 1].name);
+        int fd = fs->open(fs->ctx, path, FS_READ);
+        if (fd >= 0) {
+            bytes = fs->size(fs->ctx, fd, &bytes) == 0 ? bytes : 0;
+            fs->close(fs->ctx, fd);
+        }
+        free(path);
+    }
+    version_list_fini(&list);
+    return bytes;
+}
+
+static bool is_low(const struct fsops *fs, const char *dir, int64_t snapshot_bytes)
+{
+    struct fs_space space;
+    return fs->space(fs->ctx, dir, &space) == 0 && disk_space_is_low(space, snapshot_bytes);
+}
+
+bool purge_is_space_low(const struct fsops *fs, const char *snapshot_dir, const char *log_dir)
+{
+    return is_low(fs, snapshot_dir, newest_snapshot_bytes(fs, snapshot_dir)) ||
+           is_low(fs, log_dir, 0);
+}
+
+int purge_for_space(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                    struct purge_result *result)
+{
+    *result = (struct purge_result){ 0, 0 };
+    if (!purge_is_space_low(fs, snapshot_dir, log_dir)) {
+        return 0;
+    }
+    struct version_list snapshots;
+    int rc = version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &snapshots);
+    if (rc != 0) {
+        return rc;
+    }
+    int64_t newest_whole = -1;
+    int found = find_oldest_kept(fs, snapshot_dir, &snapshots, 1, &newest_whole);
+    rc = found < 0 ? found : 0;
+    for (size_t i = 0; rc == 0 && i < snapshots.count && snapshots.files[i].zxid <= newest_whole &&
+                       purge_is_space_low(fs, snapshot_dir, log_dir);
+         i++) {
+        int64_t oldest_kept = snapshots.files[i].zxid;
+        rc = remove_snapshots(fs, snapshot_dir, &snapshots, oldest_kept, &result->snapshots);
+        /* Also the log that ends exactly at the snapshot, which purge_run keeps as Apache's purge does. */
+        rc = rc != 0 ? rc : remove_logs(fs, log_dir, oldest_kept + 1, &result->logs);
     }
     version_list_fini(&snapshots);
     return rc;

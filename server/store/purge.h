@@ -31,4 +31,12 @@ struct purge_result {
 int purge_run(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
               size_t retain_count, struct purge_result *result);
 
+/* Whether the disk of either directory is low on space (disk_space.h). False if that is unknown. */
+bool purge_is_space_low(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
+
+/* While space is low, deletes the oldest snapshot and the logs that only it needs. The newest whole snapshot and
+ * the txns after it always stay. Otherwise as purge_run. */
+int purge_for_space(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                    struct purge_result *result);
+
 #endif

@@ -16,6 +16,7 @@
 #include "server/store/snapshot_writer.h"
 #include "server/store/txnlog.h"
 #include "server/store/txnlog_truncate.h"
+#include "server/store/volume.h"
 #include "server/tree/mutant.h"
 
 static const char module[] = "store";
@@ -89,6 +90,12 @@ static char *way_without_log(const struct run *r)
 
 static int prepare_dir(struct run *r, const char *dir)
 {
+    if (volume_is_incomplete(r->fs, dir)) {
+        return refuse(r, -ENODATA,
+                      "%s is incomplete: zkserver restore or initialize was interrupted. Run that "
+                      "command again",
+                      dir);
+    }
     int rc = fs_make_dirs(r->fs, dir);
     return rc != 0 ? refuse_io(r, "make the directory", dir, rc) : 0;
 }
@@ -281,8 +288,7 @@ static void compare_digest(struct run *r, const char *source, uint64_t expected)
 static void compare_digests(struct run *r, const struct txn *txn)
 {
     const struct snapshot_info *info = &r->info;
-    if (info->has_digest && info->digest_zxid > 0 &&
-        info->digest_zxid == r->out->tree->last_zxid) {
+    if (info->has_digest && info->digest_zxid > 0 && info->digest_zxid == r->out->tree->last_zxid) {
         compare_digest(r, "snapshot", info->digest);
     }
     bool is_comparable = info->has_digest || r->out->snapshot_zxid == 0;
@@ -420,6 +426,9 @@ static int remove_marker(struct run *r, const char *name)
 {
     char *path = fs_join(r->opts->log_dir, name);
     int rc = r->fs->unlink(r->fs->ctx, path);
+    if (rc == -EROFS && !has_marker(r, name)) {
+        rc = 0; /* only version-2 is a writable volume */
+    }
     if (rc != 0 && rc != -ENOENT) {
         refuse_io(r, "remove", path, rc);
     }

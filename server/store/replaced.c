@@ -14,6 +14,7 @@
 #include "server/store/txnlog.h"
 #include "server/store/txnlog_reader.h"
 #include "server/store/version_dir.h"
+#include "server/store/volume.h"
 
 enum { KEPT_MS = 7 * 24 * 3600 * 1000, KEPT_COUNT_MAX = 5 };
 
@@ -88,7 +89,9 @@ static int empty_dir(const struct fsops *fs, const char *dir)
 /* For what dir has up to zxid. One of an earlier try begins anew. 0 or -errno; the caller frees *out. */
 static int replaced_new(const struct fsops *fs, const char *dir, int64_t zxid, char **out)
 {
-    char *path = xasprintf("%s.replaced-%" PRIx64, dir, (uint64_t)zxid);
+    char *suffix = xasprintf("replaced-%" PRIx64, (uint64_t)zxid);
+    char *path = volume_aside_path(fs, dir, suffix);
+    free(suffix);
     int rc = fs_make_dirs(fs, path);
     rc = rc != 0 ? rc : empty_dir(fs, path);
     rc = rc != 0 ? rc : number_file_write(fs, path, time_name, clock_wall_ms());
@@ -192,8 +195,9 @@ int replaced_move_files(const struct fsops *fs, const char *snapshot_dir, const 
     txnlog_find_last(fs, log_dir, 0, &logged); /* of a damaged log, as far as it goes */
     int64_t saved = newest_snapshot_but(fs, snapshot_dir, zxid);
     int64_t last = logged > saved ? logged : saved;
-    /* Within an epoch there is one leader, which gives each zxid once. */
-    bool leads_to_it = last <= zxid && zxid_epoch(last) == zxid_epoch(zxid);
+    /* Within an epoch one leader assigns each zxid once. Epoch 0 is that of every standalone server. */
+    bool leads_to_it =
+        last <= zxid && zxid_epoch(last) == zxid_epoch(zxid) && zxid_epoch(zxid) != 0;
     if (last == 0 || leads_to_it) {
         return 0;
     }
@@ -220,11 +224,12 @@ static bool is_old(const struct fsops *fs, const char *dir)
            clock_wall_ms() - since_ms > KEPT_MS;
 }
 
-static int purge_beside(const struct fsops *fs, const char *dir)
+static int purge_kept(const struct fsops *fs, const char *dir)
 {
-    const char *slash = strrchr(dir, '/');
-    char *parent = slash ? xasprintf("%.*s", (int)(slash - dir), dir) : xstrdup(".");
-    char *prefix = xasprintf("%s.replaced-", slash ? slash + 1 : dir);
+    char *stem = volume_aside_path(fs, dir, "replaced-");
+    const char *slash = strrchr(stem, '/');
+    char *parent = slash ? xasprintf("%.*s", (int)(slash - stem), stem) : xstrdup(".");
+    const char *prefix = slash ? slash + 1 : stem;
     struct search found;
     int rc = find_entries(fs, parent, prefix, &found);
     for (size_t i = 0; rc == 0 && i < found.count; i++) {
@@ -236,13 +241,13 @@ static int purge_beside(const struct fsops *fs, const char *dir)
         free(path);
     }
     search_fini(&found);
-    free(prefix);
+    free(stem);
     free(parent);
     return rc == -ENOENT ? 0 : rc; /* somebody else is removing them */
 }
 
 int replaced_purge(const struct fsops *fs, const char *snapshot_dir, const char *log_dir)
 {
-    int rc = purge_beside(fs, snapshot_dir);
-    return rc != 0 || strcmp(snapshot_dir, log_dir) == 0 ? rc : purge_beside(fs, log_dir);
+    int rc = purge_kept(fs, snapshot_dir);
+    return rc != 0 || strcmp(snapshot_dir, log_dir) == 0 ? rc : purge_kept(fs, log_dir);
 }

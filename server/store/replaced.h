@@ -9,7 +9,7 @@
  *      version-2                       what the leader has sent
  *      version-2.replaced-10000002a    what was there, up to that zxid; replacedAt in it has the time in ms
  *
- * It stays for a week. Of more than five those go that went least far.
+ * On a volume it is inside version-2 (volume.h). It stays for a week. Of more than five those go that went least far.
  */
 #include <stdint.h>
 

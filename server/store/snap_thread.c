@@ -10,6 +10,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "server/store/disk_space.h"
 #include "server/store/purge.h"
 #include "server/store/replaced.h"
 #include "server/store/snapshot_writer.h"
@@ -18,7 +19,17 @@
 
 static const char module[] = "snap";
 
-enum snap_item_kind { SNAP_BEGIN, SNAP_DATABASE_ID, SNAP_WRITE, SNAP_FINISH, SNAP_ABORT, SNAP_PURGE };
+enum { LOG_BYTES_PER_SPACE_CHECK = 256 * 1024 };
+
+enum snap_item_kind {
+    SNAP_BEGIN,
+    SNAP_DATABASE_ID,
+    SNAP_WRITE,
+    SNAP_FINISH,
+    SNAP_ABORT,
+    SNAP_CHECK_SPACE,
+    SNAP_PURGE
+};
 
 struct snap_item {
     struct queue_item item; /* first */
@@ -42,7 +53,11 @@ struct snap_thread {
     int64_t serial;                 /* the thread's; how many were begun */
     uint64_t digest;                /* the thread's */
     int64_t started_us;             /* the thread's */
+    bool is_purged_to_minimum;      /* the thread's; only a new snapshot can free more */
+    int64_t unchecked_log_bytes;    /* the server's */
     atomic_int_least64_t backlog_bytes;
+    atomic_int_least64_t log_free_bytes; /* INT64_MAX: unknown */
+    atomic_int_least64_t snapshot_free_bytes;
 };
 
 static void post_failure(struct snap_thread *t, int rc)
@@ -102,6 +117,40 @@ static void purge(struct snap_thread *t, size_t retain_count)
     }
 }
 
+static void free_space(struct snap_thread *t)
+{
+    struct purge_result result;
+    int rc = purge_for_space(t->fs, t->snapshot_dir, t->log_dir, &result);
+    if (rc != 0) {
+        log_warn(module, "cannot purge old snapshots and logs: %s", strerror(-rc));
+    }
+    if (result.snapshots > 0) {
+        log_warn(module,
+                 "low disk space: keeping fewer snapshots in %s than autopurge.snapRetainCount; "
+                 "enlarge the disk. purged snapshots=%zu logs=%zu",
+                 t->snapshot_dir, result.snapshots, result.logs);
+    } else if (result.logs > 0) {
+        log_info(module, "purged snapshots=0 logs=%zu", result.logs);
+    }
+    t->is_purged_to_minimum = purge_is_space_low(t->fs, t->snapshot_dir, t->log_dir);
+}
+
+static int64_t free_bytes(const struct snap_thread *t, const char *dir)
+{
+    struct fs_space space;
+    return t->fs->space(t->fs->ctx, dir, &space) == 0 ? space.free_bytes : INT64_MAX;
+}
+
+/* On this thread, because statvfs blocks if the disk hangs. */
+static void check_space(struct snap_thread *t)
+{
+    if (t->retain_count > 0 && !t->is_purged_to_minimum && t->writer == NULL) {
+        free_space(t);
+    }
+    atomic_store(&t->log_free_bytes, free_bytes(t, t->log_dir));
+    atomic_store(&t->snapshot_free_bytes, free_bytes(t, t->snapshot_dir));
+}
+
 static void finish(struct snap_thread *t)
 {
     if (t->writer == NULL) {
@@ -124,6 +173,8 @@ static void finish(struct snap_thread *t)
     if (t->retain_count > 0) {
         purge(t, t->retain_count);
     }
+    t->is_purged_to_minimum = false;
+    check_space(t);
 }
 
 static void handle_item(struct snap_thread *t, struct snap_item *item)
@@ -146,6 +197,9 @@ static void handle_item(struct snap_thread *t, struct snap_item *item)
         break;
     case SNAP_ABORT:
         drop_writer(t);
+        break;
+    case SNAP_CHECK_SPACE:
+        check_space(t);
         break;
     case SNAP_PURGE:
         purge(t, item->retain_count);
@@ -172,6 +226,8 @@ int snap_thread_start(const struct snap_thread_config *config, struct snap_threa
     t->log_dir = xstrdup(config->log_dir);
     t->retain_count = config->retain_count;
     t->events = config->events;
+    t->log_free_bytes = INT64_MAX;
+    t->snapshot_free_bytes = INT64_MAX;
     int rc = worker_start(&t->worker, "zk-snap", handle, t);
     if (rc != 0) {
         free(t->log_dir);
@@ -222,6 +278,21 @@ void snap_thread_abort(struct snap_thread *t)
 void snap_thread_purge(struct snap_thread *t, size_t retain_count)
 {
     push(t, &(struct snap_item){ .kind = SNAP_PURGE, .retain_count = retain_count });
+}
+
+void snap_thread_note_logged(struct snap_thread *t, int64_t log_bytes)
+{
+    t->unchecked_log_bytes += log_bytes;
+    if (t->unchecked_log_bytes >= LOG_BYTES_PER_SPACE_CHECK) {
+        t->unchecked_log_bytes = 0;
+        push(t, &(struct snap_item){ .kind = SNAP_CHECK_SPACE });
+    }
+}
+
+bool snap_thread_wants_snapshot(const struct snap_thread *t, int64_t log_bytes, int64_t tree_bytes)
+{
+    return disk_space_wants_snapshot(log_bytes, tree_bytes, atomic_load(&t->log_free_bytes),
+                                     atomic_load(&t->snapshot_free_bytes));
 }
 
 int64_t snap_thread_backlog_bytes(const struct snap_thread *t)

@@ -46,6 +46,12 @@ void snap_thread_abort(struct snap_thread *t);
 /* Purges now, in turn. retain_count: at least PURGE_RETAIN_MIN is kept in any case. */
 void snap_thread_purge(struct snap_thread *t, size_t retain_count);
 
+/* Reports that log_bytes more were logged. Every so often the thread then measures the free space, and purges if
+ * that is low. */
+void snap_thread_note_logged(struct snap_thread *t, int64_t log_bytes);
+/* disk_space_wants_snapshot, with the last measurement. */
+bool snap_thread_wants_snapshot(const struct snap_thread *t, int64_t log_bytes, int64_t tree_bytes);
+
 /* Payload bytes that were handed over and not yet written. The server holds back the image while
  * this is high. Any thread. */
 int64_t snap_thread_backlog_bytes(const struct snap_thread *t);

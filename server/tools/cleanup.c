@@ -5,12 +5,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/xalloc.h"
+#include "server/control/control_socket.h"
+#include "server/control/process.h"
 #include "server/store/purge.h"
+#include "server/store/rebuild.h"
 #include "server/store/replaced.h"
 #include "server/tools/java_text.h"
 #include "server/tools/file_progress.h"
+#include "server/tools/snapshot_command.h"
+#include "server/tools/snapshot_offline.h"
 #include "server/tools/tool_config.h"
 #include "server/tools/tools.h"
 
@@ -26,7 +32,8 @@ static const struct argp_option option_table[] = {
 
 static const char program_doc[] =
     "Removes the snapshots and logs of the server of ZOO.CFG that are not needed for its N newest "
-    "snapshots. It may run meanwhile; a zkserver does this by itself (autopurge.*).";
+    "snapshots. If the disk is still almost full, keeps fewer, and replaces the log by a new "
+    "snapshot. The server may run meanwhile; a zkserver does this by itself (autopurge.*).";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
@@ -69,6 +76,87 @@ static int remove_file(void *ctx, const char *path)
     return fsops_posix.unlink(NULL, path);
 }
 
+struct cleanup {
+    const struct config *cfg;
+    const struct fsops *fs;
+    char *snapshot_dir;
+    char *log_dir;
+};
+
+static bool check(const struct cleanup *c, int err)
+{
+    if (err != 0) {
+        fprintf(stderr, "%s: %s\n", c->snapshot_dir, strerror(-err));
+    }
+    return err == 0;
+}
+
+static bool is_low(const struct cleanup *c)
+{
+    return purge_is_space_low(c->fs, c->snapshot_dir, c->log_dir);
+}
+
+static bool purge_oldest(const struct cleanup *c)
+{
+    struct purge_result removed;
+    return check(c, purge_for_space(c->fs, c->snapshot_dir, c->log_dir, &removed));
+}
+
+static bool is_running(const struct config *cfg)
+{
+    int fd = control_socket_send(cfg->data_dir, "status");
+    if (fd >= 0) {
+        close(fd);
+    }
+    return fd >= 0 || process_find(cfg) > 0 || process_answers(cfg);
+}
+
+/* A running server appends to its newest log, so that one stays. */
+static bool compact_running(const struct cleanup *c)
+{
+    char *path = snapshot_take(c->cfg);
+    bool ok = path && purge_oldest(c);
+    free(path);
+    return ok;
+}
+
+static bool compact_stopped(const struct cleanup *c)
+{
+    struct data_dirs dirs;
+    int64_t zxid;
+    if (!data_dirs_claim(c->cfg, &dirs)) {
+        return false;
+    }
+    char *path = snapshot_offline(c->cfg, &dirs, &zxid);
+    bool ok = path && purge_oldest(c);
+    /* If space is still low, the new snapshot is the only one left, and it includes every log. */
+    if (ok && is_low(c)) {
+        ok = check(c, rebuild_from_snapshot(c->fs, c->snapshot_dir, c->log_dir, zxid));
+    }
+    free(path);
+    data_dirs_release(&dirs);
+    return ok;
+}
+
+static bool free_space(const struct cleanup *c)
+{
+    fflush(stdout);
+    fprintf(stderr, "low disk space: keeping only the snapshots and logs that fit\n");
+    if (!purge_oldest(c)) {
+        return false;
+    }
+    if (!is_low(c)) {
+        return true;
+    }
+    bool ok = is_running(c->cfg) ? compact_running(c) : compact_stopped(c);
+    if (is_low(c)) {
+        fflush(stdout);
+        fprintf(stderr, "disk space is still low: remove version-2.before-*, version-2.replaced-* "
+                        "or unrelated files, or enlarge the disk\n");
+    }
+    return ok;
+}
+
 int tool_cleanup(int argc, char **argv)
 {
     static const struct argp argp = { option_table, parse_option,      "-n N [ZOO.CFG]",
@@ -79,20 +167,19 @@ int tool_cleanup(int argc, char **argv)
     if (!cfg) {
         return 2;
     }
-    char *snapshot_dir = xasprintf("%s/version-2", cfg->data_dir);
-    char *log_dir = xasprintf("%s/version-2", cfg->log_dir);
     struct purge_result removed;
     struct file_progress progress;
     file_progress_init(&progress);
     progress.fs.unlink = remove_file;
-    int err = purge_run(&progress.fs, snapshot_dir, log_dir, (size_t)options.count, &removed);
-    err = err != 0 ? err : replaced_purge(&progress.fs, snapshot_dir, log_dir);
+    const struct cleanup c = { cfg, &progress.fs, xasprintf("%s/version-2", cfg->data_dir),
+                               xasprintf("%s/version-2", cfg->log_dir) };
+    bool ok =
+        check(&c, purge_run(c.fs, c.snapshot_dir, c.log_dir, (size_t)options.count, &removed)) &&
+        check(&c, replaced_purge(c.fs, c.snapshot_dir, c.log_dir)) &&
+        (!is_low(&c) || free_space(&c));
     file_progress_fini(&progress);
-    if (err != 0) {
-        fprintf(stderr, "%s: %s\n", snapshot_dir, strerror(-err));
-    }
-    free(snapshot_dir);
-    free(log_dir);
+    free(c.snapshot_dir);
+    free(c.log_dir);
     config_free(cfg);
-    return err == 0 ? 0 : 1;
+    return ok ? 0 : 1;
 }

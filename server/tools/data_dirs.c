@@ -14,6 +14,7 @@
 #include "common/xalloc.h"
 #include "server/control/process.h"
 #include "server/store/fsops.h"
+#include "server/store/volume.h"
 #include "server/tools/new_file.h"
 
 static bool complain(const char *path, int err)
@@ -51,12 +52,19 @@ static bool is_idle(const struct config *cfg)
 static bool lock(struct data_dir *dir)
 {
     dir->lock_fd = fsops_posix.lock_dir(NULL, dir->path);
+    dir->is_volume = fsops_posix.is_volume(NULL, dir->path);
+    dir->is_blank = dir->lock_fd < 0 || (dir->is_volume && !volume_has_files(dir->path));
+    if (dir->lock_fd >= 0 || (dir->lock_fd == -ENOENT && !dir->is_volume)) {
+        return true;
+    }
     if (dir->lock_fd == -EBUSY) {
         fprintf(stderr, "%s is in use by another server or tool\n", dir->path);
-    } else if (dir->lock_fd < 0 && dir->lock_fd != -ENOENT) {
+    } else if (dir->lock_fd == -ENOENT) {
+        fprintf(stderr, "%s is a dangling symbolic link; mount or create its target\n", dir->path);
+    } else {
         complain(dir->path, -dir->lock_fd);
     }
-    return dir->lock_fd >= 0 || dir->lock_fd == -ENOENT;
+    return false;
 }
 
 bool data_dirs_claim(const struct config *cfg, struct data_dirs *d)
@@ -109,45 +117,47 @@ void data_dirs_release(struct data_dirs *d)
     *d = (struct data_dirs){ 0 };
 }
 
-/* A directory beside path that was not there. 0 or -errno; the caller frees *out. */
-static int make_beside(const char *path, const char *stamp, char **out)
+/* Makes a new directory version-2.KIND-TIME with the owner and mode of dir. NULL: it has said why not. */
+static char *make_aside(const struct data_dir *dir, const char *kind, time_t now)
 {
-    *out = xasprintf("%s.before-%s", path, stamp);
-    int err = fsops_posix.mkdir(NULL, *out);
+    char suffix[48];
+    struct tm tm;
+    size_t len = (size_t)snprintf(suffix, sizeof(suffix), "%s-", kind);
+    strftime(suffix + len, sizeof(suffix) - len, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+    char *stem = volume_aside_path(&fsops_posix, dir->path, suffix);
+    char *parent = path_dir(stem);
+    char *path = xstrdup(stem);
+    int err = fs_make_dirs(&fsops_posix, parent);
+    err = err != 0 ? err : fsops_posix.mkdir(NULL, path);
     for (int i = 2; err == -EEXIST; i++) { /* the second one of this second */
-        free(*out);
-        *out = xasprintf("%s.before-%s-%d", path, stamp, i);
-        err = fsops_posix.mkdir(NULL, *out);
+        free(path);
+        path = xasprintf("%s-%d", stem, i);
+        err = fsops_posix.mkdir(NULL, path);
     }
-    return err;
+    if (err == 0) {
+        err = owner_copy(path, dir->lock_fd >= 0 ? dir->path : parent);
+        err = err == 0 && dir->lock_fd >= 0 ? take_over_mode(path, dir->lock_fd) : err;
+        if (err != 0) {
+            rmdir(path);
+        }
+    }
+    if (err != 0) {
+        complain(path, -err);
+        free(path);
+        path = NULL;
+    }
+    free(parent);
+    free(stem);
+    return path;
 }
 
 bool data_dirs_prepare(struct data_dirs *d)
 {
-    char stamp[32];
     time_t now = time(NULL);
-    struct tm tm;
-    gmtime_r(&now, &tm);
-    strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", &tm);
     for (size_t i = 0; i < d->count; i++) {
         struct data_dir *dir = &d->dirs[i];
-        char *path = NULL;
-        char *parent = path_dir(dir->path);
-        int err = fs_make_dirs(&fsops_posix, parent);
-        err = err != 0 ? err : make_beside(dir->path, stamp, &path);
-        if (err == 0) {
-            dir->new_path = path;
-            err = owner_copy(path, dir->lock_fd >= 0 ? dir->path : parent);
-            err = err == 0 && dir->lock_fd >= 0 ? take_over_mode(path, dir->lock_fd) : err;
-        }
-        if (err != 0) {
-            complain(path ? path : parent, -err);
-        }
+        dir->new_path = make_aside(dir, dir->is_volume ? "new" : "before", now);
         if (!dir->new_path) {
-            free(path);
-        }
-        free(parent);
-        if (err != 0) {
             return false;
         }
     }
@@ -187,19 +197,47 @@ static int put_in_place(struct data_dir *dir)
     return err;
 }
 
+static bool exchange_dir(struct data_dir *dir)
+{
+    int err = put_in_place(dir);
+    if (err != 0) {
+        return complain(dir->path, -err);
+    }
+    if (dir->lock_fd >= 0) {
+        printf("What was in %s is in %s now\n", dir->path, dir->new_path);
+    }
+    free(dir->new_path);
+    dir->new_path = NULL;
+    return true;
+}
+
+/* data_dirs_release removes new_path, which is empty afterwards. */
+static bool replace_files(const struct data_dir *dir)
+{
+    char *old_path = make_aside(dir, "before", time(NULL));
+    if (!old_path) {
+        return false;
+    }
+    int err = volume_replace(dir->path, dir->new_path, old_path);
+    bool has_old_files = rmdir(old_path) < 0;
+    if (err != 0) {
+        fprintf(stderr, "cannot replace the files of %s: %s\n", dir->path, strerror(-err));
+    }
+    if (has_old_files) {
+        printf("%s in %s is in %s now\n", err == 0 ? "What was" : "Part of what was", dir->path,
+               old_path);
+    }
+    free(old_path);
+    return err == 0;
+}
+
 bool data_dirs_replace(struct data_dirs *d)
 {
     for (size_t i = 0; i < d->count; i++) {
         struct data_dir *dir = &d->dirs[i];
-        int err = put_in_place(dir);
-        if (err != 0) {
-            return complain(dir->path, -err);
+        if (!(dir->is_volume ? replace_files(dir) : exchange_dir(dir))) {
+            return false;
         }
-        if (dir->lock_fd >= 0) {
-            printf("What was in %s is in %s now\n", dir->path, dir->new_path);
-        }
-        free(dir->new_path);
-        dir->new_path = NULL;
     }
     return true;
 }

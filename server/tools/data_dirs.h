@@ -12,6 +12,8 @@
  *                        v
  *      version-2.before-20261217T160000Z    what the server had
  *      version-2                            the new content
+ *
+ * A mount point or symbolic link keeps its place, and the files are moved instead (store/volume.h).
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +24,8 @@ struct data_dir {
     char *path;     /* owned; .../version-2 */
     char *new_path; /* owned; NULL until data_dirs_prepare */
     int lock_fd;    /* keeps servers out; < 0: path does not exist */
+    bool is_volume; /* a mount point or a symbolic link */
+    bool is_blank;  /* path does not exist, or is a volume without files */
 };
 
 struct data_dirs {

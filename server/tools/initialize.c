@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/owner.h"
 #include "common/xalloc.h"
@@ -64,11 +65,20 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     }
 }
 
-/* The first directory that has data already; NULL: none has. */
-static const char *find_data(const struct data_dirs *dirs)
+static bool has_marker(const struct config *cfg, const char *name)
 {
+    char *path = fs_join(cfg->log_dir, name);
+    bool exists = access(path, F_OK) == 0;
+    free(path);
+    return exists;
+}
+
+/* The first directory that has data or was initialized already; NULL: there is none. */
+static const char *find_data(const struct config *cfg, const struct data_dirs *dirs)
+{
+    bool is_initialized = has_marker(cfg, "initialize") || has_marker(cfg, "join");
     for (size_t i = 0; i < dirs->count; i++) {
-        if (dirs->dirs[i].lock_fd >= 0) {
+        if (!dirs->dirs[i].is_blank || (dirs->dirs[i].is_volume && is_initialized)) {
             return dirs->dirs[i].path;
         }
     }
@@ -129,7 +139,7 @@ static bool initialize(const struct config *cfg, const struct options *options)
     if (!data_dirs_claim(cfg, &dirs)) {
         return false;
     }
-    const char *found = find_data(&dirs);
+    const char *found = find_data(cfg, &dirs);
     if (found && !options->is_forced) {
         bool is_right = is_done(cfg, options, found);
         data_dirs_release(&dirs);

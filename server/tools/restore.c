@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "server/store/restore.h"
+#include "server/store/volume.h"
 #include "server/tools/data_dirs.h"
 #include "server/tools/new_file.h"
 #include "server/tools/file_progress.h"
@@ -111,7 +112,7 @@ static bool replace(const struct fsops *fs, const struct config *cfg, const stru
     }
     const struct data_dir *snapshots = &dirs.dirs[0];
     const char *log_dir = dirs.dirs[dirs.count - 1].path;
-    bool was_empty = snapshots->lock_fd < 0;
+    bool was_empty = snapshots->is_blank || volume_is_incomplete(fs, snapshots->path);
     int64_t epoch = restore_choose_epoch(fs, snapshots->path, log_dir, was_empty, backup->zxid);
     epoch = epoch > options->epoch ? epoch : options->epoch;
     bool ok = data_dirs_prepare(&dirs) && fill(fs, cfg, backup, snapshots, epoch) &&

@@ -25,8 +25,8 @@ static const char usage[] =
     "  or:  zkserver snapshot dump [-d|-json] SNAPSHOT\n"
     "  or:  zkserver snapshot summary SNAPSHOT [ZNODE [DEPTH]]\n"
     "  or:  zkserver snapshot compare -l LEFT -r RIGHT -b BYTES -n NODES [-d] [-i]\n"
-    "Has the server that runs on ZOO.CFG write a snapshot of its tree, and prints the file's path "
-    "when\nit is whole; or looks into snapshot files.\n"
+    "Writes a snapshot of the server of ZOO.CFG, running or stopped, and prints the file's path;\n"
+    "or looks into snapshot files.\n"
     "\n"
     "dump, summary and compare have a --help of their own.\n";
 

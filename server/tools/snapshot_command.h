@@ -20,4 +20,10 @@ bool snapshot_command_read(const char *path, bool with_data, struct snapshot_nod
 /* Brings what was printed out. Returns the exit status: 0, or 1 if that failed. */
 int snapshot_command_end(void);
 
+struct config;
+
+/* Has a snapshot of the current state written, by the running server or from the files of a stopped one. Returns its
+ * path, which the caller frees, or NULL after a message. */
+char *snapshot_take(const struct config *cfg);
+
 #endif

@@ -7,20 +7,23 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/clock.h"
 #include "common/progress.h"
 #include "common/xalloc.h"
+#include "server/control/control_socket.h"
 #include "server/control/probe.h"
 #include "server/control/process.h"
 #include "server/tools/snapshot_command.h"
+#include "server/tools/snapshot_offline.h"
 #include "server/tools/tool_config.h"
 
 enum { POLL_MS = 50, IDLE_MS_MAX = 30000, MIB = 1 << 20 };
 
 static const char program_doc[] =
     "Has the server that runs on ZOO.CFG write a snapshot of its tree, and prints the file's path "
-    "when it is whole. If none runs, prints the path of the newest snapshot that is there.";
+    "when it is whole. If none runs, writes the snapshot from its files, including the log.";
 
 /* The newest snapshot in dir that is not older than zxid; NULL: there is none. The caller frees it. */
 static char *find_snapshot(const char *dir, int64_t zxid)
@@ -79,7 +82,8 @@ static char *await_snapshot(pid_t pid, const char *dir, int64_t zxid)
     return path;
 }
 
-static char *save(const struct config *cfg, pid_t pid, const char *dir)
+/* For a release without the control socket. */
+static char *save_by_signal(const struct config *cfg, pid_t pid, const char *dir)
 {
     struct probe_target target;
     int64_t zxid;
@@ -104,6 +108,63 @@ static char *save(const struct config *cfg, pid_t pid, const char *dir)
     return path;
 }
 
+/* fd: the request is sent; closed here. */
+static char *save_by_socket(const struct config *cfg, int fd, const char *dir)
+{
+    char text[CONTROL_LINE_BYTES_MAX];
+    struct progress progress;
+    int64_t idle_since_ms = clock_now_ms();
+    int err;
+    progress_begin(&progress);
+    while ((err = control_socket_receive(fd, POLL_MS, text)) == -ETIMEDOUT &&
+           clock_now_ms() - idle_since_ms <= IDLE_MS_MAX) {
+        int64_t bytes = unfinished_bytes(dir);
+        idle_since_ms = bytes >= 0 ? clock_now_ms() : idle_since_ms;
+        progress_show(&progress, "writing: %" PRId64 " MiB", bytes > 0 ? bytes / MIB : 0);
+    }
+    progress_end(&progress);
+    close(fd);
+    if (err != 0) {
+        fprintf(stderr, "the server has not written a snapshot in %s: %s\n", dir,
+                err == -EREMOTEIO ? text : strerror(-err));
+        return NULL;
+    }
+    char *rest;
+    int64_t zxid = (int64_t)strtoull(text, &rest, 16);
+    int64_t end_zxid = (int64_t)strtoull(rest, NULL, 16);
+    if (end_zxid > zxid) {
+        return snapshot_extend(cfg, dir, zxid, end_zxid);
+    }
+    char *name = version_name_make(VERSION_SNAPSHOT, zxid);
+    char *path = fs_join(dir, name);
+    free(name);
+    return path;
+}
+
+static char *save_offline(const struct config *cfg)
+{
+    struct data_dirs dirs;
+    int64_t zxid;
+    if (!data_dirs_claim(cfg, &dirs)) {
+        return NULL;
+    }
+    char *path = snapshot_offline(cfg, &dirs, &zxid);
+    data_dirs_release(&dirs);
+    return path;
+}
+
+char *snapshot_take(const struct config *cfg)
+{
+    char *dir = xasprintf("%s/version-2", cfg->data_dir);
+    int fd = control_socket_send(cfg->data_dir, "snapshot");
+    pid_t pid = fd < 0 ? process_find(cfg) : 0;
+    char *path = fd >= 0   ? save_by_socket(cfg, fd, dir)
+                 : pid > 0 ? save_by_signal(cfg, pid, dir)
+                           : save_offline(cfg);
+    free(dir);
+    return path;
+}
+
 int snapshot_save(int argc, char **argv)
 {
     static const struct argp argp = { NULL, NULL, "[ZOO.CFG]", program_doc, tool_target_child,
@@ -113,20 +174,12 @@ int snapshot_save(int argc, char **argv)
     if (!cfg) {
         return 2;
     }
-    char *dir = xasprintf("%s/version-2", cfg->data_dir);
-    pid_t pid = process_find(cfg);
-    char *path = pid > 0 ? save(cfg, pid, dir) : find_snapshot(dir, 0);
+    char *path = snapshot_take(cfg);
     if (path) {
         printf("%s\n", path);
     }
-    if (pid == 0) {
-        fprintf(stderr, "no server runs on %s%s\n", cfg->data_dir,
-                path ? ": this is its newest snapshot, and what came later is in its log"
-                     : ", and there is no snapshot");
-    }
     int status = path ? snapshot_command_end() : 1;
     free(path);
-    free(dir);
     config_free(cfg);
     return status;
 }

@@ -19,5 +19,6 @@ int tool_cleanup(int argc, char **argv);
 int tool_check_config(int argc, char **argv);
 int tool_force_members(int argc, char **argv);
 int tool_last_zxid(int argc, char **argv);
+int tool_close_session(int argc, char **argv);
 
 #endif

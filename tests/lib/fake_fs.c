@@ -479,6 +479,21 @@ static int fake_lock_dir(void *ctx, const char *path)
     return leave(ctx, rc != 0 ? rc : lock_dir_locked(ctx, path));
 }
 
+static bool fake_is_volume(void *ctx, const char *path)
+{
+    (void)ctx;
+    (void)path;
+    return false;
+}
+
+static int fake_space(void *ctx, const char *path, struct fs_space *space)
+{
+    (void)ctx;
+    (void)path;
+    (void)space;
+    return -ENOTSUP;
+}
+
 /* ---- control --------------------------------------------------------------------------------- */
 
 struct fake_fs *fake_fs_new(void)
@@ -499,6 +514,8 @@ struct fake_fs *fake_fs_new(void)
         .list_dir = fake_list_dir,
         .fsync_dir = fake_fsync_dir,
         .lock_dir = fake_lock_dir,
+        .is_volume = fake_is_volume,
+        .space = fake_space,
     };
     pthread_mutex_init(&f->lock, NULL);
     return f;

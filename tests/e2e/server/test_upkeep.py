@@ -230,8 +230,6 @@ def test_restore_refuses_what_is_no_whole_snapshot(ours, tool, bench):
     status, text = tool("restore", "/none/snapshot.5")
     assert status == 1 and "No such file" in text
     assert sorted(ours.folder.rglob("*")) == before
-    status, text = tool("snapshot")
-    assert status == 0 and f"no server runs on {ours.data}: this is its newest" in text
 
 
 @pytest.mark.apache

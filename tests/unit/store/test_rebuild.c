@@ -224,8 +224,9 @@ static int64_t recover_replaced(struct fake_fs *f, const char *name)
 static void test_history_that_a_snapshot_replaces_is_kept_whole(void **state)
 {
     (void)state;
-    /* A shorter history, and a longer one of a later leader, which may have cut something off. */
-    const int64_t zxids[] = { 27, 0x100000005 };
+    /* A shorter history, and a longer one of a later leader, which may have cut something off.
+     * Epoch 0 has no single leader. */
+    const int64_t zxids[] = { 27, 1000, 0x100000005 };
     for (size_t i = 0; i < sizeof(zxids) / sizeof(zxids[0]); i++) {
         struct fake_fs *f = history();
         put_foreign_snapshot(f, zxids[i]);
@@ -241,9 +242,10 @@ static void test_history_that_a_snapshot_continues_is_not_kept(void **state)
 {
     (void)state;
     struct fake_fs *f = history();
-    put_foreign_snapshot(f, 1000);
-    assert_int_equal(replaced_move_files(fake_fs_ops(f), dir, dir, 1000), 0);
-    assert_int_equal(rebuild_from_snapshot(fake_fs_ops(f), dir, dir, 1000), 0);
+    put_foreign_snapshot(f, 0x100000005);
+    put_foreign_snapshot(f, 0x100001000);
+    assert_int_equal(replaced_move_files(fake_fs_ops(f), dir, dir, 0x100001000), 0);
+    assert_int_equal(rebuild_from_snapshot(fake_fs_ops(f), dir, dir, 0x100001000), 0);
     assert_int_equal(fake_fs_count(f, "/d"), 1);
     fake_fs_free(f);
 }

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/store/disk_space.h"
+
+enum {
+    /* Three retained snapshots need four logs, which then take half of the disk. */
+    FREE_BYTES_PER_LOG_BYTE = 4,
+    LOG_BYTES_MIN = 1024 * 1024,
+    RESERVE_BYTES_MAX = 256 * 1024 * 1024,
+};
+
+bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t log_free_bytes,
+                               int64_t snapshot_free_bytes)
+{
+    return log_bytes > log_free_bytes / FREE_BYTES_PER_LOG_BYTE && log_bytes > LOG_BYTES_MIN &&
+           log_bytes > tree_bytes && tree_bytes < snapshot_free_bytes;
+}
+
+/* The reserve holds the next snapshot, a log of the same size, and what is logged meanwhile. */
+bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes)
+{
+    int64_t quarter = space.total_bytes / 4;
+    int64_t reserve = quarter < RESERVE_BYTES_MAX ? quarter : RESERVE_BYTES_MAX;
+    return space.free_bytes < reserve + 2 * snapshot_bytes;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_STORE_DISK_SPACE_H
+#define SERVER_STORE_DISK_SPACE_H
+
+/*
+ * When free space, rather than snapCount and autopurge.snapRetainCount, decides about snapshots and purging. Pure.
+ */
+#include "server/store/fsops.h"
+
+/* Whether a snapshot is due because the log since the last one, log_bytes, takes too much of the free space. Never if
+ * the snapshot, of about tree_bytes, would not fit or would be larger than that log. */
+bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t log_free_bytes,
+                               int64_t snapshot_free_bytes);
+
+/* Whether the disk is so full that old snapshots and logs must go. snapshot_bytes: of the newest one. */
+bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes);
+
+#endif
