@@ -14,6 +14,7 @@
 #include "common/progress.h"
 #include "common/xalloc.h"
 #include "server/verify/verify_walk.h"
+#include "transport/option_list.h"
 
 enum { EXIT_EQUAL = 0, EXIT_DIFFERENT = 1, EXIT_TROUBLE = 2 };
 
@@ -31,6 +32,7 @@ struct options {
     bool all;
     bool quiet;
     const char *auth_file; /* NULL: none */
+    struct security security;
 };
 
 static const struct argp_option option_table[] = {
@@ -39,6 +41,8 @@ static const struct argp_option option_table[] = {
     { "all", OPTION_ALL, NULL, 0, "name every znode that differs, and every subtree", 0 },
     { "auth-file", OPTION_AUTH_FILE, "FILE", 0,
       "credentials, SCHEME:AUTH a line, for znodes that not everybody may read", 0 },
+    { NULL, 'o', "OPTIONS", 0,
+      "TLS and login options for both servers, as for zkcli: tls,tls_ca=FILE,kerberos ...", 0 },
     { "quiet", OPTION_QUIET, NULL, 0, "print nothing, only end with the status", 0 },
     { 0 },
 };
@@ -47,6 +51,17 @@ static const char program_doc[] =
     "Compares the trees of two servers, zkserver's or Apache's: paths, data, ACLs and Stat of "
     "every znode, ephemerals included. The trees may change meanwhile.\v"
     "Exit status: 0 equal, 1 different, 2 not compared, or not all of it.";
+
+/* Prints and frees an error. True: there is none. */
+static bool report(char *error)
+{
+    bool ok = !error;
+    if (error) {
+        fprintf(stderr, "zkserver verify: %s\n", error);
+    }
+    free(error);
+    return ok;
+}
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
@@ -67,6 +82,10 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     case OPTION_AUTH_FILE:
         options->auth_file = arg;
         return 0;
+    case 'o': {
+        char *error = option_list_parse(&options->security, arg);
+        return report(error) ? 0 : EINVAL;
+    }
     case OPTION_QUIET:
         options->quiet = true;
         return 0;
@@ -212,11 +231,33 @@ static bool send_credentials(struct verify_session *session, const char *path)
     return ok;
 }
 
-static bool open_sessions(struct verify_session sessions[2], const struct options *options)
+/* Those of -o auth_file=. The connection has done the SASL login. */
+static bool send_identities(struct verify_session *session, const struct auth_list *auths)
+{
+    bool ok = true;
+    for (size_t i = 0; ok && i < auths->count; i++) {
+        const struct auth *auth = &auths->entry[i];
+        if (strcmp(auth->scheme, "sasl") != 0) {
+            char *line = xasprintf("%s:%s", auth->scheme, auth->credentials);
+            ok = verify_session_auth(session, line);
+            explicit_bzero(line, strlen(line));
+            free(line);
+        }
+    }
+    return ok;
+}
+
+static bool open_sessions(struct verify_session sessions[2], const struct options *options,
+                          struct tls_context *tls)
 {
     bool ok = true;
     for (int i = 0; i < 2; i++) {
-        ok = verify_session_init(&sessions[i], options->addresses[i]) && ok;
+        const struct connection_plan plan = { .security = &options->security,
+                                              .tls = tls,
+                                              .host = options->addresses[i],
+                                              .may_wait = true };
+        ok = verify_session_init(&sessions[i], &plan) && ok;
+        ok = ok && send_identities(&sessions[i], &options->security.auths);
         if (ok && options->auth_file) {
             ok = send_credentials(&sessions[i], options->auth_file);
         }
@@ -246,6 +287,30 @@ static int compare(struct verify_session sessions[2], const struct options *opti
     return status;
 }
 
+static int run(struct options *options)
+{
+    struct security *security = &options->security;
+    struct tls_context *tls = NULL;
+    char *error = NULL;
+    if (security_read_jaas(security, &error) == 0 && security_check(security, &error) == 0 &&
+        security_begin(security, &error) == 0) {
+        tls = security_load_tls(security, &error);
+    }
+    if (!report(error)) {
+        return EXIT_TROUBLE;
+    }
+    struct verify_session sessions[2];
+    int status = open_sessions(sessions, options, tls) ? compare(sessions, options) : EXIT_TROUBLE;
+    for (int i = 0; i < 2; i++) {
+        if (sessions[i].error) {
+            fprintf(stderr, "zkserver verify: %s\n", sessions[i].error);
+        }
+        verify_session_fini(&sessions[i]);
+    }
+    tls_context_unref(tls);
+    return status;
+}
+
 int verify_main(int argc, char **argv)
 {
     static const struct argp argp = { option_table, parse_option, "HOST:PORT HOST:PORT",
@@ -253,16 +318,8 @@ int verify_main(int argc, char **argv)
                                       NULL };
     struct options options = { .depth = 1 };
     argp_err_exit_status = EXIT_TROUBLE;
-    if (argp_parse(&argp, argc, argv, 0, NULL, &options) != 0) {
-        return EXIT_TROUBLE;
-    }
-    struct verify_session sessions[2];
-    int status = open_sessions(sessions, &options) ? compare(sessions, &options) : EXIT_TROUBLE;
-    for (int i = 0; i < 2; i++) {
-        if (sessions[i].error) {
-            fprintf(stderr, "zkserver verify: %s\n", sessions[i].error);
-        }
-        verify_session_fini(&sessions[i]);
-    }
+    int status =
+        argp_parse(&argp, argc, argv, 0, NULL, &options) == 0 ? run(&options) : EXIT_TROUBLE;
+    security_fini(&options.security);
     return fflush(stdout) == 0 && !ferror(stdout) ? status : EXIT_TROUBLE;
 }

@@ -2,10 +2,10 @@
 #include "server/verify/verify_session.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -18,6 +18,7 @@
 enum {
     SESSION_TIMEOUT_MS = 30000,
     IDLE_MS = 4000,       /* then a ping: less than a third of the shortest usual time-out */
+    EXCHANGE_MS = 5000,   /* of silence while a session is opened or closed */
     SILENCE_MS = 60000,   /* with something asked */
     READ_BYTES = 1 << 18, /* at a time */
     FRAME_BYTES_MAX = 1 << 29,
@@ -128,36 +129,36 @@ static void drop_frame(struct verify_session *s, struct slice frame)
     buf_consume(&s->in, 4 + (size_t)frame.len);
 }
 
-/* 0: nothing there yet. */
-static bool receive(struct verify_session *s, int flags)
+/* Reads all that has arrived; poll does not see what the connection has buffered. */
+static bool receive(struct verify_session *s)
 {
-    ssize_t got = recv(s->fd, buf_reserve(&s->in, READ_BYTES), READ_BYTES, flags);
-    if (got > 0) {
-        s->in.len += (size_t)got;
-        s->heard_ms = clock_now_ms();
+    ssize_t got;
+    do {
+        got = connection_recv(s->connection, buf_reserve(&s->in, READ_BYTES), READ_BYTES, 0);
+        if (got > 0) {
+            s->in.len += (size_t)got;
+            s->heard_ms = clock_now_ms();
+        }
+    } while (got > 0 && connection_has_input(s->connection));
+    if (got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR))) {
         return true;
     }
-    if (got == 0) {
-        return fail(s, "closed the connection");
-    }
-    if (errno == EAGAIN || errno == EINTR) {
-        return flags == MSG_DONTWAIT || fail(s, "does not answer");
-    }
-    return fail(s, strerror(errno));
+    const char *cause = got == 0 ? "closed the connection" : strerror(errno);
+    const char *detail = connection_error(s->connection);
+    return fail(s, *detail ? detail : cause);
 }
 
-static bool transmit(struct verify_session *s, int flags)
+/* Sends as much as fits, and returns what to poll for. Errors show up in receive. */
+static struct pollfd transmit(struct verify_session *s)
 {
-    while (buf_readable(&s->out) > 0) {
-        ssize_t put = send(s->fd, buf_head(&s->out), buf_readable(&s->out), MSG_NOSIGNAL | flags);
-        if (put < 0) {
-            bool wait = flags == MSG_DONTWAIT && (errno == EAGAIN || errno == EINTR);
-            return wait || fail(s, strerror(errno));
-        }
+    ssize_t put;
+    while (buf_readable(&s->out) > 0 &&
+           (put = connection_send(s->connection, buf_head(&s->out), buf_readable(&s->out))) > 0) {
         buf_consume(&s->out, (size_t)put);
         s->sent_ms = clock_now_ms();
     }
-    return true;
+    bool is_flushed = connection_flush(s->connection);
+    return (struct pollfd){ .fd = s->fd, .events = is_flushed ? POLLIN : POLLIN | POLLOUT };
 }
 
 /* ---- the beginning and the end --------------------------------------------------------------- */
@@ -165,13 +166,15 @@ static bool transmit(struct verify_session *s, int flags)
 /* Sends what is there and blocks until a frame has come; w reads it. */
 static bool exchange(struct verify_session *s, struct slice *frame, struct wire *w)
 {
-    if (!transmit(s, 0)) {
-        return false;
-    }
-    while (!next_frame(s, frame)) {
-        if (s->error || !receive(s, 0)) {
-            return false;
+    while (!s->error && !next_frame(s, frame)) {
+        struct pollfd ready = transmit(s);
+        if (poll(&ready, 1, EXCHANGE_MS) == 0) {
+            fail(s, "does not answer");
         }
+        receive(s);
+    }
+    if (s->error) {
+        return false;
     }
     wire_init(w, frame->data, (size_t)frame->len);
     return true;
@@ -216,8 +219,9 @@ static bool split_address(const char *address, char **host, int *port)
     return true;
 }
 
-bool verify_session_init(struct verify_session *s, const char *address)
+bool verify_session_init(struct verify_session *s, const struct connection_plan *plan)
 {
+    const char *address = plan->host;
     *s = (struct verify_session){ .address = address, .fd = -1 };
     char *host;
     int port;
@@ -229,6 +233,10 @@ bool verify_session_init(struct verify_session *s, const char *address)
     if (s->fd < 0) {
         return fail(s, s->fd == -ENXIO ? "no host of that name" : strerror(-s->fd));
     }
+    if (fcntl(s->fd, F_SETFL, O_NONBLOCK) < 0) {
+        return fail(s, strerror(errno));
+    }
+    s->connection = connection_new(s->fd, plan);
     return begin_session(s);
 }
 
@@ -267,6 +275,9 @@ void verify_session_fini(struct verify_session *s)
         frame_end(s, begin);
         exchange(s, &frame, &w);
     }
+    if (s->connection) {
+        connection_free(s->connection);
+    }
     if (s->fd >= 0) {
         close(s->fd);
     }
@@ -286,6 +297,9 @@ static bool on_frame(struct verify_session *s, struct slice frame)
     if (!reply_header_decode(&w, &header)) {
         return fail(s, "does not speak ZooKeeper's protocol");
     }
+    if (header.err == ZK_SESSION_CLOSED_REQUIRES_AUTH) {
+        return fail(s, "requires authentication; use -o auth_file=FILE or -o kerberos");
+    }
     if (header.xid == XID_PING) {
         return true;
     }
@@ -300,7 +314,7 @@ static bool on_frame(struct verify_session *s, struct slice frame)
 static bool read_answers(struct verify_session *s)
 {
     struct slice frame;
-    if (!receive(s, MSG_DONTWAIT)) {
+    if (!receive(s)) {
         return false;
     }
     while (next_frame(s, &frame)) {
@@ -331,11 +345,10 @@ bool verify_sessions_turn(struct verify_session sessions[2], int timeout_ms)
     struct pollfd fds[2];
     for (int i = 0; i < 2; i++) {
         struct verify_session *s = &sessions[i];
-        if (!keep_alive(s) || !transmit(s, MSG_DONTWAIT)) {
+        if (!keep_alive(s)) {
             return false;
         }
-        short wanted = buf_readable(&s->out) > 0 ? POLLIN | POLLOUT : POLLIN;
-        fds[i] = (struct pollfd){ .fd = s->fd, .events = wanted };
+        fds[i] = transmit(s);
     }
     if (poll(fds, 2, timeout_ms) < 0 && errno != EINTR) {
         return fail(&sessions[0], strerror(errno));

@@ -11,6 +11,7 @@
 
 #include "common/buf.h"
 #include "server/jute/wire.h"
+#include "transport/connection.h"
 
 /* Called once for each request, with what was answered. body is only for the call. */
 typedef void verify_on_answer(void *arg, int32_t err, struct wire *body);
@@ -20,6 +21,7 @@ struct verify_request;
 struct verify_session {
     const char *address; /* HOST:PORT, the caller's */
     int fd;              /* -1: not open */
+    struct connection *connection; /* owned; TLS and SASL on fd */
     struct buf in;
     struct buf out;
     struct verify_request *asked; /* ring of asked_cap; owned */
@@ -32,9 +34,9 @@ struct verify_session {
     char *error;      /* owned; what ended the session, NULL while it lives */
 };
 
-/* Connects and waits for the session. address stays the caller's. False: error says why; fini is
- * due in any case. */
-bool verify_session_init(struct verify_session *s, const char *address);
+/* Connects and waits for the session. plan.host is HOST:PORT; what the plan points to is borrowed.
+ * False: error says why; fini is due in any case. */
+bool verify_session_init(struct verify_session *s, const struct connection_plan *plan);
 /* Ends the session at the server, if it lives, and frees. */
 void verify_session_fini(struct verify_session *s);
 
