@@ -68,7 +68,7 @@ CONFIGURATIONS = {
         "1",
     ),
     "CRLF and commas": (
-        {"ZOO_MY_ID": "2\r", "ZOO_SERVERS": MEMBERS.replace(" ", ",") + "\r", "ZOO_RECONFIG_ENABLED": "no\r"},
+        {"ZOO_MY_ID": "2\r", "ZOO_SERVERS": MEMBERS.replace(" ", ",") + "\r", "ZOO_RECONFIG_ENABLED": "no \r"},
         {"server.1": "a:2888:3888;2181", "server.2": "b:2888:3888;2181", "reconfigEnabled": "false"},
         "2",
     ),
