@@ -10,7 +10,10 @@
 static char *describe_fault(const struct acl_reader *r)
 {
     int len = (int)r->entry_len;
-    if (r->fault == ACL_FAULT_FORM || r->fault == ACL_FAULT_EMPTY) {
+    if (r->fault == ACL_FAULT_EMPTY) {
+        return xstrdup(acl_fault_text(r->fault));
+    }
+    if (r->fault == ACL_FAULT_FORM) {
         return xasprintf("%.*s does not have the form scheme:id:perm", len, r->entry);
     }
     if (r->fault == ACL_FAULT_PERMS && r->letter > ' ' && r->letter <= '~') {

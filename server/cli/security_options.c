@@ -7,21 +7,19 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/buf.h"
 #include "common/byte_order_mark.h"
 #include "common/invisible.h"
 #include "common/properties.h"
 #include "common/value_check.h"
 #include "common/xalloc.h"
 #include "server/cli/data_file.h"
+#include "transport/option_list.h"
 
 enum kind {
-    IS_ON,        /* a word without a value */
     IS_TEXT,      /* char * */
     IS_BOOL,      /* true or false */
     IS_NOT,       /* the opposite of that */
     IS_NOT_HTTPS, /* bool; HTTPS is false, and nothing is true */
-    IS_AUTH_FILE, /* struct auth_list */
 };
 
 struct option {
@@ -31,22 +29,6 @@ struct option {
 };
 
 #define AT(field) offsetof(struct security, field)
-
-static const struct option words[] = {
-    { "tls", IS_ON, AT(has_tls) },
-    { "tls_any_name", IS_ON, AT(any_name) },
-    { "tls_ca", IS_TEXT, AT(files.trust_store.location) },
-    { "tls_cert", IS_TEXT, AT(files.key_store.location) },
-    { "tls_key", IS_TEXT, AT(files.key_store.key_location) },
-    { "tls_password_file", IS_TEXT, AT(password_file) },
-    { "kerberos", IS_ON, AT(has_kerberos) },
-    { "kerberos_keytab", IS_TEXT, AT(keytab) },
-    { "kerberos_principal", IS_TEXT, AT(principal) },
-    { "kerberos_ccache", IS_TEXT, AT(ticket_cache) },
-    { "kerberos_service", IS_TEXT, AT(service) },
-    { "jaas", IS_TEXT, AT(jaas) },
-    { "auth_file", IS_AUTH_FILE, AT(auths) },
-};
 
 static const struct option properties[] = {
     { "zookeeper.client.secure", IS_BOOL, AT(has_tls) },
@@ -78,91 +60,46 @@ static const struct option properties[] = {
     { "zookeeper.ssl.ocsp.enable", IS_BOOL, AT(files.asks_responders) },
 };
 
-static const struct option *find(const struct option *options, size_t count, const char *name,
-                                 int (*compare)(const char *, const char *))
+static const struct option *find(const char *name)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (compare(options[i].name, name) == 0) {
-            return &options[i];
+    for (size_t i = 0; i < sizeof(properties) / sizeof(properties[0]); i++) {
+        if (strcasecmp(properties[i].name, name) == 0) {
+            return &properties[i];
         }
     }
     return NULL;
 }
 
-static bool read_auth_file(struct auth_list *auths, const char *file)
-{
-    char *error = NULL;
-    auth_list_fini(auths);
-    if (auth_file_read(file, auths, &error) != 0) {
-        fprintf(stderr, "zkcli: %s\n", error);
-        free(error);
-        return false;
-    }
-    return true;
-}
-
-static bool store(struct security *s, const struct option *o, const char *value)
+static void store(struct security *s, const struct option *o, const char *value)
 {
     void *field = (char *)s + o->offset;
-    bool is_true = value && strcasecmp(value, "true") == 0;
     switch (o->kind) {
-    case IS_ON:
-        *(bool *)field = true;
-        return true;
     case IS_BOOL:
-        *(bool *)field = is_true;
-        return true;
+        *(bool *)field = !value_is_off(value);
+        break;
     case IS_NOT:
-        *(bool *)field = !is_true;
-        return true;
+        *(bool *)field = value_is_off(value);
+        break;
     case IS_NOT_HTTPS:
-        *(bool *)field = !value || !*value;
-        return true;
+        *(bool *)field = !*value;
+        break;
     case IS_TEXT:
         free(*(char **)field);
-        *(char **)field = value && *value ? xstrdup(value) : NULL;
-        return true;
-    case IS_AUTH_FILE:
-        return read_auth_file(field, value);
+        *(char **)field = *value ? xstrdup(value) : NULL;
+        break;
     }
-    return false;
 }
 
 /* ---- -o ------------------------------------------------------------------------------------------ */
 
-static bool take_word(struct security *s, char *word)
-{
-    char *value = strchr(word, '=');
-    if (value) {
-        *value++ = '\0';
-    }
-    const struct option *o = find(words, sizeof(words) / sizeof(words[0]), word, strcmp);
-    if (!o) {
-        fprintf(stderr, "zkcli: -o %s: there is no such option\n", word);
-    } else if ((o->kind == IS_TEXT || o->kind == IS_AUTH_FILE) && !(value && *value)) {
-        fprintf(stderr, "zkcli: -o %s: expected %s=FILE\n", word, word);
-    } else if (o->kind == IS_ON && value) {
-        fprintf(stderr, "zkcli: -o %s takes no value\n", word);
-    } else {
-        return store(s, o, value);
-    }
-    return false;
-}
-
 bool security_options_parse(struct security *s, const char *list)
 {
-    bool ok = true;
-    while (ok && *list) {
-        struct buf word = BUF_EMPTY;
-        for (; *list && *list != ','; list++) {
-            list += *list == '\\' && list[1];
-            buf_append(&word, list, 1);
-        }
-        list += *list == ',';
-        char *text = buf_take_str(&word);
-        ok = !*text || take_word(s, text);
-        free(text);
+    char *error = option_list_parse(s, list);
+    bool ok = !error;
+    if (error) {
+        fprintf(stderr, "zkcli: %s\n", error);
     }
+    free(error);
     return ok;
 }
 
@@ -236,8 +173,7 @@ static bool take_property(struct load *l)
 {
     const char *key = properties_key(&l->reader);
     const char *value = properties_value(&l->reader);
-    const struct option *o =
-        find(properties, sizeof(properties) / sizeof(properties[0]), key, strcasecmp);
+    const struct option *o = find(key);
     const char *fault = find_fault(l, o);
     if (fault) {
         report(l, fault);
@@ -258,14 +194,17 @@ static bool take_property(struct load *l)
                !l->tls_key_line) {
         l->tls_key_line = l->reader.line;
     }
-    return store(l->security, o, value);
+    store(l->security, o, value);
+    return true;
 }
 
 static bool take_properties(struct load *l)
 {
     const char *fault = NULL;
     int more;
+    bool is_empty = true;
     while ((more = properties_next(&l->reader, &fault)) > 0) {
+        is_empty = false;
         if (!take_property(l)) {
             return false;
         }
@@ -273,6 +212,9 @@ static bool take_properties(struct load *l)
     if (more < 0) {
         fprintf(stderr, "zkcli: %s: line %d: %s\n", l->file, l->reader.line, fault);
         return false;
+    }
+    if (is_empty) {
+        fprintf(stderr, "zkcli: %s: has no settings\n", l->file);
     }
     if (l->tls_key_line > 0 && !l->security->has_tls && !l->is_tls_off) {
         fprintf(stderr,

@@ -104,6 +104,8 @@ def test_client_configuration_never_falls_back_to_plain_text(bench):
         file.write_text(f"# the client\n{line}\n")
         done = bench.run([ZKCLI, "-client-configuration", file, "version"], check=False)
         assert done.returncode == MISUSED and done.stderr.startswith(f"zkcli: {file}: line 2: ") and cause in done.stderr
+    file.write_text("")
+    assert bench.run([ZKCLI, "-client-configuration", file, "version"]).stderr == f"zkcli: {file}: has no settings\n"
     file.write_text("zookeeper.client.secure=false\n")
     done = bench.run([ZKCLI, "-o", "tls", "-client-configuration", file, "version"], check=False)
     assert done.returncode == MISUSED and "turns TLS on" in done.stderr

@@ -43,7 +43,7 @@ static void test_no_part_of_a_wrong_acl_is_taken(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        { "", " does not have the form scheme:id:perm" },
+        { "", "expected scheme:id:perms, but there is no entry" },
         { "world:anyone", "world:anyone does not have the form scheme:id:perm" },
         { "world:anyone:r,b", "b does not have the form scheme:id:perm" },
         { "sasl:a,b:r", "sasl:a,b:r: a sasl id is one name, without quotes or surrounding spaces" },
