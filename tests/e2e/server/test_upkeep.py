@@ -191,6 +191,21 @@ def test_one_restored_member_does_not_take_the_others_back(new_ensemble, bench):
     assert {"/kept", "/later"} <= set(ensemble.assert_equal_trees())
 
 
+def test_restored_members_that_elect_first_replace_the_data_of_the_third(new_ensemble, bench):
+    ensemble = new_ensemble().start()
+    leader, restored = ensemble.leader(), ensemble.followers()
+    put(leader, "/kept")
+    backup = shutil.copy(bench.run([ZKSERVER, "snapshot", leader.config]).stdout.strip(), bench.folder)
+    put(leader, "/later")
+    ensemble.close()
+    for server in restored:
+        bench.run([ZKSERVER, "restore", backup, server.config])
+        server.start(wait=False)
+    wait_for("they serve", restored[0].is_serving)
+    leader.start()
+    assert {"/kept", "/later"} & set(ensemble.assert_equal_trees()) == {"/kept"}
+
+
 def test_an_ensemble_built_anew_tells_why_clients_stay_out(new_server, bench):
     """Behind the same addresses, and they go on with the sessions of the old one."""
     bench.expect_log("its data have gone back")

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """version-2 as a mount point or symbolic link, and disks that fill."""
+import re
 import shutil
 import subprocess
 
 import pytest
 from harness import rawzk as z
-from harness.bench import ZKSERVER
+from harness.bench import REPO, ZKSERVER
 from harness.waiting import wait_for
 
 MIB = 1 << 20
@@ -204,3 +205,14 @@ def test_without_autopurge_a_full_disk_has_something_to_clean_up(new_server, tmp
     tool(server, "cleanup", "-n", "3")
     assert free_bytes(server) > 4 * MIB
     assert int(value(server.start())) > 80
+
+
+def test_the_example_statefulset_purges(bench):
+    manifest = (REPO / "examples/kubernetes/zkserver.yaml").read_text()
+    env = dict(re.findall(r'name: (ZOO_AUTOPURGE\w+), value: "(\w+)"', manifest))
+    env["PATH"] = f"{ZKSERVER.parent}:/usr/bin:/bin"
+    for name in "ZOO_CONF_DIR", "ZOO_DATA_DIR", "ZOO_DATA_LOG_DIR":
+        env[name] = str(bench.path(name))
+        bench.path(name).mkdir()
+    bench.run([REPO / "containers/zkserver-entrypoint", "zkserver", "--print-config"], env=env)
+    assert "autopurge.purgeInterval=1\n" in bench.path("ZOO_CONF_DIR", "zoo.cfg").read_text()
