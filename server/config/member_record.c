@@ -11,7 +11,6 @@
 #include "server/store/epoch_file.h"
 #include "server/store/number_file.h"
 #include "server/store/restore.h"
-#include "server/tree/mutant.h"
 
 enum { RECORD_BYTES_MAX = 1024 * 1024 };
 
@@ -69,12 +68,6 @@ static int read_epoch(const struct fsops *fs, const char *dir, const char *name,
     return err == -ENOENT || err == -EBADMSG ? 0 : err;
 }
 
-/* F8: this server updates the record before currentEpoch. If that is later, another program has run on the data. */
-static bool is_stale(const struct record *r, int64_t current_epoch)
-{
-    return r->epoch >= 0 && current_epoch > r->epoch && !MUTANT(F8);
-}
-
 /* Where members are found, and this server itself, zoo.cfg says. */
 static struct quorum_config *locate(struct quorum_config *c, const struct ensemble *e)
 {
@@ -118,7 +111,7 @@ int member_record_load(const struct fsops *fs, const char *dir, struct ensemble 
     }
     if (err == 0 && active.config && active.config->version > e->active->version) {
         e->former_sid = active.sid >= 0 ? active.sid : e->self_sid;
-        if (is_stale(&active, current_epoch)) {
+        if (ensemble_record_is_stale(active.epoch, current_epoch)) {
             err = MEMBER_RECORD_STALE;
         } else if (ensemble_is_renumbered(e, active.config)) {
             err = MEMBER_RECORD_RENUMBERED;

@@ -80,6 +80,11 @@ bool ensemble_wants_news(const struct ensemble *e)
     return quorum_config_votes(e->wanted) != e->heeded;
 }
 
+bool ensemble_record_is_stale(int64_t recorded_epoch, int64_t current_epoch)
+{
+    return recorded_epoch >= 0 && current_epoch > recorded_epoch && !MUTANT(F8);
+}
+
 struct renumbering {
     const struct quorum_config *old;
     const struct quorum_config *new;

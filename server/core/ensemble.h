@@ -34,6 +34,9 @@ void ensemble_fini(struct ensemble *e);
 void ensemble_want(struct ensemble *e, struct quorum_config *c, uint64_t heeded);
 /* Whether the own file has been changed since the active configuration came into force. */
 bool ensemble_wants_news(const struct ensemble *e);
+/* Whether another program has run on the data since the members were recorded (F8): this one updates the record before
+ * currentEpoch. recorded_epoch -1: the record does not say. */
+bool ensemble_record_is_stale(int64_t recorded_epoch, int64_t current_epoch);
 /* Whether the own file names the servers of c under other ids, so that c can never have a quorum again (F9). */
 bool ensemble_is_renumbered(const struct ensemble *e, const struct quorum_config *c);
 /* Makes c the last configuration seen, and takes a reference on it. */
