@@ -22,11 +22,14 @@
 
 struct options {
     struct tool_target target;
-    long count; /* 0: not given */
+    long count;      /* 0: not given */
+    char *spare_dir; /* NULL: not given */
 };
 
 static const struct argp_option option_table[] = {
     { "count", 'n', "N", 0, "snapshots to keep, 3 at least", 0 },
+    { "spare-dir", 's', "DIR", 0,
+      "on another disk; holds a stopped server's new snapshot until there is room for it", 0 },
     { 0 },
 };
 
@@ -49,6 +52,9 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
             argp_error(state, "-n %s: count should be greater than or equal to %d", arg,
                        PURGE_RETAIN_MIN);
         }
+        return 0;
+    case 's':
+        options->spare_dir = arg;
         return 0;
     case ARGP_KEY_END:
         if (options->count == 0) {
@@ -81,6 +87,7 @@ struct cleanup {
     const struct fsops *fs;
     char *snapshot_dir;
     char *log_dir;
+    const char *spare_dir;
 };
 
 static bool check(const struct cleanup *c, int err)
@@ -127,7 +134,7 @@ static bool compact_stopped(const struct cleanup *c)
     if (!data_dirs_claim(c->cfg, &dirs)) {
         return false;
     }
-    char *path = snapshot_offline(c->cfg, &dirs, &zxid);
+    char *path = snapshot_offline(c->cfg, &dirs, c->spare_dir, &zxid);
     bool ok = path && purge_oldest(c);
     /* If space is still low, the new snapshot is the only one left, and it includes every log. */
     if (ok && is_low(c)) {
@@ -172,7 +179,7 @@ int tool_cleanup(int argc, char **argv)
     file_progress_init(&progress);
     progress.fs.unlink = remove_file;
     const struct cleanup c = { cfg, &progress.fs, xasprintf("%s/version-2", cfg->data_dir),
-                               xasprintf("%s/version-2", cfg->log_dir) };
+                               xasprintf("%s/version-2", cfg->log_dir), options.spare_dir };
     bool ok =
         check(&c, purge_run(c.fs, c.snapshot_dir, c.log_dir, (size_t)options.count, &removed)) &&
         check(&c, replaced_purge(c.fs, c.snapshot_dir, c.log_dir)) &&

@@ -11,6 +11,7 @@
 #include "common/log.h"
 #include "common/owner.h"
 #include "common/xalloc.h"
+#include "server/store/rebuild.h"
 #include "server/store/recovery.h"
 #include "server/store/snapshot_tree.h"
 #include "server/store/txnlog_reader.h"
@@ -53,24 +54,72 @@ static bool has_database(const struct data_dirs *dirs)
     return true;
 }
 
-static char *write_snapshot(const struct fsops *fs, const struct recovery *r)
+static int write_to(const struct fsops *fs, const struct recovery *r, const char *dir)
+{
+    return snapshot_write_tree(fs, dir, r->tree, r->sessions, r->session_count);
+}
+
+/* While the logs are gone, an empty file holds the snapshot's name: recovery refuses a damaged snapshot that the log
+ * does not reach, so a crash cannot bring an older tree back. */
+static int write_in_place_of_logs(const struct fsops *fs, const struct recovery *r,
+                                  const char *name, const char *spare_dir)
+{
+    char *own_dir = xasprintf("%s/zkserver-XXXXXX", spare_dir);
+    int err = mkdtemp(own_dir) ? fs->fsync_dir(fs->ctx, spare_dir) : -errno;
+    err = err != 0 ? err : write_to(fs, r, own_dir);
+    char *copy = fs_join(own_dir, name);
+    if (err != 0) {
+        fprintf(stderr, "cannot write %s: %s\n", copy, strerror(-err));
+        err = -ENOSPC; /* the original failure stands */
+    } else {
+        fprintf(stderr, "if this command fails or is interrupted, copy %s to %s\n", copy,
+                r->snapshot_dir);
+        err = fs_replace_file(fs, r->snapshot_dir, name, "", 0);
+        err = err != 0 ? err : rebuild_from_snapshot(fs, r->snapshot_dir, r->log_dir, r->last_zxid);
+        err = err != 0 ? err : write_to(fs, r, r->snapshot_dir);
+    }
+    if (err == 0) {
+        unlink(copy);
+    }
+    rmdir(own_dir);
+    free(copy);
+    free(own_dir);
+    return err;
+}
+
+static bool share_a_disk(const struct recovery *r)
+{
+    struct stat snapshots;
+    struct stat logs;
+    return stat(r->snapshot_dir, &snapshots) == 0 && stat(r->log_dir, &logs) == 0 &&
+           snapshots.st_dev == logs.st_dev;
+}
+
+static char *write_snapshot(const struct fsops *fs, const struct recovery *r, const char *spare_dir)
 {
     char *name = version_name_make(VERSION_SNAPSHOT, r->last_zxid);
     char *path = fs_join(r->snapshot_dir, name);
-    free(name);
     int fd = r->txn_count == 0 ? fs->open(fs->ctx, path, FS_READ) : -ENOENT;
-    int err =
-        fd >= 0 ? fs->close(fs->ctx, fd)
-                : snapshot_write_tree(fs, r->snapshot_dir, r->tree, r->sessions, r->session_count);
+    int err = fd >= 0 ? fs->close(fs->ctx, fd) : write_to(fs, r, r->snapshot_dir);
+    bool logs_take_room = err == -ENOSPC && r->txn_count > 0 && share_a_disk(r);
+    if (logs_take_room && spare_dir) {
+        err = write_in_place_of_logs(fs, r, name, spare_dir);
+    }
+    free(name);
     if (err != 0) {
-        fprintf(stderr, "cannot write %s: %s\n", path, strerror(-err));
+        fprintf(
+            stderr, "cannot write %s: %s%s\n", path, strerror(-err),
+            logs_take_room && !spare_dir
+                ? "; make room with `zkserver cleanup -n 3 --spare-dir=DIR', DIR on another disk"
+                : "");
         free(path);
         return NULL;
     }
     return path;
 }
 
-char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs, int64_t *zxid)
+char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
+                       const char *spare_dir, int64_t *zxid)
 {
     if (!has_database(dirs)) {
         return NULL;
@@ -95,7 +144,7 @@ char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs, i
                 recovered.error ? recovered.error : strerror(-err));
     } else {
         *zxid = recovered.last_zxid;
-        path = write_snapshot(&fs, &recovered);
+        path = write_snapshot(&fs, &recovered, spare_dir);
     }
     recovery_fini(&recovered);
     return path;

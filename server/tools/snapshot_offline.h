@@ -7,8 +7,10 @@
 #include "server/tools/data_dirs.h"
 
 /* Recovers a stopped server's database as a start would, and writes a snapshot that includes the whole log, unless
- * there is one. dirs are claimed. Returns its path, which the caller frees, and sets *zxid; or NULL after a message. */
-char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs, int64_t *zxid);
+ * there is one. dirs are claimed. Returns its path, which the caller frees, and sets *zxid; or NULL after a message.
+ * With a spare_dir, a snapshot that does not fit is saved there while the logs are deleted to make room for it. */
+char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
+                       const char *spare_dir, int64_t *zxid);
 
 /* For a running member without a quorum: applies its log up to end_zxid to dir/snapshot.<zxid>. The next leader may
  * discard these txns, so the result goes to version-2.backup, where recovery does not look, and replaces the last one

@@ -148,7 +148,7 @@ static char *save_offline(const struct config *cfg)
     if (!data_dirs_claim(cfg, &dirs)) {
         return NULL;
     }
-    char *path = snapshot_offline(cfg, &dirs, &zxid);
+    char *path = snapshot_offline(cfg, &dirs, NULL, &zxid);
     data_dirs_release(&dirs);
     return path;
 }

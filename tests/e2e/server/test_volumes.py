@@ -194,6 +194,31 @@ def test_cleanup_frees_a_log_that_no_snapshot_covers(new_server, tmpfs, state):
     assert value(server.start()) == b"000084"
 
 
+def test_cleanup_without_room_for_a_snapshot(new_server, tmpfs, bench):
+    server = new_server("zkserver")
+    tmpfs(server.data, "64m")
+    create(server.start(), "/v")
+    rewrite(server, 40)
+    server.stop()
+    used = shutil.disk_usage(server.data).used
+    bench.run(["mount", "-o", f"remount,size={used}", server.data])
+    spare = bench.path("spare")
+    assert "--spare-dir" in tool(server, "cleanup", "-n", "3", status=1)
+    assert "No such file" in tool(server, "cleanup", "-n", "3", "--spare-dir", spare, status=1)
+    assert free_bytes(server) < MIB
+    spare.mkdir()
+    tool(server, "cleanup", "-n", "3", "--spare-dir", spare)
+    assert free_bytes(server) > 4 * MIB and not list(spare.iterdir())
+    # The state in which a crash after the removal of the logs leaves the directory.
+    newest = max(server.data.glob("version-2/snapshot.*"))
+    content = newest.read_bytes()
+    newest.write_bytes(b"")
+    bench.expect_log("not a whole snapshot", "is damaged")
+    assert "is damaged" in tool(server, "start-foreground", status=1)
+    newest.write_bytes(content)
+    assert value(server.start()) == b"000039"
+
+
 def test_without_autopurge_a_full_disk_has_something_to_clean_up(new_server, tmpfs, bench):
     bench.expect_log("No space left")
     server = new_server("zkserver", autopurge__purgeInterval=0)
