@@ -351,7 +351,7 @@ static const struct broken all[] = {
     BROKEN(suspect_a_disk, "is said to have gone back"),
 };
 
-enum { SEED = 861 }; /* has seen everything that is falsified here */
+enum { SEED = 877 }; /* has seen everything that is falsified here */
 
 static void complain_into(int fd, const struct broken *b)
 {
