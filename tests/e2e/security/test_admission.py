@@ -12,6 +12,7 @@ from harness.pki import DAY, HOUR, LOCALHOST, MINUTE, Identity, Web, crl_at, key
 from harness.ports import free_port
 from harness.sasl import keytab_section, server_of
 from harness.servers import NEVER_MS, QUICK_JVM
+from harness.waiting import wait_for
 
 from .test_login_environments import ALIAS, with_aliases  # noqa: F401
 
@@ -135,6 +136,7 @@ class Site:
         self.server.environment = {**realm.environment}
         self.server.host = self.server.host._replace(prefix=aliases)
         self.server.start()
+        wait_for("the TLS port, which Apache's server opens last", lambda: self.tls(self.issue()))
 
     def _trust_store(self, *trusted):
         store, entry = self.bench.path("trust.p12"), self.bench.path("entry.crt")
