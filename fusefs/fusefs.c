@@ -47,6 +47,9 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
     to->gid = from->gid >= 0 ? from->gid : (int)getgid();
     to->hosts = copy_str(from->hosts);
     to->control_name = copy_str(from->control_name);
+    to->dirs = copy_str(from->dirs);
+    to->dir_data = copy_str(from->dir_data);
+    to->lock_dir = copy_str(from->lock_dir);
     to->auth_file = copy_str(from->auth_file);
     security_copy(&to->security, &from->security);
     to->acl = copy_str(from->acl);

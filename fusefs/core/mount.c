@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/mount.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +9,7 @@
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/ensemble.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/compat/compat.h"
 #include "fusefs/core/compat/deferred_unlink.h"
@@ -50,6 +52,7 @@ struct core *mount_new(const struct mount_setup *setup)
     core->is_read_only = setup->options->ro;
 
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
+    core->cache.dir_patterns = setup->options->dirs;
     core->cache.table.free_memfile = memfile_free;
     core->cache.table.root_hash = st_ino_walk(0, chroot ? chroot : "/");
 
@@ -86,12 +89,21 @@ static void on_start(struct core *core)
     recheck_start(core);
 }
 
+static bool is_too_long(const char *name)
+{
+    return name && strlen(name) > NAME_BYTES_MAX;
+}
+
 static void on_op(struct core *core, const struct op *op)
 {
     struct request r;
     request_begin(&r, core, op);
     ops_count(core, op);
-    ops_run(&r, op);
+    if (is_too_long(op->name) || is_too_long(op->new_name)) {
+        reply_err(&r, ENAMETOOLONG);
+    } else {
+        ops_run(&r, op);
+    }
     core->actions->waiting_id = request_is_waiting(core, r.id) ? r.id : 0;
 }
 

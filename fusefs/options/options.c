@@ -11,6 +11,7 @@
 #include "common/buf.h"
 #include "common/hosts.h"
 #include "common/xalloc.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/options/option_table.h"
 #include "fusefs/core/compat/scratch_pattern.h"
 #include "transport/auth_file.h"
@@ -91,6 +92,14 @@ static const struct option_row rows[] = {
            "the control directory: reachable by name (hidden),\nlisted too, or absent"),
     VALUE("control_name=", OPTION_STRING, control_name, 0, 0, "NAME",
           "name of the control directory (.zk)"),
+    VALUE("dirs=", OPTION_STRING, dirs, 0, 0, "PATTERN[:PATTERN ...]",
+          "paths that are directories even without children, such\n"
+          "as /dubbo/*/providers"),
+    VALUE("dir_data=", OPTION_STRING, dir_data, 0, 0, "NAME",
+          "list a directory's own data as a file of this name"),
+    VALUE("lock_dir=", OPTION_STRING, lock_dir, 0, 0, "PATH",
+          "keep the queues of file locks below this znode; all\n"
+          "mounts must agree (beside each file)"),
     VALUE("auth_file=", OPTION_STRING, auth_file, 0, 0, "FILE",
           "identities of the session, a line `scheme:credentials`\n"
           "each; the file must not be readable by others"),
@@ -173,6 +182,9 @@ void fusefs_options_fini(struct fusefs_options *o)
 {
     free(o->hosts);
     free(o->control_name);
+    free(o->dirs);
+    free(o->dir_data);
+    free(o->lock_dir);
     free(o->auth_file);
     security_fini(&o->security);
     free(o->acl);
@@ -242,6 +254,44 @@ static int control_name_check(const struct fusefs_options *o, char **error)
     return 0;
 }
 
+/* Whether the text is an absolute path of valid names, other than the root. */
+static bool is_path(const char *text, size_t len)
+{
+    bool is_valid = *text == '/';
+    for (size_t at = 1; is_valid && at <= len;) {
+        size_t name_len = strcspn(text + at, "/");
+        name_len = name_len < len - at ? name_len : len - at;
+        char *name = xstrndup(text + at, name_len);
+        is_valid = name_check(name) == 0;
+        free(name);
+        at += name_len + 1;
+    }
+    return is_valid;
+}
+
+static int paths_check(const struct fusefs_options *o, char **error)
+{
+    for (const char *p = o->dirs; p; p = strchr(p, ':') ? strchr(p, ':') + 1 : NULL) {
+        if (!is_path(p, strcspn(p, ":"))) {
+            *error =
+                xasprintf("dirs=%s: expected absolute paths such as /dubbo/*/providers", o->dirs);
+            return -EINVAL;
+        }
+    }
+    if (o->lock_dir && !is_path(o->lock_dir, strlen(o->lock_dir))) {
+        *error = xasprintf("lock_dir=%s: expected an absolute path such as /locks", o->lock_dir);
+        return -EINVAL;
+    }
+    const char *name = o->dir_data;
+    if (name && (strchr(name, '/') || name_check(name) != 0 || strlen(name) > NAME_MAX ||
+                 strcmp(name, o->control_name) == 0)) {
+        *error =
+            xasprintf("dir_data=%s: expected a file name other than %s", name, o->control_name);
+        return -EINVAL;
+    }
+    return 0;
+}
+
 /* An ACL that the ensemble would refuse at every creation is refused now. */
 static int acl_check(const struct fusefs_options *o, char **error)
 {
@@ -303,6 +353,9 @@ int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char 
         return -EINVAL;
     }
     err = control_name_check(o, error);
+    if (err == 0) {
+        err = paths_check(o, error);
+    }
     if (err == 0 && o->auth_file != NULL) {
         auth_list_fini(&o->security.auths);
         err = auth_file_read(o->auth_file, &o->security.auths, error);

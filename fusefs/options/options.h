@@ -67,6 +67,9 @@ struct fusefs_options {
     int scratch_max;          /* bytes of memory for them */
     int control;              /* enum fusefs_control */
     char *control_name;       /* owned: ".zk" */
+    char *dirs;               /* owned: path patterns, separated by colons; NULL: none */
+    char *dir_data;           /* owned: see data_file.h; NULL: none */
+    char *lock_dir; /* owned: where the queues of file locks are; NULL: beside the files */
     char *auth_file;          /* owned: where the identities came from, NULL: none */
     struct security security; /* how the servers are spoken to */
     char *acl; /* owned: what is created gets this, lines as in acl_text.h; NULL: the open ACL */

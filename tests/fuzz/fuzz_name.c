@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Any bytes as the name of a file and of a znode: the mount refuses just what the server would refuse, and what is too
  * long for a file. */
-#include <limits.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     take_path((struct slice){ data, (int32_t)len });
     char *name = xstrndup((const char *)data, len);
-    if (!strchr(name, '/') && strlen(name) <= NAME_MAX) {
+    if (!strchr(name, '/')) {
         char *path = name_join("/", name);
         zk_assert(strcmp(name_base(path), name) == 0);
         zk_assert((name_check(name) == 0) == (*name && path_is_valid(slice_of_str(path))));

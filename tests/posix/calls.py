@@ -49,6 +49,10 @@ class Open:
         os.close(self.fd)
 
 
+def too_long(d):
+    return "x" * (os.statvfs(d).f_namemax + 1)
+
+
 def make(path, data=b"0123456789"):
     path.write_bytes(data)
     return path
@@ -137,9 +141,9 @@ def _(d):
     os.open(d, os.O_CREAT | os.O_RDWR)
 
 
-@fails("open", "ENAMETOOLONG", "a name of 256 bytes")
+@fails("open", "ENAMETOOLONG", "a name longer than NAME_MAX")
 def _(d):
-    os.open(d / ("x" * 256), os.O_CREAT | os.O_WRONLY)
+    os.open(d / too_long(d), os.O_CREAT | os.O_WRONLY)
 
 
 @refused("open", "EOPNOTSUPP", "O_TMPFILE: a znode has a name from the start")
@@ -449,9 +453,9 @@ def _(d):
     os.stat(make(d / "f") / "g")
 
 
-@fails("stat", "ENAMETOOLONG", "a name of 256 bytes")
+@fails("stat", "ENAMETOOLONG", "a name longer than NAME_MAX")
 def _(d):
-    os.stat(d / ("x" * 256))
+    os.stat(d / too_long(d))
 
 
 @works("access", "F_OK, R_OK, W_OK")
@@ -467,7 +471,7 @@ def _(d):
 @works("statfs", "a size, free room, NAME_MAX")
 def _(d):
     st = os.statvfs(d)
-    assert st.f_bavail > 0 and st.f_files > 0 and st.f_namemax == 255
+    assert st.f_bavail > 0 and st.f_files > 0 and st.f_namemax >= 255
 
 
 # ---- attributes that are set -----------------------------------------------------------------------
@@ -748,9 +752,9 @@ def _(d):
     os.rename(d / "a", d / "a" / "b" / "c")
 
 
-@fails("rename", "ENAMETOOLONG", "a name of 256 bytes")
+@fails("rename", "ENAMETOOLONG", "a name longer than NAME_MAX")
 def _(d):
-    os.rename(make(d / "f"), d / ("x" * 256))
+    os.rename(make(d / "f"), d / too_long(d))
 
 
 @refused("renameat2", "EINVAL", "RENAME_EXCHANGE of directories")
@@ -819,7 +823,7 @@ def _(d):
     os.getxattr(make(d / "f"), "user.none")
 
 
-@refused("setxattr", "EOPNOTSUPP", "other attributes than user.zk.acl and user.zk.kind")
+@refused("setxattr", "EOPNOTSUPP", "attributes outside user.zk")
 def _(d):
     os.setxattr(make(d / "f"), "user.mine", b"1")
 

@@ -64,6 +64,12 @@ enum {
     ZKC_CHILD_WATCH = 8,
 };
 
+/* Session ids are negative if their server's id is 128 or more. A server that reveals containers marks them with INT64_MIN. */
+static inline bool stat_is_ephemeral(const struct Stat *stat)
+{
+    return stat->ephemeralOwner != 0 && stat->ephemeralOwner != INT64_MIN;
+}
+
 enum zkc_step_type { ZKC_STEP_CHECK, ZKC_STEP_CREATE, ZKC_STEP_SET, ZKC_STEP_DELETE };
 
 /* One step of a multi. */

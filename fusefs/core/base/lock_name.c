@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/buf.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 
@@ -143,6 +144,22 @@ char *lock_name_queue(const char *path)
 {
     const char *name = name_base(path);
     return xasprintf("%.*s%s%s", (int)(name - path), path, queue_prefix, name);
+}
+
+char *lock_name_queue_in(const char *lock_dir, const char *chroot, const char *path)
+{
+    struct buf queue = BUF_EMPTY;
+    char *whole = xasprintf("%s%s", chroot, path);
+    buf_printf(&queue, "%s/%s", lock_dir, queue_prefix);
+    for (const char *p = whole + 1; *p; p++) {
+        if (*p == '/' || *p == '%') {
+            buf_printf(&queue, "%%%02X", (unsigned)*p);
+        } else {
+            buf_append(&queue, p, 1);
+        }
+    }
+    free(whole);
+    return buf_take_str(&queue);
 }
 
 bool lock_name_is_queue(const char *name)

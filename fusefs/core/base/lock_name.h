@@ -54,6 +54,8 @@ void lock_name_print(const struct lock_entry *entry, char out[LOCK_NAME_SIZE]);
 /* Returns the path of the znode whose children are the queue of a file's lock: ".zklock.NAME" beside it, since an ephemeral
  * znode has no children and a file that had some would be a directory. The caller frees. */
 char *lock_name_queue(const char *path);
+/* Returns that path for -o lock_dir. NAME is the file's whole path with "/" and "%" percent-encoded. chroot may be empty. */
+char *lock_name_queue_in(const char *lock_dir, const char *chroot, const char *path);
 /* Whether the name is left out when a directory is listed: it is an entry, or a file's queue. */
 bool lock_name_is_hidden(const char *name);
 /* Whether the name is that of a file's queue. */

@@ -2,7 +2,6 @@
 #include "fusefs/core/base/name.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
@@ -43,9 +42,6 @@ static bool is_refused(int32_t c)
 
 int name_check(const char *name)
 {
-    if (strlen(name) > NAME_MAX) {
-        return ENAMETOOLONG;
-    }
     bool refused = *name == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
     for (const unsigned char *s = (const unsigned char *)name; *s;) {
         int32_t c = utf8_next(&s);
@@ -73,4 +69,11 @@ const char *name_base(const char *path)
 {
     const char *slash = strrchr(path, '/');
     return slash ? slash + 1 : path;
+}
+
+bool name_is_sequential(const char *name)
+{
+    enum { DIGITS = 10 };
+    size_t len = strlen(name);
+    return len >= DIGITS && strspn(name + len - DIGITS, "0123456789") == DIGITS;
 }

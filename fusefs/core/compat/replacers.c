@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/compat/replacers.h"
 
+#include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/step/request.h"
@@ -26,7 +27,7 @@ static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since
 bool replacers_may_apply(const struct core *core, const struct inode *inode)
 {
     return inode && inode->kind == INODE_FILE && inode->stat_known && !inode->dead &&
-           inode->stat.ephemeralOwner == 0 && !handle_has_writer(inode, 0) &&
+           (stat_is_ephemeral(&inode->stat) || !handle_has_writer(inode, 0)) &&
            core->session.is_connected;
 }
 

@@ -20,7 +20,7 @@ struct request;
 /* Records an open for reading. */
 void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms);
 
-/* Whether an unlink of the inode could be deferred: it is a persistent file without a writer. inode may be NULL. */
+/* Whether an unlink of the inode could be deferred: it is an ephemeral, or a file without a writer. inode may be NULL. */
 bool replacers_may_apply(const struct core *core, const struct inode *inode);
 
 /* Whether this unlink is to be deferred. started_ms is the result of PROC_QUERY_REPLACER. */

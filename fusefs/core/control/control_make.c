@@ -2,7 +2,6 @@
 #include "fusefs/core/control/control_make.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,7 +110,7 @@ static int check_name(const struct core *core, enum inode_kind kind, const struc
 {
     int err = name_check(name);
     if (!err && control_is_sequential(kind)) {
-        return strlen(name) > NAME_MAX - SEQUENCE_BYTES ? ENAMETOOLONG : 0;
+        return strlen(name) > NAME_BYTES_MAX - SEQUENCE_BYTES ? ENAMETOOLONG : 0;
     }
     return !err && control_is_name(core, dir, name) ? EEXIST : err;
 }

@@ -66,7 +66,8 @@ static void fill_control(const struct core *core, const struct inode *inode, str
     out->st_nlink = 1;
     out->st_mtim = times_from_ms(core->started_ms);
     if (inode->kind == INODE_CONTROL_DATA) {
-        const struct inode *node = inode->parent->parent;
+        const struct inode *dir = inode->parent;
+        const struct inode *node = inode_is_control(dir) ? dir->parent : dir;
         out->st_mtim = times_from_ms(node->stat.mtime);
         set_size(out, (size_t)node->stat.dataLength);
     }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/commit_acl.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
+#include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
@@ -10,6 +12,8 @@
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -27,6 +31,15 @@ struct acl_write {
     void (*done)(void *arg, int err);
     void *arg;
 };
+
+int commit_acl_refuse_masked(struct core *core, const char *path)
+{
+    action_log(core, LOG_WARN, "acl",
+               "cannot set a masked ACL path=%s: no password matches digest:USER:x; copy from a "
+               "mount that has the admin permission",
+               path);
+    return EINVAL;
+}
 
 static void acl_write_end(struct acl_write *w, int err)
 {
@@ -70,6 +83,8 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
         acl_write_end(w, errno_of_inode(result->rc));
     } else if (acl_is_equal(result->acl, &w->acl)) {
         fetch_node(w->core, w->inode, on_known, w);
+    } else if (perms_are_masked(&w->acl)) {
+        acl_write_end(w, commit_acl_refuse_masked(w->core, w->path));
     } else {
         w->aversion = result->stat->aversion;
         zk_request_set_acl(w->core, w->path, &w->acl, w->aversion, w->requester, on_acl_set, w);

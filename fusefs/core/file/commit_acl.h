@@ -19,4 +19,7 @@ struct request;
 void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_acl, bool announces,
                 struct request *requester, void (*done)(void *arg, int err), void *arg);
 
+/* Logs that an ACL with masked digests is not set, which would lock those users out. Returns the errno. */
+int commit_acl_refuse_masked(struct core *core, const char *path);
+
 #endif

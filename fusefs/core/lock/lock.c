@@ -43,9 +43,15 @@ struct lock *lock_find_held(const struct lock_spec *spec)
     return lock_find_granted(spec->handle->core, spec->handle->node, spec->owner, spec->is_flock);
 }
 
-char *lock_queue_path(const struct inode *inode)
+char *lock_queue_path(const struct core *core, const struct inode *inode)
 {
-    return inode->kind == INODE_DIR ? xstrdup(inode->path) : lock_name_queue(inode->path);
+    const char *lock_dir = core->options->lock_dir;
+    const char *chroot = strchr(core->options->hosts, '/');
+    if (inode->kind == INODE_DIR) {
+        return xstrdup(inode->path);
+    }
+    return lock_dir ? lock_name_queue_in(lock_dir, chroot ? chroot : "", inode->path)
+                    : lock_name_queue(inode->path);
 }
 
 /* ---- acquire ----------------------------------------------------------------------------------------------------------- */
@@ -78,7 +84,7 @@ static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
     l->is_flock = spec->is_flock;
     l->pid = spec->pid;
     snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks.host, (int)l->pid);
-    l->queue = lock_queue_path(l->inode);
+    l->queue = lock_queue_path(core, l->inode);
     l->sm.blocks = spec->blocks;
     l->sm.mode = spec->mode;
     l->sm.is_dir = l->inode->kind == INODE_DIR;

@@ -33,7 +33,7 @@ struct lock_table {
     uint8_t secret[LOCK_SECRET_BYTES]; /* random; with a lock's id it makes its GUID */
     bool has_refused_range;            /* that has been logged */
     bool is_doubtful;       /* nobody knows whether the session lives, and so whose the locks are */
-    bool has_no_containers; /* the server cannot make them: queues are deleted by who leaves last */
+    bool has_no_containers; /* the server cannot make them */
 };
 
 struct lock {
@@ -51,6 +51,7 @@ struct lock {
     /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
     char identity[LOCK_IDENTITY_BYTES];
     char *queue; /* owned; path of the znode whose children are the entries */
+    bool has_made_lock_dir;
     struct lock_sm sm;
 };
 

@@ -70,7 +70,7 @@ void lock_query(struct request *r, const struct lock_spec *spec)
     if (held) {
         memcpy(q->mine, held->sm.guid, sizeof(q->mine));
     }
-    char *queue = lock_queue_path(spec->handle->node);
+    char *queue = lock_queue_path(q->r.core, spec->handle->node);
     zk_request_children(q->r.core, queue, 0, on_queried, q);
     free(queue);
 }

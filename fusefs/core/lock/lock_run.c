@@ -17,7 +17,6 @@
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
-#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 
 /* Binds what is written through the handle (NULL: none) to a lock that is held through it. */
@@ -64,9 +63,8 @@ void lock_unref(struct lock *l)
         return;
     }
     zk_assert(!request_is_open(&l->requester));
-    if (!l->sm.is_dir && core->locks.has_no_containers) {
-        /* Most likely somebody else has entries in it. */
-        zk_request_delete(core, l->queue, -1, NULL, NULL, NULL);
+    if (!l->sm.is_dir && core->phase != CORE_CLOSED) {
+        lock_send_remove_queue(l);
     }
     list_remove(&l->link);
     core_unref(core, l->inode);

@@ -29,7 +29,7 @@ struct lock *lock_find_granted(const struct core *core, const struct inode *inod
                                bool is_flock);
 
 /* Returns the path of the znode whose children are the entries of the file's locks. The caller frees it. */
-char *lock_queue_path(const struct inode *inode);
+char *lock_queue_path(const struct core *core, const struct inode *inode);
 
 /* ---- lock_send.c ------------------------------------------------------------------------------------------------------- */
 
@@ -42,5 +42,8 @@ void lock_on_committed(void *lock, int rc);
 
 /* Deletes an entry of a create that was sent twice. */
 void lock_send_delete_extra(struct lock *l, const char *name);
+
+/* Deletes the queue of a file's lock if it is empty, and a mount has created it. */
+void lock_send_remove_queue(const struct lock *l);
 
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/list.h"
 #include "common/log.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
@@ -74,16 +76,41 @@ static void on_created(void *arg, const struct zkc_result *result)
     take_answer(l, &ev);
 }
 
+/* Creates the directory of -o lock_dir and its ancestors. The create that follows shows whether that has worked. */
+static void make_lock_dir(struct lock *l, const char *lock_dir)
+{
+    l->has_made_lock_dir = true;
+    for (size_t len = 0; lock_dir[len];) {
+        len += 1 + strcspn(lock_dir + len + 1, "/");
+        char *path = xstrndup(lock_dir, len);
+        zk_request_create(l->core, path, NULL, -1, NULL, NULL, NULL);
+        free(path);
+    }
+}
+
 static void on_queue_made(void *arg, const struct zkc_result *result)
 {
     struct lock *l = arg;
     bool must_do_without = result->rc == ZUNIMPLEMENTED && !l->core->locks.has_no_containers;
     l->core->locks.has_no_containers |= must_do_without;
-    if (must_do_without) {
+    const char *missing_dir = result->rc == ZNONODE ? l->core->options->lock_dir : NULL;
+    bool makes_dir = missing_dir && !l->has_made_lock_dir;
+    if (makes_dir) {
+        make_lock_dir(l, missing_dir);
+    }
+    if (must_do_without || makes_dir) {
         lock_send(l, LOCK_ACTION_MAKE_QUEUE, NULL);
         return;
     }
     struct lock_event ev = answer_to(LOCK_ACTION_MAKE_QUEUE, result);
+    if (missing_dir) {
+        action_log(
+            l->core, LOG_WARN, "lock",
+            "cannot lock path=%s: lock_dir=%s does not exist, and this mount cannot create it",
+            l->inode->path, missing_dir);
+        ev.rc = ZSYSTEMERROR;
+        ev.err = ENOLCK;
+    }
     take_answer(l, &ev);
 }
 
@@ -242,6 +269,29 @@ void lock_send_delete_extra(struct lock *l, const char *name)
     zk_request_delete(l->core, path, -1, NULL, NULL,
                       NULL); /* what is left of it ends with the session */
     free(path);
+}
+
+struct queue_removal {
+    struct core *core;
+    char *path; /* owned */
+};
+
+/* kazoo creates its queues with empty data, and fails if one disappears between two uses of a lock. */
+static void on_queue_read(void *arg, const struct zkc_result *result)
+{
+    struct queue_removal *q = arg;
+    if (result->rc == ZOK && !result->value && result->stat->numChildren == 0) {
+        zk_request_delete(q->core, q->path, -1, NULL, NULL, NULL);
+    }
+    free(q->path);
+    free(q);
+}
+
+void lock_send_remove_queue(const struct lock *l)
+{
+    struct queue_removal *q = xmalloc(sizeof(*q));
+    *q = (struct queue_removal){ l->core, xstrdup(l->queue) };
+    zk_request_get(l->core, q->path, 0, on_queue_read, q);
 }
 
 void lock_send(struct lock *l, enum lock_action request, const char *name)

@@ -11,6 +11,7 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "fusefs/core/base/alias.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
@@ -65,7 +66,7 @@ static void take_task(struct core *core, struct fs_notification *n)
     t->is_void = n->type == NOTIFICATION_DELETED ? is_end_known : inode->dead || is_create_known;
     t->parent_ino = inode->parent ? inode->parent->ino : 0;
     free(t->path);
-    t->path = xstrdup(inode->path + 1);
+    t->path = alias_show_path(inode->path + 1);
     t->is_dir = inode_is_dir(inode);
     t->is_move = n->source || is_reported_as_move(core, n);
     bool has_event = n->type <= NOTIFICATION_ACL && !t->is_void;
@@ -250,7 +251,10 @@ static void deliver_new(struct core *core, struct fs_notification *n)
 static void deliver_alone(struct core *core, struct fs_notification *n)
 {
     take_task(core, n);
-    if (n->task.is_void) {
+    if (n->type == NOTIFICATION_ENTRY) {
+        invalidate_entry(core, n);
+    }
+    if (n->task.is_void || n->type == NOTIFICATION_ENTRY) {
         then(core, n, on_delivered);
         return;
     }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "fusefs/core/base/alias.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -54,9 +55,10 @@ bool helper_view_set(struct core *core, struct inode *inode, struct inode *sourc
 static struct inode *find_below(const struct helper_path *p, uint64_t parent, const char *name,
                                 bool *is_last)
 {
+    char alias[ALIAS_SIZE];
     for (size_t i = 0; i + 1 < p->count; i++) {
         struct inode *next = p->chain[i + 1];
-        if (p->chain[i]->ino == parent && strcmp(inode_name(next), name) == 0) {
+        if (p->chain[i]->ino == parent && strcmp(alias_show(inode_name(next), alias), name) == 0) {
             *is_last = i + 2 == p->count;
             return next;
         }

@@ -20,6 +20,7 @@ enum notification_type {
     NOTIFICATION_ATTR,
     NOTIFICATION_FORGET,
     NOTIFICATION_PAGES,
+    NOTIFICATION_ENTRY, /* only invalidates the name, also of a dead inode */
     NOTIFICATION_AFTER, /* nothing for the kernel */
 };
 

@@ -54,7 +54,16 @@ static void push_deleted(struct core *core, struct inode *inode)
     renames_add(core, &n->end, inode, CHANGE_DELETED);
 }
 
-/* Queues a change of the directory's control file of that kind, if the kernel knows it. */
+/* Queues a change of a control file, if the kernel knows it. */
+static void push_control_file(struct core *core, struct inode *file)
+{
+    if (file && file->nlookup > 0 && !file->notify.event_queued) {
+        file->notify.event_queued = true;
+        push(core, NOTIFICATION_DATA, file);
+    }
+}
+
+/* Does the same for the file of that kind in the directory's control directory. */
 static void push_control(struct core *core, const struct inode *dir, enum inode_kind kind)
 {
     if (!dir->dir.control) {
@@ -62,9 +71,8 @@ static void push_control(struct core *core, const struct inode *dir, enum inode_
     }
     list_for_each (l, &dir->dir.control->children) {
         struct inode *file = list_entry(l, struct inode, sibling);
-        if (file->kind == kind && file->nlookup > 0 && !file->notify.event_queued) {
-            file->notify.event_queued = true;
-            push(core, NOTIFICATION_DATA, file);
+        if (file->kind == kind) {
+            push_control_file(core, file);
         }
     }
 }
@@ -82,6 +90,7 @@ static void push_data(struct core *core, struct inode *inode)
 {
     if (inode->kind == INODE_DIR) {
         push_control(core, inode, INODE_CONTROL_DATA);
+        push_control_file(core, inode->dir.data_file);
         push_attr(core, inode);
     } else if (!inode->notify.event_queued) {
         /* Changes that come faster than events leave become one, and its reader sees the last. */
@@ -156,6 +165,11 @@ void notify_session_changed(struct core *core)
 void notify_pages(struct core *core, struct inode *inode)
 {
     push(core, NOTIFICATION_PAGES, inode);
+}
+
+void notify_entry(struct core *core, struct inode *inode)
+{
+    push(core, NOTIFICATION_ENTRY, inode);
 }
 
 void notify_forget_everything(struct core *core)

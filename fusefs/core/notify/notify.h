@@ -39,6 +39,9 @@ void notify_session_changed(struct core *core);
 /* Invalidates the kernel's pages of the file. */
 void notify_pages(struct core *core, struct inode *inode);
 
+/* Invalidates the kernel's directory entry of the inode. */
+void notify_entry(struct core *core, struct inode *inode);
+
 /* Has the kernel forget everything that it keeps. For the option offline=error. */
 void notify_forget_everything(struct core *core);
 

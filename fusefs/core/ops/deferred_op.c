@@ -83,26 +83,42 @@ bool deferred_op_query(struct request *r, const struct op *op, struct proc_query
     return false;
 }
 
-static void on_acl_read(void *arg, int rc)
+static void on_read(void *arg, int rc)
 {
     struct deferred_op *deferred = arg;
-    deferred->results.has_acl = true;
-    deferred->results.acl_rc = rc;
+    deferred->results.has_read = true;
+    deferred->results.read_rc = rc;
     deferred_op_resume(deferred);
 }
 
-bool deferred_op_query_acl(struct request *r, const struct op *op, struct inode *node, int *rc)
+static bool query_node(struct request *r, const struct op *op, struct inode *node,
+                       void (*fetch)(struct core *, struct inode *, done_fn, void *), int *rc)
 {
-    if (r->results && r->results->has_acl) {
-        *rc = r->results->acl_rc;
+    if (r->results && r->results->has_read) {
+        *rc = r->results->read_rc;
         return true;
     }
     struct deferred_op *deferred =
         deferred_op_new(r, op, op->kind == OP_FLUSH ? REQUEST_STANDS : REQUEST_READS);
     if (deferred) {
-        fetch_perms(r->core, node, on_acl_read, deferred);
+        fetch(r->core, node, on_read, deferred);
     }
     return false;
+}
+
+bool deferred_op_query_acl(struct request *r, const struct op *op, struct inode *node, int *rc)
+{
+    return query_node(r, op, node, fetch_perms, rc);
+}
+
+bool deferred_op_query_value(struct request *r, const struct op *op, struct inode *node, int *rc)
+{
+    return query_node(r, op, node, fetch_value, rc);
+}
+
+bool deferred_op_query_names(struct request *r, const struct op *op, struct inode *node, int *rc)
+{
+    return query_node(r, op, node, fetch_node, rc);
 }
 
 bool deferred_op_query_kind(struct request *r, const struct op *op, enum proc_query_kind kind,

@@ -4,7 +4,7 @@
 
 /*
  * A FUSE operation that has had no effect yet, and is restarted when its prerequisite is there: a znode (create_barrier.h),
- * the result of a process query, or an ACL.
+ * the result of a process query, or a read of a znode.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,8 +18,8 @@ struct inode;
 struct query_results {
     unsigned known;                  /* a bit for each enum proc_query_kind */
     int64_t found[PROC_QUERY_COUNT]; /* proc_query.found of those */
-    bool has_acl;                    /* deferred_op_query_acl has read an ACL, */
-    int acl_rc;                      /* with this result */
+    bool has_read;                   /* the operation's one read of a znode is done, */
+    int read_rc;                     /* with this result */
 };
 
 struct deferred_op {
@@ -46,5 +46,9 @@ bool deferred_op_query_kind(struct request *r, const struct op *op, enum proc_qu
 
 /* Does the same for the present ACL of the node, which no watch covers. *rc is the result of fetch_perms. */
 bool deferred_op_query_acl(struct request *r, const struct op *op, struct inode *node, int *rc);
+
+/* Do the same for its data (fetch_value), and for the names of its children (fetch_node). */
+bool deferred_op_query_value(struct request *r, const struct op *op, struct inode *node, int *rc);
+bool deferred_op_query_names(struct request *r, const struct op *op, struct inode *node, int *rc);
 
 #endif

@@ -140,6 +140,10 @@ static void on_dry_run(void *arg, const struct zkc_result *result)
 {
     struct gone *g = arg;
     struct core *core = g->r.core;
+    if (stat_is_ephemeral(&g->old) && !g->inode->dead && !replacers_dry_run_passed(result)) {
+        gone_end(g, errno_from_zk(result->rc)); /* the replacement would be persistent */
+        return;
+    }
     if (!replacers_dry_run_passed(result) || g->inode->dead || g->r.is_given_up ||
         core->phase != CORE_SERVING) {
         gone_send(g); /* whatever there is against it is told by that */
@@ -154,7 +158,10 @@ static void on_dry_run(void *arg, const struct zkc_result *result)
 
 static void gone_start(struct gone *g)
 {
-    if (replacers_is_replacing(&g->r, g->inode, g->replacer_ms)) {
+    bool is_replacing = replacers_is_replacing(&g->r, g->inode, g->replacer_ms);
+    if (is_replacing && g->inode->stat.ephemeralOwner == g->r.core->session.id) {
+        gone_end(g, EBUSY); /* its holder needs this inode, which a deferred unlink would end */
+    } else if (is_replacing) {
         g->old = g->inode->stat;
         replacers_dry_run(&g->r, g->path, g->old.version, on_dry_run, g);
     } else {

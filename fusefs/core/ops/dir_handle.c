@@ -6,6 +6,7 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/fetch.h"
@@ -38,8 +39,9 @@ static bool names_now(struct core *core, struct inode *dir, struct listing **out
         return true;
     }
     struct listing *names = dir->dir.listing ? listing_ref(dir->dir.listing) : listing_new(NULL, 0);
-    if (!names || !memfile_add_names(dir, &names) ||
-        !deferred_unlink_hide_names(core, dir, &names)) {
+    const char *data_name = dir->stat.dataLength > 0 ? core->options->dir_data : NULL;
+    if (!names || (data_name && !listing_add(&names, data_name)) ||
+        !memfile_add_names(dir, &names) || !deferred_unlink_hide_names(core, dir, &names)) {
         listing_unref(names);
         return false;
     }
@@ -125,6 +127,9 @@ static void hold(struct core *core, struct dir_handle *d, struct inode *inode)
 /* The inode of a name of which something is still to be read, or NULL. */
 static struct inode *find_unread(struct core *core, struct dir_handle *d, const char *name)
 {
+    if (data_file_is_name(core, d->dir, name)) {
+        return NULL;
+    }
     struct inode *inode = inode_get_child(&core->cache.table, d->dir, name, INODE_UNKNOWN);
     bool is_read = inode->stat_known && inode->kind != INODE_UNKNOWN && inode->perms_known;
     return is_read || !inode_is_znode(inode) ? NULL : inode;

@@ -2,6 +2,7 @@
 #include "fusefs/core/ops/ops.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
@@ -9,12 +10,14 @@
 
 #include "common/assert.h"
 #include "fusefs/core/base/mutant.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/create_barrier.h"
+#include "fusefs/core/ops/resolve_alias.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -50,7 +53,7 @@ static void ops_statfs(struct request *r, const struct op *op)
     uint64_t bytes = t->data_bytes;
     const struct statvfs out = { .f_bsize = 4096,
                                  .f_frsize = BLOCK_BYTES,
-                                 .f_namemax = 255,
+                                 .f_namemax = NAME_BYTES_MAX,
                                  .f_blocks = (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES + FREE_BLOCKS,
                                  .f_bfree = FREE_BLOCKS,
                                  .f_bavail = FREE_BLOCKS,
@@ -126,11 +129,20 @@ void ops_count(struct core *core, const struct op *op)
     core->stats.ops[is_helpers ? STATS_HELPER : table[op->kind].counted_as]++;
 }
 
-void ops_run(struct request *r, const struct op *op)
+static void dispatch(struct request *r, const struct op *op)
 {
     op_fn *of_helper = op->is_helper ? table[op->kind].of_helper : NULL;
     if (!create_barrier_defers(r, op)) {
         (of_helper ? of_helper : table[op->kind].of_user)(r, op);
+    }
+}
+
+void ops_run(struct request *r, const struct op *op)
+{
+    if (!op->name || op->is_helper) {
+        dispatch(r, op);
+    } else {
+        resolve_alias_run(r, op, dispatch);
     }
     zk_assert(!request_is_open(r));
 }
@@ -164,6 +176,14 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
                                                      unwatched_listing_lasts(inode, core->now.ms)
                                                : cache_is_watched(inode);
     return is_covered || !core->session.is_connected;
+}
+
+bool ops_matches_dirs(const struct core *core, const struct inode *dir, const char *name)
+{
+    char *path = core->options->dirs ? name_join(dir->path, name) : NULL;
+    bool matches = path && cache_matches_dirs(&core->cache, path);
+    free(path);
+    return matches;
 }
 
 bool ops_is_lock_uncertain(const struct handle *h)

@@ -76,6 +76,9 @@ void ops_store_closed(struct core *core);
 /* Whether there is a znode, or who has the file open keeps its bytes. */
 bool ops_is_usable(const struct inode *inode);
 
+/* Whether the option dirs reserves the name in dir for a directory. */
+bool ops_matches_dirs(const struct core *core, const struct inode *dir, const char *name);
+
 /* Returns the inode of this node id, unless err is an errno or the inode is not usable: then it answers with err or ESTALE, and
  * returns NULL. */
 struct inode *ops_find(struct request *r, uint64_t ino, int err);

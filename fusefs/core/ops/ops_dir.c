@@ -6,6 +6,7 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_make.h"
+#include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
@@ -40,6 +41,17 @@ void ops_mkdir(struct request *r, const struct op *op)
     }
 }
 
+static void make_file(struct request *r, const struct op *op, struct inode *dir, bool is_exclusive)
+{
+    if (data_file_is_name(r->core, dir, op->name)) {
+        data_file_create(r, op, dir);
+    } else if (ops_matches_dirs(r->core, dir, op->name)) {
+        reply_err(r, EISDIR);
+    } else if (!ops_memfile_create(r, op, dir)) {
+        make_node(r, op, dir, INODE_FILE, is_exclusive);
+    }
+}
+
 void ops_mknod(struct request *r, const struct op *op)
 {
     if (!S_ISREG(op->flags)) {
@@ -47,8 +59,8 @@ void ops_mknod(struct request *r, const struct op *op)
         return;
     }
     struct inode *dir = begin_change(r, op, EEXIST);
-    if (dir && !ops_memfile_create(r, op, dir)) {
-        make_node(r, op, dir, INODE_FILE, true);
+    if (dir) {
+        make_file(r, op, dir, true);
     }
 }
 
@@ -60,8 +72,8 @@ void ops_create(struct request *r, const struct op *op)
         return;
     }
     struct inode *dir = begin_change(r, op, EISDIR);
-    if (dir && !ops_memfile_create(r, op, dir)) {
-        make_node(r, op, dir, INODE_FILE, op->file.flags & O_EXCL);
+    if (dir) {
+        make_file(r, op, dir, op->file.flags & O_EXCL);
     }
 }
 
@@ -74,6 +86,8 @@ void ops_unlink(struct request *r, const struct op *op)
         inode_kill(t, inode);
         inode_reap(t, inode);
         reply_err(r, 0);
+    } else if (dir && data_file_is_name(r->core, dir, op->name)) {
+        data_file_unlink(r, dir);
     } else if (dir) {
         delete_node(r, op, dir, EISDIR);
     }

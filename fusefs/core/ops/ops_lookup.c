@@ -10,6 +10,7 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/control/control.h"
+#include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/mount.h"
@@ -210,11 +211,9 @@ static void lookup_go_on(struct lookup *l)
     (is_listed ? fetch_node : fetch_value)(core, hold_child(l, child), on_fetched, l);
 }
 
-/* Looks the control directory up, or a name in it. */
-static void lookup_control(struct request *r, struct inode *dir, const char *name)
+/* Answers with a control file or directory; found may be NULL. */
+static void reply_control(struct request *r, struct inode *found)
 {
-    struct inode *found = inode_is_control(dir) ? control_get_file(r->core, dir, name)
-                                                : control_get_dir(r->core, dir);
     struct fuse_entry_param e;
     if (found) {
         attr_fill_entry(r->core, found, &e);
@@ -232,13 +231,18 @@ void ops_lookup(struct request *r, const struct op *op)
         return;
     }
     if (inode_is_control(dir) || control_is_name(core, dir, op->name)) {
-        lookup_control(r, dir, op->name);
+        reply_control(r, inode_is_control(dir) ? control_get_file(core, dir, op->name)
+                                               : control_get_dir(core, dir));
         return;
     }
     int err = precheck_read(core);
     err = err ? err : name_check(op->name);
     if (err) {
         reply_err(r, err);
+        return;
+    }
+    if (data_file_is_name(core, dir, op->name)) {
+        reply_control(r, data_file_find(core, dir));
         return;
     }
     size_t name_bytes = strlen(op->name) + 1;

@@ -8,10 +8,12 @@
 
 #include "common/list.h"
 #include "common/try_alloc.h"
+#include "fusefs/core/base/alias.h"
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control.h"
+#include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
@@ -150,6 +152,9 @@ static struct inode *entry_inode(struct core *core, const struct dir_handle *d, 
     if (control_is_name(core, d->dir, name)) {
         return control_get_dir(core, d->dir);
     }
+    if (data_file_is_name(core, d->dir, name)) {
+        return data_file_find(core, d->dir);
+    }
     struct inode *inode = inode_find_child(&core->cache.table, d->dir, name);
     return inode && inode->stat_known && inode->kind != INODE_UNKNOWN ? inode : NULL;
 }
@@ -189,6 +194,8 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
     } else {
         fill_seen(core, rd->d, name, &told->attr);
     }
+    char alias[ALIAS_SIZE];
+    name = alias_show(name, alias);
     if (!rd->plus) {
         return fuse_add_direntry(rd->r.req, buf, room, name, &told->attr, at + 1);
     }

@@ -4,7 +4,7 @@
  * that was read. A target that exists is set, so that it keeps its znode, ACL and watchers elsewhere; one that
  * does not gets the source's ACL. A directory is created again with all below it and deleted from below, in
  * one multi too; an empty directory in the target's place is deleted first. What does not fit a request is
- * EXDEV, and mv copies. Here the inode follows its name, as the kernel's does.
+ * EXDEV if mv's copy loses nothing, and is refused otherwise. Here the inode follows its name, as the kernel's does.
  *
  * The target is deleted and created with the source's ACL instead, in the same multi, if its own ACL would expose the bytes:
  * see plan_acls.
@@ -27,6 +27,7 @@
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/control/control.h"
+#include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/memfile.h"
@@ -126,19 +127,21 @@ static bool fits(const struct rename *n)
     }
     used += n->replaces_to ? replacement_bytes(n->r.core, n->to, &n->from_acl) : 0;
     used += n->replaces_from ? replacement_bytes(n->r.core, n->from, &n->to_acl) : 0;
-    return n->is_dir || n->to_scratch || used <= limit;
+    bool moves_tree = n->is_dir || (!n->to_exists && !n->from_scratch); /* which checks its size */
+    return moves_tree || n->to_scratch || used <= limit;
 }
 
 static int check_files(const struct rename *n)
 {
     bool any_scratch = n->from_scratch || memfile_is(n->to);
-    if (!n->from_scratch && n->from->stat.ephemeralOwner > 0) {
+    if (!n->from_scratch && stat_is_ephemeral(&n->from->stat)) {
         return EPERM; /* it belongs to the session that made it */
     }
     if ((n->flags & RENAME_EXCHANGE) && any_scratch) {
         return EINVAL;
     }
-    if (n->to_exists && n->to->kind == INODE_DIR) {
+    if (n->to_exists ? n->to->kind == INODE_DIR
+                     : ops_matches_dirs(n->r.core, n->to_dir, n->to_name)) {
         return EISDIR;
     }
     if (!n->to_exists && (n->flags & RENAME_EXCHANGE)) {
@@ -215,7 +218,7 @@ static int plan_acls(struct rename *n)
     }
     n->replaces_to = n->to_exists && !n->is_dir && must_replace_target(n);
     n->replaces_from = is_exchange && would_expose(n->r.core, &n->to_acl, &n->from_acl);
-    if (is_exchange && n->replaces_to && n->to->stat.ephemeralOwner > 0) {
+    if (n->replaces_to && stat_is_ephemeral(&n->to->stat)) {
         return EPERM; /* it belongs to the session that made it */
     }
     bool is_masked = ((n->replaces_to || !n->to_exists) && perms_are_masked(&n->from_acl)) ||
@@ -395,7 +398,10 @@ static int check_names(struct core *core, const struct inode *from_dir, const ch
         control_is_name(core, from_dir, name) || control_is_name(core, to_dir, to_name)) {
         return EPERM;
     }
-    return name_check(to_name);
+    if (data_file_is_name(core, from_dir, name)) {
+        return EPERM;
+    }
+    return data_file_is_name(core, to_dir, to_name) ? EXDEV : name_check(to_name);
 }
 
 /* Nothing is hidden any more in a directory that is to be renamed, or replaced. */

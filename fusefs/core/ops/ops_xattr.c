@@ -9,6 +9,8 @@
 
 #include "common/acl_reader.h"
 #include "common/buf.h"
+#include "common/log.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/acl_text.h"
 #include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/errno_map.h"
@@ -16,13 +18,14 @@
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit_acl.h"
-#include "fusefs/core/file/commit_kind.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
+#include "fusefs/core/ops/xattr.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
@@ -42,6 +45,8 @@ enum { ATTRIBUTE_COUNT = sizeof(attributes) / sizeof(attributes[0]) };
 
 /* Not among the attributes of a znode: only who holds a lock through this mount has it. */
 static const char fence_attribute[] = "user.zk.fence";
+/* Only directories have this one, see xattr_data.c. */
+static const char data_attribute[] = "user.zk.data";
 
 bool ops_is_own_attribute(const char *name)
 {
@@ -100,8 +105,7 @@ static void print_attribute(const struct inode *inode, const char *attribute, st
     }
 }
 
-/* Answers getxattr or listxattr, which have room for so many bytes, or ask how many there are. Ends text. */
-static void reply_text(struct request *r, int err, struct buf *take_text, size_t size)
+void xattr_reply(struct request *r, int err, struct buf *take_text, size_t size)
 {
     size_t len = buf_readable(take_text);
     if (err || (size > 0 && len > size)) {
@@ -142,7 +146,7 @@ struct getxattr {
 
 static void getxattr_end(struct getxattr *g, int err, struct buf *take_text)
 {
-    reply_text(&g->r, err, take_text, g->size);
+    xattr_reply(&g->r, err, take_text, g->size);
     core_unref(g->r.core, g->inode);
     free(g);
 }
@@ -169,7 +173,7 @@ static void get_of_znode(struct request *r, struct inode *inode, const char *att
     if (!is_acl(attribute) && ops_is_current(r->core, inode) && watch_has_data(inode->watch)) {
         struct buf text = BUF_EMPTY;
         print_attribute(inode, attribute, &text);
-        reply_text(r, 0, &text, size);
+        xattr_reply(r, 0, &text, size);
         return;
     }
     struct getxattr *g = request_keep(r, sizeof(*g), REQUEST_READS);
@@ -192,7 +196,7 @@ static void get_from_memory(struct request *r, const struct memfile *s, const ch
 {
     struct buf text = BUF_EMPTY;
     const struct ACL_vector *acl = s->acl.count > 0 ? &s->acl : r->core->new_acl;
-    reply_text(r, is_acl(attribute) ? -acl_print(acl, &text) : ENODATA, &text, size);
+    xattr_reply(r, is_acl(attribute) ? -acl_print(acl, &text) : ENODATA, &text, size);
 }
 
 static void get_fence(struct request *r, struct inode *inode, size_t size)
@@ -201,7 +205,7 @@ static void get_fence(struct request *r, struct inode *inode, size_t size)
     int64_t fence = lock_fence(r->core, stands_for_dir ? inode_owner(inode) : inode, r->thread);
     struct buf text = BUF_EMPTY;
     buf_printf(&text, "0x%" PRIx64, (uint64_t)fence);
-    reply_text(r, fence == 0 ? ENODATA : 0, &text, size);
+    xattr_reply(r, fence == 0 ? ENODATA : 0, &text, size);
 }
 
 /* Returns the inode whose attributes this one shows, or NULL. A file of the control directory has those of the znode whose data
@@ -217,18 +221,21 @@ static struct inode *bearer_of(struct inode *inode)
 void ops_getxattr(struct request *r, const struct op *op)
 {
     bool is_fence = strcmp(op->name, fence_attribute) == 0;
+    bool is_data = strcmp(op->name, data_attribute) == 0;
     const char *attribute = attribute_of(op->name);
     struct inode *inode = ops_find(r, op->ino,
-                                   is_fence    ? 0
-                                   : attribute ? precheck_read(r->core)
-                                               : no_attribute_errno(op->name));
+                                   is_fence               ? 0
+                                   : attribute || is_data ? precheck_read(r->core)
+                                                          : no_attribute_errno(op->name));
     if (!inode) {
         return;
     }
     struct inode *bearer = bearer_of(inode);
-    if (!attribute) {
+    if (is_fence) {
         get_fence(r, inode, op->size);
-    } else if (!bearer) {
+    } else if (is_data && inode->kind == INODE_DIR) {
+        xattr_data_get(r, op, inode);
+    } else if (!bearer || !attribute) {
         reply_err(r, ENODATA);
     } else if (memfile_is(bearer) && !bearer->dead) {
         get_from_memory(r, bearer->memfile, attribute, op->size);
@@ -240,7 +247,8 @@ void ops_getxattr(struct request *r, const struct op *op)
 void ops_listxattr(struct request *r, const struct op *op)
 {
     struct inode *inode = ops_find(r, op->ino, 0);
-    if (!inode) {
+    bool has_data = false;
+    if (!inode || (inode->kind == INODE_DIR && !xattr_data_exists(r, op, inode, &has_data))) {
         return;
     }
     struct buf names = BUF_EMPTY;
@@ -248,7 +256,10 @@ void ops_listxattr(struct request *r, const struct op *op)
         buf_append_str(&names, prefix);
         buf_append(&names, attributes[i], strlen(attributes[i]) + 1);
     }
-    reply_text(r, 0, &names, op->size);
+    if (has_data) {
+        buf_append(&names, data_attribute, sizeof(data_attribute));
+    }
+    xattr_reply(r, 0, &names, op->size);
 }
 
 /* ---- setting them ------------------------------------------------------------------------------------------------------ */
@@ -295,10 +306,12 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
     }
     if (err) {
         reply_err(r, err);
+    } else if (memfile_is(inode) && perms_are_masked(&acl)) {
+        reply_err(r, commit_acl_refuse_masked(r->core, inode->path));
     } else if (memfile_is(inode)) {
         memfile_set_acl(inode->memfile, &acl);
         reply_err(r, 0);
-    } else if (!try_acl_first(r, op, inode, &acl)) {
+    } else if (perms_are_masked(&acl) || !try_acl_first(r, op, inode, &acl)) {
         struct setxattr *s = request_keep(r, sizeof(*s), REQUEST_CHANGES);
         if (s) {
             s->inode = inode_ref(inode);
@@ -314,7 +327,7 @@ static void set_kind(struct request *r, const struct op *op, struct inode *inode
     if (memfile_is(inode)) {
         reply_err(r, is_file ? 0 : EOPNOTSUPP);
     } else if (is_file || is_word(op->bytes, op->size, "directory")) {
-        commit_kind(r, inode, is_file ? INODE_FILE : INODE_DIR);
+        xattr_kind_set(r, inode, is_file ? INODE_FILE : INODE_DIR);
     } else {
         reply_err(r, EINVAL);
     }
@@ -328,6 +341,23 @@ static int pretend_to_change(const struct core *core)
     return core->options->strict ? EOPNOTSUPP : precheck_write(core);
 }
 
+/* A restored ephemeral would be persistent: a leader or member that never expires. 0 or an errno. */
+static int check_owner(struct core *core, const struct op *op, struct inode *inode)
+{
+    char *text = xstrndup(op->size > 0 ? op->bytes : "", op->size);
+    bool claims_owner = strtoull(text, NULL, 0) != 0;
+    free(text);
+    const struct inode *bearer = bearer_of(inode);
+    if (!claims_owner || (bearer && !memfile_is(bearer) && bearer->stat.ephemeralOwner != 0)) {
+        return pretend_to_change(core);
+    }
+    action_log(core, LOG_WARN, "xattr",
+               "cannot set user.zk.ephemeralOwner path=%s: the copy of an ephemeral znode is "
+               "persistent; delete it",
+               inode->path);
+    return EPERM;
+}
+
 void ops_setxattr(struct request *r, const struct op *op)
 {
     const char *attribute = attribute_of(op->name);
@@ -336,23 +366,34 @@ void ops_setxattr(struct request *r, const struct op *op)
         reply_err(r, 0);
         return;
     }
+    bool is_data = strcmp(op->name, data_attribute) == 0;
     /* Not EPERM: cp -a and mv pass over what is not supported. */
-    int err = !attribute ? EOPNOTSUPP : op->flags & XATTR_CREATE ? EEXIST : precheck_write(r->core);
-    if (err || !(is_acl(attribute) || strcmp(attribute, "kind") == 0)) {
-        reply_err(r, err ? err : pretend_to_change(r->core));
+    int err = !attribute && !is_data                  ? EOPNOTSUPP
+              : attribute && op->flags & XATTR_CREATE ? EEXIST
+                                                      : precheck_write(r->core);
+    struct inode *inode = ops_find(r, op->ino, err);
+    if (!inode) {
         return;
     }
-    struct inode *inode = ops_find(r, op->ino, 0);
-    if (inode && (inode_is_control(inode) || inode->dead)) {
+    if (!attribute && inode->kind == INODE_DIR) {
+        xattr_data_set(r, op, inode);
+    } else if (!attribute) {
+        reply_err(r, ENOTDIR);
+    } else if (strcmp(attribute, "ephemeralOwner") == 0) {
+        reply_err(r, check_owner(r->core, op, inode));
+    } else if (!is_acl(attribute) && strcmp(attribute, "kind") != 0) {
+        reply_err(r, pretend_to_change(r->core));
+    } else if (inode_is_control(inode) || inode->dead) {
         reply_err(r, EOPNOTSUPP);
-    } else if (inode) {
+    } else {
         (is_acl(attribute) ? set_acl : set_kind)(r, op, inode);
     }
 }
 
-/* A znode without an ACL does not exist, and to open it to everybody is not what a copy of a plain file means. */
+/* A copy of a plain directory lacks these attributes, and rsync -X removes them from its target. That must neither open the
+ * ACL nor erase the data. */
 void ops_removexattr(struct request *r, const struct op *op)
 {
-    reply_err(r,
-              attribute_of(op->name) ? pretend_to_change(r->core) : no_attribute_errno(op->name));
+    bool is_ours = attribute_of(op->name) || strcmp(op->name, data_attribute) == 0;
+    reply_err(r, is_ours ? pretend_to_change(r->core) : no_attribute_errno(op->name));
 }

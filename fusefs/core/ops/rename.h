@@ -64,7 +64,8 @@ struct rename {
 void rename_send(struct rename *n);
 /* Reads both ends back, since an earlier multi may have come to pass, and goes on from there. */
 void rename_resolve(struct rename *n);
-/* Returns the errno for a multi that does not fit a request. EXDEV makes mv copy, which would not carry an ACL. */
+/* Returns the errno for a multi that does not fit a request. EXDEV makes mv copy; if that would lose something, the cause is
+ * logged and the errno is EFBIG. */
 int rename_too_large(const struct rename *n);
 void rename_free_queues(struct rename *n);
 /* ops_rename.c: reads both ends, and begins with the check. */

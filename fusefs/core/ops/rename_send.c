@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "common/list.h"
+#include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/ensemble.h"
@@ -22,7 +23,9 @@
 #include "fusefs/core/ops/rename.h"
 #include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -216,9 +219,39 @@ void rename_resolve(struct rename *n)
 
 /* ---- the multi -------------------------------------------------------------------------------------------------- */
 
+static int refuse(const struct rename *n, int err, const char *cause, const char *path)
+{
+    action_log(n->r.core, LOG_INFO, "rename", "cannot rename path=%s: %s %s", n->from->path, cause,
+               path);
+    return err;
+}
+
 int rename_too_large(const struct rename *n)
 {
-    return n->from_scratch || n->replaces_to ? EFBIG : EXDEV;
+    static const char *const losses[] = {
+        [SUBTREE_LOSES_DATA] = "too large for one request, and a copy would lose the data of",
+        [SUBTREE_LOSES_ACL] = "too large for one request, and a copy would lose the ACL of",
+        [SUBTREE_LOSES_COUNTER] =
+            "too large for one request, and a copy would reset the sequence counter of",
+        [SUBTREE_LOSES_NAME] = "too large for one request, and a copy would lose the name of",
+    };
+    if (n->from_scratch) {
+        return EFBIG;
+    }
+    if (n->tree && n->tree->loss != SUBTREE_LOSES_NOTHING) {
+        return refuse(n, EFBIG, losses[n->tree->loss], n->tree->loss_path);
+    }
+    if (n->replaces_to || perms_protect(n->r.core, &n->from_acl)) {
+        return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->from->path);
+    }
+    if (n->to_exists && !n->is_dir && perms_protect(n->r.core, &n->to_acl)) {
+        return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->to->path);
+    }
+    return n->to_exists && stat_is_ephemeral(&n->to->stat)
+               ? refuse(n, EFBIG,
+                        "too large for one request, and a copy would replace the ephemeral",
+                        n->to->path)
+               : EXDEV;
 }
 
 static int rename_errno(const struct rename *n, int rc)
@@ -364,6 +397,10 @@ static void on_tree(void *arg, int rc, struct subtree *take_tree)
     }
     if (rc == ZOK) {
         send_tree(n);
+    } else if (rc == ZKC_EPHEMERAL || rc == ZNOAUTH) {
+        const char *cause = rc == ZNOAUTH ? "no permission to read the data or the unmasked ACL of"
+                                          : "it contains the ephemeral";
+        rename_end(n, refuse(n, errno_from_zk(rc), cause, take_tree->failed_path));
     } else {
         on_refused(n, rc);
     }

@@ -14,10 +14,14 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/listing.h"
 
 /* Of a create and a delete in a multi: two headers, lengths, flags, versions. */
 enum { MOVE_OVERHEAD_BYTES = 64, ACL_OVERHEAD_BYTES = 16 };
+
+/* The child that advances a counter. Mounts hide it, and no file's lock has this queue. */
+static const char counter_name[] = ".zklock.";
 
 /* ---- reading ---------------------------------------------------------------------------------- */
 
@@ -26,8 +30,9 @@ struct reading {
     struct subtree *tree;
     size_t longer;
     size_t limit;
-    size_t pending; /* answers still to come, and one while reads are being sent */
-    int rc;         /* the first that is not ZOK */
+    size_t counter_bytes; /* that carrying the counters adds to the multi */
+    size_t pending;       /* answers still to come, and one while reads are being sent */
+    int rc;               /* the first that is not ZOK */
     subtree_done_fn done;
     void *arg;
 };
@@ -39,94 +44,164 @@ struct node_read {
 
 static void read_node(struct reading *r, const char *path);
 
+static size_t multi_bytes(const struct reading *r)
+{
+    return r->tree->bytes + (r->tree->has_sequential ? r->counter_bytes : 0);
+}
+
+static bool is_too_large(const struct reading *r)
+{
+    return multi_bytes(r) > r->limit;
+}
+
+/* Whether no further read can change the outcome. */
+static bool is_decided(const struct reading *r)
+{
+    return r->rc != ZOK || (is_too_large(r) && r->tree->loss != SUBTREE_LOSES_NOTHING);
+}
+
 static void leave(struct reading *r)
 {
     if (--r->pending > 0) {
         return;
     }
-    if (r->rc != ZOK) {
-        subtree_free(r->tree);
-        r->tree = NULL;
-    }
-    r->done(r->arg, r->rc, r->tree);
+    int rc = r->rc == ZOK && is_too_large(r) ? ZKC_TOO_LARGE : r->rc;
+    r->tree->bytes = multi_bytes(r);
+    r->done(r->arg, rc, r->tree);
     free(r);
 }
 
-static bool is_ephemeral(const struct Stat *stat)
+static void end_node_read(struct node_read *n)
 {
-    /* Containers and TTL nodes have the sign bit, where a server tells of them at all. */
-    return stat->ephemeralOwner > 0;
+    leave(n->reading);
+    free(n);
 }
 
-/* Takes the answer's outcome, and what it adds to the multi and announces; whether to go on. */
-static bool note(struct reading *r, const struct zkc_result *result, size_t bytes, size_t to_come)
+static void note_failure(struct reading *r, int rc, const char *path)
 {
-    r->tree->bytes += bytes;
-    int rc = result->rc;
-    if (rc == ZOK && result->stat && is_ephemeral(result->stat)) {
-        rc = ZKC_EPHEMERAL;
-    } else if (rc == ZOK && r->tree->bytes + to_come > r->limit) {
-        rc = ZKC_TOO_LARGE;
-    }
     if (r->rc == ZOK) {
         r->rc = rc;
+        r->tree->failed_path = xstrdup(path);
     }
-    return r->rc == ZOK;
 }
 
-static void note_no_memory(struct reading *r)
+static void note_loss(struct reading *r, enum subtree_loss loss, const char *path)
 {
-    r->rc = r->rc == ZOK ? ZKC_NO_MEMORY : r->rc;
+    if (r->tree->loss == SUBTREE_LOSES_NOTHING) {
+        r->tree->loss = loss;
+        r->tree->loss_path = xstrdup(path);
+    }
+}
+
+/* Records a failed read or an ephemeral. Returns whether the reply is to be used. */
+static bool check(const struct node_read *n, const struct zkc_result *result)
+{
+    bool is_ephemeral = result->rc == ZOK && result->stat && stat_is_ephemeral(result->stat);
+    if (result->rc != ZOK || is_ephemeral) {
+        note_failure(n->reading, is_ephemeral ? ZKC_EPHEMERAL : result->rc, n->node->path);
+    }
+    return n->reading->rc == ZOK;
 }
 
 static void on_data(void *arg, const struct zkc_result *result)
 {
     struct node_read *n = arg;
-    bool has_data = result->rc == ZOK && result->value;
-    if (note(n->reading, result, has_data ? (size_t)result->value_len : 0, 0)) {
+    struct reading *r = n->reading;
+    if (check(n, result)) {
         n->node->stat = *result->stat;
-        n->node->len = has_data ? result->value_len : -1;
-        n->node->data = has_data ? try_memdup(result->value, (size_t)result->value_len) : NULL;
-        if (has_data && !n->node->data) {
-            note_no_memory(n->reading);
+        n->node->len = result->value ? result->value_len : -1;
+        r->tree->bytes += result->value ? (size_t)result->value_len : 0;
+    }
+    if (r->rc == ZOK && result->value && !is_too_large(r)) {
+        n->node->data = try_memdup(result->value, (size_t)result->value_len);
+        if (!n->node->data) {
+            note_failure(r, ZKC_NO_MEMORY, n->node->path);
         }
     }
-    leave(n->reading);
-    free(n);
+    end_node_read(n);
+}
+
+static size_t acl_bytes(const struct ACL_vector *acl)
+{
+    size_t bytes = 0;
+    for (int i = 0; i < acl->count; i++) {
+        bytes += ACL_OVERHEAD_BYTES + strlen(acl->data[i].id.scheme) + strlen(acl->data[i].id.id);
+    }
+    return bytes;
+}
+
+static void learn_acl(struct reading *r, struct subtree_node *node, const struct ACL_vector *acl)
+{
+    r->tree->bytes += acl_bytes(acl);
+    if (perms_protect(r->core, acl)) {
+        note_loss(r, SUBTREE_LOSES_ACL, node->path);
+    }
+    if (perms_are_masked(acl)) {
+        note_failure(r, ZNOAUTH, node->path);
+    } else if (!is_too_large(r) && acl_copy(acl, &node->acl) != 0) {
+        note_failure(r, ZKC_NO_MEMORY, node->path);
+    }
 }
 
 static void on_acl(void *arg, const struct zkc_result *result)
 {
     struct node_read *n = arg;
-    struct zkc_result seen = *result;
-    size_t bytes = 0;
-    for (int i = 0; result->rc == ZOK && i < result->acl->count; i++) {
-        const struct Id *id = &result->acl->data[i].id;
-        bytes += ACL_OVERHEAD_BYTES + strlen(id->scheme) + strlen(id->id);
+    if (check(n, result)) {
+        learn_acl(n->reading, n->node, result->acl);
     }
-    if (result->rc == ZOK && perms_are_masked(result->acl)) {
-        seen.rc = ZNOAUTH;
+    end_node_read(n);
+}
+
+static bool is_shown_as_dir(const struct core *core, const char *path, const struct Stat *stat)
+{
+    const struct inode *inode = core_find_path(core, path);
+    return cache_kind_of(&core->cache, path, stat) == INODE_DIR ||
+           (inode && inode->kind == INODE_DIR);
+}
+
+static void learn_name(struct reading *r, const struct subtree_node *dir, const char *name)
+{
+    const struct fusefs_options *o = r->core->options;
+    char *path = name_join(dir->path, name);
+    if (name_is_sequential(name)) {
+        r->tree->has_sequential = true;
+        note_loss(r, SUBTREE_LOSES_COUNTER, dir->path);
     }
-    if (note(n->reading, &seen, bytes, 0) && acl_copy(result->acl, &n->node->acl) != 0) {
-        note_no_memory(n->reading);
+    if (strlen(name) > NAME_BYTES_MAX ||
+        (o->control != FUSEFS_CONTROL_OFF && strcmp(name, o->control_name) == 0)) {
+        note_loss(r, SUBTREE_LOSES_NAME, path);
     }
-    leave(n->reading);
-    free(n);
+    if (!is_decided(r)) {
+        read_node(r, path);
+    }
+    free(path);
+}
+
+static void learn_names(struct reading *r, struct subtree_node *node,
+                        const struct zkc_result *result)
+{
+    const struct Stat *stat = result->stat;
+    if (stat->dataLength > 0 && is_shown_as_dir(r->core, node->path, stat)) {
+        note_loss(r, SUBTREE_LOSES_DATA, node->path);
+    }
+    /* cversion counts creates and deletes, and wraps around. */
+    node->counter_gap = ((uint32_t)stat->cversion + (uint32_t)stat->numChildren) / 2;
+    for (int i = 0; i < result->names->count; i++) {
+        node->counter_gap -= node->counter_gap > 0 && !lock_name_is_queue(result->names->data[i]);
+        learn_name(r, node, result->names->data[i]);
+    }
+    size_t path_bytes = core_path_bytes(r->core, node->path) + r->longer + sizeof(counter_name);
+    size_t pair_bytes = MOVE_OVERHEAD_BYTES + 2 * path_bytes + acl_bytes(r->core->new_acl);
+    r->counter_bytes += node->counter_gap * pair_bytes;
 }
 
 static void on_names(void *arg, const struct zkc_result *result)
 {
     struct node_read *n = arg;
-    size_t count = result->rc == ZOK ? (size_t)result->names->count : 0;
-    if (note(n->reading, result, 0, count * MOVE_OVERHEAD_BYTES)) {
-        for (size_t i = 0; i < count; i++) {
-            char *path = name_join(n->node->path, result->names->data[i]);
-            read_node(n->reading, path);
-            free(path);
-        }
+    if (check(n, result)) {
+        learn_names(n->reading, n->node, result);
     }
-    leave(n->reading);
-    free(n);
+    end_node_read(n);
 }
 
 static struct node_read *node_read_new(struct reading *r, struct subtree_node *node)
@@ -134,16 +209,20 @@ static struct node_read *node_read_new(struct reading *r, struct subtree_node *n
     struct node_read *n = xcalloc(1, sizeof(*n));
     n->reading = r;
     n->node = node;
+    r->pending++;
     return n;
 }
 
 static void read_node(struct reading *r, const char *path)
 {
     struct subtree *t = r->tree;
+    bool is_full = (t->count & (t->count - 1)) == 0; /* the capacity is a power of two */
     struct subtree_node **nodes =
-        try_realloc(t->nodes, (t->count + 1) * sizeof(struct subtree_node *));
+        is_full
+            ? try_realloc(t->nodes, (t->count ? 2 * t->count : 1) * sizeof(struct subtree_node *))
+            : t->nodes;
     if (!nodes) {
-        note_no_memory(r);
+        note_failure(r, ZKC_NO_MEMORY, path);
         return;
     }
     struct subtree_node *node = xcalloc(1, sizeof(*node));
@@ -152,10 +231,12 @@ static void read_node(struct reading *r, const char *path)
     t->nodes = nodes;
     t->nodes[t->count++] = node;
     t->bytes += MOVE_OVERHEAD_BYTES + 2 * core_path_bytes(r->core, path) + r->longer;
-    r->pending += 3;
-    zk_request_get(r->core, path, 0, on_data, node_read_new(r, node));
-    zk_request_get_acl(r->core, path, 0, on_acl, node_read_new(r, node));
-    zk_request_children(r->core, path, 0, on_names, node_read_new(r, node));
+    unsigned flags = is_too_large(r) ? ZKC_MANY : 0;
+    if (!is_too_large(r)) {
+        zk_request_get(r->core, path, 0, on_data, node_read_new(r, node));
+    }
+    zk_request_get_acl(r->core, path, flags, on_acl, node_read_new(r, node));
+    zk_request_children(r->core, path, flags, on_names, node_read_new(r, node));
 }
 
 void subtree_read(struct core *core, const char *path, size_t longer, subtree_done_fn done,
@@ -183,15 +264,38 @@ void subtree_free(struct subtree *t)
     }
     if (t) {
         free(t->nodes);
+        free(t->loss_path);
+        free(t->failed_path);
         free(t);
     }
 }
 
 /* ---- moving ------------------------------------------------------------------------------------------------------ */
 
+static size_t counter_pairs(const struct subtree *t, const struct subtree_node *node)
+{
+    return t->has_sequential && !lock_name_is_queue(name_base(node->path)) ? node->counter_gap : 0;
+}
+
+/* Appends the steps that advance the counter of the znode at path. Returns their number. */
+static size_t add_counter_steps(struct zkc_step *steps, const char *path, size_t pairs)
+{
+    for (size_t i = 0; i < pairs; i++) {
+        char *child = name_join(path, counter_name);
+        steps[2 * i] = (struct zkc_step){ .type = ZKC_STEP_CREATE, .path = child, .len = -1 };
+        steps[2 * i + 1] =
+            (struct zkc_step){ .type = ZKC_STEP_DELETE, .path = child, .len = -1, .version = -1 };
+    }
+    return 2 * pairs;
+}
+
 struct zkc_step *subtree_move_steps(const struct subtree *t, const char *to, size_t *count)
 {
-    struct zkc_step *steps = try_calloc(2 * t->count, sizeof(*steps));
+    size_t pairs = t->count;
+    for (size_t i = 0; i < t->count; i++) {
+        pairs += counter_pairs(t, t->nodes[i]);
+    }
+    struct zkc_step *steps = try_calloc(2 * pairs, sizeof(*steps));
     if (!steps) {
         return NULL;
     }
@@ -205,6 +309,7 @@ struct zkc_step *subtree_move_steps(const struct subtree *t, const char *to, siz
                                              .data = node->data,
                                              .len = node->len,
                                              .acl = &node->acl };
+            at += add_counter_steps(steps + at, steps[at - 1].path, counter_pairs(t, node));
         }
     }
     for (size_t i = t->count; i > 0; i--) {

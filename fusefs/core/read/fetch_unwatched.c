@@ -73,7 +73,7 @@ static enum inode_kind learn_stat(struct name_read *r, const struct Stat *stat)
 {
     r->entry->stat = *stat;
     times_entry_read(r->scan->dir, stat->ctime);
-    return cache_kind_of(stat);
+    return cache_kind_of(&r->scan->core->cache, r->path, stat);
 }
 
 /* Null data make a directory, empty data a file; a file, too, if they may not be read. */

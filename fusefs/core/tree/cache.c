@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/tree/cache.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/assert.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
@@ -71,9 +75,22 @@ static void keep_value(struct cache *c, struct inode *inode, struct value *take_
 
 /* ---- comparing --------------------------------------------------------------------------------------- */
 
-enum inode_kind cache_kind_of(const struct Stat *stat)
+bool cache_matches_dirs(const struct cache *c, const char *path)
 {
-    if (stat->numChildren > 0) {
+    bool matches = false;
+    for (const char *p = c->dir_patterns; p && *p && !matches;) {
+        size_t len = strcspn(p, ":");
+        char *pattern = xstrndup(p, len);
+        matches = fnmatch(pattern, path, FNM_PATHNAME) == 0;
+        free(pattern);
+        p += len + (p[len] == ':');
+    }
+    return matches;
+}
+
+enum inode_kind cache_kind_of(const struct cache *c, const char *path, const struct Stat *stat)
+{
+    if (stat->numChildren > 0 || (!stat_is_ephemeral(stat) && cache_matches_dirs(c, path))) {
         return INODE_DIR;
     }
     return stat->dataLength > 0 ? INODE_FILE : INODE_UNKNOWN;
@@ -249,14 +266,22 @@ static void set_first_kind(struct cache *c, struct inode *inode, enum inode_kind
     }
 }
 
-/* A directory stays one for as long as the inode lives, even when its last child goes: an ls or an inotify
- * watch on a service directory must survive the moment when no instance is left. */
+/* A directory stays one when its last child goes: an ls or an inotify watch on a service directory must survive the moment
+ * when no instance is left. One that never had a child becomes a file when another client sets its data. */
+static bool stays_dir(const struct inode *dir)
+{
+    bool has_entries = dir->dir.memfiles > 0 || (dir->dir.listing && dir->dir.listing->count > 0);
+    return !dir->parent || dir->dir.is_pinned || dir->stat.cversion != 0 ||
+           dir->stat.version == 0 || has_entries;
+}
+
 static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode_kind kind)
 {
-    if (kind == INODE_UNKNOWN || inode->kind == INODE_DIR || kind == inode->kind) {
+    if (kind == INODE_UNKNOWN || kind == inode->kind ||
+        (inode->kind == INODE_DIR && stays_dir(inode))) {
         return inode;
     }
-    if (inode->kind == INODE_FILE) {
+    if (inode->kind == INODE_FILE || inode->kind == INODE_DIR) {
         struct inode *next = replace(c, inode);
         inode_set_stat(&c->table, next, &inode->stat);
         next->stat_known = true;
@@ -281,12 +306,12 @@ struct inode *cache_learn_stat(struct cache *c, struct inode *inode, const struc
                                int64_t now_ms)
 {
     inode = apply_stat(c, inode, stat, now_ms);
-    return apply_kind(c, inode, cache_kind_of(stat));
+    return apply_kind(c, inode, cache_kind_of(c, inode->path, &inode->stat));
 }
 
-static enum inode_kind kind_of_value(const struct Stat *stat, int len)
+static enum inode_kind kind_of_value(const struct cache *c, const struct inode *inode, int len)
 {
-    enum inode_kind kind = cache_kind_of(stat);
+    enum inode_kind kind = cache_kind_of(c, inode->path, &inode->stat);
     if (kind == INODE_UNKNOWN) {
         kind = len < 0 ? INODE_DIR : INODE_FILE;
     }
@@ -300,7 +325,8 @@ struct inode *cache_learn_value(struct cache *c, struct inode *inode, const stru
     if (live->stat.mzxid != stat->mzxid) {
         return live;
     }
-    live = apply_kind(c, live, kind_of_value(stat, len));
+    live = apply_kind(c, live, kind_of_value(c, live, len));
+    live->dir.has_null_data = len < 0;
     if (!live->value || live->value->mzxid != stat->mzxid) {
         keep_value(c, live,
                    len < 0 ? NULL : value_new(data, (size_t)len, stat->mzxid, stat->version));
@@ -402,7 +428,7 @@ struct inode *cache_learn_children(struct cache *c, struct inode *inode, const s
     if (live->stat.pzxid != stat->pzxid) {
         return live;
     }
-    live = apply_kind(c, live, count > 0 ? INODE_DIR : cache_kind_of(stat));
+    live = apply_kind(c, live, count > 0 ? INODE_DIR : cache_kind_of(c, live->path, stat));
     if (live->kind == INODE_FILE) {
         return live;
     }
@@ -568,6 +594,7 @@ struct inode *cache_created(struct cache *c, struct inode *dir, const char *name
     inode->perms = c->new_perms;
     if (inode->kind == INODE_UNKNOWN) {
         inode_set_kind(inode, kind);
+        inode->dir.has_null_data = kind == INODE_DIR && stat->version == 0;
     }
     if (inode->kind == INODE_FILE && stat->dataLength == 0 && !inode->value) {
         keep_value(c, inode, value_new(NULL, 0, stat->mzxid, stat->version));
@@ -608,6 +635,15 @@ struct inode *cache_turn_into_file(struct cache *c, struct inode *inode, const s
                                    const void *data, int len, int64_t now_ms)
 {
     return cache_learn_value(c, replace(c, inode), stat, data, len, now_ms);
+}
+
+void cache_turn_into_dir(struct cache *c, struct inode *inode)
+{
+    struct inode *dir = replace(c, inode);
+    inode_set_stat(&c->table, dir, &inode->stat);
+    dir->stat_known = true;
+    dir->dir.is_pinned = true;
+    apply_kind(c, dir, INODE_DIR);
 }
 
 void cache_removed(struct cache *c, struct inode *inode)
@@ -679,7 +715,7 @@ void cache_exchanged(struct cache *c, struct inode *a, struct inode *b)
 bool cache_watches_children(const struct inode *inode)
 {
     return watch_has_children(inode->watch) ||
-           (inode->stat_known && inode->stat.ephemeralOwner > 0);
+           (inode->stat_known && stat_is_ephemeral(&inode->stat));
 }
 
 bool cache_is_watched(const struct inode *inode)

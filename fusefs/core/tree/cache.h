@@ -35,6 +35,7 @@ struct cache {
     struct inode_table table;
     size_t value_bytes_max; /* kept at most, one value apart */
     unsigned new_perms;     /* that the ACL of new znodes grants to this session */
+    const char *dir_patterns; /* borrowed; the option dirs, or NULL */
     int64_t wall_ms;        /* now: the time of what the ensemble has none for */
     void (*on_change)(void *owner, enum change change, struct inode *inode);
     void *owner;
@@ -97,6 +98,8 @@ void cache_acl_was_set(struct cache *c, struct inode *inode, int32_t aversion);
 /* Replaces a directory that is a leaf with these data by a file, and returns that inode, which is announced. */
 struct inode *cache_turn_into_file(struct cache *c, struct inode *inode, const struct Stat *stat,
                                    const void *data, int len, int64_t now_ms);
+/* Replaces a file by a directory with the same data, which is announced. It stays one until it has a child. */
+void cache_turn_into_dir(struct cache *c, struct inode *inode);
 /* Takes in that this mount has deleted the znode. */
 void cache_removed(struct cache *c, struct inode *inode);
 /* Takes in that this mount has renamed a file or an empty directory. The inode now shows the znode at name in dir, and what
@@ -118,7 +121,9 @@ bool cache_watches_children(const struct inode *inode);
 /* Whether watches cover all of the copy. */
 bool cache_is_watched(const struct inode *inode);
 
-/* Returns what a znode with this Stat is, as far as the Stat tells; see docs/mount.md. */
-enum inode_kind cache_kind_of(const struct Stat *stat);
+/* Whether the option dirs matches the path. */
+bool cache_matches_dirs(const struct cache *c, const char *path);
+/* Returns what the znode at the path is, as far as its Stat tells; see docs/mount.md. */
+enum inode_kind cache_kind_of(const struct cache *c, const char *path, const struct Stat *stat);
 
 #endif

@@ -3,6 +3,7 @@
 #define FUSEFS_CORE_TREE_DIRECTORY_H
 
 /* The part of struct inode that caches a directory. */
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/list.h"
@@ -16,6 +17,9 @@ struct unwatched_listing;
 
 struct inode_directory {
     struct inode *control;                       /* its live control directory, or NULL */
+    struct inode *data_file;                     /* that of -o dir_data, or NULL */
+    bool has_null_data;                          /* known, as of stat.mzxid */
+    bool is_pinned; /* a directory on this mount until its first child, although it has data */
     unsigned subdirs;                            /* live children that are directories */
     unsigned memfiles;                           /* live children that are in-memory files */
     struct listing *listing;                     /* counted; NULL: unknown */

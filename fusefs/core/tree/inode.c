@@ -193,6 +193,8 @@ void inode_set_stat(struct inode_table *t, struct inode *inode, const struct Sta
     if (!inode->dead) {
         t->data_bytes += (uint64_t)stat->dataLength - (uint64_t)inode->stat.dataLength;
     }
+    inode->dir.has_null_data = inode->dir.has_null_data && stat->mzxid == inode->stat.mzxid;
+    inode->dir.is_pinned = inode->dir.is_pinned && stat->numChildren == 0;
     inode->stat = *stat;
     times_attach(t, inode);
 }
@@ -207,6 +209,9 @@ static void kill_one(struct inode_table *t, struct inode *inode)
         inode->parent->dir.memfiles -= inode->kind == INODE_MEMFILE;
         if (inode->parent->dir.control == inode) {
             inode->parent->dir.control = NULL;
+        }
+        if (inode->parent->dir.data_file == inode) {
+            inode->parent->dir.data_file = NULL;
         }
     }
     t->data_bytes -= (uint64_t)inode->stat.dataLength;
@@ -334,7 +339,7 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count)
 
 static bool is_held(const struct inode *inode)
 {
-    bool is_only_copy = inode->kind == INODE_MEMFILE && !inode->dead;
+    bool is_only_copy = (inode->kind == INODE_MEMFILE || inode->dir.is_pinned) && !inode->dead;
     return inode->nlookup > 0 || inode->refs > 0 || is_only_copy;
 }
 

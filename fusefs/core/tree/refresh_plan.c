@@ -38,7 +38,10 @@ struct refresh_plan refresh_plan_after_answer(const struct inode *inode)
  * it. */
 static bool wants_value(const struct inode *inode)
 {
-    return inode->kind == INODE_UNKNOWN || !list_is_empty(&inode->open.handles) ||
+    bool may_become_file =
+        inode->kind == INODE_DIR && inode->stat.cversion == 0 && inode->stat.numChildren == 0;
+    return inode->kind == INODE_UNKNOWN || may_become_file ||
+           !list_is_empty(&inode->open.handles) ||
            (inode->nlookup > 0 && inode->stat.dataLength <= REFRESH_EAGER_BYTES);
 }
 

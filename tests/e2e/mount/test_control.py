@@ -38,7 +38,8 @@ def test_every_attribute_is_listed_and_has_a_value(mount, zk):
         "ephemeralOwner dataLength numChildren acl kind path"
     ).split()
     for path, kind in (("d", "directory"), ("d/f", "file")):
-        assert sorted(os.listxattr(mount / path)) == sorted(f"user.zk.{n}" for n in names)
+        listed = [*names, "data"] if kind == "directory" else names
+        assert sorted(os.listxattr(mount / path)) == sorted(f"user.zk.{n}" for n in listed)
         shown = {name: attribute(mount / path, name) for name in names}
         znode = zk.get(f"/{path}")[1]
         assert shown == {
@@ -203,11 +204,11 @@ def test_empty_file_becomes_a_directory_and_a_file_again(mount, zk):
 
 
 def test_kind_that_would_lose_something_is_refused(mount, zk):
-    zk.create("/f", b"data")
+    zk.create("/f", b"data", ephemeral=True)
     zk.create("/d", None)
     zk.create("/d/child", b"")
     mount.shows("f", "d/child")
-    fails_with(errno.ENOTEMPTY, set_kind, mount / "f", "directory")
+    fails_with(errno.ENOTDIR, set_kind, mount / "f", "directory")
     fails_with(errno.ENOTEMPTY, set_kind, mount / "d", "file")
     fails_with(errno.EBUSY, set_kind, mount.path, "file")
     fails_with(errno.EINVAL, set_kind, mount / "f", "link")

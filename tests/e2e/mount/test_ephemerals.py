@@ -487,9 +487,9 @@ def test_odd_names(mount, zk, held):
     for name in ("tab\there", "\u0085", "\ue000"):
         fails_with(errno.EINVAL, os.open, mount / f".zk/ephemeral/{name}", os.O_RDWR | os.O_CREAT)
     fails_with(errno.EILSEQ, os.open, bytes(mount / ".zk/ephemeral") + b"/\xff", os.O_CREAT)
-    held(mount / ".zk/ephemeral" / ("e" * 255))
-    held(mount / ".zk/sequential" / ("s" * 245))
-    fails_with(errno.ENAMETOOLONG, os.open, mount / ".zk/sequential" / ("s" * 246), os.O_CREAT)
+    held(mount / ".zk/ephemeral" / ("e" * 1024))
+    held(mount / ".zk/sequential" / ("s" * 1014))
+    fails_with(errno.ENAMETOOLONG, os.open, mount / ".zk/sequential" / ("s" * 1015), os.O_CREAT)
     fails_with(errno.EEXIST, os.open, mount / ".zk/ephemeral/.zk", os.O_CREAT)
 
 

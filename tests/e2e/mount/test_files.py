@@ -564,14 +564,14 @@ def test_rmdir_of_what_got_a_child_elsewhere(mount, zk):
 
 @pytest.mark.apache_ci
 def test_names(mount, zk):
-    for name in ["a b", "ä", "日本", "...", "a:b", "%41", "-n", "x" * 255]:
+    for name in ["a b", "ä", "日本", "...", "a:b", "%41", "-n", "x" * 1024]:
         mount.write(name, b"v")
         assert zk.get(f"/{name}")[0] == b"v"
         assert name in os.listdir(mount.path)
     fails_with(errno.EINVAL, mount.write, "tab\there", b"")
     fails_with(errno.EINVAL, mount.write, "\U0001f600", b"")
     fails_with(errno.EILSEQ, open, os.fsencode(mount.path) + b"/\xff\xfe", "wb")
-    fails_with(errno.ENAMETOOLONG, mount.write, "x" * 256, b"")
+    fails_with(errno.ENAMETOOLONG, mount.write, "x" * 1025, b"")
 
 
 # ---- rename --------------------------------------------------------------------------------------

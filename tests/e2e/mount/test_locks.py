@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 
 import pytest
+from kazoo.exceptions import NoNodeError
 
 from harness import rawzk as z
 from harness.curator import Curator, compile_curator
@@ -83,7 +84,10 @@ HOLD = "fd = os.open(sys.argv[1], os.O_RDWR); fcntl.flock(fd, fcntl.LOCK_EX); pr
 
 
 def queue_of(zk, path="/.zklock.f"):
-    return sorted(zk.get_children(path), key=lambda name: name[-10:]) if zk.exists(path) else []
+    try:
+        return sorted(zk.get_children(path), key=lambda name: name[-10:])
+    except NoNodeError:
+        return []
 
 
 # ---- who excludes whom ---------------------------------------------------------------------------

@@ -313,7 +313,7 @@ def test_locks(zk, mount, turns):
     def is_free(is_done):
         """Nobody is left in the queue."""
         queue = "/.zklock.f"
-        wait_for("it is free", lambda: not zk.exists(queue) or not zk.get_children(queue))
+        wait_for("it is free", lambda: not (stat := zk.exists(queue)) or stat.numChildren == 0)
         if not is_done:
             os.ftruncate(fd, 0)  # what could not be written is not to be written any more
             os.pwrite(fd, b"x", 0)

@@ -207,7 +207,7 @@ def test_statfs(bench, mount, zk):
     mount.shows("f")
     shown = os.statvfs(mount.path)
     used = (shown.f_blocks - shown.f_bfree) * shown.f_frsize
-    assert 100000 <= used < 300000 and shown.f_bavail > 0 and shown.f_namemax == 255
+    assert 100000 <= used < 300000 and shown.f_bavail > 0 and shown.f_namemax == 1024
     assert shown.f_files - shown.f_ffree >= 2
     assert "fuse.zkfs" in bench.sh(f"df -T {mount.path}")
 

@@ -85,12 +85,14 @@ def test_rename_fails_if_it_cannot_carry_the_acl(zk, new_mount):
     zk.create("/masked", b"secret", acl=BOB + [make_acl("ip", "127.0.0.1", read=True)])
     zk.create("/large", b"x" * (LIMIT - 100), acl=PRIVATE)
     zk.create("/secret", b"secret", acl=PRIVATE)
-    zk.create("/db", b"old", ephemeral=True)
+    zk.create("/db", b"old")
+    zk.create("/owned", b"old", ephemeral=True)
     mount = new_mount()
     fails_with(errno.EACCES, os.rename, mount / "masked", mount / "db")
     fails_with(errno.EFBIG, os.rename, mount / "large", mount / "db")  # after EXDEV, mv would copy
-    fails_with(errno.EPERM, rename2, mount / "secret", mount / "db", RENAME_EXCHANGE)
-    assert state(zk, "/db") == (b"old", OPEN_ACL_UNSAFE)
+    fails_with(errno.EPERM, rename2, mount / "secret", mount / "owned", RENAME_EXCHANGE)
+    fails_with(errno.EPERM, os.rename, mount / "secret", mount / "owned")
+    assert state(zk, "/db") == state(zk, "/owned") == (b"old", OPEN_ACL_UNSAFE)
 
 
 @pytest.mark.parametrize("source", ["d/f", "f.tmp"])

@@ -163,7 +163,8 @@ def test_locks_below_a_renamed_directory(mount, zk):
     with open(mount / "d/f", "rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         fails_with(errno.EPERM, os.rename, mount / "d", mount / "moved")
-    wait_for("the lock is free", lambda: zk.get_children("/d/.zklock.f") == [])
+    wait_for("the lock is free", lambda: not zk.exists("/d/.zklock.f"))
+    zk.create("/d/.zklock.f", None)  # as an older mount leaves it
     os.rename(mount / "d", mount / "moved")
     assert zk.exists("/d") is None and read_tree(zk, "/moved") == WHOLE  # and no empty queue
 

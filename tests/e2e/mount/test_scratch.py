@@ -395,10 +395,11 @@ def test_what_may_not_be_deleted_is_refused_at_once(config, mount, zk):
     zk.create("/constant", b"1", acl=[make_acl("world", "anyone", read=True)])
     mount.shows("constant")
     assert delete("constant") == b"" and zk.exists("/constant") is None
-    # An ephemeral znode is its session's.
+    # The unlink of an ephemeral is deferred too, since a new znode would be persistent.
     zk.create("/ephemeral", b"1", ephemeral=True)
     mount.shows("ephemeral")
-    assert delete("ephemeral") == b"" and zk.exists("/ephemeral") is None
+    assert delete("ephemeral") == b""
+    wait_for("it is deleted", lambda: zk.exists("/ephemeral") is None)
 
 
 def test_what_is_read_and_deleted_is_gone(bench, config, zk):

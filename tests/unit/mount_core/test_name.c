@@ -51,16 +51,13 @@ static void test_names_that_zookeeper_takes_or_refuses(void **state)
     }
 }
 
-static void test_name_length(void **state)
+static void test_sequential_names(void **state)
 {
     (void)state;
-    char name[300];
-    memset(name, 'a', sizeof(name));
-    name[255] = '\0';
-    assert_int_equal(name_check(name), 0);
-    name[255] = 'a';
-    name[256] = '\0';
-    assert_int_equal(name_check(name), ENAMETOOLONG);
+    assert_true(name_is_sequential("0000000007"));
+    assert_true(name_is_sequential("log-0000000007"));
+    assert_false(name_is_sequential("log-000000007"));
+    assert_false(name_is_sequential("0000000007.tmp"));
 }
 
 static void test_join_and_base(void **state)
@@ -80,7 +77,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_that_zookeeper_takes_or_refuses),
-        cmocka_unit_test(test_name_length),
+        cmocka_unit_test(test_sequential_names),
         cmocka_unit_test(test_join_and_base),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

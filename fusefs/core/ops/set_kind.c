@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/file/commit_kind.h"
-
+/* Sets the attribute user.zk.kind. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -9,6 +8,8 @@
 #include "fusefs/core/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/ops/xattr.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
@@ -43,6 +44,37 @@ static struct inode *find_live(struct turn *t)
     return is_known && live->stat.czxid == t->czxid ? live : NULL;
 }
 
+/* Answers the request with this id, unless that has been done. */
+static void end_invalidation(struct core *core, uint64_t id)
+{
+    list_for_each (l, &core->requests.waiting) {
+        struct request *r = list_entry(l, struct request, link);
+        if (r->id == id) {
+            reply_err(r, 0);
+            return;
+        }
+    }
+}
+
+static void on_invalidation_timeout(void *arg, bool is_due)
+{
+    (void)is_due;
+    turn_end(arg, 0);
+}
+
+/* While the kernel caches the file's entry it answers a mkdir below with ENOTDIR itself, so the reply waits for the
+ * invalidation. That can be queued after an event which needs the caller's inode lock; the timer breaks the deadlock. */
+static void invalidate_then_end(struct turn *t, struct inode *file)
+{
+    enum { INVALIDATION_TIMEOUT_MS = 1000 };
+    t->r.is_done = true;
+    notify_entry(t->r.core, file);
+    notify_after(t->r.core, end_invalidation, t->r.id);
+    zk_request_timer(t->r.core, INVALIDATION_TIMEOUT_MS, on_invalidation_timeout, t);
+    core_unref(t->r.core, t->inode);
+    t->inode = NULL;
+}
+
 static void on_read(void *arg, int rc);
 
 static void on_set(void *arg, const struct zkc_result *result)
@@ -57,8 +89,10 @@ static void on_set(void *arg, const struct zkc_result *result)
     struct inode *live = rc == ZOK ? find_live(t) : NULL;
     if (live && live->kind == INODE_DIR && t->kind == INODE_FILE) {
         cache_turn_into_file(&core->cache, live, result->stat, "", 0, core->now.ms);
-    } else if (live) {
+    } else if (live && live->kind != t->kind) {
+        invalidate_then_end(t, live);
         cache_learn_value(&core->cache, live, result->stat, NULL, -1, core->now.ms);
+        return;
     }
     turn_end(t, errno_from_zk(rc));
 }
@@ -73,10 +107,17 @@ static void on_read(void *arg, int rc)
         turn_end(t, is_gone ? ESTALE : errno_from_zk(in_doubt_failure(&t->change, rc)));
     } else if (live->kind == t->kind) {
         turn_end(t, 0);
-    } else if (!live->parent) {
+    } else if (!live->parent ||
+               (t->kind == INODE_FILE && cache_matches_dirs(&core->cache, live->path))) {
         turn_end(t, EBUSY);
-    } else if ((t->kind == INODE_FILE ? live->stat.numChildren : live->stat.dataLength) > 0) {
+    } else if (live->stat.numChildren > 0) {
         turn_end(t, ENOTEMPTY);
+    } else if (t->kind == INODE_DIR && live->stat.dataLength > 0 &&
+               stat_is_ephemeral(&live->stat)) {
+        turn_end(t, ENOTDIR);
+    } else if (t->kind == INODE_DIR && live->stat.dataLength > 0) {
+        invalidate_then_end(t, live);
+        cache_turn_into_dir(&core->cache, live);
     } else if (live->stat.dataLength > 0) {
         cache_turn_into_file(&core->cache, live, &live->stat, NULL, -1, core->now.ms);
         turn_end(t, 0);
@@ -86,7 +127,7 @@ static void on_read(void *arg, int rc)
     }
 }
 
-void commit_kind(struct request *r, struct inode *inode, enum inode_kind kind)
+void xattr_kind_set(struct request *r, struct inode *inode, enum inode_kind kind)
 {
     struct turn *t = request_keep(r, sizeof(*t), REQUEST_CHANGES);
     if (t) {
