@@ -5,7 +5,7 @@
 # ZK    a ZooKeeper to use, host:port; without it a zkserver is started here, and stopped at the end
 # PORT  where that one listens (21810)
 #
-# Gives $dir, a directory that is removed at the end, and mount_as NAME, which mounts the tree at $dir/NAME.
+# Gives $dir, a directory that is removed at the end, and mount_as NAME [ARGUMENT...], which mounts the tree at $dir/NAME.
 # Each mount is a session of its own, as on a host of its own. Nothing is left behind.
 set -eu
 PATH=$(realpath -m "${BIN:-$(dirname "$0")/../../build/bin}"):$PATH
@@ -45,8 +45,10 @@ trap 'exit 1' INT TERM
 
 mount_as() {
     mkdir "$dir/$1"
-    zkfs "$ZK" "$dir/$1"
     mounts="$1 $mounts"
+    point=$dir/$1
+    shift
+    zkfs "$ZK" "$point" "$@"
 }
 
 # Runs a command, and what it starts, in the background until the end of the example.

@@ -61,3 +61,19 @@ is_removed() {
 }
 await is_removed
 rmdir "$dir/balancer/services"
+
+# A Dubbo registry: parents hold an address, and a provider's name is its URL, here with 2,000 bytes of methods.
+service=dubbo/org.example.Greeter
+mount_as consumer -o 'dirs=/dubbo/*/providers'
+mkdir -p "$dir/consumer/$service"
+zkcli -server "$ZK" create "/$service/providers" 10.0.0.7 >/dev/null
+url=dubbo%3A%2F%2F10.0.0.7%3A20880%2Forg.example.Greeter%3Fmethods%3D$(printf '%02000d' 0)
+zkcli -server "$ZK" create "/$service/providers/$url" 10.0.0.7 >/dev/null
+has_provider() {
+    [ -n "$(ls "$dir/consumer/$service/providers" 2>/dev/null)" ]
+}
+await has_provider
+echo "\$ providers.sh $service/providers"
+"$here/providers.sh" "$dir/consumer/$service/providers"
+rm -r "${dir:?}/consumer/$service"
+rmdir --ignore-fail-on-non-empty "$dir/consumer/dubbo"

@@ -3,6 +3,7 @@
 import urllib.error
 import urllib.request
 
+from harness.mounts import Mount
 from harness.ports import free_port
 from harness.waiting import wait_for
 
@@ -99,3 +100,32 @@ def test_replicated_table(bench, new_ensemble):
     wait_for("two has what it missed", lambda: two(count) == "1500")
     one.process.terminate()
     two.process.terminate()
+
+
+def test_table_is_moved_there_and_back(bench, new_server):
+    """ClickHouse numbers its blocks by sequential znodes, and drops an insert whose number it has seen."""
+    server = new_server("zkserver").start()
+    one = Replica(bench, "one", [server]).start()
+    engine = "ReplicatedMergeTree('/clickhouse/visits', 'one')"
+    one(f"create table visits (day Date, id UInt32) engine = {engine} partition by tuple() order by id")
+
+    def insert(batches):
+        for batch in batches:
+            one(f"insert into visits select today(), {100 * batch} + number from numbers(100)")
+
+    insert(range(5))
+    one("optimize table visits final")
+    mount = Mount(bench, server.hosts).start()
+    assert bench.run(["mv", mount / "clickhouse/visits", mount / "aside"], check=False).returncode != 0, "it has ephemerals"
+    one("detach table visits")
+    zk = server.client()
+    wait_for("the replica has left", lambda: not zk.exists("/clickhouse/visits/replicas/one/is_active"))
+    bench.run(["mv", mount / "clickhouse/visits", mount / "aside"])
+    bench.run(["mv", mount / "aside", mount / "clickhouse/visits"])
+    mount.close()
+    one("attach table visits")
+    wait_for("the table is writable", lambda: one("select is_readonly from system.replicas") == "0")
+    insert(range(5, 8))
+    one("optimize table visits final")
+    assert one("select count(), uniqExact(id) from visits") == "800\t800"
+    one.process.terminate()

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Patroni keeps PostgreSQL available, and leaves it to ZooKeeper who may write."""
+import fcntl
 import json
 import time
 import urllib.request
 from glob import glob
 
+from harness.mounts import Mount
 from harness.ports import free_port
 from harness.waiting import wait_for
 
@@ -114,3 +116,21 @@ def test_failover(bench, new_ensemble):
     wait_for("a follows", lambda: a.sql("select count(*) from orders") == "1001")
     a.process.terminate()
     b.process.terminate()
+
+
+def test_lock_of_a_member_does_not_demote_the_primary(bench, new_server):
+    server = new_server("zkserver").start()
+    bench.folder.parent.chmod(0o711)
+    a = Node(bench, "a", [server.hosts]).start()
+    wait_for("a leads", lambda: a.runs_as("master"))
+    mount = Mount(bench, server.hosts, options=["lock_dir=/zkfs/locks", "dirs=/service/*/members"]).start()
+    assert mount.read("service/shop/leader") == b"a"
+    with open(mount / "service/shop/members/a") as member:
+        fcntl.flock(member, fcntl.LOCK_SH)
+        assert server.client().get_children("/service/shop/members") == ["a"]
+        for _ in range(3):
+            seen = a.status()["dcs_last_seen"]
+            wait_for("a has read the cluster's state", lambda before=seen: a.status()["dcs_last_seen"] > before)
+    assert a.runs_as("master") and a.status()["timeline"] == 1 and "demot" not in a.process.log().lower()
+    mount.close()
+    a.process.terminate()
