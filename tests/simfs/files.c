@@ -209,7 +209,7 @@ static bool has_pages(void)
 }
 
 /* The same for who has the file open since long: he may get the old version once more in the moment of a change, even if he has
- * had the new one (docs/mount-internals.md). */
+ * had the new one (docs/internals/mount.md). */
 static struct look look_again(const struct look *before)
 {
     struct view *v = before->view;
@@ -265,7 +265,7 @@ static bool is_moment(int file)
     return has_pages() && timeline_now_us() - since_us < (is_long ? LONG_PASS_US : MOMENT_US);
 }
 
-/* What docs/mount-internals.md says of the moment of a change: a read can end too early, or in zero bytes, and one in several
+/* What docs/internals/mount.md says of the moment of a change: a read can end too early, or in zero bytes, and one in several
  * pieces can get them from two versions if it shares the kernel's pages or size with another program. */
 static bool is_excused(const struct look *l, const char *bytes, int len, enum way way)
 {

@@ -19,7 +19,7 @@ from .bench import REPO
 PAGES = [
     "README.md",
     "CONTRIBUTING.md",
-    *sorted(str(path.relative_to(REPO)) for path in REPO.glob("docs/*.md")),
+    *sorted(str(path.relative_to(REPO)) for path in REPO.glob("docs/**/*.md")),
     *sorted(str(path.relative_to(REPO)) for path in REPO.glob("docs/man/*")),
     *sorted(str(path.relative_to(REPO)) for path in REPO.glob("examples/*/README.md")),
 ]

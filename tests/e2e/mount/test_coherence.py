@@ -539,7 +539,7 @@ def test_size_and_bytes_are_of_one_version_while_the_file_changes(new_mount, zk,
     writer = threading.Thread(target=change_all_the_time)
     writer.start()
     try:
-        # docs/mount-internals.md promises it of a file that has changed twice in 0.3 s, to who reads within 0.1 s of his
+        # docs/internals/mount.md promises it of a file that has changed twice in 0.3 s, to who reads within 0.1 s of his
         # open. A busy machine may hold up the writer or the reader for longer; such a round does not count.
         rounds, last, last_begin, changed_after = 0, ordered[0], 0, [0, 0]
         while rounds < 2000:
