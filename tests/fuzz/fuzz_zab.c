@@ -332,6 +332,7 @@ static void begin(struct world *w, uint8_t letter)
     ensemble_init_voters(&w->ensemble, SELF, 3);
     w->tree = data_tree_new(&tree_config);
     w->tree->last_zxid = 1;
+    w->tree->root->stat.version = 1; /* a standalone history without data would be discarded */
     const struct peer_config config = {
         .ensemble = &w->ensemble,
         .init_limit_ticks = 10,
