@@ -589,8 +589,8 @@ def test_create_whose_answer_is_lost_is_found_again(bench, new_mount, zk, opened
     zk.create("/f", b"value")
     mount = new_mount("a", hosts=tap.hosts)
     fd = opened(mount / "f")
-    fcntl.flock(fd, fcntl.LOCK_EX)  # the queue is there
-    fcntl.flock(fd, fcntl.LOCK_UN)
+    zk.create("/.zklock.f")  # or the first create would fail
+    mount.sync()
     tap.lose_answers()
     locker = threading.Thread(target=fcntl.flock, args=(fd, fcntl.LOCK_EX), daemon=True)
     locker.start()
