@@ -478,6 +478,27 @@ static void test_S14_a_tree_that_differs_is_replaced(void **state)
     fini(&f);
 }
 
+/* Or its tree would replace the good ones, whose servers would then all request a snapshot and form no quorum. */
+static void test_S14_a_tree_that_differs_loses_the_election(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_to_broadcast(&f, 2);
+    step(&f, (struct zab_event){ .type = ZAB_ON_DIVERGED });
+    struct notification same_history = { STATE_LOOKING,
+                                         1,
+                                         f.z.history.logged_zxid,
+                                         f.z.election.current.election_epoch + 10,
+                                         f.z.current_epoch,
+                                         0,
+                                         SLICE_NULL };
+    hear(&f, 1, same_history);
+    tick(&f, 300);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    assert_int_equal(f.z.learner.leader_sid, 1);
+    fini(&f);
+}
+
 /* 3 sends and hears nothing: its votes, the best ones, arrive, and no connection to it comes up. That costs
  * syncLimit once, not initLimit, and not again at the next vote. */
 static void test_a_deaf_server_is_given_up_within_sync_limit(void **state)
@@ -530,6 +551,7 @@ int main(void)
         cmocka_unit_test(test_S11_no_vote_before_the_log_has_settled),
         cmocka_unit_test(test_S13_nothing_is_applied_that_the_own_log_lacks),
         cmocka_unit_test(test_S14_a_tree_that_differs_is_replaced),
+        cmocka_unit_test(test_S14_a_tree_that_differs_loses_the_election),
         cmocka_unit_test(test_a_deaf_server_is_given_up_within_sync_limit),
         cmocka_unit_test(test_a_sync_is_forwarded_as_the_client_sent_it),
         cmocka_unit_test(test_a_write_that_cannot_be_read_is_forwarded_as_an_empty_multi),
