@@ -170,7 +170,9 @@ def _body(kind, cursor, by_leader):
         ours = cursor.at < len(cursor.data)  # Apache's leaders do not look at it
         return info + (f" understands={cursor.int():#x} members={_hex(cursor.long())}" if ours else "")
     if kind == "LEADERINFO":
-        return f"protocolVersion={cursor.int():#x}"
+        version = f"protocolVersion={cursor.int():#x}"
+        ours = cursor.rest()  # only between two zkservers
+        return version + (f" database={_str(ours.decode().strip())}" if ours else "")
     if kind == "ACKEPOCH":
         return f"currentEpoch={cursor.int()}"
     if kind == "NEWLEADER":
