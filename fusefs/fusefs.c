@@ -22,13 +22,13 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
 #include "fusefs/options/options.h"
-#include "fusefs/shell/rescue.h"
-#include "fusefs/shell/serve.h"
-#include "fusefs/shell/session_io.h"
-#include "fusefs/shell/shell.h"
-#include "fusefs/zkc/zkc.h"
-#include "transport/security.h"
-#include "transport/transport.h"
+#include "fusefs/runtime/rescue.h"
+#include "fusefs/runtime/serve.h"
+#include "fusefs/runtime/session_io.h"
+#include "fusefs/runtime/shell.h"
+#include "client/zkc/zkc.h"
+#include "client/security.h"
+#include "client/libzookeeper/transport.h"
 
 /* At the end, the ensemble gets this long to take what is in memory only, and then requests that are under way. */
 enum { STORE_MS = 5000, DRAIN_MS = 2000 };
@@ -113,6 +113,18 @@ static int start_threads(struct fusefs *fs)
     return err;
 }
 
+static struct zkc_options zkc_options_of(const struct fusefs_options *o)
+{
+    return (struct zkc_options){ .hosts = o->hosts,
+                                 .session_timeout_ms = o->session_timeout_ms,
+                                 .timeout_ms = o->timeout_ms,
+                                 .ro_ok = o->ro_ok,
+                                 .max_data = o->max_data,
+                                 .auth_file = o->auth_file,
+                                 .acl = o->acl,
+                                 .security = o->security };
+}
+
 int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
 {
     struct fusefs *fs = xcalloc(1, sizeof(*fs));
@@ -124,7 +136,8 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
     list_init(&fs->zk_requests);
     worker_pool_init(&fs->pool);
     sem_init(&fs->receiving, 0, 1);
-    fs->zkc = zkc_new(&fs->options, &callbacks);
+    fs->zkc_options = zkc_options_of(&fs->options);
+    fs->zkc = zkc_new(&fs->zkc_options, &callbacks);
     fs->core = new_core(fs);
 
     fs->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -21,12 +21,12 @@
 #include "common/xalloc.h"
 #include "server/config/config.h"
 #include "server/config/lost_dir.h"
-#include "server/control/control.h"
-#include "server/control/instance.h"
-#include "server/control/ready.h"
-#include "server/server.h"
-#include "server/tools/tools.h"
-#include "server/verify/verify.h"
+#include "server/commands/control.h"
+#include "server/commands/instance.h"
+#include "server/commands/ready.h"
+#include "server/runtime/server.h"
+#include "server/commands/tools.h"
+#include "server/commands/verify.h"
 
 /* Exit statuses; zkserver(8) lists them. */
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_BAD_CONFIG = 2 };

@@ -31,7 +31,7 @@
 #include <sys/types.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -51,7 +51,7 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
-#include "transport/security.h"
+#include "client/security.h"
 
 struct ACL_vector;
 struct compat_hooks;

@@ -8,7 +8,7 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/compat/compat.h"

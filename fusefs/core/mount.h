@@ -4,7 +4,7 @@
 
 /*
  * START HERE: a mount as one pure function. mount_step(core, event, actions) handles one event and returns the actions to
- * take. The core has no clock, thread, lock or descriptor; the I/O layer, fusefs/shell, has them.
+ * take. The core has no clock, thread, lock or descriptor; the I/O layer, fusefs/runtime, has them.
  *
  *      events                                      actions
  *      FUSE request ---------+                +--> FUSE reply
@@ -35,7 +35,7 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 
 struct ACL_vector;
 struct core;
@@ -108,7 +108,7 @@ struct op {
 
 /* ---- ZooKeeper requests and timers --------------------------------------------------------------------------------------- */
 
-/* Each is the function of that name in fusefs/zkc/zkc.h. */
+/* Each is the function of that name in client/zkc/zkc.h. */
 enum zk_request_kind {
     ZK_REQUEST_GET,
     ZK_REQUEST_EXISTS,

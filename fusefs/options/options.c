@@ -14,7 +14,7 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/options/option_table.h"
 #include "fusefs/core/compat/scratch_pattern.h"
-#include "transport/auth_file.h"
+#include "client/auth_file.h"
 
 enum {
     TIME_MS_MAX = 24 * 3600 * 1000,

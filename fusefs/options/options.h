@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "transport/security.h"
+#include "client/security.h"
 
 struct buf;
 struct fuse_args;

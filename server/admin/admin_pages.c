@@ -15,7 +15,7 @@
 #include "server/admin/metrics.h"
 #include "server/admin/page.h"
 #include "server/admin/status.h"
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 
 static const char text_plain[] = "text/plain; charset=utf-8";
 static const char text_html[] = "text/html; charset=utf-8";

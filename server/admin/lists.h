@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "common/buf.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 /* Which ones an answer needs. */
 enum list_kind {

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "common/summary.h"
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 
 /* How long something has taken, each time since the start or, where it says so, the last `srst`. In some it
  * is a number of things in place of ms. */

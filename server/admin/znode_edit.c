@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "server/jute/opcode.h"
-#include "server/jute/records.h"
+#include "common/proto/opcode.h"
+#include "common/proto/records.h"
 
 /* No other answer begins with it. */
 enum { EDIT_XID = 1, CLOSE_XID = 2, AUTH_XID = -4 };

@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 
 #include "common/buf.h"
-#include "server/jute/wire.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/wire.h"
+#include "common/proto/zk_err.h"
 
 struct znode_edit {
     /* What is asked: */

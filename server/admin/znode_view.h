@@ -7,8 +7,8 @@
 #include <stdbool.h>
 
 #include "common/buf.h"
-#include "server/jute/records.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/records.h"
+#include "common/proto/zk_err.h"
 
 /* So many names at once; a directory may have a million. */
 enum { ZNODE_VIEW_CHILDREN = 500 };

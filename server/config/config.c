@@ -12,7 +12,7 @@
 #include "common/assert.h"
 #include "common/byte_order_mark.h"
 #include "common/properties.h"
-#include "common/undumped.h"
+#include "common/security/undumped.h"
 #include "common/xalloc.h"
 #include "server/config/config_doubt.h"
 #include "server/config/config_dynamic.h"

@@ -17,7 +17,7 @@
 
 #include "common/buf.h"
 #include "server/core/quorum_config.h"
-#include "common/tls_options.h"
+#include "common/security/tls_options.h"
 
 struct auth_to_local;
 

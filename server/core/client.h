@@ -21,8 +21,8 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "server/core/session.h"
-#include "server/jute/records.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/records.h"
+#include "common/proto/zk_err.h"
 #include "server/tree/watch.h"
 
 enum client_state {

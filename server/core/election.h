@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "server/core/ensemble.h"
-#include "server/jute/notification.h"
+#include "common/proto/notification.h"
 
 /* No rounds come so far; behind a later one ours could not be counted on. */
 #define ELECTION_ROUND_MAX (INT64_MAX / 2)

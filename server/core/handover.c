@@ -5,7 +5,7 @@
 
 #include "server/core/held.h"
 #include "server/core/leader_parts.h"
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 #include "server/tree/mutant.h"
 
 /* How long the leader waits for learners that have been told to close their links. They do so at once,

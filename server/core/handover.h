@@ -21,7 +21,7 @@
 
 #include "common/list.h"
 #include "server/core/request.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 
 struct session_table;
 struct zab;

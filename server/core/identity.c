@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/core/zxid.h"
-#include "server/jute/opcode.h"
-#include "server/jute/txn.h"
+#include "common/proto/opcode.h"
+#include "common/proto/txn.h"
 
 /* The top byte of an id is the version of its derivation. Ids of other versions count as unknown. */
 enum { ID_VERSION = 1, ID_VERSION_SHIFT = 56 };

@@ -24,7 +24,7 @@
 #include "server/core/quorum.h"
 #include "server/core/request.h"
 #include "server/core/sync.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 
 struct zab;
 

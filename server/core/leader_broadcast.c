@@ -7,7 +7,7 @@
 #include "server/core/attendance.h"
 #include "server/core/zab_config.h"
 #include "server/core/zxid.h"
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 #include "server/tree/mutant.h"
 
 /* ---- broadcast ------------------------------------------------------------------------------- */

@@ -20,7 +20,7 @@
 #include "common/buf.h"
 #include "common/list.h"
 #include "server/core/held.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 
 struct quorum_config;
 struct zab;

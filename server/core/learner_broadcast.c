@@ -4,8 +4,8 @@
 #include "server/core/write_ops.h"
 #include "server/core/zab_config.h"
 #include "server/core/zxid.h"
-#include "server/jute/opcode.h"
-#include "server/jute/txn.h"
+#include "common/proto/opcode.h"
+#include "common/proto/txn.h"
 #include "server/tree/mutant.h"
 
 /* ---- proposals and commits ------------------------------------------------------------------- */

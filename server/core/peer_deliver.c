@@ -3,7 +3,7 @@
 
 #include "common/assert.h"
 #include "server/core/reads.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 
 struct delivery {
     struct peer *peer;

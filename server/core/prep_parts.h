@@ -10,7 +10,7 @@
  *      prep_session.c  who may write; the begin and the end of a session
  */
 #include "server/core/prep.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 
 /* One request on its way through; what all its ops share. */
 struct prep_ctx {

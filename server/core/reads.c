@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "server/core/watch_reads.h"
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 #include "server/tree/ephemerals.h"
 #include "server/tree/path.h"
 

@@ -7,8 +7,8 @@
  * Joiners and leavers are names of single servers, a full list replaces everything. Pure.
  */
 #include "server/core/quorum_config.h"
-#include "server/jute/records.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/records.h"
+#include "common/proto/zk_err.h"
 
 /* Makes the configuration that r asks for, with this version; the caller gets the reference. Returns ZK_BAD_ARGUMENTS
  * or ZK_MARSHALLING_ERROR where Apache does. */

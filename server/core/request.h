@@ -5,7 +5,7 @@
 /* A client's request on its way to the leader's prep: borrowed for the call that gets it. */
 #include <stdint.h>
 
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 struct request {
     int64_t session_id;

@@ -16,7 +16,7 @@
 #include "common/buf.h"
 #include "common/htable.h"
 #include "common/list.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 struct client;
 

@@ -2,7 +2,7 @@
 #include "server/core/sync.h"
 
 #include "server/core/zxid.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 
 static struct sync_plan diff(int64_t zxid, struct proposal *first)
 {

@@ -24,8 +24,8 @@
 #include <stdint.h>
 
 #include "server/core/history.h"
-#include "server/jute/quorum_packet.h"
-#include "server/jute/wire.h"
+#include "common/proto/quorum_packet.h"
+#include "common/proto/wire.h"
 
 /* What the log on disk has at and behind a zxid. */
 struct log_place {

@@ -2,7 +2,7 @@
 #include "server/core/watch_reads.h"
 
 #include "server/core/peer_parts.h"
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 #include "server/tree/mutant.h"
 
 static void answer_ok(const struct read *r)

@@ -5,8 +5,8 @@
 /* The records of writes, read without carrying anything out. Pure. */
 #include <stdbool.h>
 
-#include "server/jute/opcode.h"
-#include "server/jute/records.h"
+#include "common/proto/opcode.h"
+#include "common/proto/records.h"
 
 /* Reads the record of any of the four creates; ttl_ms is -1 where it has none. False if it is broken. */
 bool create_op_decode(int32_t type, struct wire *w, struct create_ttl_request *out);

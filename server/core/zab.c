@@ -10,8 +10,8 @@
 #include "server/core/zab_config.h"
 #include "server/core/zab_identity.h"
 #include "server/core/zxid.h"
-#include "server/jute/opcode.h"
-#include "server/jute/txn.h"
+#include "common/proto/opcode.h"
+#include "common/proto/txn.h"
 #include "server/tree/mutant.h"
 
 enum { NOBODY = -1 };

@@ -26,7 +26,7 @@
 #include "server/core/history.h"
 #include "server/core/leader.h"
 #include "server/core/learner.h"
-#include "server/jute/quorum_packet.h"
+#include "common/proto/quorum_packet.h"
 
 enum zab_event_type {
     ZAB_ON_TICK,           /* time has passed; see zab_deadline_ms */

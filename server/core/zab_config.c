@@ -2,7 +2,7 @@
 #include "server/core/zab_config.h"
 
 #include "server/core/zxid.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 
 void zab_see_config(struct zab *z, struct quorum_config *c)
 {

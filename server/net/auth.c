@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 
 /* Java's names, and OpenSSL's. */
 static const struct {

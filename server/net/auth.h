@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "common/buf.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 struct auth_options {
     bool digest_enabled;

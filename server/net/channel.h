@@ -23,7 +23,7 @@
 #include <sys/types.h>
 
 #include "server/net/loop.h"
-#include "common/tls.h"
+#include "common/security/tls.h"
 #include "server/net/tls_source.h"
 
 enum channel_mode { CHANNEL_PLAIN, CHANNEL_TLS, CHANNEL_EITHER };

@@ -19,7 +19,7 @@
 
 #include "common/buf.h"
 #include "common/list.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 #include "server/net/channel.h"
 #include "server/net/loop.h"
 #include "server/net/members.h"

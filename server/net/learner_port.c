@@ -6,7 +6,7 @@
 
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "server/jute/quorum_packet.h"
+#include "common/proto/quorum_packet.h"
 #include "server/net/member_socket.h"
 #include "server/net/peer_address.h"
 

@@ -6,7 +6,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 /* Of a packet: the magic, the status, and the token with its length. */
 static const uint8_t magic[] = { 0x5f, 0x24, 0x35, 0x01, 0x35, 0x01, 0xed, 0xcc };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/net/members.h"
 
-#include "common/certificate.h"
+#include "common/security/certificate.h"
 
 static bool names_member(X509 *certificate, const struct quorum_server *m)
 {

@@ -20,7 +20,7 @@
 
 #include "common/buf.h"
 #include "common/list.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "server/net/channel.h"
 #include "server/net/members.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/net/quorum_frame.h"
 
-#include "server/jute/quorum_packet.h"
-#include "server/jute/wire.h"
+#include "common/proto/quorum_packet.h"
+#include "common/proto/wire.h"
 
 enum { TYPE_AND_ZXID_BYTES = 12 };
 

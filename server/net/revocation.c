@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/certificate_status.h"
+#include "common/security/certificate_status.h"
 #include "common/worker.h"
 #include "common/xalloc.h"
 

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 
 #include "common/buf.h"
-#include "common/certificate_status.h"
+#include "common/security/certificate_status.h"
 #include "common/thread_queue.h"
 #include "server/net/loop.h"
 

@@ -15,8 +15,8 @@
  */
 #include <stdbool.h>
 
-#include "common/jaas_file.h"
-#include "common/kerberos_ticket.h"
+#include "common/security/jaas_file.h"
+#include "common/security/kerberos_ticket.h"
 #include "server/net/principal_name.h"
 
 struct sasl_identity_options {

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 
 #include "common/buf.h"
-#include "common/sasl_library.h"
+#include "common/security/sasl_library.h"
 #include "server/net/sasl_identity.h"
 
 struct sasl_login;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/assert.h"
-#include "common/kerberos_ticket.h"
+#include "common/security/kerberos_ticket.h"
 #include "common/xalloc.h"
 
 /* Tokens prove who somebody is, for a while: they stay in no memory that is given back. */

@@ -16,7 +16,7 @@
 #include "common/buf.h"
 #include "common/thread_queue.h"
 #include "common/worker.h"
-#include "common/sasl_client.h"
+#include "common/security/sasl_client.h"
 #include "server/net/loop.h"
 #include "server/net/sasl_login.h"
 

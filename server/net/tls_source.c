@@ -8,7 +8,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "common/revocation_list.h"
+#include "common/security/revocation_list.h"
 
 enum { LOOK_MS = 1000, EXPIRY_CHECK_MS = 60 * 1000, TURN_US_MAX = 4000 };
 

@@ -19,7 +19,7 @@
 
 #include "server/net/loop.h"
 #include "server/net/revocation.h"
-#include "common/tls_context.h"
+#include "common/security/tls_context.h"
 
 enum { TLS_SOURCE_FILES = 4 };
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 struct entry {
     struct hlink by_id;

@@ -10,7 +10,7 @@
 #include "common/xalloc.h"
 #include "server/store/snapshot_source.h"
 #include "server/store/snapshot_writer.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 
 enum {
     WINDOW_BYTES = 1 << 20,

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "server/store/version_dir.h"
 
 /* Called in file order; any may be NULL. Slices are borrowed. False: cannot be; reading stops. */

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "server/jute/quorum_packet.h"
-#include "server/jute/records.h"
+#include "common/proto/quorum_packet.h"
+#include "common/proto/records.h"
 
 enum section { SESSION_COUNT, SESSIONS, ACL_COUNT, ACLS, NODES, SIGNATURE, DONE };
 

@@ -8,7 +8,7 @@
 
 #include "common/buf.h"
 #include "common/xalloc.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 #include "server/store/snappy.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include "common/assert.h"
 #include "common/buf.h"
 #include "common/xalloc.h"
-#include "server/jute/txn.h"
-#include "server/jute/wire.h"
+#include "common/proto/txn.h"
+#include "common/proto/wire.h"
 #include "server/store/version_dir.h"
 
 enum {

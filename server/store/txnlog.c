@@ -8,7 +8,7 @@
 #include "common/assert.h"
 #include "common/buf.h"
 #include "common/xalloc.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 #include "server/store/version_dir.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 #include "server/store/txnlog.h"
 
 enum {

@@ -8,7 +8,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 #include "server/store/txnlog.h"
 #include "server/store/txnlog_file.h"
 

@@ -12,8 +12,8 @@
 
 #include "common/htable.h"
 #include "common/list.h"
-#include "server/jute/records.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/records.h"
+#include "common/proto/zk_err.h"
 
 /* Which schemes there are besides world and ip. */
 struct acl_schemes {

@@ -16,8 +16,8 @@
 #include <stdint.h>
 
 #include "common/htable.h"
-#include "server/jute/txn.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/txn.h"
+#include "common/proto/zk_err.h"
 #include "server/tree/acl.h"
 #include "server/tree/digest_log.h"
 #include "server/tree/znode.h"

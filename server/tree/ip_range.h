@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 struct ip_range {
     uint8_t address[16]; /* the first bytes of it */

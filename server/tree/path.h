@@ -5,7 +5,7 @@
 /* Znode paths as the protocol spells them: "/", "/a", "/a/b". Pure. */
 #include <stdbool.h>
 
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 /* Whether the path is one that ZooKeeper takes (client-protocol 9): absolute, valid UTF-8, no empty, "." or ".."
  * component, no trailing slash, and no control character, surrogate, U+E000-U+F8FF, U+FFF0-U+FFFF or anything beyond

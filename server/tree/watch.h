@@ -17,8 +17,8 @@
 
 #include "common/htable.h"
 #include "common/list.h"
-#include "server/jute/opcode.h"
-#include "server/jute/wire.h"
+#include "common/proto/opcode.h"
+#include "common/proto/wire.h"
 
 enum watch_kind {
     WATCH_DATA = 1,       /* getData, exists: once, created, data changed, deleted */

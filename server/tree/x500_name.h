@@ -5,7 +5,7 @@
 /* Names of certificates' subjects, the ids of the ACL scheme x509. Pure. */
 #include <stdbool.h>
 
-#include "server/jute/wire.h"
+#include "common/proto/wire.h"
 
 /* Whether Java's X500Principal takes the text as a name: TYPE=value with ',' or ';' between parts and '+' within one;
  * TYPE a keyword of Java's or a number with dots; a value plain with backslashes, in quotes, or '#' and hex. "" is a

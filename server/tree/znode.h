@@ -19,7 +19,7 @@
 
 #include "common/htable.h"
 #include "common/list.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 
 struct znode {
     struct hlink by_path; /* hash of the whole path */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/assert.h"
-#include "common/undumped.h"
+#include "common/security/undumped.h"
 #include "server/admin/fourletter.h"
 #include "server/config/config.h"
 #include "server/config/config_http.h"

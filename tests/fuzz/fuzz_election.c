@@ -10,7 +10,7 @@
 #include "common/assert.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "server/jute/notification.h"
+#include "common/proto/notification.h"
 #include "server/net/election_port.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

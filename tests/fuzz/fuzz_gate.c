@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/assert.h"
-#include "transport/gate.h"
+#include "client/gate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #include "common/assert.h"
-#include "common/jaas.h"
+#include "common/security/jaas.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "server/config/login_sections.h"
-#include "transport/gate.h"
-#include "transport/security.h"
+#include "client/gate.h"
+#include "client/security.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

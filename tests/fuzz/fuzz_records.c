@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "common/assert.h"
-#include "server/jute/notification.h"
-#include "server/jute/txn.h"
+#include "common/proto/notification.h"
+#include "common/proto/txn.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "common/assert.h"
-#include "common/certificate.h"
+#include "common/security/certificate.h"
 #include "common/xalloc.h"
-#include "common/tls.h"
+#include "common/security/tls.h"
 #include "server/tree/x500_name.h"
 #include "tests/lib/certificates.h"
 

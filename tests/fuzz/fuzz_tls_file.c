@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/assert.h"
-#include "common/tls_file.h"
+#include "common/security/tls_file.h"
 #include "common/xalloc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

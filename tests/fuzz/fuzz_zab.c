@@ -14,7 +14,7 @@
 #include "server/core/outbox.h"
 #include "server/core/peer.h"
 #include "server/core/zxid.h"
-#include "server/jute/notification.h"
+#include "common/proto/notification.h"
 #include "server/net/quorum_frame.h"
 #include "tests/lib/ensembles.h"
 

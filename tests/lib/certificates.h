@@ -6,7 +6,7 @@
  * wrong is an assertion. */
 #include <openssl/x509.h>
 
-#include "common/tls_options.h"
+#include "common/security/tls_options.h"
 
 struct certificates {
     char dir[32];

@@ -8,7 +8,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 #include "server/store/txnlog_truncate.h"
 
 int fixture_setup(void **state)

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "server/jute/opcode.h"
+#include "common/proto/opcode.h"
 #include "server/tree/data_tree.h"
 
 bool outcome_permits(const struct data_tree *t, const struct znode *n, int32_t perms)

@@ -6,7 +6,7 @@
  * What a write must come to when it is carried out on a tree: found anew from the tree alone, beside the
  * product's prep, which must foretell the same from a tree that lags behind and the changes under way (W2).
  */
-#include "server/jute/zk_err.h"
+#include "common/proto/zk_err.h"
 #include "tests/sim/truth.h"
 
 struct data_tree;

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "server/jute/opcode.h"
-#include "server/jute/wire.h"
-#include "server/jute/zk_err.h"
+#include "common/proto/opcode.h"
+#include "common/proto/wire.h"
+#include "common/proto/zk_err.h"
 #include "tests/lib/register.h"
 #include "tests/sim/world.h"
 

@@ -6,7 +6,7 @@
 
 #include "common/assert.h"
 #include "server/core/zxid.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 #include "tests/sim/world.h"
 
 struct disks {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "server/core/reads.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "tests/sim/world.h"
 
 enum { PATIENCE_US = 4000000, IMPATIENCE_US = 1500000, PACE_US = 60000, SLOW_PACE_US = 700000 };

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "tests/sim/world.h"
 
 /* Of its requests, in hostile times. */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "server/tree/acl.h"
 #include "tests/sim/world.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "tests/sim/world.h"
 
 static bool has_watch(const struct user *u, const char *path, bool is_child)

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "common/xalloc.h"
-#include "fusefs/shell/shell.h"
-#include "fusefs/shell/serve.h"
-#include "fusefs/shell/session_io.h"
+#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/serve.h"
+#include "fusefs/runtime/session_io.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
@@ -255,7 +255,7 @@ void __wrap_fuse_req_interrupt_func(fuse_req_t req, fuse_interrupt_func_t func, 
     fiber_count_locks(-1);
 }
 
-/* fusefs/shell/serve.h: the release barrier. */
+/* fusefs/runtime/serve.h: the release barrier. */
 void serve_allow_next(struct fusefs *fs)
 {
     for (int i = 0; i < machine_count; i++) {
@@ -305,7 +305,7 @@ static void work(void *arg)
     free(buf.mem);
 }
 
-/* fusefs/shell/serve.h, for as long as the machine runs. */
+/* fusefs/runtime/serve.h, for as long as the machine runs. */
 int serve_requests(struct fusefs *fs, int stop_fd, void (*wind_down)(void *arg), void *arg)
 {
     (void)fs;

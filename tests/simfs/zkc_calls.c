@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/options/options.h"
 #include "tests/simfs/machine.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "fusefs/options/options.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
@@ -209,7 +208,7 @@ int64_t zkc_model_connected_us(const struct zkc *z)
 
 /* ---- life -------------------------------------------------------------------------------------- */
 
-struct zkc *zkc_new(const struct fusefs_options *options, const struct zkc_callbacks *callbacks)
+struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callbacks *callbacks)
 {
     struct zkc *z = xcalloc(1, sizeof(*z));
     z->options = options;

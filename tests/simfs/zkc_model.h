@@ -3,7 +3,7 @@
 #define TESTS_SIMFS_ZKC_MODEL_H
 
 /*
- * fusefs/zkc/zkc.h over the simulated ensemble: requests and answers take their time, each way in their order; the line
+ * client/zkc/zkc.h over the simulated ensemble: requests and answers take their time, each way in their order; the line
  * breaks, and what was on it is carried out or not, and not answered.
  */
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #define TESTS_SIMFS_ZKC_PARTS_H
 
 /*
- * What the files of the model of fusefs/zkc share:
+ * What the files of the model of client/zkc share:
  *
  *      zkc_model.c     sessions that come, break, and end
  *      zkc_calls.c     calls of the mount, and how they end there
@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "common/list.h"
-#include "fusefs/zkc/zkc.h"
+#include "client/zkc/zkc.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/runner.h"
 
@@ -85,7 +85,7 @@ struct timer {
 };
 
 struct zkc {
-    const struct fusefs_options *options;
+    const struct zkc_options *options;
     struct zkc_callbacks callbacks;
     struct runner io;
     struct runner keeper;

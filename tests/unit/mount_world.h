@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/action.h"

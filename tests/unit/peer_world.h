@@ -18,7 +18,7 @@
 
 #include "server/core/outbox.h"
 #include "server/core/peer.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 #include "tests/lib/ensembles.h"
 
 struct world {

@@ -18,7 +18,7 @@
 #include "server/core/sync.h"
 #include "server/core/zab.h"
 #include "server/core/zxid.h"
-#include "server/jute/txn.h"
+#include "common/proto/txn.h"
 #include "tests/lib/ensembles.h"
 
 enum { TICK_MS = 100, INIT_TICKS = 10, SYNC_TICKS = 5, LEADER = 3 };

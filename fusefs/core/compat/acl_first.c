@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/acl_text.h"
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/acl_text.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/perms.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/compat/replacers.h"
 
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/step/request.h"

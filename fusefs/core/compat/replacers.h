@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 
 struct core;
 struct inode;

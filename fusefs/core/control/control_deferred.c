@@ -8,7 +8,7 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_made.h"

@@ -8,9 +8,9 @@
 
 #include "common/acl_reader.h"
 #include "common/buf.h"
-#include "fusefs/core/base/acl_text.h"
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/acl_text.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_made.h"

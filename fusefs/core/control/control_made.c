@@ -8,7 +8,7 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"

@@ -7,7 +7,7 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_create.h"

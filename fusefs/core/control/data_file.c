@@ -8,7 +8,7 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"

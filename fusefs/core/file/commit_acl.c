@@ -6,9 +6,9 @@
 
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/acl_text.h"
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/acl_text.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"

@@ -10,8 +10,8 @@
 
 #include "common/list.h"
 #include "common/try_alloc.h"
-#include "fusefs/core/base/acl_text.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"

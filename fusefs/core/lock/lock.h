@@ -15,7 +15,7 @@
 #include <sys/types.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/step/request.h"

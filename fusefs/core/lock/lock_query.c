@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"

@@ -7,7 +7,7 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch.h"

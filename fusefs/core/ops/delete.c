@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"

@@ -7,8 +7,8 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"

@@ -9,7 +9,7 @@
 #include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/append_writeback.h"

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"

@@ -5,7 +5,7 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"

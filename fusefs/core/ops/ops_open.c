@@ -10,7 +10,7 @@
 
 #include <fuse_lowlevel.h>
 
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_file.h"
 #include "fusefs/core/core.h"

@@ -9,7 +9,7 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "fusefs/core/base/alias.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control.h"

@@ -7,7 +7,7 @@
 
 #include "common/xalloc.h"
 #include "fusefs/core/base/alias.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"

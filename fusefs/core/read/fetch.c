@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/refetch.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
-#include "fusefs/core/base/ensemble.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"

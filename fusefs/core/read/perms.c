@@ -4,13 +4,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "fusefs/core/base/acl_text.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
-#include "transport/auth_file.h"
-#include "transport/security.h"
+#include "client/auth_file.h"
+#include "client/security.h"
 
 /* "user" of "user:password" and of "user:hash". */
 static bool is_same_user(const char *a, const char *b)

@@ -2,7 +2,7 @@
 #include "fusefs/core/read/recheck.h"
 
 #include "common/list.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/background_stat.h"
 #include "fusefs/core/read/fetch_read.h"

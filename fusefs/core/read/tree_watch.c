@@ -6,7 +6,7 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"

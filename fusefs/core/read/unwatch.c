@@ -5,7 +5,7 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/mutant.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/read/zxid_regression.h"
 
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/background_stat.h"
 #include "fusefs/core/tree/cache.h"

@@ -6,7 +6,7 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/try_alloc.h"
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"

@@ -4,7 +4,7 @@
 
 /*
  * Issues ZooKeeper requests from inside a step. Each function queues one, and corresponds to the function of the same name in
- * fusefs/zkc/zkc.h. done, which may be NULL, gets the reply in a later step. Requests are sent and completed in order.
+ * client/zkc/zkc.h. done, which may be NULL, gets the reply in a later step. Requests are sent and completed in order.
  *
  * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the reply.
  *
@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 
 struct ACL_vector;
 struct core;

@@ -7,7 +7,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "fusefs/core/base/ensemble.h"
+#include "client/base/ensemble.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"

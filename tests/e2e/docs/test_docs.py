@@ -97,7 +97,7 @@ def test_functions_are_where_the_architecture_says():
     named = re.findall(r"`(\w+)`\s\(`([\w/]+\.c)`\)", (REPO / "docs/architecture.md").read_text())
     assert len(named) > 10
     for name, path in named:
-        sources = [f for top in ("common", "transport", "server", "fusefs", "mountd") for f in (REPO / top).rglob("*.c")]
+        sources = [f for top in ("common", "client", "cli", "server", "fusefs", "mountd") for f in (REPO / top).rglob("*.c")]
         (file,) = [file for file in sources if str(file).endswith(f"/{path}")]
         assert re.search(rf"^\w.*\b{name}\(", file.read_text(), re.M), f"{name} is not in {path}"
 
@@ -116,7 +116,7 @@ def test_each_guarantee_names_a_test():
 
 
 def test_files_of_this_project_are_there():
-    folder = re.compile(r"(bench|common|debian|docs|examples|fusefs|mountd|scripts|server|tests|transport)/[\w./*-]+")
+    folder = re.compile(r"(bench|cli|client|common|debian|docs|examples|fusefs|mk|mountd|scripts|server|tests)/[\w./*-]+")
     for page in (page for page in PAGES if page.endswith(".md")):
         for word in filter(folder.fullmatch, words_of(page)):
             assert any(REPO.glob(word)) or any(REPO.glob(f"{word}.[ch]")), f"{page}: {word}"
@@ -158,7 +158,7 @@ def test_what_runs_elsewhere():
 def test_the_text_calls_only_what_there_is(bench):
     """Between the blocks: `make TARGET` and `zkserver COMMAND`."""
     text = "\n".join((REPO / page).read_text() for page in PAGES)
-    targets, commands = (REPO / "Makefile").read_text(), bench.run([ZKSERVER, "--help"]).stdout
+    targets, commands = "".join(f.read_text() for f in [REPO / "Makefile", *REPO.glob("mk/*.mk")]), bench.run([ZKSERVER, "--help"]).stdout
     for target in set(re.findall(r"`make ([a-z][\w-]*)(?![\w/-])", text)):
         assert re.search(f"^{target}:", targets, re.M), target
     for command in set(re.findall(r"`zkserver ([a-z][\w-]*)", text)):

@@ -10,7 +10,7 @@ def checkout(bench):
     most sources, so make must be told not to build."""
     copy = bench.path("checkout")
     (copy / "build/rel").mkdir(parents=True)
-    names = ["Makefile", "scripts", "completions", "docs/man", "server/main.c", "mountd/main.c"]
+    names = ["Makefile", "mk", "scripts", "completions", "docs/man", "server/main.c", "cli/main.c", "mountd/main.c"]
     bench.run(["cp", "-a", "--parents", *names, copy], cwd=REPO)
     for name in ("build/bin", "build/rel/bin"):
         (copy / name).symlink_to(BIN)

@@ -27,10 +27,10 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "server/control/instance.h"
-#include "server/control/probe.h"
-#include "server/control/process.h"
-#include "server/control/ready.h"
+#include "server/commands/instance.h"
+#include "server/commands/probe.h"
+#include "server/commands/process.h"
+#include "server/commands/ready.h"
 #include "tests/lib/timeout.h"
 
 struct place {

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "server/tools/java_text.h"
+#include "server/commands/java_text.h"
 #include "server/tree/acl.h"
 
 static void expect(void (*put)(struct buf *, int64_t), int64_t wall_ms, const char *text)

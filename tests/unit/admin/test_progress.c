@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/progress.h"
-#include "server/tools/file_progress.h"
+#include "server/commands/file_progress.h"
 #include "tests/unit/fake_clock.h"
 
 struct terminal {

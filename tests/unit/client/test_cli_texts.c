@@ -11,11 +11,11 @@
 
 #include "common/acl_reader.h"
 #include "common/buf.h"
-#include "server/cli/acl_argument.h"
-#include "server/cli/advice.h"
-#include "server/cli/print.h"
-#include "server/cli/quota_limits.h"
-#include "server/cli/watch_list.h"
+#include "cli/acl_argument.h"
+#include "cli/advice.h"
+#include "cli/print.h"
+#include "cli/quota_limits.h"
+#include "cli/watch_list.h"
 
 static void test_acl_entries(void **state)
 {

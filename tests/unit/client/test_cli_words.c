@@ -6,9 +6,9 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "server/cli/command_args.h"
-#include "server/cli/path_check.h"
-#include "server/cli/words.h"
+#include "cli/command_args.h"
+#include "cli/path_check.h"
+#include "cli/words.h"
 
 #define WORDS_MAX 6
 

@@ -5,9 +5,9 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "server/cli/event_zxids.h"
-#include "server/jute/opcode.h"
-#include "server/jute/records.h"
+#include "cli/event_zxids.h"
+#include "common/proto/opcode.h"
+#include "common/proto/records.h"
 
 enum { CONNECTED = 3 };
 

@@ -6,11 +6,11 @@
 #include <cmocka.h>
 
 #include "common/buf.h"
-#include "server/jute/opcode.h"
-#include "server/jute/records.h"
-#include "server/jute/zk_err.h"
-#include "transport/answer_heads.h"
-#include "transport/first_answer.h"
+#include "common/proto/opcode.h"
+#include "common/proto/records.h"
+#include "common/proto/zk_err.h"
+#include "client/answer_heads.h"
+#include "client/first_answer.h"
 
 static void put_session(struct buf *out)
 {

@@ -8,9 +8,9 @@
 
 #include <string.h>
 
-#include "server/jute/opcode.h"
-#include "server/jute/records.h"
-#include "transport/gate.h"
+#include "common/proto/opcode.h"
+#include "common/proto/records.h"
+#include "client/gate.h"
 
 static struct security security;
 static struct gate gate;

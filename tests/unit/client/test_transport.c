@@ -20,7 +20,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "tests/lib/timeout.h"
-#include "transport/transport.h"
+#include "client/libzookeeper/transport.h"
 
 /* ---- a socket pair: [0] is the library's, [1] the server's ------------------------------------------------- */
 

@@ -11,7 +11,7 @@
 
 #include "common/acl_reader.h"
 #include "common/buf.h"
-#include "fusefs/core/base/acl_text.h"
+#include "client/base/acl_text.h"
 #include "tests/lib/alloc_fault.h"
 
 static void test_text_comes_back(void **state)

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/base/errno_map.h"
+#include "client/base/errno_map.h"
 
 static void test_table(void **state)
 {

@@ -11,7 +11,7 @@
 #include <sys/syscall.h>
 
 #include "fusefs/core/step/request.h"
-#include "fusefs/shell/caller.h"
+#include "fusefs/runtime/caller.h"
 
 /* Signals by number, 0: none. */
 struct process {

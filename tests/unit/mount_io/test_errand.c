@@ -5,20 +5,17 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "fusefs/options/options.h"
-#include "fusefs/core/base/errno_map.h"
-#include "fusefs/zkc/zkc.h"
+#include "client/base/errno_map.h"
+#include "client/zkc/zkc.h"
 
 /* A session that is never opened: every call waits for a connection. */
-static struct fusefs_options options;
+static struct zkc_options options = { .hosts = "127.0.0.1:2181", .session_timeout_ms = 10000 };
 static struct zkc *z;
 
 static int open_session(void **state)
 {
     (void)state;
     static const struct zkc_callbacks callbacks;
-    fusefs_options_init(&options);
-    assert_int_equal(fusefs_options_set_hosts(&options, "127.0.0.1", NULL), 0);
     z = zkc_new(&options, &callbacks);
     return 0;
 }
@@ -27,7 +24,6 @@ static int close_session(void **state)
 {
     (void)state;
     zkc_free(z);
-    fusefs_options_fini(&options);
     return 0;
 }
 

@@ -10,7 +10,7 @@
 
 #include "common/clock.h"
 #include "fusefs/options/options.h"
-#include "fusefs/shell/replacer.h"
+#include "fusefs/runtime/replacer.h"
 #include "tests/lib/timeout.h"
 
 static void test_programs_are_known_by_their_names(void **state)

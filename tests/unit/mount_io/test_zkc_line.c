@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/zkc/zkc_line.h"
+#include "client/zkc/zkc_line.h"
 
 #include <errno.h>
 #include <setjmp.h>

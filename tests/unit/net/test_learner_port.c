@@ -16,7 +16,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "server/jute/quorum_packet.h"
+#include "common/proto/quorum_packet.h"
 #include "server/net/learner_port.h"
 #include "tests/lib/certificates.h"
 #include "tests/lib/timeout.h"

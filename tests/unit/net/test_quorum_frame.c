@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "server/jute/quorum_packet.h"
-#include "server/jute/records.h"
+#include "common/proto/quorum_packet.h"
+#include "common/proto/records.h"
 #include "server/net/quorum_frame.h"
 
 enum { BYTES_MAX = 1000 };

@@ -18,9 +18,9 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "server/jute/notification.h"
-#include "server/jute/quorum_packet.h"
-#include "server/jute/txn.h"
+#include "common/proto/notification.h"
+#include "common/proto/quorum_packet.h"
+#include "common/proto/txn.h"
 #include "server/net/election_conn.h"
 #include "server/net/quorum_frame.h"
 #include "server/store/snapshot_receiver.h"

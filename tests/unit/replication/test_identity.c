@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "server/core/identity.h"
-#include "server/jute/opcode.h"
-#include "server/jute/txn.h"
+#include "common/proto/opcode.h"
+#include "common/proto/txn.h"
 
 static const int64_t ID_A = 0x0100000000000aaa;
 static const int64_t ID_B = 0x0100000000000bbb;

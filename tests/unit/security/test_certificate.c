@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "common/certificate.h"
+#include "common/security/certificate.h"
 #include "tests/lib/certificates.h"
 
 static struct certificates made;

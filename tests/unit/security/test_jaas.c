@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "common/jaas_file.h"
+#include "common/security/jaas_file.h"
 #include "common/xalloc.h"
 
 /* Parses a copy, whose end is that of its memory: the sanitizers see who reads behind it. */

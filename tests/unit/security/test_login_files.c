@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "common/xalloc.h"
-#include "transport/login_files.h"
-#include "transport/security.h"
+#include "client/login_files.h"
+#include "client/security.h"
 
 struct fixture {
     char path[32];

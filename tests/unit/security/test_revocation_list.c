@@ -15,7 +15,7 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "common/revocation_list.h"
+#include "common/security/revocation_list.h"
 #include "tests/lib/certificates.h"
 #include "tests/unit/fake_clock.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "common/sasl_client.h"
+#include "common/security/sasl_client.h"
 #include "server/net/sasl_login.h"
 
 static struct sasl_identity identity;

@@ -15,7 +15,7 @@
 
 #include "common/prng.h"
 #include "common/xalloc.h"
-#include "common/tls.h"
+#include "common/security/tls.h"
 #include "tests/lib/certificates.h"
 
 enum { PIECE_MAX = 30000, PLAIN_BYTES = PIECE_MAX + TLS_RECORD_BYTES };

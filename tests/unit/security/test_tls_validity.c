@@ -7,8 +7,8 @@
 
 #include <stdlib.h>
 
-#include "common/tls_validity.h"
-#include "fusefs/zkc/zkc_expiry.h"
+#include "common/security/tls_validity.h"
+#include "client/zkc/zkc_expiry.h"
 #include "tests/lib/certificates.h"
 #include "tests/unit/fake_clock.h"
 

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "server/core/zxid.h"
-#include "server/jute/records.h"
+#include "common/proto/records.h"
 #include "server/store/log_bridge.h"
 #include "tests/lib/log_fixture.h"
 

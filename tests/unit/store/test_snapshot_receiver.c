@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "common/prng.h"
-#include "server/jute/quorum_packet.h"
-#include "server/jute/txn.h"
+#include "common/proto/quorum_packet.h"
+#include "common/proto/txn.h"
 #include "server/store/snapshot_receiver.h"
 #include "server/tree/image.h"
 #include "tests/lib/log_fixture.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "server/jute/zk_err.h"
-#include "server/jute/txn.h"
+#include "common/proto/zk_err.h"
+#include "common/proto/txn.h"
 #include "server/store/txnlog_truncate.h"
 #include "tests/lib/log_fixture.h"
 

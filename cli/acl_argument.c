@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/acl_argument.h"
+
+#include <string.h>
+
+#include "common/acl_reader.h"
+#include "common/xalloc.h"
+
+/* In zkCli's words where it has any. */
+static char *describe_fault(const struct acl_reader *r)
+{
+    int len = (int)r->entry_len;
+    if (r->fault == ACL_FAULT_EMPTY) {
+        return xstrdup(acl_fault_text(r->fault));
+    }
+    if (r->fault == ACL_FAULT_FORM) {
+        return xasprintf("%.*s does not have the form scheme:id:perm", len, r->entry);
+    }
+    if (r->fault == ACL_FAULT_PERMS && r->letter > ' ' && r->letter <= '~') {
+        return xasprintf("Unknown perm type: %c", r->letter);
+    }
+    return xasprintf("%.*s: %s", len, r->entry, acl_fault_text(r->fault));
+}
+
+char *acl_argument_parse(const char *text, struct ACL_vector *acl)
+{
+    struct ACL_vector list = { 0, NULL };
+    struct acl_reader r;
+    int status;
+    acl_reader_init(&r, text, strlen(text));
+    while ((status = acl_reader_next(&r)) > 0) {
+        list.data = xrealloc(list.data, ((size_t)list.count + 1) * sizeof(*list.data));
+        list.data[list.count++] = (struct ACL){
+            .perms = r.perms,
+            .id = { xstrndup(r.entry, r.scheme_len), xstrndup(r.id, r.id_len) },
+        };
+    }
+    if (status < 0) {
+        deallocate_ACL_vector(&list);
+        return describe_fault(&r);
+    }
+    *acl = list;
+    return NULL;
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/advice.h"
+
+#include <stddef.h>
+#include <string.h>
+#include <zookeeper/zookeeper.h>
+
+/* The first that fits counts. */
+static const struct {
+    int rc;
+    const char *command; /* NULL: any */
+    const char *text;
+} advices[] = {
+    { ZNONODE, "create", "the znode above it must be there first: create that one" },
+    { ZNOTEMPTY, NULL, "`deleteall` also deletes what is below it" },
+    { ZBADVERSION, NULL, "it has another version: `stat` shows it as dataVersion, or aclVersion" },
+    { ZNOAUTH, NULL,
+      "`getAcl` shows who may; in the shell, `addauth digest USER:PASSWORD` says who you are" },
+    { ZINVALIDACL, NULL,
+      "an ACL is SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa; `auth` needs an addauth "
+      "first" },
+    { ZAUTHFAILED, NULL,
+      "the servers do not know this scheme, or refuse these credentials; for a password it is "
+      "`addauth digest USER:PASSWORD`" },
+    { ZSESSIONCLOSEDREQUIRESASLAUTH, NULL,
+      "the servers serve nobody without an identity: start with `-o auth_file=FILE` or `-o "
+      "kerberos`" },
+    { -125, NULL,
+      "`listquota` shows the limit, of this znode or one above it; `setquota` changes it" },
+    { ZRECONFIGDISABLED, NULL, "every server needs reconfigEnabled=true in its zoo.cfg" },
+    { ZUNIMPLEMENTED, "create",
+      "a time to live (-t) needs extendedTypesEnabled=true in the zoo.cfg of every server" },
+    { ZUNIMPLEMENTED, NULL, "the server is too old for this command" },
+    { ZMARSHALLINGERROR, NULL,
+      "the data are too large: a request may have 1048575 bytes, or what jute.maxbuffer says in "
+      "the "
+      "zoo.cfg of every server" },
+    { ZEPHEMERALONLOCALSESSION, NULL,
+      "every server needs localSessionsUpgradingEnabled=true in its zoo.cfg" },
+    { ZNOTREADONLY, NULL, "this server has lost its quorum; try again when more than half are up" },
+    { ZCONNECTIONLOSS, NULL,
+      "the connection broke, and what was to be written may have been: look before you try again" },
+};
+
+const char *advice_find(int rc, const char *command)
+{
+    for (size_t i = 0; i < sizeof(advices) / sizeof(advices[0]); i++) {
+        if (advices[i].rc == rc &&
+            (advices[i].command == NULL || strcmp(advices[i].command, command) == 0)) {
+            return advices[i].text;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkcli: options, then one command or a shell. */
+#include <langinfo.h>
+#include <locale.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/version.h"
+#include "cli/cli.h"
+#include "cli/interrupt.h"
+#include "cli/security_options.h"
+#include "cli/shell.h"
+
+static const char usage[] =
+    "usage: zkcli [-server HOST:PORT[,HOST:PORT...][/CHROOT]] [-timeout MS] [-r]\n"
+    "             [-waitforconnection] [--json] [-e] [-o tls[,tls_ca=FILE...]]\n"
+    "             [-client-configuration FILE] [COMMAND [ARGUMENT...]]\n"
+    "Without a command, commands are read from standard input; -e ends\n"
+    "with the first one that fails. `zkcli help` lists them.\n";
+
+static const char more[] = "`man zkcli` has examples. The documentation is in "
+                           "/usr/share/doc/zkcli, and in docs/ of the sources.\n";
+
+struct options {
+    const char *hosts;
+    int timeout_ms;
+    bool accepts_read_only;
+    bool waits_for_connection;
+    bool has_json;
+    bool ends_at_failure;
+    struct security security; /* owned */
+};
+
+/* Returns where the command begins, or -1: what is wrong has been said. */
+static int read_options(int argc, char **argv, struct options *o)
+{
+    int i = 1;
+    for (; i < argc && argv[i][0] == '-'; i++) {
+        const char *name = argv[i] + (argv[i][1] == '-' ? 2 : 1);
+        bool takes_value = strcmp(name, "server") == 0 || strcmp(name, "timeout") == 0 ||
+                           strcmp(name, "o") == 0 || strcmp(name, "client-configuration") == 0;
+        if (takes_value && !argv[i + 1]) {
+            fprintf(stderr, "Error: no argument found for option %s\n", argv[i]);
+            return -1;
+        }
+        if (strcmp(name, "server") == 0) {
+            o->hosts = argv[++i];
+        } else if (strcmp(name, "timeout") == 0) {
+            int64_t timeout_ms;
+            if (!cli_read_number(argv[++i], "-timeout", 1, INT32_MAX, &timeout_ms)) {
+                return -1;
+            }
+            o->timeout_ms = (int)timeout_ms;
+        } else if (strcmp(name, "o") == 0) {
+            if (!security_options_parse(&o->security, argv[++i])) {
+                return -1;
+            }
+        } else if (strcmp(name, "client-configuration") == 0) {
+            if (!security_options_load(&o->security, argv[++i])) {
+                return -1;
+            }
+        } else if (strcmp(name, "r") == 0) {
+            o->accepts_read_only = true;
+        } else if (strcmp(name, "waitforconnection") == 0) {
+            o->waits_for_connection = true;
+        } else if (strcmp(name, "json") == 0) {
+            o->has_json = true;
+        } else if (strcmp(name, "e") == 0) {
+            o->ends_at_failure = true;
+        } else {
+            fprintf(stderr, "zkcli: unknown option %s\n%s", argv[i], usage);
+            return -1;
+        }
+    }
+    return i;
+}
+
+/* False: standard error says what is wrong with the files, or with what was said of them. */
+static bool check_security(struct security *security)
+{
+    char *error = NULL;
+    bool ok = security_read_jaas(security, &error) == 0 && security_check(security, &error) == 0 &&
+              security_begin(security, &error) == 0;
+    if (!ok) {
+        fprintf(stderr, "zkcli: %s\n", error);
+    }
+    free(error);
+    return ok;
+}
+
+/* Names and data are UTF-8, whatever the locale says of other files. */
+static void set_locale(void)
+{
+    tzset();
+    if (!setlocale(LC_CTYPE, "") || strcmp(nl_langinfo(CODESET), "UTF-8") != 0) {
+        setlocale(LC_CTYPE, "C.UTF-8");
+    }
+}
+
+static enum cli_status run(struct cli *cli, const struct options *o, char **command, int count)
+{
+    enum cli_status status = cli_connect(cli, o->hosts);
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (o->waits_for_connection && !client_wait_connected(&cli->client, o->timeout_ms)) {
+        status = cli_refuse(cli, ZCONNECTIONLOSS, NULL);
+        cli_advise(cli, "", false);
+        return status;
+    }
+    if (count > 0) {
+        return cli_run_words(cli, command, (size_t)count);
+    }
+    return cli->has_terminal ? shell_run_terminal(cli) : shell_run_pipe(cli, o->ends_at_failure);
+}
+
+/* What needs no server. */
+static bool print_about(const char *option)
+{
+    if (strcmp(option, "--help") == 0 || strcmp(option, "-h") == 0) {
+        printf("%s%s", usage, more);
+        return true;
+    }
+    if (strcmp(option, "--version") == 0) {
+        printf("zkcli %s\n", ZKFS_VERSION);
+        return true;
+    }
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    struct options o = { .hosts = "localhost:2181", .timeout_ms = 30000 };
+    if (argc == 2 && print_about(argv[1])) {
+        return CLI_OK;
+    }
+    int first = read_options(argc, argv, &o);
+    if (first < 0 || !check_security(&o.security)) {
+        security_fini(&o.security);
+        return CLI_MISUSED;
+    }
+    set_locale();
+    bool has_terminal = first == argc && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
+    if (has_terminal) {
+        printf("Connecting to %s\nWelcome to ZooKeeper!\n", o.hosts);
+        interrupt_enable(); /* before libzookeeper has threads */
+    }
+    struct cli cli;
+    cli_init(&cli);
+    cli.has_json = o.has_json;
+    cli.has_terminal = has_terminal;
+    cli.client.timeout_ms = o.timeout_ms;
+    cli.client.accepts_read_only = o.accepts_read_only;
+    cli.client.security = o.security; /* and owns it */
+    enum cli_status status = run(&cli, &o, argv + first, argc - first);
+    cli_fini(&cli);
+    return status;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CLIENT_BASE_ACL_TEXT_H
+#define CLIENT_BASE_ACL_TEXT_H
+
+/* Converts between libzookeeper's ACLs and text, whose syntax is in common/acl_reader.h. Pure. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <zookeeper/zookeeper.h>
+
+struct buf;
+
+/* Appends a line `scheme:id:perms` for each entry; NULL is an empty ACL. 0 or -ENOMEM. */
+int acl_print(const struct ACL_vector *acl, struct buf *out);
+/* The caller calls acl_free. Returns 0, -ENOMEM, or -EINVAL, whose cause acl_find_fault returns. */
+int acl_parse(const char *text, size_t len, struct ACL_vector *out);
+void acl_free(struct ACL_vector *acl);
+/* Returns the ACL for a new owner, and leaves an empty one in its place. */
+struct ACL_vector acl_take(struct ACL_vector *acl);
+/* Makes a deep copy; 0 or -ENOMEM. */
+int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out);
+/* Whether both have the same entries in the same order. */
+bool acl_is_equal(const struct ACL_vector *a, const struct ACL_vector *b);
+
+#endif

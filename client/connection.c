@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/connection.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/uio.h>
+
+#include "common/xalloc.h"
+#include "client/gate.h"
+#include "client/secret.h"
+#include "client/security.h"
+
+enum { OUT_BYTES = 1 << 16, IN_BYTES = 1 << 16, SOME_BYTES = 4096 };
+
+struct connection {
+    int fd;
+    struct secret *secret; /* owned; NULL: no TLS */
+    struct gate *gate;     /* owned; NULL: no login */
+    bool is_full; /* the sender keeps a request, or the rest of one, that there was no room for */
+    bool hides_watches;      /* see connection_hide_watches */
+    bool is_drained;         /* the socket had no more than has been taken */
+    size_t out_len;          /* bytes in out */
+    size_t in_begin, in_end; /* of the bytes in in */
+    uint8_t out[OUT_BYTES];  /* requests that the socket has not got yet */
+    uint8_t in[IN_BYTES];    /* answers that nobody has got yet */
+};
+
+struct connection *connection_new(int fd, const struct connection_plan *plan)
+{
+    struct connection *c = xcalloc(1, sizeof(*c));
+    c->fd = fd;
+    c->secret = plan->tls ? secret_new(fd, plan->tls, plan->host, plan->security) : NULL;
+    if (plan->security && plan->security->has_tls && !plan->tls) {
+        shutdown(fd, SHUT_RDWR); /* rather nothing than a word without TLS */
+    }
+    if (plan->security && security_has_login(plan->security)) {
+        c->gate = xcalloc(1, sizeof(*c->gate));
+        gate_init(c->gate, plan->security, plan->host, plan->may_wait);
+        c->gate->asks_identity = plan->asks_identity;
+    }
+    return c;
+}
+
+/* ---- the socket ------------------------------------------------------------------------------------------ */
+
+/* Sends what has been gathered and data behind it; returns how much of data has left, or seems to have. */
+static size_t put(struct connection *c, const void *data, size_t len)
+{
+    if (c->secret) {
+        if (c->out_len > 0 && secret_send(c->secret, c->out, c->out_len)) {
+            c->out_len = 0;
+        }
+        return c->out_len == 0 && secret_send(c->secret, data, len) ? len : 0;
+    }
+    if (c->out_len + len == 0) {
+        return 0;
+    }
+    struct iovec parts[] = { { c->out, c->out_len }, { (void *)data, len } };
+    const struct msghdr message = { .msg_iov = parts, .msg_iovlen = 2 };
+    ssize_t sent = sendmsg(c->fd, &message, MSG_NOSIGNAL);
+    if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+        shutdown(c->fd, SHUT_RDWR); /* who reads, or waits for that, gets to know it */
+        c->out_len = 0;
+        return len;
+    }
+    size_t left = sent > 0 ? (size_t)sent : 0;
+    size_t gathered = left < c->out_len ? left : c->out_len;
+    c->out_len -= gathered;
+    memmove(c->out, c->out + gathered, c->out_len);
+    return left - gathered;
+}
+
+static ssize_t take_secret(struct connection *c, void *data, size_t len, int flags)
+{
+    ssize_t plain;
+    do {
+        put(c, NULL, 0); /* it may have waited for the handshake */
+        plain = secret_recv(c->secret, c->in, sizeof(c->in), flags, &c->is_drained);
+    } while (plain == 0 && !secret_is_ended(c->secret));
+    if (plain <= 0) {
+        return plain;
+    }
+    size_t taken = (size_t)plain < len ? (size_t)plain : len;
+    memcpy(data, c->in, taken);
+    c->in_begin = taken;
+    c->in_end = (size_t)plain;
+    return (ssize_t)taken;
+}
+
+/* Takes all that is there: up to len bytes for data, what is behind them for later. Returns as recv does. */
+static ssize_t take(struct connection *c, void *data, size_t len, int flags)
+{
+    if (c->secret) {
+        return take_secret(c, data, len, flags);
+    }
+    struct iovec parts[] = { { data, len }, { c->in, sizeof(c->in) } };
+    struct msghdr message = { .msg_iov = parts, .msg_iovlen = 2 };
+    ssize_t got = recvmsg(c->fd, &message, flags);
+    if (got < (ssize_t)len) {
+        return got;
+    }
+    c->in_begin = 0;
+    c->in_end = (size_t)got - len;
+    c->is_drained = c->in_end < sizeof(c->in);
+    return (ssize_t)len;
+}
+
+/* Whether there is something to send once the socket has room; more: the sender has something, too. */
+static bool waits_for_room(const struct connection *c, bool more)
+{
+    bool has_some = c->out_len > 0 || more;
+    return c->secret ? secret_wants_room(c->secret, has_some) : has_some;
+}
+
+void connection_free(struct connection *c)
+{
+    put(c, NULL, 0);
+    secret_free(c->secret);
+    if (c->gate) {
+        gate_fini(c->gate);
+        free(c->gate);
+    }
+    free(c);
+}
+
+/* ---- who asks ----------------------------------------------------------------------------------------------- */
+
+bool connection_flush(struct connection *c)
+{
+    put(c, NULL, 0);
+    return !waits_for_room(c, c->is_full);
+}
+
+bool connection_wants_room(const struct connection *c)
+{
+    return waits_for_room(c, false);
+}
+
+static bool has_room(const struct connection *c, size_t len)
+{
+    return len <= sizeof(c->out) - c->out_len;
+}
+
+static void gather(struct connection *c, const void *data, size_t len)
+{
+    if (len > 0) { /* an empty buffer's data may be NULL */
+        memcpy(c->out + c->out_len, data, len);
+        c->out_len += len;
+    }
+}
+
+bool connection_insert(struct connection *c, const void *frame, size_t len)
+{
+    if (c->is_full || !has_room(c, len)) {
+        return false;
+    }
+    gather(c, frame, len);
+    return true;
+}
+
+void connection_hide_watches(struct connection *c, bool hides)
+{
+    c->hides_watches = hides && !c->is_full;
+}
+
+/* A request comes behind its length: xid, type, path, and whether it leaves a watch. */
+static bool is_watching_read(const uint8_t *request, size_t len)
+{
+    enum { TYPE_AT = 4, PATH_AT = 8 };
+    enum { EXISTS = 3, GET_DATA = 4, GET_CHILDREN = 8, GET_CHILDREN2 = 12 };
+    uint32_t bytes = 0;
+    if (len <= PATH_AT) {
+        return false;
+    }
+    memcpy(&bytes, request + TYPE_AT, sizeof(bytes));
+    uint32_t type = ntohl(bytes);
+    return type == EXISTS || type == GET_DATA || type == GET_CHILDREN || type == GET_CHILDREN2;
+}
+
+ssize_t connection_send(struct connection *c, const void *data, size_t len)
+{
+    size_t taken = len;
+    if (has_room(c, len)) {
+        gather(c, data, len);
+        if (c->hides_watches && is_watching_read(data, len)) {
+            c->out[c->out_len - 1] = false;
+        }
+    } else {
+        taken = put(c, data, len);
+    }
+    c->is_full = taken < len;
+    if (taken == 0 && len > 0) {
+        errno = EAGAIN;
+        return -1;
+    }
+    return (ssize_t)taken;
+}
+
+bool connection_has_input(const struct connection *c)
+{
+    const struct gate *g = c->gate;
+    return c->in_begin < c->in_end || (g && g->state == GATE_IS_OPEN && buf_readable(&g->held) > 0);
+}
+
+bool connection_was_drained(struct connection *c)
+{
+    bool was_drained = c->is_drained && !connection_has_input(c);
+    c->is_drained = c->is_drained && !was_drained;
+    return was_drained;
+}
+
+/* What has come and was not taken, or what the socket has. */
+static ssize_t receive(struct connection *c, void *data, size_t len, int flags)
+{
+    size_t there = c->in_end - c->in_begin;
+    if (there == 0) {
+        put(c, NULL, 0); /* what is answered has to be asked first */
+        return take(c, data, len, flags);
+    }
+    size_t taken = len < there ? len : there;
+    memcpy(data, c->in + c->in_begin, taken);
+    c->in_begin += taken;
+    c->is_drained = c->is_drained && taken == len;
+    return (ssize_t)taken;
+}
+
+/* Goes on with the login as far as what comes allows. False: errno says why there is no more. */
+static bool pass_gate(struct connection *c, int flags)
+{
+    struct gate *g = c->gate;
+    while (g->state < GATE_IS_OPEN) {
+        uint8_t some[SOME_BYTES];
+        ssize_t got = receive(c, some, sizeof(some), flags);
+        if (got < 0) {
+            return false;
+        }
+        if (got == 0) {
+            gate_end(g);
+            break;
+        }
+        gate_receive(g, some, (size_t)got);
+        connection_send(c, buf_head(&g->out), buf_readable(&g->out));
+        buf_consume(&g->out, buf_readable(&g->out));
+    }
+    errno = EPROTO;
+    return g->state == GATE_IS_OPEN;
+}
+
+ssize_t connection_recv(struct connection *c, void *data, size_t len, int flags)
+{
+    if (c->gate && !pass_gate(c, flags)) {
+        return -1;
+    }
+    struct buf *held = c->gate ? &c->gate->held : NULL;
+    if (!held || buf_readable(held) == 0) {
+        return receive(c, data, len, flags);
+    }
+    size_t taken = len < buf_readable(held) ? len : buf_readable(held);
+    memcpy(data, buf_head(held), taken);
+    buf_consume(held, taken);
+    return (ssize_t)taken;
+}
+
+const struct identity *connection_identity(const struct connection *c)
+{
+    return c->gate && c->gate->state == GATE_IS_OPEN ? &c->gate->identity : NULL;
+}
+
+bool connection_is_refused(const struct connection *c)
+{
+    return c->gate && c->gate->is_refused;
+}
+
+bool connection_lacks_who_am_i(const struct connection *c)
+{
+    return c->gate && c->gate->lacks_who_am_i;
+}
+
+const char *connection_error(const struct connection *c)
+{
+    if (c->gate && c->gate->error) {
+        return c->gate->error;
+    }
+    return c->secret ? secret_error(c->secret) : "";
+}

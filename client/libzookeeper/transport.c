@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/libzookeeper/transport.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/buf.h"
+#include "common/security/certificate.h"
+#include "common/list.h"
+#include "common/xalloc.h"
+#include "client/connection.h"
+#include "client/security.h"
+
+enum { HOST_BYTES = 128 };
+
+struct socket {
+    struct list link; /* in sockets */
+    int fd;
+    char host[HOST_BYTES];         /* as the user writes it */
+    struct connection *connection; /* owned */
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct list sockets = { &sockets, &sockets };         /* by lock */
+static struct transport_plan current_plan = { .tls = NULL }; /* by lock */
+static struct identity last_identity;                        /* by lock */
+static bool lacks_who_am_i;   /* a server has closed a connection because of it */
+static char *current_subject; /* by lock; owned; of the certificate that we show; NULL: none */
+static char last_error[TRANSPORT_ERROR_BYTES]; /* by lock */
+
+/* ---- how to speak ------------------------------------------------------------------------------------------ */
+
+/* NULL: it shows none. */
+static char *subject_of(const struct tls_context *tls)
+{
+    const X509 *certificate = tls ? SSL_CTX_get0_certificate(tls->ctx) : NULL;
+    struct buf subject = BUF_EMPTY;
+    if (!certificate) {
+        return NULL;
+    }
+    certificate_put_subject(certificate, &subject);
+    return buf_take_str(&subject);
+}
+
+void transport_set_plan(const struct transport_plan *plan)
+{
+    char *subject = subject_of(plan ? plan->tls : NULL);
+    pthread_mutex_lock(&lock);
+    current_plan = plan ? *plan : (struct transport_plan){ .tls = NULL };
+    free(current_subject);
+    current_subject = subject;
+    last_error[0] = '\0';
+    pthread_mutex_unlock(&lock);
+}
+
+void transport_get_error(char out[TRANSPORT_ERROR_BYTES])
+{
+    pthread_mutex_lock(&lock);
+    memcpy(out, last_error, sizeof(last_error));
+    pthread_mutex_unlock(&lock);
+}
+
+void transport_get_identity(const struct security *s, struct identity *out)
+{
+    pthread_mutex_lock(&lock);
+    *out = last_identity;
+    if (!out->has_login) {
+        security_name_login(s, out);
+    }
+    snprintf(out->subject, sizeof(out->subject), "%s", current_subject ? current_subject : "");
+    pthread_mutex_unlock(&lock);
+}
+
+/* What the user calls the host at the other end; in digits if it is none of his. */
+static const char *name_peer_locked(int fd, char digits[ADDRESS_BYTES])
+{
+    struct sockaddr_storage peer;
+    socklen_t len = sizeof(peer);
+    digits[0] = '\0';
+    if (getpeername(fd, (struct sockaddr *)&peer, &len) != 0 ||
+        !address_print((struct sockaddr *)&peer, len, digits)) {
+        return digits;
+    }
+    for (size_t i = 0; i < current_plan.count; i++) {
+        if (strcmp(current_plan.addresses[i].text, digits) == 0) {
+            return current_plan.addresses[i].host;
+        }
+    }
+    return digits;
+}
+
+/* ---- sockets -------------------------------------------------------------------------------------------------- */
+
+static struct socket *find_locked(int fd)
+{
+    struct socket *found = NULL;
+    list_for_each (l, &sockets) {
+        struct socket *s = list_entry(l, struct socket, link);
+        found = s->fd == fd ? s : found;
+    }
+    return found;
+}
+
+/* NULL: nothing has been sent or received there. */
+static struct connection *find(int fd)
+{
+    pthread_mutex_lock(&lock);
+    const struct socket *s = find_locked(fd);
+    struct connection *c = s ? s->connection : NULL;
+    pthread_mutex_unlock(&lock);
+    return c;
+}
+
+static struct connection *find_or_begin(int fd)
+{
+    char digits[ADDRESS_BYTES];
+    pthread_mutex_lock(&lock);
+    struct socket *s = find_locked(fd);
+    if (!s) {
+        s = xcalloc(1, sizeof(*s));
+        s->fd = fd;
+        snprintf(s->host, sizeof(s->host), "%s", name_peer_locked(fd, digits));
+        const struct connection_plan plan = { .tls = current_plan.tls,
+                                              .security = current_plan.security,
+                                              .may_wait = current_plan.may_wait,
+                                              .asks_identity =
+                                                  current_plan.asks_identity && !lacks_who_am_i,
+                                              .host = s->host };
+        s->connection = connection_new(fd, &plan);
+        list_push_back(&sockets, &s->link);
+    }
+    struct connection *c = s->connection;
+    pthread_mutex_unlock(&lock);
+    return c;
+}
+
+/* Tells who wants to hear what the library receives. */
+static void tell_received(const void *data, size_t len)
+{
+    pthread_mutex_lock(&lock);
+    const struct transport_plan plan = current_plan;
+    pthread_mutex_unlock(&lock);
+    if (plan.on_received) {
+        plan.on_received(plan.arg, data, len);
+    }
+}
+
+/* ---- the library ------------------------------------------------------------------------------------------- */
+
+bool transport_flush(int fd)
+{
+    struct connection *c = find(fd);
+    return !c || connection_flush(c);
+}
+
+void transport_flush_if_read(int fd)
+{
+    struct connection *c = find(fd);
+    if (c && !connection_has_input(c)) {
+        connection_flush(c);
+    }
+}
+
+bool transport_insert(int fd, const void *frame, size_t len)
+{
+    struct connection *c = find(fd);
+    return c && connection_insert(c, frame, len);
+}
+
+void transport_hide_watches(int fd, bool hides)
+{
+    struct connection *c = find(fd);
+    if (c) {
+        connection_hide_watches(c, hides);
+    }
+}
+
+ssize_t transport_send(int fd, const void *data, size_t len, int flags)
+{
+    (void)flags;
+    return connection_send(find_or_begin(fd), data, len);
+}
+
+static void on_failure(int fd, const struct connection *c)
+{
+    pthread_mutex_lock(&lock);
+    snprintf(last_error, sizeof(last_error), "%s: %s", find_locked(fd)->host, connection_error(c));
+    lacks_who_am_i = lacks_who_am_i || connection_lacks_who_am_i(c);
+    struct transport_plan plan = current_plan;
+    pthread_mutex_unlock(&lock);
+    if (connection_is_refused(c) && plan.on_refused) {
+        plan.on_refused(plan.arg);
+    }
+}
+
+/* The library reads on until it gets less than it wants. If the socket is known to be empty it need not be asked for
+ * that; should something have come since, poll tells. */
+ssize_t transport_recv(int fd, void *data, size_t len, int flags)
+{
+    struct connection *c = find_or_begin(fd);
+    if (connection_was_drained(c)) {
+        errno = EAGAIN;
+        return -1;
+    }
+    bool is_known = connection_identity(c) != NULL;
+    ssize_t got = connection_recv(c, data, len, flags);
+    if (got < 0 && errno == EPROTO) {
+        on_failure(fd, c);
+        errno = EPROTO;
+    } else if (!is_known && connection_identity(c)) {
+        pthread_mutex_lock(&lock);
+        last_identity = *connection_identity(c);
+        pthread_mutex_unlock(&lock);
+    }
+    if (got > 0) {
+        tell_received(data, (size_t)got);
+    }
+    return got;
+}
+
+/* The connection among them. */
+static struct connection *find_among(struct pollfd *fds, nfds_t count, struct pollfd **its)
+{
+    struct connection *c = NULL;
+    for (nfds_t i = 0; i < count && !c; i++) {
+        c = find(fds[i].fd);
+        *its = &fds[i];
+    }
+    return c;
+}
+
+/* The library waits for room when it has something to send, and does not know of what has been gathered. */
+int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
+{
+    struct pollfd *its = NULL;
+    struct connection *c = find_among(fds, count, &its);
+    if (!c) {
+        return poll(fds, count, timeout_ms);
+    }
+    short asked = its->events;
+    bool has_input = asked & POLLIN && connection_has_input(c);
+    int ready;
+    bool is_ours; /* room, for which the library has not asked */
+    do {
+        connection_flush(c);
+        its->events = (short)(asked | (connection_wants_room(c) ? POLLOUT : 0));
+        ready = poll(fds, count, has_input ? 0 : timeout_ms);
+        is_ours = ready == 1 && its->revents == POLLOUT && !(asked & POLLOUT);
+    } while (is_ours && !has_input);
+    its->events = asked;
+    if (has_input) {
+        ready += its->revents == 0;
+        its->revents |= POLLIN;
+    }
+    return ready;
+}
+
+int transport_close(int fd)
+{
+    pthread_mutex_lock(&lock);
+    struct socket *s = find_locked(fd);
+    if (s) {
+        list_remove(&s->link);
+    }
+    pthread_mutex_unlock(&lock);
+    if (s) {
+        connection_free(s->connection);
+        free(s);
+        tell_received(NULL, 0);
+    }
+    return close(fd);
+}

@@ -1,0 +1,549 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_call.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/assert.h"
+#include "common/clock.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
+#include "client/zkc/zkc_io.h"
+#include "client/libzookeeper/transport.h"
+
+bool zkc_call_is_read(const struct zkc_call *call)
+{
+    return call->op <= ZKC_OP_GET_ACL;
+}
+
+bool zkc_is_lost(int rc)
+{
+    return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT || rc == ZSESSIONEXPIRED ||
+           rc == ZSESSIONMOVED || rc == ZCLOSING || rc == ZINVALIDSTATE || rc == ZAUTHFAILED;
+}
+
+static void steps_free(struct zkc_steps *steps)
+{
+    if (!steps) {
+        return;
+    }
+    for (int i = 0; steps->copies && i < steps->count; i++) {
+        struct zkc_step_copy *copy = &steps->copies[i];
+        free(copy->path);
+        free(copy->data);
+        free(copy->made);
+        acl_free(&copy->acl);
+    }
+    free(steps->ops);
+    free(steps->results);
+    free(steps->copies);
+    free(steps);
+}
+
+void zkc_call_free(struct zkc_call *call)
+{
+    steps_free(call->steps);
+    acl_free(&call->acl);
+    free(call->path);
+    free(call->data);
+    free(call);
+}
+
+static void call_answer(struct zkc_call *call, const struct zkc_result *result)
+{
+    call->done(call->arg, result);
+    zkc_call_free(call);
+}
+
+static void call_fail(struct zkc_call *call, int rc)
+{
+    struct zkc_result result = { .rc = rc };
+    call_answer(call, &result);
+}
+
+void zkc_call_fail_all(struct list *calls, int rc)
+{
+    for (struct list *l = list_pop_front(calls); l; l = list_pop_front(calls)) {
+        call_fail(list_entry(l, struct zkc_call, link), rc);
+    }
+}
+
+void zkc_call_park_locked(struct zkc *z, struct zkc_call *call)
+{
+    list_push_back(&z->parked, &call->link);
+    z->parked_count++;
+    if (!z->connected) {
+        pthread_cond_signal(&z->wake);
+    }
+}
+
+void zkc_call_take_back(struct zkc *z)
+{
+    struct list left;
+    list_init(&left);
+    pthread_mutex_lock(&z->lock);
+    for (struct list *l = list_pop_front(&z->in_flight); l; l = list_pop_front(&z->in_flight)) {
+        struct zkc_call *call = list_entry(l, struct zkc_call, link);
+        z->in_flight_count--;
+        if (zkc_call_is_read(call) && !z->stopping) {
+            zkc_call_park_locked(z, call);
+        } else {
+            list_push_back(&left, &call->link);
+        }
+    }
+    pthread_mutex_unlock(&z->lock);
+    zkc_call_fail_all(&left, ZCONNECTIONLOSS);
+}
+
+/* What a good answer says of znodes. */
+static void note_stats_locked(struct zkc *z, const struct zkc_call *call, const struct Stat *stat)
+{
+    if (stat && call->path) {
+        zkc_history_note_locked(z, call->path, stat);
+    }
+    for (int i = 0; call->steps && i < call->steps->count; i++) {
+        zkc_history_note_locked(z, call->steps->copies[i].path, &call->steps->copies[i].stat);
+    }
+}
+
+/* Whether the call has had no answer. The library completes what a lost connection leaves behind with any of its
+ * codes, and without data. */
+static bool is_unanswered_locked(struct zkc *z, int rc)
+{
+    bool is_up = z->zh && zkc_dial_is_up(z->zh);
+    if (is_up && zkc_is_lost(rc)) {
+        atomic_store(&z->dial.is_unfit, true);
+    }
+    return !is_up || zkc_is_lost(rc);
+}
+
+/* One function and one context for all watches: libzookeeper then keeps one entry a path, and tells of
+ * a change of the session's state once, not once for each watch. */
+static void on_watch(zhandle_t *zh, int type, int state, const char *path, void *context)
+{
+    (void)zh;
+    (void)state;
+    struct zkc *z = context;
+    if (type != ZOO_SESSION_EVENT) {
+        z->callbacks.on_watch(z->callbacks.owner, type, path);
+    }
+}
+
+/* Returns whether the server has to be asked something, so that it keeps the session. libzookeeper sends no ping while calls are
+ * open, and their answers may take longer than the session on a slow line. */
+static bool take_sign_of_life_locked(struct zkc *z)
+{
+    bool is_due = z->in_flight_count > 0 && z->answered_ms - z->asked_ms > z->timeout_ms / 3;
+    z->asked_ms = is_due ? z->answered_ms : z->asked_ms;
+    return is_due;
+}
+
+static void ignore_answer(void *arg, const struct zkc_result *result)
+{
+    (void)arg;
+    (void)result;
+}
+
+/* libzookeeper has finished with the call, for better or worse. */
+static void on_answer(struct zkc_call *call, struct zkc_result *result)
+{
+    struct zkc *z = call->zkc;
+    pthread_mutex_lock(&z->lock);
+    list_remove(&call->link);
+    if (!call->done) {
+        pthread_mutex_unlock(&z->lock);
+        zkc_call_free(call);
+        return;
+    }
+    z->in_flight_count--;
+    /* An answer, though the connection ends with it. */
+    bool is_unknown = result->rc == ZSESSIONCLOSEDREQUIRESASLAUTH;
+    bool is_unanswered = !is_unknown && is_unanswered_locked(z, result->rc);
+    if (!is_unanswered) {
+        z->answered_ms = clock_now_ms();
+    }
+    if (result->rc == ZOK && !is_unanswered) {
+        note_stats_locked(z, call, result->stat);
+        result->is_covered = call->is_covered;
+        if (call->is_covered && call->op != ZKC_OP_CHILDREN) {
+            zkc_trees_stand_in(z, call, result->stat, on_watch);
+            result->has_no_children = result->stat->numChildren == 0;
+        }
+    }
+    z->auth_refused = z->auth_refused && (is_unanswered || is_unknown);
+    if (is_unanswered) {
+        if (zkc_call_is_read(call) && !z->stopping) {
+            zkc_call_park_locked(z, call);
+            pthread_mutex_unlock(&z->lock);
+            return;
+        }
+        result->rc = z->stopping ? ZCLOSING : ZCONNECTIONLOSS;
+    }
+    bool is_sign_due = !is_unanswered && take_sign_of_life_locked(z);
+    pthread_mutex_unlock(&z->lock);
+    call_answer(call, result);
+    if (is_sign_due) {
+        zkc_exists(z, "/", ZKC_PATIENT, ignore_answer, NULL);
+    }
+}
+
+static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *arg)
+{
+    struct zkc_result result = { .rc = rc, .stat = stat, .value = value, .value_len = len };
+    on_answer((struct zkc_call *)arg, &result);
+}
+
+static void on_stat(int rc, const struct Stat *stat, const void *arg)
+{
+    struct zkc_result result = { .rc = rc, .stat = stat };
+    on_answer((struct zkc_call *)arg, &result);
+}
+
+static void on_watched_stat(int rc, const struct Stat *stat, const void *arg)
+{
+    const struct zkc_call *call = arg;
+    bool is_refused = atomic_load(&call->zkc->trees.refusals) != call->refusals;
+    on_stat(rc == ZOK && is_refused ? ZBADARGUMENTS : rc, stat, arg);
+}
+
+static void on_names(int rc, const struct String_vector *names, const struct Stat *stat,
+                     const void *arg)
+{
+    struct zkc_result result = { .rc = rc, .stat = stat, .names = names };
+    on_answer((struct zkc_call *)arg, &result);
+}
+
+static void on_acl(int rc, struct ACL_vector *acl, struct Stat *stat, const void *arg)
+{
+    struct zkc_result result = { .rc = rc, .stat = stat, .acl = acl };
+    on_answer((struct zkc_call *)arg, &result);
+}
+
+static void on_created(int rc, const char *name, const struct Stat *stat, const void *arg)
+{
+    struct zkc_result result = { .rc = rc, .stat = stat, .name = name };
+    on_answer((struct zkc_call *)arg, &result);
+}
+
+static void on_void(int rc, const void *arg)
+{
+    struct zkc_call *call = (struct zkc_call *)arg;
+    struct zkc_result result = { .rc = rc };
+    if (call->op == ZKC_OP_MULTI) {
+        result.results = call->steps->results;
+    } else if (call->op == ZKC_OP_UNWATCH && rc == ZNOWATCHER) {
+        /* A tree's has stood in for it. The library forgets what it believes when it is told to do so alone. */
+        zoo_aremove_all_watches(call->zkc->zh, call->path, (ZooWatcherType)call->mode, 1, NULL,
+                                NULL);
+    }
+    on_answer(call, &result);
+}
+
+static int hand_over_read(struct zkc *z, struct zkc_call *call)
+{
+    watcher_fn watcher = call->flags & ZKC_WATCH ? on_watch : NULL;
+    switch (call->op) {
+    case ZKC_OP_GET:
+        return zoo_awget(z->zh, call->path, watcher, z, on_data, call);
+    case ZKC_OP_EXISTS:
+        if (call->flags & ZKC_CHILD_WATCH) {
+            call->refusals = atomic_load(&z->trees.refusals);
+            return zkc_trees_watch_children_locked(z, call->path, on_watch)
+                       ? zoo_awexists(z->zh, call->path, watcher, z, on_watched_stat, call)
+                       : ZBADARGUMENTS;
+        }
+        return zoo_awexists(z->zh, call->path, watcher, z, on_stat, call);
+    case ZKC_OP_CHILDREN:
+        return zoo_awget_children2(z->zh, call->path, watcher, z, on_names, call);
+    default:
+        return zoo_aget_acl(z->zh, call->path, on_acl, call);
+    }
+}
+
+static int hand_over_write(struct zkc *z, struct zkc_call *call)
+{
+    switch (call->op) {
+    case ZKC_OP_SET:
+        return zoo_aset(z->zh, call->path, call->data, call->len, call->version, on_stat, call);
+    case ZKC_OP_SET_ACL:
+        return zoo_aset_acl(z->zh, call->path, call->version, &call->acl, on_void, call);
+    case ZKC_OP_CREATE:
+        return zoo_acreate2_ttl(z->zh, call->path, call->data, call->len, zkc_new_acl(z),
+                                call->mode, call->ttl_ms, on_created, call);
+    case ZKC_OP_UNWATCH:
+        /* Declared as a pointer to the completion, and used as the completion itself. */
+        return zoo_aremove_all_watches(z->zh, call->path, (ZooWatcherType)call->mode, 0,
+                                       (void_completion_t *)on_void, call);
+    case ZKC_OP_TREE: {
+        int rc = zkc_trees_hand_over_locked(z, call);
+        return rc == ZOK ? zoo_aexists(z->zh, call->path, 0, on_stat, call) : rc;
+    }
+    case ZKC_OP_DELETE:
+        return zoo_adelete(z->zh, call->path, call->version, on_void, call);
+    default:
+        return zoo_amulti(z->zh, call->steps->count, call->steps->ops, call->steps->results,
+                          on_void, call);
+    }
+}
+
+/* Gives the call to libzookeeper; zkc_io_flush_locked sends it. A refusal means that the
+ * session is going away, and then the call has not been sent and is parked. What is wrong with the
+ * call itself is returned. */
+static int hand_over_locked(struct zkc *z, struct zkc_call *call)
+{
+    bool wants_watch = call->flags & ZKC_WATCH;
+    call->is_covered =
+        wants_watch && !(call->flags & ZKC_CHILD_WATCH) && zkc_trees_cover_locked(z, call->path);
+    if (call->op == ZKC_OP_GET_ACL && wants_watch && !call->is_covered) {
+        return ZBADARGUMENTS;
+    }
+    list_push_back(&z->in_flight, &call->link);
+    z->in_flight_count++;
+    z->asked_ms = clock_now_ms();
+    z->requests[call->op]++;
+    if (call->is_covered) {
+        transport_hide_watches(z->io.socket, true);
+    }
+    int rc = zkc_call_is_read(call) ? hand_over_read(z, call) : hand_over_write(z, call);
+    if (call->is_covered) {
+        transport_hide_watches(z->io.socket, false);
+    }
+    if (rc == ZOK) {
+        return ZOK;
+    }
+    if (rc == ZMARSHALLINGERROR || rc == ZSYSTEMERROR) {
+        /* Without memory the library may have taken the call, or not. */
+        atomic_store(&z->dial.is_unfit, true);
+        zkc_io_wake_locked(z);
+        return ZOK;
+    }
+    list_remove(&call->link);
+    z->in_flight_count--;
+    z->requests[call->op]--;
+    if (zkc_is_lost(rc)) {
+        zkc_call_park_locked(z, call);
+        return ZOK;
+    }
+    return rc;
+}
+
+void zkc_call_send_parked_locked(struct zkc *z, size_t most, struct list *refused)
+{
+    /* Counted before: one that cannot be sent is parked again. */
+    for (size_t left = z->parked_count < most ? z->parked_count : most; left > 0; left--) {
+        struct zkc_call *call = list_entry(list_take_front(&z->parked), struct zkc_call, link);
+        z->parked_count--;
+        if (hand_over_locked(z, call) != ZOK) {
+            list_push_back(refused, &call->link);
+        }
+    }
+}
+
+/* One of many is not worth packets of its own. */
+static bool must_gather_locked(struct zkc *z, const struct zkc_call *call)
+{
+    if (!(call->flags & ZKC_MANY) || !z->io.waits) {
+        return false;
+    }
+    if (z->parked_count == 0) {
+        zkc_io_wake_locked(z);
+    }
+    return true;
+}
+
+void zkc_call_submit(struct zkc *z, struct zkc_call *call)
+{
+    int rc = ZOK;
+    struct list refused;
+    list_init(&refused);
+    pthread_mutex_lock(&z->lock);
+    if (z->stopping) {
+        rc = ZCLOSING;
+    } else if (z->connected && zkc_io_is_mine_locked(z) && !must_gather_locked(z, call)) {
+        zkc_call_send_parked_locked(z, SIZE_MAX, &refused); /* nobody overtakes */
+        rc = hand_over_locked(z, call);
+        zkc_io_flush_locked(z);
+    } else if (z->offline && call->deadline_ms != INT64_MAX) {
+        rc = ZKC_OFFLINE;
+    } else {
+        zkc_call_park_locked(z, call);
+    }
+    pthread_mutex_unlock(&z->lock);
+    zkc_call_fail_all(&refused, ZBADARGUMENTS);
+    if (rc != ZOK) {
+        call_fail(call, rc);
+    }
+}
+
+void zkc_withdraw(struct zkc *z, uint64_t errand)
+{
+    pthread_mutex_lock(&z->lock);
+    list_for_each_safe (l, next, &z->parked) {
+        if (list_entry(l, struct zkc_call, link)->errand == errand) {
+            list_remove(l);
+            z->parked_count--;
+            list_push_back(&z->withdrawn, l);
+            pthread_cond_signal(&z->wake);
+        }
+    }
+    pthread_mutex_unlock(&z->lock);
+}
+
+/* ---- making them ----------------------------------------------------------------------------------- */
+
+int zkc_wait_ms(const struct zkc *z)
+{
+    const struct zkc_options *o = z->options;
+    return o->timeout_ms > 0 ? o->timeout_ms : o->session_timeout_ms;
+}
+
+struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, unsigned flags,
+                              zkc_done_fn done, void *arg)
+{
+    struct zkc_call *call = xcalloc(1, sizeof(*call));
+    call->zkc = z;
+    call->op = op;
+    call->flags = flags;
+    call->path = path ? xstrdup(path) : NULL;
+    call->len = -1;
+    call->version = -1;
+    call->done = done;
+    call->arg = arg;
+    call->deadline_ms = flags & ZKC_PATIENT ? INT64_MAX : clock_now_ms() + zkc_wait_ms(z);
+    return call;
+}
+
+/* A pointer tells the library empty data from null data. False without memory. */
+static bool copy_data(const void *data, int len, void **out)
+{
+    *out = len < 0 ? NULL : try_memdup(len ? data : "", len ? (size_t)len : 1);
+    return len < 0 || *out;
+}
+
+/* A call whose arguments could be copied. */
+static void submit_copied(struct zkc *z, struct zkc_call *call, bool is_copied)
+{
+    if (is_copied) {
+        zkc_call_submit(z, call);
+    } else {
+        call_fail(call, ZKC_NO_MEMORY);
+    }
+}
+
+void zkc_get(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
+{
+    zkc_call_submit(z, zkc_call_new(z, ZKC_OP_GET, path, flags, done, arg));
+}
+
+void zkc_exists(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
+{
+    zkc_call_submit(z, zkc_call_new(z, ZKC_OP_EXISTS, path, flags, done, arg));
+}
+
+void zkc_children(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
+{
+    zkc_call_submit(z, zkc_call_new(z, ZKC_OP_CHILDREN, path, flags, done, arg));
+}
+
+void zkc_get_acl(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg)
+{
+    zkc_call_submit(z, zkc_call_new(z, ZKC_OP_GET_ACL, path, flags, done, arg));
+}
+
+void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
+             uint64_t errand, zkc_done_fn done, void *arg)
+{
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_SET, path, 0, done, arg);
+    call->errand = errand;
+    call->len = len;
+    call->version = version;
+    submit_copied(z, call, copy_data(data, len, &call->data));
+}
+
+void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
+                 uint64_t errand, zkc_done_fn done, void *arg)
+{
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_SET_ACL, path, 0, done, arg);
+    call->errand = errand;
+    call->version = version;
+    submit_copied(z, call, acl_copy(acl, &call->acl) == 0);
+}
+
+void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
+                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg)
+{
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_CREATE, path, 0, done, arg);
+    call->errand = errand;
+    call->len = len;
+    call->mode = mode;
+    call->ttl_ms = ttl_ms;
+    submit_copied(z, call, copy_data(data, len, &call->data));
+}
+
+void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
+                void *arg)
+{
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_DELETE, path, 0, done, arg);
+    call->errand = errand;
+    call->version = version;
+    zkc_call_submit(z, call);
+}
+
+void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_done_fn done,
+                 void *arg)
+{
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_UNWATCH, path, 0, done, arg);
+    call->mode = data && children ? ZWATCHTYPE_ANY : data ? ZWATCHTYPE_DATA : ZWATCHTYPE_CHILD;
+    zkc_call_submit(z, call);
+}
+
+/* A sequence number and a NUL. */
+enum { MADE_EXTRA_BYTES = 12 };
+
+/* False without memory. */
+static bool add_step(const struct zkc *z, struct zkc_steps *steps, const struct zkc_step *step)
+{
+    zoo_op_t *op = &steps->ops[steps->count];
+    struct zkc_step_copy *copy = &steps->copies[steps->count++];
+    char *path = copy->path = xstrdup(step->path);
+    if (!copy_data(step->data, step->len, &copy->data) ||
+        (step->acl && acl_copy(step->acl, &copy->acl) != 0)) {
+        return false;
+    }
+    char *data = copy->data;
+    switch (step->type) {
+    case ZKC_STEP_CHECK:
+        zoo_check_op_init(op, path, step->version);
+        break;
+    case ZKC_STEP_CREATE:
+        copy->made = xcalloc(1, strlen(path) + MADE_EXTRA_BYTES);
+        zoo_create_op_init(op, path, data, step->len, step->acl ? &copy->acl : zkc_new_acl(z),
+                           step->mode, copy->made, (int)strlen(path) + MADE_EXTRA_BYTES);
+        break;
+    case ZKC_STEP_SET:
+        zoo_set_op_init(op, path, data, step->len, step->version, &copy->stat);
+        break;
+    case ZKC_STEP_DELETE:
+        zoo_delete_op_init(op, path, step->version);
+        break;
+    }
+    return true;
+}
+
+void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
+               zkc_done_fn done, void *arg)
+{
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_MULTI, NULL, 0, done, arg);
+    call->errand = errand;
+    struct zkc_steps *own = call->steps = xcalloc(1, sizeof(*own));
+    own->ops = try_calloc((size_t)count, sizeof(*own->ops));
+    own->results = try_calloc((size_t)count, sizeof(*own->results));
+    own->copies = try_calloc((size_t)count, sizeof(*own->copies));
+    bool is_copied = own->ops && own->results && own->copies;
+    for (int i = 0; is_copied && i < count; i++) {
+        is_copied = add_step(z, own, &steps[i]);
+    }
+    submit_copied(z, call, is_copied);
+}

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CLIENT_ZKC_ZKC_CALL_H
+#define CLIENT_ZKC_ZKC_CALL_H
+
+/*
+ * The calls of zkc.h from their making to their answer; private to zkc*.c. A call is in exactly one list, which
+ * says who answers it:
+ *
+ *      parked     the I/O thread sends it, once there is a connection, or the keeper says that
+ *                 it is late
+ *      in_flight  libzookeeper's completion, or the keeper if it is late
+ *      abandoned  nobody: it was late; its completion only frees it
+ *      withdrawn  the keeper
+ */
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/list.h"
+#include "client/zkc/zkc.h"
+#include "client/zkc/zkc_dial.h"
+#include "client/zkc/zkc_history.h"
+#include "client/zkc/zkc_io.h"
+#include "client/zkc/zkc_read_only.h"
+#include "client/zkc/zkc_trees.h"
+
+enum zkc_op {
+    ZKC_OP_GET,
+    ZKC_OP_EXISTS,
+    ZKC_OP_CHILDREN,
+    ZKC_OP_GET_ACL,
+    ZKC_OP_SET,
+    ZKC_OP_SET_ACL,
+    ZKC_OP_CREATE,
+    ZKC_OP_DELETE,
+    ZKC_OP_MULTI,
+    ZKC_OP_UNWATCH,
+    ZKC_OP_TREE, /* requests that libzookeeper does not know: zkc_trees.h */
+    ZKC_OP_COUNT,
+};
+
+struct zkc {
+    const struct zkc_options *options; /* borrowed */
+    struct ACL_vector acl;                /* owned; of what is created; empty: the open ACL */
+    struct zkc_callbacks callbacks;
+    pthread_mutex_t lock; /* a leaf */
+    pthread_cond_t wake;  /* of the keeper */
+    pthread_t keeper;
+    bool keeper_runs;
+    zhandle_t *zh; /* by lock and zkc_io.h; NULL while a session is being replaced */
+    struct zkc_io io;
+    struct zkc_dial dial; /* the I/O thread's */
+    struct zkc_trees trees;
+    struct zkc_refusal refusal;            /* the I/O thread's */
+    struct zkc_read_only read_only_server; /* the I/O thread's */
+    char trouble[512];          /* by lock; what is wrong with the servers; "" while connected */
+    char server[64];            /* by lock; that we are, or were last, connected with */
+    clientid_t client_id;       /* by lock; of the last connected session */
+    _Atomic int64_t session_id; /* changed by lock; the number in that */
+    bool closing;               /* by lock: events of the handle do not count any more */
+    atomic_bool connected;      /* changed by lock */
+    atomic_bool read_only;      /* changed by lock */
+    atomic_bool offline;        /* changed by lock */
+    bool auth_refused;          /* by lock: an identity, at the last try */
+    bool doubtful;              /* by lock */
+    int timeout_ms;             /* by lock; negotiated */
+    bool reopen;                /* by lock: the session is beyond repair */
+    bool takes_over;            /* by lock: ... or only its handle is */
+    bool has_no_watches;        /* by lock: the handle has not been connected yet */
+    int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */
+    bool stopping;              /* by lock */
+    _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
+    struct zkc_history history; /* by lock */
+    uint64_t connections;       /* by lock */
+    int64_t connected_ms;       /* by lock: monotonic, of the last of them */
+    int64_t asked_ms;           /* by lock: monotonic, of the last call that was handed over */
+    int64_t answered_ms;        /* by lock: monotonic, of the last answer to a call */
+    int brief_connections;      /* by lock: in a row that the server has ended at once */
+    uint64_t expiries;          /* by lock */
+    struct list parked;         /* by lock: calls not handed over yet */
+    struct list in_flight;      /* by lock: calls that libzookeeper has */
+    struct list timers;         /* by lock: struct zkc_timer */
+    struct list abandoned;      /* by lock: those among them that have been answered without it */
+    struct list withdrawn;      /* by lock: called back before they were sent */
+    size_t parked_count;        /* by lock */
+    size_t in_flight_count;     /* by lock */
+    uint64_t requests[ZKC_OP_COUNT]; /* by lock */
+};
+
+/* What one step of a multi refers to. */
+struct zkc_step_copy {
+    char *path;            /* owned */
+    void *data;            /* owned */
+    char *made;            /* owned; buffer for the path of a create */
+    struct ACL_vector acl; /* owned; empty: that of new znodes */
+    struct Stat stat;
+};
+
+/* The steps of a multi, in the form that the library wants. */
+struct zkc_steps {
+    int count;
+    zoo_op_t *ops;                /* owned */
+    zoo_op_result_t *results;     /* owned */
+    struct zkc_step_copy *copies; /* owned */
+};
+
+struct zkc_call {
+    struct list link; /* in one of zkc's lists */
+    struct zkc *zkc;
+    enum zkc_op op;
+    unsigned flags;
+    char *path; /* owned */
+    void *data; /* owned; NULL is null data */
+    int len;
+    int version;
+    int mode;                /* of a create; of an unwatch ZooWatcherType; of a tree the request */
+    int64_t ttl_ms;          /* of a create; -1: none */
+    uint64_t connection;     /* of a tree: that it is for */
+    unsigned refusals;       /* ZKC_CHILD_WATCH: trees.refusals when it was sent */
+    bool is_covered;         /* by the watch of a tree, when it was sent */
+    struct ACL_vector acl;   /* owned; ZKC_OP_SET_ACL only */
+    struct zkc_steps *steps; /* owned; ZKC_OP_MULTI only */
+    int64_t deadline_ms;     /* monotonic; INT64_MAX: none */
+    uint64_t errand;         /* see zkc_withdraw */
+    zkc_done_fn done;
+    void *arg;
+};
+
+/* Without data, of any version. */
+struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, unsigned flags,
+                              zkc_done_fn done, void *arg);
+/* Reads can be repeated. */
+bool zkc_call_is_read(const struct zkc_call *call);
+/* The server, or the library before it has sent the request, says by this that the session is the matter, or the
+ * connection, not the request. */
+bool zkc_is_lost(int rc);
+/* How long a call with a deadline waits. */
+int zkc_wait_ms(const struct zkc *z);
+
+void zkc_call_free(struct zkc_call *call);
+/* Answers a list of calls that nobody else can see any more. Without the lock. */
+void zkc_call_fail_all(struct list *calls, int rc);
+/* Sends the call, parks it, or answers that there is no server. Without the lock. */
+void zkc_call_submit(struct zkc *z, struct zkc_call *call);
+void zkc_call_park_locked(struct zkc *z, struct zkc_call *call);
+/* Calls in flight of which the library knows nothing any more: reads wait for the next connection, the outcome of
+ * writes is unknown. Without the lock. */
+void zkc_call_take_back(struct zkc *z);
+/* Sends what has waited, oldest first, so many calls at most; those with which something is wrong
+ * go to refused. The handle is the caller's. */
+void zkc_call_send_parked_locked(struct zkc *z, size_t most, struct list *refused);
+
+#endif

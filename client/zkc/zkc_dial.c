@@ -1,0 +1,413 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Its header hides what drives a handle from those who link the library with threads. */
+#undef THREADED
+
+#include "client/zkc/zkc_dial.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "common/buf.h"
+#include "common/clock.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "client/zkc/zkc_call.h"
+#include "client/zkc/zkc_io.h"
+#include "client/zkc/zkc_read_only.h"
+#include "client/zkc/zkc_scout.h"
+#include "client/zkc/zkc_session.h"
+#include "client/security.h"
+#include "client/ticket.h"
+#include "client/libzookeeper/transport.h"
+
+enum {
+    NAMES_MS = 200, /* that a lost connection waits for new addresses, if there are old ones */
+    LOOK_UP_PAUSE_MS = 500,
+    TICKET_MS = 50,        /* until it is looked for again */
+    RENEW_MS = 60000,      /* between two looks at tickets that are in use */
+    LOGIN_FILES_MS = 1000, /* between two looks at the password, while it is refused */
+    TELL_AFTER_MS = 2000,  /* in the log: an election or a restart is over by then */
+    TELL_AGAIN_MS = 60000, /* if something else is wrong by then */
+};
+
+static void on_news(void *owner)
+{
+    struct zkc *z = owner;
+    pthread_mutex_lock(&z->lock);
+    zkc_io_wake_locked(z);
+    pthread_mutex_unlock(&z->lock);
+}
+
+void zkc_dial_init(struct zkc *z)
+{
+    atomic_init(&z->dial.certain_until_ms, INT64_MAX);
+    security_copy(&z->dial.security, &z->options->security);
+    login_files_begin(&z->dial.login_files, z->options->auth_file, &z->dial.security);
+    z->dial.scout = zkc_scout_new(z->options, on_news, z);
+}
+
+void zkc_dial_fini(struct zkc *z)
+{
+    zkc_scout_free(z->dial.scout);
+    zkc_line_fini(&z->dial.line);
+    tls_context_unref(z->dial.tls);
+    security_fini(&z->dial.security);
+    answer_heads_reset(&z->dial.answers);
+}
+
+bool zkc_dial_is_up(zhandle_t *zh)
+{
+    int state = zoo_state(zh);
+    return state == ZOO_CONNECTED_STATE || state == ZOO_READONLY_STATE;
+}
+
+/* Whether there is a socket. */
+static bool has_line(zhandle_t *zh)
+{
+    int state = zoo_state(zh);
+    return zkc_dial_is_up(zh) || state == ZOO_CONNECTING_STATE || state == ZOO_ASSOCIATING_STATE;
+}
+
+/* ---- what is wrong -------------------------------------------------------------------------------------- */
+
+/* The log has it once, if it lasts. */
+static void tell_trouble(struct zkc *z, int64_t now_ms)
+{
+    struct zkc_dial *d = &z->dial;
+    struct buf text = BUF_EMPTY;
+    zkc_line_describe(&d->line, &text);
+    zkc_scout_describe(d->scout, &text);
+    char error[TRANSPORT_ERROR_BYTES];
+    transport_get_error(error);
+    bool is_login = zkc_line_is_login_refused(&d->line);
+    if (error[0] && !is_login) {
+        buf_printf(&text, "; %s", error);
+    }
+    char *trouble = buf_take_str(&text);
+    pthread_mutex_lock(&z->lock);
+    bool is_news = strcmp(trouble, z->trouble) != 0;
+    snprintf(z->trouble, sizeof(z->trouble), "%s", trouble);
+    pthread_mutex_unlock(&z->lock);
+    d->troubled_ms = !trouble[0] ? 0 : d->troubled_ms ? d->troubled_ms : now_ms;
+    bool is_first = d->told_ms == 0 && now_ms - d->troubled_ms >= TELL_AFTER_MS;
+    bool is_other = d->told_ms != 0 && is_news && now_ms - d->told_ms >= TELL_AGAIN_MS;
+    /* Of the login there is a line already, with the user's name. */
+    if (trouble[0] && !is_login && (is_first || is_other)) {
+        d->told_ms = now_ms;
+        log_warn("zkc", "no server gives a connection: %s", trouble);
+    }
+    free(trouble);
+}
+
+static void note_connected(struct zkc *z)
+{
+    struct zkc_dial *d = &z->dial;
+    d->is_trying = false;
+    d->troubled_ms = d->told_ms = 0;
+    z->refusal.answers = 0;
+    zkc_read_only_begin(&z->read_only_server);
+    zkc_line_note_connected(&d->line, clock_now_ms());
+    pthread_mutex_lock(&z->lock);
+    z->trouble[0] = '\0';
+    pthread_mutex_unlock(&z->lock);
+}
+
+static void note_failed(struct zkc *z, int error)
+{
+    error = z->dial.is_refused ? ZKC_LINE_REFUSES_LOGIN : error;
+    z->dial.is_refused = false;
+    if (z->dial.is_trying || z->dial.line.is_connected) {
+        z->dial.is_trying = false;
+        zkc_line_note_failed(&z->dial.line, clock_now_ms(), error);
+    }
+}
+
+static int attempt_left_ms(const struct zkc *z, zhandle_t *zh)
+{
+    return zkc_line_left_ms(&z->dial.line, clock_now_ms(), zoo_state(zh) == ZOO_ASSOCIATING_STATE);
+}
+
+/* ---- the library's socket --------------------------------------------------------------------------------- */
+
+/* Ends the connection, or the attempt. The library gives all calls back that it has, and what is left then it has never
+ * had. */
+static void hang_up(struct zkc *z, zhandle_t *zh, int fd, int error)
+{
+    shutdown(fd, SHUT_RDWR);
+    while (has_line(zh)) {
+        zookeeper_process(zh, ZOOKEEPER_READ | ZOOKEEPER_WRITE);
+    }
+    zkc_call_take_back(z);
+    note_failed(z, error);
+}
+
+/* What the library wants to wait for. It may notice silence, and begins to connect if there is no socket. */
+static struct zkc_wait ask_library(struct zkc *z, zhandle_t *zh)
+{
+    struct zkc_wait w = { .fd = -1 };
+    struct timeval tv = { 0, 0 };
+    int interest = 0;
+    errno = 0;
+    int rc = zookeeper_interest(zh, &w.fd, &interest, &tv);
+    if (rc == ZOK && w.fd < 0) { /* it wants a pause first, and for that zkc_line.h is there */
+        rc = zookeeper_interest(zh, &w.fd, &interest, &tv);
+    }
+    if (rc != ZOK || !has_line(zh)) {
+        note_failed(z, errno);
+        w.fd = -1;
+        return w;
+    }
+    w.timeout_ms = (int)(tv.tv_sec * 1000 + tv.tv_usec / 1000);
+    w.events = (short)((interest & ZOOKEEPER_READ ? POLLIN : 0) |
+                       (interest & ZOOKEEPER_WRITE ? POLLOUT : 0));
+    if (z->dial.is_trying) {
+        int left_ms = attempt_left_ms(z, zh);
+        w.timeout_ms = left_ms < w.timeout_ms ? left_ms : w.timeout_ms;
+    }
+    return w;
+}
+
+/* The library takes an address whose port alone is another for the same, but not in a list of another length. */
+static void give_address(struct zkc *z, zhandle_t *zh, const char *address)
+{
+    char list[2 * ADDRESS_BYTES];
+    z->dial.is_listed_twice = !z->dial.is_listed_twice;
+    snprintf(list, sizeof(list), "%s%s%s", address, z->dial.is_listed_twice ? "," : "",
+             z->dial.is_listed_twice ? address : "");
+    zoo_set_servers(zh, list);
+}
+
+/* ---- connecting ------------------------------------------------------------------------------------------- */
+
+static void look_up(struct zkc_dial *d, int64_t now_ms)
+{
+    if (d->looked_up_ms == 0 || now_ms - d->looked_up_ms >= LOOK_UP_PAUSE_MS) {
+        d->looked_up_ms = now_ms;
+        zkc_scout_look_up(d->scout);
+    }
+}
+
+/* A server does not believe that we are who we say. Another may, or this one at another time. */
+static void on_refused(void *arg)
+{
+    struct zkc *z = arg;
+    char why[TRANSPORT_ERROR_BYTES];
+    transport_get_error(why);
+    z->dial.is_refused = true;
+    zkc_session_note_refused(z, why);
+}
+
+static void note_nobody_is_served(struct zkc *z)
+{
+    struct zkc_dial *d = &z->dial;
+    char *why = xasprintf("%s serves nobody without an identity; auth_file= or kerberos gives "
+                          "the mount one",
+                          d->line.targets[d->line.current].address.host);
+    d->is_refused = true;
+    zkc_session_note_refused(z, why);
+    free(why);
+}
+
+/* Answers that libzookeeper keeps to itself: those for watches, its own and ours. */
+static void on_received(void *arg, const void *data, size_t len)
+{
+    struct zkc *z = arg;
+    struct zkc_dial *d = &z->dial;
+    struct answer_head head;
+    if (len == 0) {
+        answer_heads_reset(&d->answers);
+        d->first_answer = (struct first_answer){ .is_there = false };
+    }
+    for (const uint8_t *at = data; answer_heads_take(&d->answers, &at, &len, &head);) {
+        zkc_trees_note_answer(z, &head);
+        if (first_answer_take(&d->first_answer, &head)) {
+            note_nobody_is_served(z);
+        }
+    }
+}
+
+/* How the next connection speaks, with the files as they are now: certificates are renewed while the session goes on. */
+static void plan_transport(struct zkc *z)
+{
+    struct zkc_dial *d = &z->dial;
+    char *error = security_reload_tls(&d->security, &d->tls);
+    if (error) {
+        log_warn("zkc", "%s; going on with what was there before", error);
+        free(error);
+    }
+    zkc_expiry_check(&d->expiry, &d->security, d->tls);
+    transport_set_plan(
+        &(struct transport_plan){ .tls = d->tls,
+                                  .security = &d->security,
+                                  .addresses = &d->line.targets[d->line.current].address,
+                                  .count = 1,
+                                  .asks_identity = true,
+                                  .on_refused = on_refused,
+                                  .on_received = on_received,
+                                  .arg = z });
+}
+
+/* The login with the password as it is now: whoever refuses the old one is asked at once. There is no connection. */
+static void renew_login(struct zkc *z)
+{
+    char *error = NULL;
+    if (login_files_read_again(&z->dial.login_files, &z->dial.security, &error)) {
+        log_info("zkc", "the login is read again");
+        zkc_line_end_rests(&z->dial.line);
+    } else if (error) {
+        log_warn("zkc", "%s; going on with what was there before", error);
+        free(error);
+    }
+}
+
+/* Without one for the next server, the login would wait for Kerberos. The scout does that. */
+static bool has_ticket(const struct zkc *z)
+{
+    char host[ADDRESS_BYTES];
+    const struct security *security = &z->options->security;
+    const struct zkc_line *line = &z->dial.line;
+    if (!security->has_kerberos) {
+        return true;
+    }
+    address_copy_host(line->targets[line->current].address.host, host, sizeof(host));
+    return ticket_is_there(security, host);
+}
+
+/* Gives the library an address; false: there is none to be tried before *wait_ms have passed. */
+static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
+{
+    struct zkc_dial *d = &z->dial;
+    int64_t now_ms = clock_now_ms();
+    look_up(d, now_ms);
+    int64_t names_ms = d->looked_up_ms + NAMES_MS - now_ms;
+    if (names_ms > 0 && zkc_scout_is_looking_up(d->scout)) {
+        *wait_ms = (int)names_ms;
+        return false;
+    }
+    zkc_scout_fill_line(d->scout, &d->line);
+    renew_login(z);
+    const char *address = zkc_line_next(&d->line, now_ms, wait_ms);
+    if (!address) {
+        zkc_history_on_refusal(z, now_ms);
+        tell_trouble(z, now_ms);
+        *wait_ms = *wait_ms < 0 ? LOOK_UP_PAUSE_MS : *wait_ms;
+        *wait_ms = *wait_ms > LOGIN_FILES_MS ? LOGIN_FILES_MS : *wait_ms;
+        return false;
+    }
+    if (!has_ticket(z)) {
+        d->is_trying = true;
+        note_failed(z, ENOKEY);
+        *wait_ms = TICKET_MS;
+        return false;
+    }
+    plan_transport(z);
+    give_address(z, zh, address);
+    d->is_trying = true;
+    return true;
+}
+
+/* From a read-only server, as soon as there is a better one. */
+static void move_to_quorum(struct zkc *z, zhandle_t *zh)
+{
+    char address[ADDRESS_BYTES];
+    if (zkc_read_only_find_better(z, address)) {
+        log_info("zkc", "server=%s has a quorum", address);
+        hang_up(z, zh, z->io.socket, 0);
+        zkc_line_prefer(&z->dial.line, address);
+    }
+}
+
+/* ---- a pause --------------------------------------------------------------------------------------------------- */
+
+/* While there is a connection the server has heard of us within the last third of the timeout, and the session lives for
+ * two more; without one the keeper minds the time. */
+static void extend_certainty(struct zkc *z, zhandle_t *zh)
+{
+    atomic_store(&z->dial.certain_until_ms, clock_boot_ms() + zoo_recv_timeout(zh) * 2 / 3);
+}
+
+/* After a stop of the daemon or a sleep of its host, which the library's clock does not count, a new connection tells
+ * whether the session lives. */
+static void notice_pause(struct zkc *z, zhandle_t *zh)
+{
+    if (clock_boot_ms() < atomic_load(&z->dial.certain_until_ms)) {
+        extend_certainty(z, zh);
+    } else if (zkc_dial_is_up(zh)) {
+        log_info("zkc", "stood still for so long that the session may have ended");
+        hang_up(z, zh, z->io.socket, ECONNRESET);
+    }
+}
+
+/* ---- from turn to turn --------------------------------------------------------------------------------------- */
+
+void zkc_dial_begin(struct zkc *z)
+{
+    z->dial.is_listed_twice = false;
+    note_failed(z, 0);
+}
+
+static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
+{
+    struct zkc_wait w = { .fd = -1, .timeout_ms = -1 };
+    if (is_unrecoverable(zh)) {
+        return w; /* until the keeper takes another handle */
+    }
+    if (atomic_exchange(&z->dial.is_unfit, false) && zkc_dial_is_up(zh)) {
+        hang_up(z, zh, z->io.socket, ECONNRESET);
+    }
+    if (zkc_read_only_is_on(zh)) {
+        move_to_quorum(z, zh);
+    }
+    if (zkc_read_only_is_on(zh)) {
+        zkc_read_only_keep_alive(z, zh);
+        return (struct zkc_wait){ z->io.socket, POLLIN, ZKC_READ_ONLY_WAIT_MS };
+    }
+    if (!has_line(zh) && !choose_server(z, zh, &w.timeout_ms)) {
+        return w;
+    }
+    return ask_library(z, zh);
+}
+
+struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh)
+{
+    notice_pause(z, zh);
+    zkc_expiry_check(&z->dial.expiry, &z->dial.security, z->dial.tls);
+    if (z->options->security.has_kerberos && clock_now_ms() - z->dial.looked_up_ms >= RENEW_MS) {
+        look_up(&z->dial, clock_now_ms()); /* an old ticket cannot be renewed */
+    }
+    struct zkc_wait w = plan_wait(z, zh);
+    int most_ms = zoo_recv_timeout(zh) / 3;
+    w.timeout_ms = w.timeout_ms < 0 || w.timeout_ms > most_ms ? most_ms : w.timeout_ms;
+    return w;
+}
+
+bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events)
+{
+    bool gave_connection = zoo_state(zh) == ZOO_ASSOCIATING_STATE;
+    if (zkc_read_only_is_on(zh)) {
+        events |= ZOOKEEPER_WRITE; /* nobody waits for room */
+    }
+    errno = 0;
+    int rc = zookeeper_process(zh, events);
+    int error = errno;
+    if (!has_line(zh)) {
+        error = gave_connection ? ZKC_LINE_REFUSES_SESSION : error;
+        note_failed(z, is_unrecoverable(zh) ? 0 : error);
+    } else if (z->dial.is_trying && zkc_dial_is_up(zh)) {
+        note_connected(z);
+        extend_certainty(z, zh);
+    }
+    return rc == ZOK;
+}
+
+void zkc_dial_end_wait(struct zkc *z, zhandle_t *zh, bool is_silent)
+{
+    bool is_late = z->dial.is_trying && has_line(zh) && attempt_left_ms(z, zh) == 0;
+    if (is_late || zkc_read_only_is_deaf(z, zh, is_silent)) {
+        hang_up(z, zh, z->io.socket, ETIMEDOUT);
+    }
+}

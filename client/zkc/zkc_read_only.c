@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_read_only.h"
+
+#include "common/clock.h"
+#include "client/zkc/zkc_call.h"
+#include "client/zkc/zkc_scout.h"
+
+/* Between two searches; the first pause, doubled each time. */
+enum { SEEK_MS = 200, SEEK_MS_MAX = 60000 };
+
+void zkc_read_only_begin(struct zkc_read_only *r)
+{
+    r->pause_ms = SEEK_MS;
+    r->asked_ms = r->heard_ms = clock_now_ms();
+    r->seek_ms = r->heard_ms + SEEK_MS;
+}
+
+static void on_alive(void *arg, const struct zkc_result *result)
+{
+    (void)arg;
+    (void)result; /* that there is one is all */
+}
+
+void zkc_read_only_keep_alive(struct zkc *z, zhandle_t *zh)
+{
+    int64_t now_ms = clock_now_ms();
+    if (now_ms - z->read_only_server.asked_ms >= zoo_recv_timeout(zh) / 3) {
+        z->read_only_server.asked_ms = now_ms;
+        zkc_exists(z, "/", ZKC_PATIENT, on_alive, NULL);
+    }
+}
+
+bool zkc_read_only_is_deaf(struct zkc *z, zhandle_t *zh, bool is_silent)
+{
+    struct zkc_read_only *r = &z->read_only_server;
+    int64_t now_ms = clock_now_ms();
+    r->heard_ms = is_silent ? r->heard_ms : now_ms;
+    return zkc_read_only_is_on(zh) && now_ms - r->heard_ms > zoo_recv_timeout(zh) * 2 / 3;
+}
+
+bool zkc_read_only_find_better(struct zkc *z, char address[ADDRESS_BYTES])
+{
+    struct zkc_read_only *r = &z->read_only_server;
+    if (zkc_scout_take_writable(z->dial.scout, address)) {
+        return true;
+    }
+    int64_t now_ms = clock_now_ms();
+    if (now_ms >= r->seek_ms) {
+        zkc_scout_seek_writable(z->dial.scout, &z->dial.security, z->dial.tls);
+        r->pause_ms = r->pause_ms < SEEK_MS_MAX / 2 ? 2 * r->pause_ms : SEEK_MS_MAX;
+        r->seek_ms = now_ms + r->pause_ms;
+    }
+    return false;
+}

@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_session.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "common/hosts.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "client/zkc/zkc_call.h"
+#include "client/zkc/zkc_io.h"
+
+/* "host:port" in numbers. */
+static void get_server_address(zhandle_t *zh, char *out, size_t size)
+{
+    struct sockaddr_storage addr;
+    socklen_t len = sizeof(addr);
+    char host[INET6_ADDRSTRLEN];
+    char port[8];
+    out[0] = '\0';
+    if (zookeeper_get_connected_host(zh, (struct sockaddr *)&addr, &len) != NULL &&
+        getnameinfo((struct sockaddr *)&addr, len, host, sizeof(host), port, sizeof(port),
+                    NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
+        bool is_ipv6 = addr.ss_family == AF_INET6;
+        snprintf(out, size, "%s%s%s:%s", is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "", port);
+    }
+}
+
+static void on_synced(int rc, const char *path, const void *arg)
+{
+    (void)rc;
+    (void)path;
+    (void)arg;
+}
+
+/* A handle that has seen nothing may have got a server that lags behind what others have told us. What is read after
+ * this is the present state, even if it is older than what we know. */
+static void catch_up(zhandle_t *zh)
+{
+    zoo_async(zh, "/", on_synced, NULL);
+}
+
+static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
+{
+    struct list refused;
+    list_init(&refused);
+    const clientid_t *id = zoo_client_id(zh);
+    char server[sizeof(z->server)];
+    get_server_address(zh, server, sizeof(server));
+    pthread_mutex_lock(&z->lock);
+    if (z->closing) {
+        pthread_mutex_unlock(&z->lock);
+        return;
+    }
+    bool is_new = z->has_no_watches || id->client_id != z->client_id.client_id;
+    if (is_new && !read_only) {
+        catch_up(zh);
+    }
+    z->has_no_watches = false;
+    z->trees.is_unsupported = z->trees.is_unsupported && !is_new;
+    z->client_id = *id;
+    memcpy(z->server, server, sizeof(server));
+    z->session_id = id->client_id;
+    z->read_only = read_only;
+    z->connected = true;
+    z->offline = false;
+    z->doubtful = false;
+    z->timeout_ms = zoo_recv_timeout(zh);
+    z->connections++;
+    z->connected_ms = clock_now_ms();
+    zkc_call_send_parked_locked(z, SIZE_MAX, &refused);
+    pthread_mutex_unlock(&z->lock);
+    log_info("zkc", "connected session=0x%llx server=%s timeout_ms=%d%s",
+             (unsigned long long)id->client_id, server, zoo_recv_timeout(zh), is_new ? " new" : "");
+    zkc_call_fail_all(&refused, ZBADARGUMENTS);
+    z->callbacks.on_state(z->callbacks.owner, is_new ? ZKC_NEW_SESSION : ZKC_CONNECTED);
+    if (!is_new) {
+        zkc_history_check(z);
+    }
+}
+
+void zkc_session_take_over(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    z->takes_over = true;
+    z->reopen = true;
+    pthread_cond_signal(&z->wake);
+    pthread_mutex_unlock(&z->lock);
+}
+
+/* The handle could not send its watches again: have it replaced before it is connected. If it is connected
+ * first, closing it ends the session, and the new handle gets a new one; nothing is missed either way. */
+static void take_over_if_large(struct zkc *z)
+{
+    size_t bytes = z->callbacks.watch_bytes(z->callbacks.owner);
+    if (bytes <= (size_t)z->options->max_data / 2) {
+        return;
+    }
+    log_info("zkc", "too many watches for one packet, reading everything again bytes=%zu", bytes);
+    zkc_session_take_over(z);
+}
+
+/* Whether the server has ended some connections in a row as soon as they were there. The first thing that it gets are the
+ * watches: if it takes less than max_data it ends the connection for them, and would do so for ever. */
+static bool is_refused_locked(struct zkc *z)
+{
+    enum { BRIEF_MS = 500, BRIEF_MAX = 3 };
+    bool is_brief = z->lost_ms - z->connected_ms < BRIEF_MS;
+    z->brief_connections = is_brief ? z->brief_connections + 1 : 0;
+    return z->brief_connections > 0 && z->brief_connections % BRIEF_MAX == 0;
+}
+
+/* Has the watches set one by one, unless they are too few for any server to refuse: then it is the line that breaks. */
+static void take_refusal(struct zkc *z)
+{
+    enum { TELL_FIRST = 3, TELL_EACH = 60, REFUSED_BYTES_MIN = 10000 };
+    if (z->callbacks.watch_bytes(z->callbacks.owner) < REFUSED_BYTES_MIN) {
+        return;
+    }
+    if (z->brief_connections == TELL_FIRST || z->brief_connections % TELL_EACH == 0) {
+        log_warn(
+            "zkc",
+            "the server has ended %d connections at once, as it does if max_data=%d is more than "
+            "its jute.maxbuffer: reading everything again",
+            z->brief_connections, z->options->max_data);
+    }
+    zkc_session_take_over(z);
+}
+
+static void on_disconnected(struct zkc *z)
+{
+    bool is_refused = false;
+    pthread_mutex_lock(&z->lock);
+    bool was_connected = z->connected;
+    if (was_connected) {
+        z->lost_ms = clock_now_ms();
+        z->connected = false;
+        is_refused = is_refused_locked(z);
+        pthread_cond_signal(&z->wake);
+    }
+    pthread_mutex_unlock(&z->lock);
+    if (is_refused) {
+        take_refusal(z);
+    } else if (was_connected) {
+        take_over_if_large(z);
+    }
+    if (was_connected) {
+        log_warn("zkc", "connection lost");
+        z->callbacks.on_state(z->callbacks.owner, ZKC_DISCONNECTED);
+    }
+}
+
+static void on_expired(struct zkc *z, const char *why)
+{
+    pthread_mutex_lock(&z->lock);
+    if (z->closing) {
+        pthread_mutex_unlock(&z->lock);
+        return;
+    }
+    if (z->connected) {
+        z->lost_ms = clock_now_ms();
+    }
+    z->connected = false;
+    z->reopen = true;
+    z->takes_over = false;
+    z->expiries++;
+    pthread_cond_signal(&z->wake);
+    pthread_mutex_unlock(&z->lock);
+    if (why) {
+        log_warn("zkc", "%s, opening a new session", why);
+    }
+    z->callbacks.on_state(z->callbacks.owner, ZKC_EXPIRED);
+}
+
+void zkc_session_give_up(struct zkc *z, const char *why)
+{
+    on_expired(z, why);
+}
+
+void zkc_session_note_refused(struct zkc *z, const char *why)
+{
+    pthread_mutex_lock(&z->lock);
+    bool is_news = !z->auth_refused;
+    z->auth_refused = true;
+    pthread_mutex_unlock(&z->lock);
+    if (is_news) {
+        log_error("zkc", "%s", why);
+    }
+}
+
+/* The server has closed the session. Another may know the identity, or this one at another time. */
+static void on_auth_refused(struct zkc *z)
+{
+    bool is_news = !zkc_is_auth_refused(z);
+    char *why = xasprintf("the server refuses an identity of auth_file=%s", z->options->auth_file);
+    zkc_session_note_refused(z, why);
+    free(why);
+    on_expired(z, is_news ? "authentication failed" : NULL);
+}
+
+static void on_session(zhandle_t *zh, int type, int state, const char *path, void *context)
+{
+    (void)path;
+    struct zkc *z = context;
+    if (type != ZOO_SESSION_EVENT) {
+        return;
+    }
+    if (state == ZOO_CONNECTED_STATE || state == ZOO_READONLY_STATE) {
+        on_connected(z, zh, state == ZOO_READONLY_STATE);
+    } else if (state == ZOO_EXPIRED_SESSION_STATE) {
+        on_expired(z, "session expired");
+    } else if (state == ZOO_AUTH_FAILED_STATE) {
+        on_auth_refused(z);
+    } else {
+        on_disconnected(z);
+    }
+}
+
+static void on_library_log(const char *message)
+{
+    log_debug("zookeeper", "%s", message);
+}
+
+static void on_auth(int rc, const void *arg)
+{
+    if (rc != ZOK && !zkc_is_lost(rc)) {
+        log_error("zkc", "server refused the identity scheme=%s: %s", (const char *)arg,
+                  zerror(rc));
+    }
+}
+
+int zkc_session_open(struct zkc *z)
+{
+    const struct zkc_options *o = z->options;
+    int flags = ZOO_NO_LOG_CLIENTENV | (o->ro_ok ? ZOO_READONLY : 0);
+    pthread_mutex_lock(&z->lock);
+    clientid_t id = z->client_id;
+    bool takes_over = z->takes_over;
+    z->takes_over = false;
+    z->has_no_watches = true;
+    z->closing = false;
+    pthread_mutex_unlock(&z->lock);
+    /* A server that is never asked: zkc_dial.h gives the library another before it connects. */
+    char *hosts = xasprintf("127.0.0.1:1%s", hosts_chroot(o->hosts));
+    zhandle_t *zh = zookeeper_init2(hosts, on_session, o->session_timeout_ms,
+                                    takes_over ? &id : NULL, z, flags, on_library_log);
+    free(hosts);
+    if (!zh) {
+        int err = errno ? errno : EIO;
+        return -err;
+    }
+    /* The default is in every turn of the library's loop, which takes two thirds of its time. */
+    zoo_set_servers_resolution_delay(zh, -1);
+    for (size_t i = 0; i < o->security.auths.count; i++) {
+        const struct auth *auth = &o->security.auths.entry[i];
+        if (strcmp(auth->scheme, "sasl") != 0) { /* it logs in before the session begins */
+            zoo_add_auth(zh, auth->scheme, auth->credentials, (int)strlen(auth->credentials),
+                         on_auth, auth->scheme);
+        }
+    }
+    pthread_mutex_lock(&z->lock);
+    z->zh = zh;
+    z->open_error = 0;
+    pthread_mutex_unlock(&z->lock);
+    int err = zkc_io_start(z);
+    if (err) {
+        zkc_session_close(z);
+    }
+    return err;
+}
+
+void zkc_session_close(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    zhandle_t *zh = z->zh;
+    z->zh = NULL;
+    z->connected = false;
+    z->closing = true;
+    pthread_mutex_unlock(&z->lock);
+    zkc_io_stop(z);
+    if (zh) {
+        zookeeper_close(zh); /* with the last callbacks */
+    }
+    zkc_call_take_back(z);
+    struct list dropped;
+    list_init(&dropped);
+    pthread_mutex_lock(&z->lock);
+    list_move_all(&z->abandoned, &dropped);
+    pthread_mutex_unlock(&z->lock);
+    for (struct list *l = list_pop_front(&dropped); l; l = list_pop_front(&dropped)) {
+        zkc_call_free(list_entry(l, struct zkc_call, link));
+    }
+}
+
+void zkc_session_retry(struct zkc *z, int err)
+{
+    pthread_mutex_lock(&z->lock);
+    z->reopen = true;
+    bool is_news = z->open_error != err;
+    z->open_error = err;
+    pthread_mutex_unlock(&z->lock);
+    if (is_news) {
+        log_warn("zkc", "cannot open a session: %s", strerror(-err));
+    }
+}
+
+void zkc_session_reopen(struct zkc *z)
+{
+    zkc_session_close(z);
+    int err = zkc_session_open(z);
+    if (err) {
+        zkc_session_retry(z, err);
+    }
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CLIENT_ZKC_ZKC_SESSION_H
+#define CLIENT_ZKC_ZKC_SESSION_H
+
+/*
+ * libzookeeper's handle from its opening to its end, and what it tells of the session; private to zkc*.c. Without
+ * zkc's lock, by zkc_start, zkc_stop and the keeper only: no two of these at a time.
+ */
+struct zkc;
+
+/* Opens a session, or takes the last one over; its events may arrive before this returns. 0 or -errno. */
+int zkc_session_open(struct zkc *z);
+/* That has failed: the keeper tries again. */
+void zkc_session_retry(struct zkc *z, int err);
+/* Calls that the library has not answered by the end are answered here; reads wait for the next session. */
+void zkc_session_close(struct zkc *z);
+void zkc_session_reopen(struct zkc *z);
+
+/* The I/O thread: the session is of no use, and another one is opened, as if it had expired. */
+void zkc_session_give_up(struct zkc *z, const char *why);
+/* A server does not believe that we are who we say: why, of which the log has the first. */
+void zkc_session_note_refused(struct zkc *z, const char *why);
+/* The keeper is to go on with the session in another handle, without watches and without a last zxid. */
+void zkc_session_take_over(struct zkc *z);
+
+#endif

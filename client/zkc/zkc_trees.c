@@ -1,0 +1,381 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_trees.h"
+
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/buf.h"
+#include "common/xalloc.h"
+#include "client/libzookeeper/zkc_adaptor.h"
+#include "client/zkc/zkc_call.h"
+#include "client/answer_heads.h"
+#include "client/libzookeeper/transport.h"
+
+/* Requests, and what they take. */
+enum { REMOVE_WATCHES = 18, SET_WATCHES = 101, ADD_WATCH = 106, RECURSIVE = 1 };
+/* No request of its own: REMOVE_WATCHES of the children of a tree that is watched. */
+enum { THIN_WATCHES = -REMOVE_WATCHES };
+
+struct tree {
+    struct hlink link; /* first */
+    bool is_there;     /* the server has said so; else it is asked */
+    char path[];
+};
+
+/* Of a child. */
+struct event {
+    struct list link;
+    int type;
+    char *name; /* in path, behind that of its directory */
+    char path[];
+};
+
+void zkc_trees_init(struct zkc_trees *t)
+{
+    htable_init(&t->table);
+    list_init(&t->events);
+    atomic_init(&t->refusals, 0);
+    atomic_init(&t->heard_zxid, 0);
+}
+
+static void free_tree(struct hlink *link, void *arg)
+{
+    (void)arg;
+    free(link);
+}
+
+static void forget_all(struct zkc_trees *t)
+{
+    htable_drain(&t->table, free_tree, NULL);
+    htable_fini(&t->table);
+}
+
+void zkc_trees_fini(struct zkc_trees *t)
+{
+    for (struct list *l = list_pop_front(&t->events); l; l = list_pop_front(&t->events)) {
+        free(list_entry(l, struct event, link));
+    }
+    forget_all(t);
+}
+
+/* ---- which there are ------------------------------------------------------------------------------------- */
+
+/* Those of an earlier connection have ended with it. */
+static void forget_earlier_locked(struct zkc *z)
+{
+    struct zkc_trees *t = &z->trees;
+    if (t->connection != z->connections) {
+        forget_all(t);
+        htable_init(&t->table);
+        t->connection = z->connections;
+    }
+}
+
+static struct tree *find_locked(struct zkc *z, const char *path, size_t len)
+{
+    forget_earlier_locked(z);
+    uint64_t hash = hash_bytes(path, len, 0);
+    for (struct hlink *l = htable_first(&z->trees.table, hash); l; l = hlink_next(l, hash)) {
+        struct tree *t = (struct tree *)l;
+        if (strncmp(t->path, path, len) == 0 && t->path[len] == '\0') {
+            return t;
+        }
+    }
+    return NULL;
+}
+
+static void forget_locked(struct zkc *z, const char *path)
+{
+    struct tree *t = find_locked(z, path, strlen(path));
+    if (t) {
+        htable_remove(&z->trees.table, &t->link);
+        free(t);
+    }
+}
+
+/* Whether the path is a child of one whose tree the server watches. */
+static bool is_child_locked(struct zkc *z, const char *path, size_t len)
+{
+    size_t parent = len;
+    while (parent > 0 && path[parent - 1] != '/') {
+        parent--;
+    }
+    const struct tree *t = parent > 0 ? find_locked(z, path, parent > 1 ? parent - 1 : 1) : NULL;
+    return t && t->is_there;
+}
+
+bool zkc_trees_cover_locked(struct zkc *z, const char *path)
+{
+    size_t len = strlen(path);
+    /* Apache's servers before 3.9 have one kind of watch for a path, that of the last request: so the path of a tree is
+     * read without one as soon as the tree's has been asked for. */
+    return z->trees.table.count > 0 && (find_locked(z, path, len) || is_child_locked(z, path, len));
+}
+
+/* ---- requests -------------------------------------------------------------------------------------------- */
+
+static void put_int(struct buf *b, int32_t value)
+{
+    uint32_t bytes = htonl((uint32_t)value);
+    buf_append(b, &bytes, sizeof(bytes));
+}
+
+/* Of all that has been put behind it. */
+static void set_length(struct buf *b, size_t at)
+{
+    uint32_t len = htonl((uint32_t)(buf_readable(b) - at - sizeof(len)));
+    memcpy(b->data + at, &len, sizeof(len));
+}
+
+/* Puts the path as the server knows it. */
+static void put_text(const struct zkc *z, struct buf *b, const char *path)
+{
+    const char *chroot = strchr(z->options->hosts, '/');
+    buf_append(b, chroot, chroot ? strlen(chroot) : 0);
+    buf_append(b, path, chroot && path[1] == '\0' ? 0 : strlen(path));
+}
+
+static void put_path(const struct zkc *z, struct buf *b, const char *path)
+{
+    size_t at = buf_readable(b);
+    put_int(b, 0);
+    put_text(z, b, path);
+    set_length(b, at);
+}
+
+/* Returns where its length stands, for set_length. */
+static size_t begin_request(struct buf *b, int type)
+{
+    size_t at = buf_readable(b);
+    put_int(b, 0);
+    put_int(b, TRANSPORT_OWN_XID);
+    put_int(b, type);
+    return at;
+}
+
+/* addWatch and removeWatches: a path, and a kind of watch. */
+static void put_request(const struct zkc *z, struct buf *b, int type, const char *path, int kind)
+{
+    size_t at = begin_request(b, type);
+    put_path(z, b, path);
+    put_int(b, kind);
+    set_length(b, at);
+}
+
+static bool insert_locked(struct zkc *z, const void *requests, size_t len)
+{
+    /* With a new connection the library begins with watches, which would come behind ours. */
+    flush_send_queue(z->zh, 0);
+    return transport_insert(z->io.socket, requests, len);
+}
+
+int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
+{
+    if (call->connection != z->connections) {
+        return ZBADARGUMENTS; /* what watches there are is another matter by now */
+    }
+    const struct tree *tree = find_locked(z, call->path, strlen(call->path));
+    if (call->mode == THIN_WATCHES && !(tree && tree->is_there)) {
+        return ZBADARGUMENTS; /* nothing would stand in for them */
+    }
+    if (call->mode == ADD_WATCH && !tree) {
+        size_t bytes = strlen(call->path) + 1;
+        struct tree *t = xcalloc(1, sizeof(*t) + bytes);
+        memcpy(t->path, call->path, bytes);
+        htable_insert(&z->trees.table, &t->link, hash_bytes(t->path, bytes - 1, 0));
+    }
+    return insert_locked(z, call->data, (size_t)call->len) ? ZOK : ZBADARGUMENTS;
+}
+
+/* Registers a watch with the library alone. */
+static void register_watch(struct zkc *z, const char *path, watcher_fn watcher,
+                           void *(*choose_table)(zhandle_t *zh, int rc))
+{
+    struct buf text = BUF_EMPTY;
+    put_text(z, &text, path);
+    buf_append(&text, "", 1);
+    struct watch_request request = { watcher, z, choose_table, (const char *)text.data };
+    activateWatcher(z->zh, &request, ZOK);
+    buf_fini(&text);
+}
+
+void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat,
+                        watcher_fn watcher)
+{
+    if (read->op == ZKC_OP_GET_ACL) {
+        register_watch(z, read->path, watcher, data_result_checker);
+    }
+    if (stat->numChildren == 0) {
+        register_watch(z, read->path, watcher, child_result_checker);
+    }
+}
+
+bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher)
+{
+    struct buf b = BUF_EMPTY;
+    size_t at = begin_request(&b, SET_WATCHES);
+    put_int(&b, INT32_MAX); /* relativeZxid is INT64_MAX: no past change fires the watch */
+    put_int(&b, -1);
+    put_int(&b, 0); /* dataWatches */
+    put_int(&b, 0); /* existWatches */
+    put_int(&b, 1); /* childWatches */
+    put_path(z, &b, path);
+    set_length(&b, at);
+    bool is_sent = insert_locked(z, b.data, buf_readable(&b));
+    if (is_sent) {
+        register_watch(z, path, watcher, child_result_checker);
+    }
+    buf_fini(&b);
+    return is_sent;
+}
+
+/* ---- answers --------------------------------------------------------------------------------------------- */
+
+/* An event of the tree's watch, of which the library tells only if it has been asked about the child. */
+static void note_event(struct zkc *z, const struct answer_head *head)
+{
+    const char *chroot = strchr(z->options->hosts, '/');
+    size_t skip = chroot ? strlen(chroot) : 0;
+    size_t dir_len = head->path_len;
+    while (dir_len > skip && head->path[dir_len - 1] != '/') {
+        dir_len--;
+    }
+    if (dir_len <= skip || dir_len == head->path_len) {
+        return; /* the mount's root, or none */
+    }
+    const char *path = head->path + skip;
+    size_t name_at = dir_len - skip;
+    dir_len = name_at > 1 ? name_at - 1 : 1;
+    pthread_mutex_lock(&z->lock);
+    /* Delete events before the confirmation may be those of restored watches, two for one znode. Counting both would hide
+     * another change (listing_delta.h). */
+    const struct tree *t = find_locked(z, path, dir_len);
+    bool is_below = (t && (t->is_there || head->event_type != ZOO_DELETED_EVENT)) ||
+                    is_child_locked(z, path, dir_len);
+    pthread_mutex_unlock(&z->lock);
+    if (is_below) {
+        size_t len = head->path_len - skip;
+        struct event *e = xcalloc(1, sizeof(*e) + len + 2);
+        e->type = head->event_type;
+        memcpy(e->path, path, dir_len);
+        e->name = e->path + dir_len + 1;
+        memcpy(e->name, path + name_at, len - name_at);
+        list_push_back(&z->trees.events, &e->link);
+    }
+}
+
+void zkc_trees_note_answer(struct zkc *z, const struct answer_head *head)
+{
+    if (head->xid == 0) {
+        /* The first one, in which something else stands there. */
+        atomic_store(&z->trees.heard_zxid, 0);
+    } else if (head->zxid > atomic_load(&z->trees.heard_zxid)) {
+        atomic_store(&z->trees.heard_zxid, head->zxid);
+    }
+    if (head->path && head->event_type != ZOO_CHILD_EVENT) {
+        note_event(z, head);
+    } else if (head->xid == TRANSPORT_OWN_XID && head->err != ZOK && head->err != ZNOWATCHER) {
+        atomic_fetch_add(&z->trees.refusals, 1); /* those of children may be gone already */
+    }
+}
+
+void zkc_trees_tell(struct zkc *z)
+{
+    struct list *events = &z->trees.events;
+    for (struct list *l = list_pop_front(events); l; l = list_pop_front(events)) {
+        struct event *e = list_entry(l, struct event, link);
+        z->callbacks.on_child(z->callbacks.owner, e->type, e->path, e->name);
+        free(e);
+    }
+}
+
+/* ---- calls ----------------------------------------------------------------------------------------------- */
+
+struct errand {
+    struct zkc *z;
+    unsigned refusals; /* before */
+    char *path;        /* owned; of the tree that is to be watched; NULL: none is */
+    zkc_done_fn done;
+    void *arg;
+};
+
+static void on_carried_out(void *arg, const struct zkc_result *answer)
+{
+    struct errand *e = arg;
+    struct zkc *z = e->z;
+    bool is_answered = answer->rc == ZOK || answer->rc == ZNONODE || answer->rc == ZNOAUTH;
+    bool is_refused = atomic_load(&z->trees.refusals) != e->refusals;
+    struct zkc_result result = { .rc = is_refused    ? ZUNIMPLEMENTED
+                                       : is_answered ? ZOK
+                                                     : answer->rc };
+    if (e->path) {
+        pthread_mutex_lock(&z->lock);
+        z->trees.is_unsupported = z->trees.is_unsupported || is_refused;
+        struct tree *t = find_locked(z, e->path, strlen(e->path));
+        if (t && result.rc == ZOK) {
+            t->is_there = true;
+        } else if (t && !t->is_there) {
+            forget_locked(z, e->path);
+        }
+        pthread_mutex_unlock(&z->lock);
+    }
+    e->done(e->arg, &result);
+    free(e->path);
+    free(e);
+}
+
+static void submit(struct zkc *z, int type, const char *path, struct buf *take_requests,
+                   zkc_done_fn done, void *arg)
+{
+    struct errand *e = xcalloc(1, sizeof(*e));
+    *e = (struct errand){ z, atomic_load(&z->trees.refusals),
+                          type == ADD_WATCH ? xstrdup(path) : NULL, done, arg };
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_TREE, path, ZKC_PATIENT, on_carried_out, e);
+    pthread_mutex_lock(&z->lock);
+    call->connection = z->connections;
+    pthread_mutex_unlock(&z->lock);
+    call->mode = type;
+    call->len = (int)buf_readable(take_requests);
+    call->data = take_requests->data;
+    zkc_call_submit(z, call);
+}
+
+void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
+{
+    struct buf request = BUF_EMPTY;
+    pthread_mutex_lock(&z->lock);
+    bool is_unsupported = z->trees.is_unsupported;
+    pthread_mutex_unlock(&z->lock);
+    if (is_unsupported) {
+        done(arg, &(struct zkc_result){ .rc = ZUNIMPLEMENTED });
+        return;
+    }
+    put_request(z, &request, ADD_WATCH, path, RECURSIVE);
+    submit(z, ADD_WATCH, path, &request, done, arg);
+}
+
+void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
+{
+    struct buf request = BUF_EMPTY;
+    pthread_mutex_lock(&z->lock);
+    forget_locked(z, path);
+    pthread_mutex_unlock(&z->lock);
+    put_request(z, &request, REMOVE_WATCHES, path, ZWATCHTYPE_ANY);
+    submit(z, REMOVE_WATCHES, path, &request, done, arg);
+}
+
+void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names, size_t count,
+                      zkc_done_fn done, void *arg)
+{
+    struct buf requests = BUF_EMPTY;
+    struct buf child = BUF_EMPTY;
+    for (size_t i = 0; i < count; i++) {
+        buf_reset(&child);
+        buf_printf(&child, "%s/%s", path[1] ? path : "", names[i]);
+        buf_append(&child, "", 1);
+        put_request(z, &requests, REMOVE_WATCHES, (const char *)child.data, ZWATCHTYPE_ANY);
+    }
+    buf_fini(&child);
+    submit(z, THIN_WATCHES, path, &requests, done, arg);
+}

@@ -1,0 +1,384 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/security/jaas.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/byte_order_mark.h"
+#include "common/xalloc.h"
+
+/* TOKEN_MARK is any other single character. */
+enum token { TOKEN_END, TOKEN_WORD, TOKEN_QUOTED, TOKEN_MARK, TOKEN_UNCLOSED };
+
+struct parser {
+    char *at;
+    char *end;
+    int line; /* of at */
+    /* The token at hand. */
+    enum token token;
+    int token_line;
+    char *start;
+    size_t len;
+    const char *file;
+    char **error;
+};
+
+/* Where a token stands, which has no end yet. */
+struct piece {
+    char *start;
+    size_t len;
+};
+
+/* ---- tokens ---------------------------------------------------------------------------------- */
+
+static bool begins_word(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '$' || c == '_' || c == '*' ||
+           (unsigned char)c >= 0x80;
+}
+
+static bool continues_word(char c)
+{
+    return begins_word(c) || (c >= '0' && c <= '9') || c == '.' || c == '-';
+}
+
+/* Any slash begins one. */
+static void skip_comment(struct parser *p)
+{
+    if (p->end - p->at < 2 || p->at[1] != '*') {
+        while (p->at < p->end && *p->at != '\n') {
+            p->at++;
+        }
+        return;
+    }
+    p->at += 2;
+    while (p->at < p->end && !(p->at[0] == '*' && p->at + 1 < p->end && p->at[1] == '/')) {
+        p->line += *p->at == '\n';
+        p->at++;
+    }
+    p->at = p->end - p->at > 2 ? p->at + 2 : p->end;
+}
+
+static void skip_blanks(struct parser *p)
+{
+    while (p->at < p->end) {
+        if (*p->at == '/') {
+            skip_comment(p);
+        } else if ((unsigned char)*p->at <= ' ') {
+            p->line += *p->at == '\n';
+            p->at++;
+        } else {
+            return;
+        }
+    }
+}
+
+/* Up to three octal digits. */
+static char take_octal(struct parser *p)
+{
+    int value = 0;
+    int digits = *p->at <= '3' ? 3 : 2;
+    while (digits-- > 0 && p->at < p->end && *p->at >= '0' && *p->at <= '7') {
+        value = value * 8 + (*p->at++ - '0');
+    }
+    return (char)value;
+}
+
+/* What stands behind a backslash. */
+static char take_escaped(struct parser *p)
+{
+    static const char letters[] = "abfnrtv";
+    static const char meant[] = "\a\b\f\n\r\t\v";
+    if (*p->at >= '0' && *p->at <= '7') {
+        return take_octal(p);
+    }
+    char c = *p->at++;
+    const char *letter = c ? strchr(letters, c) : NULL;
+    if (letter) {
+        c = meant[letter - letters];
+    }
+    return c;
+}
+
+/* Takes the escapes out in place: the text only becomes shorter. */
+static void take_quoted(struct parser *p)
+{
+    char *out = ++p->at;
+    p->start = out;
+    while (p->at < p->end && *p->at != '"' && *p->at != '\n' && *p->at != '\r') {
+        char c = *p->at++;
+        if (c == '\\' && p->at < p->end && *p->at != '\n' && *p->at != '\r') {
+            c = take_escaped(p);
+        }
+        *out++ = c;
+    }
+    p->len = (size_t)(out - p->start);
+    p->token = p->at < p->end && *p->at == '"' ? TOKEN_QUOTED : TOKEN_UNCLOSED;
+    p->at += p->token == TOKEN_QUOTED;
+}
+
+static void next_token(struct parser *p)
+{
+    skip_blanks(p);
+    p->token_line = p->line;
+    p->start = p->at;
+    p->len = 1;
+    if (p->at == p->end) {
+        p->token = TOKEN_END;
+    } else if (*p->at == '"') {
+        take_quoted(p);
+    } else if (begins_word(*p->at)) {
+        while (p->at < p->end && continues_word(*p->at)) {
+            p->at++;
+        }
+        p->token = TOKEN_WORD;
+        p->len = (size_t)(p->at - p->start);
+    } else {
+        p->token = TOKEN_MARK;
+        p->at++;
+    }
+}
+
+/* ---- grammar --------------------------------------------------------------------------------- */
+
+/* Returns false. What was found instead is not told: it may be a password. */
+static bool fail(struct parser *p, const char *expected)
+{
+    bool is_unclosed = p->token == TOKEN_UNCLOSED;
+    *p->error = xasprintf("%s:%d: %s%s", p->file, p->token_line, is_unclosed ? "" : "expected ",
+                          is_unclosed ? "quotes that are not closed in this line" : expected);
+    return false;
+}
+
+static bool is_mark(const struct parser *p, char mark)
+{
+    return p->token == TOKEN_MARK && *p->start == mark;
+}
+
+/* As word processors and web pages have them. Java takes them for letters of the word, and so of a password. */
+static bool begins_with_typographic_quote(const struct parser *p)
+{
+    return p->token == TOKEN_WORD && p->len >= 3 && memcmp(p->start, "\xe2\x80", 2) == 0 &&
+           (unsigned char)p->start[2] >= 0x98 && (unsigned char)p->start[2] <= 0x9f;
+}
+
+static bool take_mark(struct parser *p, char mark, const char *expected)
+{
+    if (!is_mark(p, mark)) {
+        return fail(p, expected);
+    }
+    next_token(p);
+    return true;
+}
+
+static bool take_text(struct parser *p, struct piece *out, const char *expected)
+{
+    if (begins_with_typographic_quote(p)) {
+        return fail(p, "\", not a typographic quote");
+    }
+    if (p->token != TOKEN_WORD && p->token != TOKEN_QUOTED) {
+        return fail(p, expected);
+    }
+    *out = (struct piece){ p->start, p->len };
+    next_token(p);
+    return true;
+}
+
+static bool is_text(const struct piece *piece, const char *text)
+{
+    return piece->len == strlen(text) && memcmp(piece->start, text, piece->len) == 0;
+}
+
+static bool take_flag(struct parser *p)
+{
+    static const char expected[] = "required, requisite, sufficient or optional behind the module";
+    static const char *const flags[] = { "required", "requisite", "sufficient", "optional" };
+    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
+        if (p->token == TOKEN_WORD && p->len == strlen(flags[i]) &&
+            strncasecmp(p->start, flags[i], p->len) == 0) {
+            next_token(p);
+            return true;
+        }
+    }
+    return fail(p, expected);
+}
+
+/* Puts a slash in place of each ${/}. False: there is another property. */
+static bool expand(struct piece *value)
+{
+    char *end = value->start + value->len;
+    char *out = value->start;
+    for (char *at = value->start; at < end; at++) {
+        size_t left = (size_t)(end - at);
+        bool is_property = left > 2 && at[0] == '$' && at[1] == '{' && memchr(at, '}', left);
+        if (is_property && at[2] == '/' && left > 3 && at[3] == '}') {
+            *out++ = '/';
+            at += 3;
+        } else if (is_property) {
+            return false;
+        } else {
+            *out++ = *at;
+        }
+    }
+    value->len = (size_t)(out - value->start);
+    return true;
+}
+
+/* What the section has, until the whole text is read. */
+struct found {
+    struct piece module;
+    struct piece *texts; /* name, value, name, value ... */
+    size_t count;        /* of options */
+};
+
+/* found: NULL in a section that nobody has asked for. */
+static bool take_option(struct parser *p, struct found *found)
+{
+    struct piece name;
+    struct piece value;
+    int line = p->token_line;
+    if (!take_text(p, &name, "an option, or ; behind the last one") ||
+        !take_mark(p, '=',
+                   "= behind the name of an option; a name with other signs needs quotes") ||
+        !take_text(p, &value, "the value of an option: a word, or any text in double quotes")) {
+        return false;
+    }
+    if (!found) {
+        return true;
+    }
+    if (!expand(&value)) {
+        *p->error =
+            xasprintf("%s:%d: %.*s: write the value itself in place of ${...}, which stands "
+                      "for a property of Java",
+                      p->file, line, (int)name.len, name.start);
+        return false;
+    }
+    /* In powers of two. */
+    if ((found->count & (found->count - 1)) == 0) {
+        size_t room = found->count ? 2 * found->count : 1;
+        found->texts = xrealloc(found->texts, room * 2 * sizeof(*found->texts));
+    }
+    found->texts[2 * found->count] = name;
+    found->texts[2 * found->count + 1] = value;
+    found->count++;
+    return true;
+}
+
+static bool take_module(struct parser *p, struct found *found)
+{
+    struct piece module;
+    if (!take_text(p, &module, "the class of a login module, or } behind the last one") ||
+        !take_flag(p)) {
+        return false;
+    }
+    if (found && !found->module.start) {
+        found->module = module;
+    }
+    while (!is_mark(p, ';')) {
+        if (!take_option(p, found)) {
+            return false;
+        }
+    }
+    next_token(p);
+    return true;
+}
+
+static bool take_section(struct parser *p, const char *wanted, struct found *found, bool *is_found)
+{
+    struct piece name;
+    int line = p->token_line;
+    if (!take_text(p, &name, "the name of a section") ||
+        !take_mark(p, '{', "{ behind the name of a section")) {
+        return false;
+    }
+    bool is_wanted = is_text(&name, wanted);
+    if (is_wanted && *is_found) {
+        *p->error = xasprintf("%s:%d: there is a section %s already", p->file, line, wanted);
+        return false;
+    }
+    *is_found = *is_found || is_wanted;
+    while (!is_mark(p, '}')) {
+        if (!take_module(p, is_wanted ? found : NULL)) {
+            return false;
+        }
+    }
+    next_token(p);
+    return take_mark(p, ';', "; behind the } of a section");
+}
+
+/* Something that is read already stands behind each piece. */
+static char *terminate(struct piece piece)
+{
+    piece.start[piece.len] = '\0';
+    return piece.start;
+}
+
+static void finish_section(const struct found *found, struct jaas_section *out)
+{
+    *out = (struct jaas_section){ NULL, xcalloc(found->count + 1, sizeof(*out->options)),
+                                  found->count };
+    out->module = found->module.start ? terminate(found->module) : "";
+    for (size_t i = 0; i < found->count; i++) {
+        out->options[i].name = terminate(found->texts[2 * i]);
+        out->options[i].value = terminate(found->texts[2 * i + 1]);
+    }
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): the section's strings end in it */
+int jaas_parse(char *text, size_t len, const char *file, const char *name, struct jaas_section *out,
+               char **error)
+{
+    struct parser p = { .at = text + byte_order_mark_len(text, len),
+                        .end = text + len,
+                        .line = 1,
+                        .file = file,
+                        .error = error };
+    struct found found = { 0 };
+    bool is_found = false;
+    bool ok = true;
+    if (byte_order_mark_is_utf16(text, len)) {
+        *error = xasprintf("%s: is saved as UTF-16; save it as UTF-8", file);
+        return -1;
+    }
+    next_token(&p);
+    while (ok && p.token != TOKEN_END) {
+        ok = take_section(&p, name, &found, &is_found);
+    }
+    if (ok && is_found) {
+        finish_section(&found, out);
+    }
+    free(found.texts);
+    return ok ? is_found : -1;
+}
+
+void jaas_section_fini(struct jaas_section *s)
+{
+    free(s->options);
+    *s = (struct jaas_section){ 0 };
+}
+
+const char *jaas_get(const struct jaas_section *s, const char *name)
+{
+    /* As in Java the last one counts. */
+    for (size_t i = s->option_count; i > 0; i--) {
+        if (strcmp(s->options[i - 1].name, name) == 0) {
+            return s->options[i - 1].value;
+        }
+    }
+    return NULL;
+}
+
+/* Packages differ between vendors, so only the class name counts. ZooKeeper reads just the options
+ * of a password module, and Kafka sites commonly name one of Kafka's. */
+enum jaas_mechanism jaas_get_mechanism(const struct jaas_section *s)
+{
+    if (strstr(s->module, "Krb5LoginModule")) {
+        return JAAS_KERBEROS;
+    }
+    bool has_passwords = strstr(s->module, "DigestLoginModule") ||
+                         strstr(s->module, "PlainLoginModule") ||
+                         strstr(s->module, "ScramLoginModule");
+    return has_passwords ? JAAS_PASSWORD : JAAS_UNKNOWN_MODULE;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COMMON_SECURITY_JAAS_FILE_H
+#define COMMON_SECURITY_JAAS_FILE_H
+
+/*
+ * A section of a JAAS file (common/security/jaas.h), whose passwords are in no core dump: the section points into memory of
+ * common/security/undumped.h. Any thread.
+ */
+#include "common/security/jaas.h"
+
+struct jaas_file {
+    struct jaas_section section;
+    char *text; /* owned; of common/security/undumped.h */
+    size_t size;
+};
+
+/* 1: here it is, free it with jaas_file_fini; 0: the file has no such section; -1: *error says why the file is of no use, and
+ * the caller frees it. */
+int jaas_file_read(const char *path, const char *section, struct jaas_file *out, char **error);
+/* Zeros are fine. */
+void jaas_file_fini(struct jaas_file *f);
+
+#endif

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/runtime/descriptor.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/syscall.h>
+
+#include "common/process.h"
+
+/* Descriptors of a process that are searched for a reader's offset, which is rarely needed. */
+enum { SEARCHED_MAX = 4096 };
+/* Descriptors that are looked at for a look-up. */
+enum { LOOKED_AT_MAX = 256 };
+
+enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
+
+/* The system calls whose first argument is the descriptor: which one is the offset, if any, and whether they read. */
+static const struct call {
+    long number;
+    int offset_arg;
+    bool is_asking;
+} calls[] = {
+    { SYS_read, NO_ARG, false },      { SYS_readv, NO_ARG, false }, { SYS_pread64, 3, false },
+    { SYS_preadv, 3, false },         { SYS_lseek, NO_ARG, true },  { SYS_fstat, NO_ARG, true },
+    { SYS_newfstatat, NO_ARG, true }, { SYS_statx, NO_ARG, true },
+};
+
+/* No file has this number. */
+#define ANY_FILE UINT64_MAX
+
+/* Returns the offset of this descriptor, if it is one of the file. */
+static int64_t offset_of(pid_t thread, int fd, uint64_t st_ino)
+{
+    char file[32];
+    char text[512];
+    long long pos = 0;
+    unsigned long long ino = 0;
+    snprintf(file, sizeof(file), "fdinfo/%d", fd);
+    const char *ino_line =
+        process_read(thread, file, text, sizeof(text)) ? strstr(text, "\nino:") : NULL;
+    bool is_it = ino_line && sscanf(text, "pos: %lld", &pos) == 1 &&
+                 sscanf(ino_line, "\nino: %llu", &ino) == 1 &&
+                 (ino == st_ino || st_ino == ANY_FILE);
+    return is_it ? pos : NOT_OPEN;
+}
+
+/* By the system call that the thread is in. */
+static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
+{
+    struct descriptor d = { NOT_OPEN, false };
+    char text[256];
+    long number = 0;
+    unsigned long args[CALL_ARGS];
+    if (!process_read(thread, "syscall", text, sizeof(text)) ||
+        sscanf(text, "%ld %lx %lx %lx %lx %lx %lx", &number, &args[0], &args[1], &args[2], &args[3],
+               &args[4], &args[5]) != 1 + CALL_ARGS) {
+        return d;
+    }
+    for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
+        if (calls[i].number == number) {
+            int offset_arg = calls[i].offset_arg;
+            d.offset = offset_of(thread, (int)args[0], st_ino);
+            d.offset =
+                d.offset != NOT_OPEN && offset_arg != NO_ARG ? (int64_t)args[offset_arg] : d.offset;
+            d.is_asking = calls[i].is_asking;
+        }
+    }
+    return d;
+}
+
+struct search {
+    pid_t thread;
+    uint64_t st_ino;
+    int64_t offset; /* in the descriptor that was found */
+};
+
+static bool note_offset(void *arg, int fd, const char *target)
+{
+    struct search *s = arg;
+    int64_t offset = target[0] == '/' ? offset_of(s->thread, fd, s->st_ino) : NOT_OPEN;
+    s->offset = offset == NOT_OPEN ? s->offset : offset;
+    return true;
+}
+
+struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it)
+{
+    struct descriptor d = find_by_call(thread, is_asked_by_it ? ANY_FILE : st_ino);
+    if (d.offset == NOT_OPEN) {
+        struct search s = { thread, st_ino, .offset = NOT_OPEN };
+        process_each_descriptor(thread, SEARCHED_MAX, note_offset, &s);
+        d.offset = s.offset;
+    }
+    return d;
+}
+
+static bool note_inotify(void *arg, int fd, const char *target)
+{
+    bool *is_found = arg;
+    (void)fd;
+    *is_found = strcmp(target, "anon_inode:inotify") == 0;
+    return !*is_found;
+}
+
+bool descriptor_may_have_inotify(pid_t thread)
+{
+    bool is_found = false;
+    return !process_each_descriptor(thread, LOOKED_AT_MAX, note_inotify, &is_found) || is_found;
+}

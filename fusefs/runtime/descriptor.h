@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_RUNTIME_DESCRIPTOR_H
+#define FUSEFS_RUNTIME_DESCRIPTOR_H
+
+/*
+ * What a process has open, and where it stands in a file. The kernel does not report
+ * what is read through its page cache; proc(5) does, while the process waits for an answer. Any thread, without a lock.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct descriptor {
+    int64_t offset; /* -1: the file is not open there, or that cannot be seen from here */
+    bool is_asking; /* only for the size, by fstat or lseek: nothing is read yet */
+};
+
+/* Returns the descriptor of the file with this st_ino that the thread's system call is about, or else the one that its process
+ * has opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
+struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
+
+/* False only if all its descriptors could be inspected, and none is an inotify instance. */
+bool descriptor_may_have_inotify(pid_t thread);
+
+#endif

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Between the core and client/zkc: requests go out, and answers, watches and states come back as events. */
+#include <pthread.h>
+
+#include "common/list.h"
+#include "client/base/ensemble.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/runtime/shell.h"
+#include "client/zkc/zkc.h"
+#include "client/zkc/zkc_call.h"
+#include "client/security.h"
+#include "client/libzookeeper/transport.h"
+
+/* ---- events ------------------------------------------------------------------------------------------------------------ */
+
+/* Takes the step of an event that may depend on whom the servers take us for. */
+static void step_with_identity(struct fusefs *fs, struct mount_event ev)
+{
+    struct identity identity;
+    transport_get_identity(&fs->options.security, &identity);
+    ev.identity = &identity;
+    shell_step(fs, &ev);
+}
+
+static void on_answer(void *arg, const struct zkc_result *result)
+{
+    struct zk_request *a = arg;
+    struct mount_event ev = { .kind = MOUNT_ON_REPLY, .zk_request = a, .result = result };
+    if (a->kind == ZK_REQUEST_GET_ACL) {
+        step_with_identity(a->sender, ev);
+    } else {
+        shell_step(a->sender, &ev);
+    }
+}
+
+static void on_time(void *arg, bool is_due)
+{
+    on_answer(arg, &(struct zkc_result){ .rc = is_due ? ZOK : ZCLOSING });
+}
+
+static void on_watch(void *owner, int type, const char *path)
+{
+    shell_step(owner, &(struct mount_event){ .kind = MOUNT_ON_WATCH, .type = type, .path = path });
+}
+
+static void on_child(void *owner, int type, const char *dir, const char *name)
+{
+    shell_step(owner, &(struct mount_event){
+                          .kind = MOUNT_ON_CHILD, .type = type, .path = dir, .name = name });
+}
+
+static void on_state(void *owner, enum zkc_event event)
+{
+    step_with_identity(owner, (struct mount_event){ .kind = MOUNT_ON_SESSION, .session = event });
+}
+
+static size_t watch_bytes(void *owner)
+{
+    struct fusefs *fs = owner;
+    pthread_mutex_lock(&fs->lock);
+    size_t bytes = mount_watch_bytes(fs->core);
+    pthread_mutex_unlock(&fs->lock);
+    return bytes;
+}
+
+struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
+{
+    return (struct zkc_callbacks){ on_watch, on_state, on_child, watch_bytes, fs };
+}
+
+/* ---- requests ------------------------------------------------------------------------------------------------------------ */
+
+static void send_request(struct zkc *z, struct zk_request *a)
+{
+    switch (a->kind) {
+    case ZK_REQUEST_GET:
+        zkc_get(z, a->path, a->flags, on_answer, a);
+        break;
+    case ZK_REQUEST_EXISTS:
+        zkc_exists(z, a->path, a->flags, on_answer, a);
+        break;
+    case ZK_REQUEST_CHILDREN:
+        zkc_children(z, a->path, a->flags, on_answer, a);
+        break;
+    case ZK_REQUEST_GET_ACL:
+        zkc_get_acl(z, a->path, a->flags, on_answer, a);
+        break;
+    case ZK_REQUEST_SET:
+        zkc_set(z, a->path, a->data, a->len, a->version, a->id, on_answer, a);
+        break;
+    case ZK_REQUEST_SET_ACL:
+        zkc_set_acl(z, a->path, a->acl, a->version, a->id, on_answer, a);
+        break;
+    case ZK_REQUEST_CREATE:
+        zkc_create(z, a->path, a->data, a->len, a->mode, a->ttl_ms, a->id, on_answer, a);
+        break;
+    case ZK_REQUEST_DELETE:
+        zkc_delete(z, a->path, a->version, a->id, on_answer, a);
+        break;
+    case ZK_REQUEST_MULTI:
+        zkc_multi(z, a->steps, a->count, a->id, on_answer, a);
+        break;
+    case ZK_REQUEST_UNWATCH:
+        zkc_unwatch(z, a->path, a->flags & UNWATCH_DATA, a->flags & UNWATCH_CHILDREN, on_answer, a);
+        break;
+    case ZK_REQUEST_WATCH_TREE:
+        zkc_watch_tree(z, a->path, on_answer, a);
+        break;
+    case ZK_REQUEST_UNWATCH_TREE:
+        zkc_unwatch_tree(z, a->path, on_answer, a);
+        break;
+    case ZK_REQUEST_THIN_WATCHES:
+        zkc_thin_watches(z, a->path, a->names, (size_t)a->count, on_answer, a);
+        break;
+    case ZK_REQUEST_CANCEL:
+        zkc_withdraw(z, a->id);
+        on_answer(a, &(struct zkc_result){ .rc = ZOK });
+        break;
+    case ZK_REQUEST_TIMER:
+        zkc_after(z, a->delay_ms, on_time, a);
+        break;
+    }
+}
+
+/* One thread at a time sends, which keeps the order. It also sends what other steps ask for meanwhile, those among them that take
+ * an answer which zkc gives at once. */
+void ensemble_send(struct fusefs *fs)
+{
+    struct list zk_requests;
+    list_init(&zk_requests);
+    pthread_mutex_lock(&fs->lock);
+    while (!fs->is_sending && !list_is_empty(&fs->zk_requests)) {
+        fs->is_sending = true;
+        list_move_all(&fs->zk_requests, &zk_requests);
+        pthread_mutex_unlock(&fs->lock);
+        zkc_cork();
+        for (struct list *l = list_pop_front(&zk_requests); l; l = list_pop_front(&zk_requests)) {
+            struct zk_request *a = list_entry(l, struct zk_request, link);
+            a->sender = fs;
+            if (a->refusal != ZOK) {
+                on_answer(a, &(struct zkc_result){ .rc = a->refusal });
+            } else {
+                send_request(fs->zkc, a);
+            }
+        }
+        zkc_uncork(fs->zkc);
+        pthread_mutex_lock(&fs->lock);
+        fs->is_sending = false;
+    }
+    pthread_mutex_unlock(&fs->lock);
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* FUSE_INIT: the capabilities that the mount asks of the kernel. */
+#include <fuse_lowlevel.h>
+
+#include "common/log.h"
+#include "fusefs/runtime/session_io.h"
+#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/visibility.h"
+
+/* With libfuse before 3.17, session_io.c sets these. */
+#ifndef FUSE_CAP_HANDLE_KILLPRIV_V2
+#define FUSE_CAP_HANDLE_KILLPRIV_V2 0
+#endif
+#ifndef FUSE_CAP_DIRECT_IO_ALLOW_MMAP
+#define FUSE_CAP_DIRECT_IO_ALLOW_MMAP 0
+#endif
+
+bool negotiate_maps_direct_files(const struct fusefs *fs)
+{
+    return fs->can_map_direct_files && !fs->options.page_cache && !fs->options.direct_io;
+}
+
+static void choose_read_mode(struct fusefs *fs)
+{
+    struct fusefs_options *o = &fs->options;
+    const char *limit = visibility_limit(o->allow_other);
+    bool needs_page_cache = !fs->can_map_direct_files && !o->direct_io && !o->page_cache;
+    if (limit) {
+        log_info("fusefs", "cannot inspect all callers: %s", limit);
+    }
+    if (needs_page_cache && limit) {
+        log_info("fusefs",
+                 "shared mappings fail with ENODEV: they need Linux 6.6, or -o page_cache");
+    } else if (needs_page_cache) {
+        log_info("fusefs", "using page_cache: before Linux 6.6, shared mappings need it");
+        pthread_mutex_lock(&fs->lock);
+        o->page_cache = true;
+        pthread_mutex_unlock(&fs->lock);
+    }
+}
+
+void negotiate_init(void *userdata, struct fuse_conn_info *conn)
+{
+    struct fusefs *fs = userdata;
+    choose_read_mode(fs);
+    conn->want &= ~(unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_DIRECT_IO_ALLOW_MMAP);
+    if (!fs->options.page_cache) {
+        conn->want |= conn->capable & FUSE_CAP_ATOMIC_O_TRUNC;
+    }
+    if (negotiate_maps_direct_files(fs)) {
+        conn->want |= FUSE_CAP_DIRECT_IO_ALLOW_MMAP;
+    }
+    if (conn->max_write > SESSION_WRITE_BYTES_MAX) {
+        conn->max_write = SESSION_WRITE_BYTES_MAX;
+    }
+    /* Between two hosts a cached write would be a late one. */
+    conn->want &= ~(unsigned)FUSE_CAP_WRITEBACK_CACHE;
+    /* KILLPRIV_V2: no file has privileges that a change would have to take from it, so the kernel need not ask. */
+    conn->want |=
+        conn->capable & (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
+                         FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_ASYNC_READ |
+                         FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_POSIX_LOCKS | FUSE_CAP_HANDLE_KILLPRIV_V2);
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The notifier thread, which takes MOUNT_ON_NOTIFY. A notification can block on a FUSE request that waits for the daemon, so a
+ * thread that serves requests must never send it.
+ */
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <time.h>
+
+#include "common/clock.h"
+#include "common/log.h"
+#include "fusefs/core/base/event_kind.h"
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/events/event_helper.h"
+#include "fusefs/runtime/shell.h"
+
+/* False: the thread is to end. */
+static bool wait_until_due(struct fusefs *fs)
+{
+    pthread_mutex_lock(&fs->lock);
+    while (!fs->is_notifier_done && clock_now_ms() < fs->notify_ms) {
+        if (fs->notify_ms == INT64_MAX) {
+            pthread_cond_wait(&fs->notifier_wake, &fs->lock);
+        } else {
+            struct timespec until = clock_deadline(fs->notify_ms - clock_now_ms());
+            pthread_cond_timedwait(&fs->notifier_wake, &fs->lock, &until);
+        }
+    }
+    bool goes_on = !fs->is_notifier_done;
+    pthread_mutex_unlock(&fs->lock);
+    return goes_on;
+}
+
+static void *notifier_main(void *arg)
+{
+    while (wait_until_due(arg)) {
+        shell_step(arg, &(struct mount_event){ .kind = MOUNT_ON_NOTIFY });
+    }
+    return NULL;
+}
+
+int notifier_start(struct fusefs *fs)
+{
+    int err = pthread_create(&fs->notifier, NULL, notifier_main, fs);
+    fs->notifier_runs = err == 0;
+    return -err;
+}
+
+void notifier_stop(struct fusefs *fs)
+{
+    pthread_mutex_lock(&fs->lock);
+    fs->is_notifier_done = true;
+    pthread_cond_signal(&fs->notifier_wake);
+    pthread_mutex_unlock(&fs->lock);
+    if (fs->notifier_runs) {
+        pthread_join(fs->notifier, NULL);
+        fs->notifier_runs = false;
+    }
+}
+
+/* ---- the event helper -------------------------------------------------------------------------------------------------- */
+
+static bool may_revive_helper(struct fusefs *fs)
+{
+    enum { WINDOW_MS = 10000, REVIVALS_MAX = 3 };
+    struct revivals *r = &fs->revivals;
+    int64_t now_ms = clock_now_ms();
+    if (r->count == 0 || now_ms - r->since_ms >= WINDOW_MS) {
+        *r = (struct revivals){ .since_ms = now_ms };
+    }
+    r->count++;
+    if (r->count == REVIVALS_MAX + 1) {
+        log_error("notify",
+                  "the event helper has ended %d times within %d s: no inotify events for changes "
+                  "made elsewhere until it is tried again after that time",
+                  r->count, WINDOW_MS / 1000);
+    }
+    return r->count <= REVIVALS_MAX;
+}
+
+/* The helper has been killed. Until it is reaped nobody else can have its process id; from then on a stranger
+ * may, whose requests must not be taken for events: so we forget it before. */
+static int revive_helper(struct fusefs *fs)
+{
+    log_warn("notify", "the event helper has ended, starting another one");
+    atomic_store(&fs->helper_pid, 0);
+    int err = event_helper_restart(fs->helper);
+    if (err == 0) {
+        atomic_store(&fs->helper_pid, event_helper_pid(fs->helper));
+        err = event_helper_attach(fs->helper, fs->mountpoint);
+    }
+    return err;
+}
+
+static int call_helper(struct fusefs *fs, const struct action *m)
+{
+    if (m->number == EVENT_FILE_MOVED) {
+        return event_helper_rename(fs->helper, m->more, m->text);
+    }
+    return event_helper_raise(fs->helper, (enum event_kind)m->number, m->text);
+}
+
+int notifier_raise(struct fusefs *fs, const struct action *m)
+{
+    if (MUTANT(LOCKED)) {
+        pthread_mutex_lock(&fs->lock);
+    }
+    int err = call_helper(fs, m);
+    if (err == -EPIPE && !atomic_load(&fs->stopping) && may_revive_helper(fs)) {
+        err = revive_helper(fs);
+        /* Made twice, if it died behind it, an event does no harm; left out it would. */
+        err = err ? err : call_helper(fs, m);
+    }
+    return err;
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs the core's process queries against proc(5). A query can block on the process. */
+#include "common/process.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/runtime/caller.h"
+#include "fusefs/runtime/descriptor.h"
+#include "fusefs/runtime/replacer.h"
+#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/worker_pool.h"
+
+static int64_t find_offset(struct proc_query *p)
+{
+    struct descriptor d = descriptor_find(p->thread, p->st_ino, p->by_descriptor);
+    p->only_asks = d.is_asking;
+    return d.offset;
+}
+
+static int64_t is_same_process(const struct proc_query *p)
+{
+    pid_t caller = process_of_thread(p->thread);
+    pid_t opener = process_of_thread(p->opener);
+    return caller == 0 || opener == 0 ? PROC_QUERY_UNKNOWN : caller == opener;
+}
+
+static int64_t find(struct fusefs *fs, struct proc_query *p)
+{
+    switch (p->kind) {
+    case PROC_QUERY_SIGNALS:
+        return caller_look(p->thread);
+    case PROC_QUERY_PROCESS:
+        return process_of_thread(p->thread);
+    case PROC_QUERY_REPLACER:
+        return replacer_started_ms(fs->options.replacers, p->thread);
+    case PROC_QUERY_OFFSET:
+        return find_offset(p);
+    case PROC_QUERY_IS_ALIVE:
+        return process_is_alive(p->thread);
+    case PROC_QUERY_IS_UMOUNT:
+        return process_is_named(p->thread, "umount");
+    case PROC_QUERY_ONLY_READS:
+        return caller_only_reads(p->thread);
+    case PROC_QUERY_CANNOT_WATCH:
+        return caller_only_reads(p->thread) && !descriptor_may_have_inotify(p->thread);
+    case PROC_QUERY_IS_SAME_PROCESS:
+        return is_same_process(p);
+    default:
+        return 0;
+    }
+}
+
+void proc_query_run(struct fusefs *fs, struct proc_query *p)
+{
+    worker_pool_begin_blocking(
+        &fs->pool); /* the process that it waits for may be waiting for the mount */
+    p->found = find(fs, p);
+    worker_pool_end_blocking(&fs->pool);
+}

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The text of the control files stat, session and stats. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "common/buf.h"
+#include "fusefs/core/base/event_kind.h"
+#include "fusefs/core/stats.h"
+#include "fusefs/runtime/shell.h"
+#include "client/zkc/zkc.h"
+#include "client/zkc/zkc_call.h"
+
+/* ---- stat -------------------------------------------------------------------------------------------------------------- */
+
+/* As Java's Date.toString() has it, in the local time zone. */
+static void print_date(struct buf *out, const char *label, int64_t ms)
+{
+    char text[64];
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm;
+    localtime_r(&seconds, &tm);
+    strftime(text, sizeof(text), "%a %b %d %H:%M:%S %Z %Y", &tm);
+    buf_printf(out, "%s = %s\n", label, text);
+}
+
+/* The eleven lines that zkCli prints. */
+static void print_stat(const struct Stat *stat, struct buf *out)
+{
+    buf_printf(out, "cZxid = 0x%" PRIx64 "\n", stat->czxid);
+    print_date(out, "ctime", stat->ctime);
+    buf_printf(out, "mZxid = 0x%" PRIx64 "\n", stat->mzxid);
+    print_date(out, "mtime", stat->mtime);
+    buf_printf(out, "pZxid = 0x%" PRIx64 "\n", stat->pzxid);
+    buf_printf(out, "cversion = %d\n", stat->cversion);
+    buf_printf(out, "dataVersion = %d\n", stat->version);
+    buf_printf(out, "aclVersion = %d\n", stat->aversion);
+    buf_printf(out, "ephemeralOwner = 0x%" PRIx64 "\n", stat->ephemeralOwner);
+    buf_printf(out, "dataLength = %d\n", stat->dataLength);
+    buf_printf(out, "numChildren = %d\n", stat->numChildren);
+}
+
+/* ---- session ----------------------------------------------------------------------------------------------------------- */
+
+static void print_session(struct zkc *zkc, struct buf *out)
+{
+    struct zkc_info info;
+    zkc_get_info(zkc, &info);
+    buf_printf(out, "session 0x%" PRIx64 "\n", info.session_id);
+    buf_printf(out, "state %s\n", info.state);
+    buf_printf(out, "server %s\n", info.server[0] ? info.server : "-");
+    buf_printf(out, "timeout_ms %d\n", info.timeout_ms);
+    buf_printf(out, "last_zxid 0x%" PRIx64 "\n", info.last_zxid);
+}
+
+/* ---- stats, in Prometheus text ----------------------------------------------------------------------------------------- */
+
+static const char *const op_names[STATS_OP_COUNT] = {
+    [STATS_LOOKUP] = "lookup",
+    [STATS_FORGET] = "forget",
+    [STATS_GETATTR] = "getattr",
+    [STATS_SETATTR] = "setattr",
+    [STATS_MKNOD] = "mknod",
+    [STATS_MKDIR] = "mkdir",
+    [STATS_UNLINK] = "unlink",
+    [STATS_RMDIR] = "rmdir",
+    [STATS_RENAME] = "rename",
+    [STATS_SYMLINK] = "symlink",
+    [STATS_LINK] = "link",
+    [STATS_CREATE] = "create",
+    [STATS_OPEN] = "open",
+    [STATS_READ] = "read",
+    [STATS_WRITE] = "write",
+    [STATS_FLUSH] = "flush",
+    [STATS_FSYNC] = "fsync",
+    [STATS_RELEASE] = "release",
+    [STATS_OPENDIR] = "opendir",
+    [STATS_READDIR] = "readdir",
+    [STATS_READDIRPLUS] = "readdirplus",
+    [STATS_RELEASEDIR] = "releasedir",
+    [STATS_STATFS] = "statfs",
+    [STATS_ACCESS] = "access",
+    [STATS_GETXATTR] = "getxattr",
+    [STATS_SETXATTR] = "setxattr",
+    [STATS_LISTXATTR] = "listxattr",
+    [STATS_FALLOCATE] = "fallocate",
+    [STATS_LOCK] = "lock",
+    [STATS_POLL] = "poll",
+    [STATS_HELPER] = "helper",
+};
+
+static void print_metric(struct buf *out, const char *name, const char *type, uint64_t value)
+{
+    buf_printf(out, "# TYPE %s %s\n%s %" PRIu64 "\n", name, type, name, value);
+}
+
+static void print_requests(struct zkc *zkc, const struct stats *stats, struct buf *out)
+{
+    buf_append_str(out, "# TYPE zkfs_fuse_requests_total counter\n");
+    for (int i = 0; i < STATS_OP_COUNT; i++) {
+        buf_printf(out, "zkfs_fuse_requests_total{op=\"%s\"} %" PRIu64 "\n", op_names[i],
+                   stats->ops[i]);
+    }
+    buf_append_str(out, "# TYPE zkfs_zookeeper_requests_total counter\n");
+    for (int i = 0; zkc_request_name(i); i++) {
+        buf_printf(out, "zkfs_zookeeper_requests_total{op=\"%s\"} %" PRIu64 "\n",
+                   zkc_request_name(i), zkc_request_count(zkc, i));
+    }
+    buf_append_str(out, "# TYPE zkfs_events_raised_total counter\n");
+    for (int i = 0; i < EVENT_KIND_COUNT; i++) {
+        buf_printf(out, "zkfs_events_raised_total{kind=\"%s\"} %" PRIu64 "\n", event_kind_name(i),
+                   stats->events[i]);
+    }
+}
+
+static void print_stats(struct zkc *zkc, const struct stats *stats, const struct gauges *g,
+                        struct buf *out)
+{
+    struct zkc_info info;
+    zkc_get_info(zkc, &info);
+    print_requests(zkc, stats, out);
+    print_metric(out, "zkfs_events_failed_total", "counter", stats->events_failed);
+    /* Obsolete; the two names were released. */
+    print_metric(out, "zkfs_head_starts_total", "counter", 0);
+    print_metric(out, "zkfs_head_starts_refused_total", "counter", 0);
+    print_metric(out, "zkfs_invalidations_total", "counter", stats->invalidations);
+    print_metric(out, "zkfs_watches_fired_total", "counter", stats->watches_fired);
+    print_metric(out, "zkfs_partially_watched_directories_total", "counter", stats->partial_dirs);
+    print_metric(out, "zkfs_inodes", "gauge", g->inodes);
+    print_metric(out, "zkfs_open_files", "gauge", g->handles);
+    print_metric(out, "zkfs_cached_value_bytes", "gauge", g->value_bytes);
+    print_metric(out, "zkfs_scratch_files", "gauge", g->scratch_files);
+    print_metric(out, "zkfs_scratch_bytes", "gauge", g->scratch_bytes);
+    print_metric(out, "zkfs_data_watches", "gauge", g->data_watches);
+    print_metric(out, "zkfs_child_watches", "gauge", g->child_watches);
+    print_metric(out, "zkfs_pending_events", "gauge", g->notifications);
+    print_metric(out, "zkfs_pending_requests", "gauge", g->requests);
+    print_metric(out, "zkfs_requests_in_flight", "gauge", info.in_flight);
+    print_metric(out, "zkfs_requests_waiting_for_connection", "gauge", info.parked);
+    print_metric(out, "zkfs_reconnects_total", "counter", info.reconnects);
+    print_metric(out, "zkfs_sessions_expired_total", "counter", info.expiries);
+    if (info.certificate_expiry_s > 0) {
+        print_metric(out, "zkfs_certificate_expiry_timestamp_seconds", "gauge",
+                     (uint64_t)info.certificate_expiry_s);
+    }
+}
+
+void report_print(struct zkc *zkc, const struct report *report, struct buf *out)
+{
+    if (report->of == REPORT_OF_STAT) {
+        print_stat(&report->stat, out);
+    } else if (report->of == REPORT_OF_SESSION) {
+        print_session(zkc, out);
+    } else {
+        print_stats(zkc, &report->stats, &report->gauges, out);
+    }
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "common/buf.h"
+#include "common/clock.h"
+#include "common/list.h"
+#include "common/log.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/events/event_helper.h"
+#include "fusefs/runtime/serve.h"
+#include "fusefs/runtime/shell.h"
+#include "client/zkc/zkc.h"
+
+static void print(struct fusefs *fs, struct action *m)
+{
+    struct buf text = BUF_EMPTY;
+    report_print(fs->zkc, m->more, &text);
+    m->number = buf_readable(&text);
+    m->text = buf_take_str(&text);
+}
+
+static void note_settled(struct fusefs *fs)
+{
+    pthread_mutex_lock(&fs->lock);
+    fs->is_settled = true;
+    pthread_cond_signal(&fs->settled_wake);
+    pthread_mutex_unlock(&fs->lock);
+}
+
+/* 0 or -errno. */
+static int carry_out(struct fusefs *fs, struct action *m)
+{
+    switch (m->kind) {
+    case ACTION_ZK_SEND:
+        ensemble_send(fs);
+        return 0;
+    case ACTION_RAISE:
+        return notifier_raise(fs, m);
+    case ACTION_SHRINK:
+        return event_helper_shrink(fs->helper);
+    case ACTION_PROC_QUERY:
+        proc_query_run(fs, &m->query);
+        return 0;
+    case ACTION_PRINT:
+        print(fs, m);
+        return 0;
+    case ACTION_LOG:
+        if (log_is_enabled((enum log_level)m->number)) {
+            log_write((enum log_level)m->number, m->module, "%s", m->text);
+        }
+        return 0;
+    case ACTION_DRAINED:
+        note_settled(fs);
+        return 0;
+    case ACTION_NOTHING:
+        return 0;
+    default:
+        return kernel_carry_out(fs, m);
+    }
+}
+
+static bool is_reported(struct fusefs *fs, const struct action *m, int err, uint64_t step)
+{
+    switch (m->report) {
+    case REPORT_FAILURE:
+        return err != 0;
+    case REPORT_DOUBT:
+        return err != 0 || atomic_load(&fs->steps) != step;
+    default:
+        return m->report == REPORT_ALWAYS;
+    }
+}
+
+/* Returns the number of the step. The time and the state are read under the lock, so that neither goes back from one step to the
+ * next. */
+static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct mount_actions *actions)
+{
+    pthread_mutex_lock(&fs->lock);
+    int64_t now_us = clock_now_us();
+    ev->now = (struct mount_time){ now_us, now_us / 1000, clock_wall_ms(), fs->notifications };
+    zkc_get_state(fs->zkc, &ev->state);
+    mount_step(fs->core, ev, actions);
+
+    uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;
+    bool wakes_notifier = actions->notify_ms < fs->notify_ms;
+    fs->notify_ms = actions->notify_ms;
+    list_move_all(&actions->zk_requests, &fs->zk_requests);
+    if (actions->waiting_id) {
+        kernel_listen(ev->op->req, actions->waiting_id);
+    }
+    pthread_mutex_unlock(&fs->lock);
+    if (wakes_notifier) {
+        pthread_cond_signal(&fs->notifier_wake);
+    }
+    return step;
+}
+
+void shell_step(struct fusefs *fs, struct mount_event *ev)
+{
+    struct mount_actions actions;
+    uint64_t step = take_step(fs, ev, &actions);
+    serve_allow_next(fs);
+    for (size_t i = 0; i < actions.count; i++) {
+        struct action *m = &actions.all[i];
+        int err = carry_out(fs, m);
+        if (is_reported(fs, m, err, step)) {
+            shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
+        }
+    }
+    mount_actions_fini(&actions);
+}

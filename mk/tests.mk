@@ -1,0 +1,171 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Tests, simulators and linters (docs/testing.md).
+
+# ---- unit tests and fuzz regression -------------------------------------------------------------
+UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/unit/%,$(sort $(shell find tests/unit -name "*.c" 2>/dev/null)))
+ifeq ($(VARIANT),tsan)
+# These damage each byte in turn, which is slow there, and have one thread.
+UNIT_TESTS := $(filter-out %/test_txnlog_reader %/test_snapshot,$(UNIT_TESTS))
+endif
+TESTLIB_O  := $(call objs_of,$(wildcard tests/lib/*.c))
+ALL_A      := $(call libs_of,$(SOURCE_DIRS) zookeeper)
+ALL_LIBS    = $(MOUNT_LIBS) $(CLI_LIBS) $(SERVER_LIBS)
+
+$(B)/obj/tests/unit/%.o: CPPFLAGS_ALL += $(FUSE_CFLAGS)
+# cmocka 2 has new names for what version 1 calls assert_in_range.
+$(B)/obj/tests/unit/%.o: CFLAGS_ALL += -Wno-deprecated-declarations
+ifneq ($(filter asan tsan,$(VARIANT)),)
+# The tests' own code is compiled in a tenth of the time then, and hardly slower.
+$(B)/obj/tests/unit/%.o: CFLAGS_ALL += -O0
+endif
+
+$(B)/unit/%: $(B)/obj/tests/unit/%.o $(TESTLIB_O) $(ALL_A)
+	$(link)
+$(B)/unit/%: LIBS = -lcmocka $(ALL_LIBS)
+
+.PHONY: unit
+unit: $(UNIT_TESTS) ## build and run the unit tests of this VARIANT
+	@tests/run-unit $(UNIT_TESTS)
+
+# Each target replays its corpus without a fuzzer; an abort of the target fails the build. In VARIANT=fuzz
+# libFuzzer brings the main function.
+FUZZERS := $(patsubst tests/fuzz/%.c,$(B)/fuzz/%,$(wildcard tests/fuzz/fuzz_*.c))
+FUZZ_MAIN := $(if $(filter fuzz,$(VARIANT)),,$(B)/obj/tests/fuzz/main.o)
+
+$(B)/fuzz/%: $(B)/obj/tests/fuzz/%.o $(FUZZ_MAIN) $(TESTLIB_O) $(ALL_A)
+	$(link)
+$(B)/fuzz/%: LIBS = $(if $(FUZZ_MAIN),,-fsanitize=fuzzer) $(ALL_LIBS)
+
+.PHONY: fuzz-replay fuzz
+fuzz-replay: $(FUZZERS) ## replay the fuzzers' corpora in this VARIANT
+	$(Q)set -e; for f in $(FUZZERS); do $$f tests/fuzz/corpus/$${f##*/fuzz_}/*; done
+	@echo "corpora: $(words $(FUZZERS)) passed, 0 failed"
+
+FUZZ         ?= $(FUZZERS:$(B)/fuzz/fuzz_%=%)
+FUZZ_SECONDS ?= 60
+# Without the bookkeeping that those zeros switch off twice as many inputs are tried.
+fuzz: ## fuzz each target, or FUZZ='config tls', for FUZZ_SECONDS=60 with clang's libFuzzer
+	@IS_INNER=yes $(MAKE) --no-print-directory VARIANT=fuzz CC=clang $(FUZZ:%=build/fuzz/fuzz/fuzz_%)
+	@set -e; for target in $(FUZZ); do \
+		mkdir -p build/fuzz/found/$$target; \
+		build/fuzz/fuzz/fuzz_$$target -max_total_time=$(FUZZ_SECONDS) -timeout=10 \
+			-entropic=0 -reduce_inputs=0 -artifact_prefix=build/fuzz/$$target- \
+			build/fuzz/found/$$target tests/fuzz/corpus/$$target; \
+	done
+
+# ---- simulator -----------------------------------------------------------------------------------
+SIM_O := $(call objs_of,$(wildcard tests/sim/*.c))
+SEEDS ?= 1000
+FIRST ?= 1
+JOBS  ?= 2
+
+$(B)/bin/sim: $(SIM_O) $(TESTLIB_O) $(SERVER_A)
+$(B)/bin/sim: LIBS = $(SERVER_LIBS)
+
+.PHONY: sim sim-checkers sim-check sim-mutants sim-builds
+sim sim-check: export SIM_COMMIT = $(shell git describe --always --dirty 2>/dev/null)
+sim-checkers: $(B)/bin/sim
+	@$< -c
+
+sim-check: $(B)/bin/sim sim-checkers
+	@$< -j $(JOBS) 1 200
+
+sim: $(B)/bin/sim ## simulate ensembles: SEEDS=1000 runs from seed FIRST=1 on; V=1 shows every step
+	@$< $(if $(filter 1,$(V)),-v) $(if $(STORY),-s $(STORY)) -j $(JOBS) $(FIRST) $(SEEDS)
+
+sim-builds: $(B)/bin/sim ## the simulator takes the same steps under the address sanitizer
+	@IS_INNER=yes $(MAKE) --no-print-directory VARIANT=asan build/asan/bin/sim
+	@tests/sim/compare-builds $(B)/bin/sim build/asan/bin/sim
+
+MUTANTS ?= D1 D3 D4 D5 E1 E2 E3 E5 E6 E8 H2 H3 R1 S1 S2 S3 S4 S5 S6 S8 S10 S11 S12 S13 L6 W1 W2 W3 W4 W5 W6 W8 W11 F1 F2 F8 I1 SYNC
+MOUNT_MUTANTS ?= ATTR BORN CHILD COUNTED CREATED DOUBT EVENT FAILED GONE GRANTED LOCKED LOOK LOST MOVED NAMES NEWS \
+	OWN PASS PID RENEW SESSION SIGNAL TREE TURN TWICE UNWATCH VERSION WATCH
+sim-mutants: ## plant each of the bugs MUTANTS="E1 E2 ..." and MOUNT_MUTANTS="LOST ..." in a build of its own: the simulators must find it
+	@IS_INNER=yes $(MAKE) --no-print-directory VARIANT=mutants build/mutants/bin/sim build/mutants/bin/simfs
+	@tests/sim/run-mutants build/mutants/bin $(MUTANTS) -- $(MOUNT_MUTANTS)
+
+# The mount's simulator: fibers take the place of threads, and a model of the kernel that of libfuse's notices.
+SIMFS_O := $(call objs_of,$(wildcard tests/simfs/*.c))
+SIMFS_WRAPPED := $(addprefix pthread_,create join mutex_lock mutex_unlock cond_wait cond_timedwait cond_signal \
+	cond_broadcast) $(addprefix fuse_lowlevel_notify_,inval_inode inval_entry delete poll) \
+	fuse_req_interrupt_func geteuid getrandom read write
+$(SIMFS_O): CPPFLAGS_ALL += $(FUSE_CFLAGS)
+
+$(B)/bin/simfs: $(SIMFS_O) $(MOUNT_A)
+$(B)/bin/simfs: LIBS = $(SIMFS_WRAPPED:%=-Wl$(comma)--wrap=%) $(MOUNT_LIBS)
+
+.PHONY: sim-mount sim-mount-check
+sim-mount-check: $(B)/bin/simfs
+	@$< -j $(JOBS) 1 1000
+
+sim-mount: $(B)/bin/simfs ## simulate mounts: SEEDS=1000 runs from seed FIRST=1 on; V=1 shows every step
+	@$< $(if $(filter 1,$(V)),-v) -j $(JOBS) $(FIRST) $(SEEDS)
+
+.PHONY: check
+check: all unit sim-check sim-mount-check fuzz-replay lint-arrows ## fast tests, under a minute
+
+# ---- end to end -----------------------------------------------------------------------------------
+# Debian's own python3: its kazoo and pytest are what scripts/deps installs. A + keeps make from holding
+# back what a long run prints.
+PYTEST := /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini
+
+.PHONY: e2e-programs e2e test check-ci check-release soak
+e2e-programs: all $(B)/bin/zkfs-faults $(B)/bin/zkworker
+ifeq ($(VARIANT),rel)
+e2e-programs: build/bin/zkfs-faults
+endif
+
+SUITE ?= $(if $(F)$(T),,quick)
+e2e: export ZKFS_BIN ?= $(B)/bin
+e2e: e2e-programs $(if $(STALLS),build/stalls.so) ## end-to-end tests of this VARIANT: SUITE=quick, F=file or directory, T=pytest -k expression
+	@$(if $(filter rel,$(VARIANT)),,IS_INNER=yes $(MAKE) --no-print-directory -s VARIANT=rel e2e-programs)
+	+@$(if $(STALLS),LD_PRELOAD='$(CURDIR)/build/stalls.so') $(PYTEST) $(SUITE:%=--suite=%) $(if $(T),-k '$(T)') tests/e2e/$(F)
+
+build/stalls.so: tests/e2e/faults/stalls.c common/prng.h
+	$(call say,CC)
+	$(Q)$(CC) -D_GNU_SOURCE -I. -O2 -shared -fPIC -o $@ $<
+
+# A client of the fault tests.
+$(B)/bin/zkworker: $(B)/obj/tests/e2e/clients/zkworker.o
+$(B)/bin/zkworker: LIBS = -lzookeeper_mt
+
+# zkfs, whose allocations a test can make fail, and whose threads it can hold up.
+$(B)/bin/zkfs-faults: $(B)/obj/mountd/main.o $(B)/obj/tests/lib/alloc_fault.o $(B)/obj/tests/e2e/pauses.o $(MOUNT_A)
+$(B)/bin/zkfs-faults: LIBS = -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,--wrap=writev $(MOUNT_LIBS)
+
+test: ## install what is missing, build, run the tests that a person waits for
+	@scripts/deps build run test
+	+@tests/run-all test $(STEPS)
+
+check-ci: ## what .ci/run adds to make test: sanitizers, linters, a set of tests with Apache's server
+	@scripts/deps build run test lint programs
+	+@tests/run-all ci $(STEPS)
+
+check-release: ## upgrades, the full Apache matrix, other clients, packages, mutants, long seed runs; STEPS='upgrade packages' selects
+	@scripts/deps
+	+@tests/run-all release $(STEPS)
+
+SOAK_MINUTES ?= 60
+YEAR_STEPS ?= 26
+soak: all $(B)/bin/zkworker ## all that operators do, under clients; then SOAK_MINUTES=60 in which nothing may grow
+	+@/usr/bin/python3 tests/soak/year.py --steps $(YEAR_STEPS)
+	+@/usr/bin/python3 tests/soak/soak.py --minutes $(SOAK_MINUTES)
+
+# ---- lint -----------------------------------------------------------------------------------------
+.PHONY: lint lint-arrows
+lint-arrows: all
+	@tests/lint-arrows $(B)/obj $(call libs_of,$(PURE_DIRS))
+
+lint: lint-arrows ## include arrows, purity of the core, clang-tidy, gcc's analyzer, cppcheck, shellcheck
+	@tests/lint
+
+# ---- packages -----------------------------------------------------------------------------------
+.PHONY: check-packages check-arm64
+check-packages: $(if $(DEBIAN),,deb) ## install, use and remove the packages in a fresh Debian system; DEBIAN=trixie makes them there, OVER=v0.1.0 installs them over that release
+	@scripts/deps packages
+	$(Q)tests/packages/run $(if $(OVER),--over $(OVER)) $(DEBIAN)
+
+check-arm64: ## build for arm64 in a fresh Debian system, and run the unit tests there by qemu
+	@scripts/deps packages
+	$(Q)tests/packages/arm64

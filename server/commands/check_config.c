@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkserver check-config: whether a server would start with a configuration. */
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "server/config/config_http.h"
+#include "server/config/login_sections.h"
+#include "server/config/lost_dir.h"
+#include "server/config/membership.h"
+#include "server/commands/instance.h"
+#include "common/security/tls_context.h"
+#include "server/store/log_pair.h"
+#include "server/commands/tool_config.h"
+#include "server/commands/tools.h"
+
+static const char program_doc[] = "Says all that a server would say of ZOO.CFG, each with its "
+                                  "line. Exit status: 0 it can be used, "
+                                  "2 it cannot.";
+
+/* myid and the server.N lines must agree; what is wrong goes to the log, which is standard error. */
+static bool has_place(const struct config *cfg, bool *is_alone)
+{
+    struct membership m;
+    if (membership_init(&m, cfg) < 0) {
+        return false;
+    }
+    *is_alone = m.is_alone;
+    membership_fini(&m);
+    return true;
+}
+
+/* What is wrong goes to the log, too. */
+static bool has_logins(const struct config *cfg, bool is_alone)
+{
+    struct login_sections s;
+    if (login_sections_open(cfg, is_alone, &s) < 0) {
+        return false;
+    }
+    login_sections_close(&s);
+    return true;
+}
+
+static bool can_speak_tls(const char *name, const struct tls_options *options)
+{
+    char *error = NULL;
+    struct tls_context *context = tls_context_load(options, &error);
+    if (!context) {
+        printf("error: %s: %s\n", name, error);
+        free(error);
+        return false;
+    }
+    char *expiry = tls_validity_describe(&context->validity, options->key_store.location,
+                                         clock_wall_ms() / 1000);
+    if (expiry) {
+        printf("warning: %s: %s\n", name, expiry);
+        free(expiry);
+    }
+    tls_context_unref(context);
+    return true;
+}
+
+static bool has_certificates(const struct config *cfg, bool is_alone)
+{
+    struct tls_options admin = config_admin_tls(cfg);
+    struct tls_options metrics = config_metrics_tls(cfg);
+    return (!config_has_admin_tls(cfg) || can_speak_tls("AdminServer", &admin)) &&
+           (!config_has_metrics_tls(cfg) || can_speak_tls("metrics", &metrics)) &&
+           (!membership_has_client_tls(cfg) || can_speak_tls("ssl", &cfg->client_tls)) &&
+           (is_alone || !config_has_quorum_tls(cfg) ||
+            can_speak_tls("ssl.quorum", &cfg->quorum_tls));
+}
+
+/* Whether this user could make files in dir, and dir itself if may_make. A directory is made and
+ * removed again: what access(2) says is not true of /proc, nor for root. */
+static bool is_usable(const char *dir, bool may_make)
+{
+    char *path = xasprintf("%s/version-2", dir);
+    const char *nearest = path;
+    while (may_make && access(nearest, F_OK) < 0 && errno == ENOENT) {
+        nearest = dirname(path);
+    }
+    char *probe = xasprintf("%s/check-config.XXXXXX", nearest);
+    bool ok = mkdtemp(probe) && rmdir(probe) == 0;
+    if (!ok) {
+        printf("error: cannot write to %s/version-2: %s\n", dir, strerror(errno));
+    }
+    free(probe);
+    free(path);
+    return ok;
+}
+
+static bool has_dirs(const struct config *cfg)
+{
+    char *found = lost_dir_find(cfg->data_dir);
+    if (found) {
+        printf("warning: dataDir=%s does not exist, and %s has data\n", cfg->data_dir, found);
+    }
+    free(found);
+    return is_usable(cfg->data_dir, cfg->datadir_autocreate) &&
+           (strcmp(cfg->log_dir, cfg->data_dir) == 0 ||
+            is_usable(cfg->log_dir, cfg->datadir_autocreate));
+}
+
+/* Snapshots alone are an old tree. */
+static bool has_its_log(const struct config *cfg)
+{
+    struct version_list snapshots;
+    struct log_pair pair;
+    char *snapshot_dir = xasprintf("%s/version-2", cfg->data_dir);
+    char *log_dir = xasprintf("%s/version-2", cfg->log_dir);
+    bool ok = true;
+    if (version_list_read(&fsops_posix, snapshot_dir, VERSION_SNAPSHOT, &snapshots) == 0) {
+        if (log_pair_read(&fsops_posix, snapshot_dir, log_dir, &snapshots, &pair) == 0) {
+            ok = pair.state != LOG_PAIR_MISSING && pair.state != LOG_PAIR_FOREIGN;
+            if (!ok) {
+                printf("error: the transaction log of %s was in %s, and is not in %s\n",
+                       snapshot_dir, pair.expected_dir, log_dir);
+            }
+            log_pair_fini(&pair);
+        }
+        version_list_fini(&snapshots);
+    }
+    free(log_dir);
+    free(snapshot_dir);
+    return ok;
+}
+
+int tool_check_config(int argc, char **argv)
+{
+    static const struct argp argp = { NULL, NULL, "[ZOO.CFG]", program_doc, tool_target_child,
+                                      NULL, NULL };
+    struct tool_target target = { 0 };
+    struct config_report report = { 0 };
+    argp_err_exit_status = 2;
+    if (argp_parse(&argp, argc, argv, 0, NULL, &target) != 0) {
+        return 2;
+    }
+    char *path = instance_config_path(target.config_name, target.config_dir);
+    struct config *cfg = config_load(path, &report);
+    for (size_t i = 0; i < report.warning_count; i++) {
+        printf("warning: %s\n", report.warnings[i]);
+    }
+    for (size_t i = 0; i < report.error_count; i++) {
+        printf("error: %s\n", report.errors[i]);
+    }
+    bool ok = cfg && has_dirs(cfg) && has_its_log(cfg);
+    fflush(stdout);
+    bool is_alone = false;
+    ok = ok && has_place(cfg, &is_alone) && has_logins(cfg, is_alone) &&
+         has_certificates(cfg, is_alone);
+    printf("%s: %s\n", path, ok ? "can be used" : "cannot be used");
+    config_report_fini(&report);
+    config_free(cfg);
+    free(path);
+    return ok ? 0 : 2;
+}

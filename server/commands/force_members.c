@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkserver force-members: replaces the recorded member list without a quorum of the old members. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/owner.h"
+#include "server/config/config_dynamic.h"
+#include "server/config/member_record.h"
+#include "server/store/number_file.h"
+#include "server/commands/data_dirs.h"
+#include "server/commands/tool_config.h"
+#include "server/commands/tools.h"
+
+static const char program_doc[] =
+    "Makes the server.N lines of ZOO.CFG, or of its dynamicConfigFile, the member list without the "
+    "consent of the present members. The server must be stopped.\v"
+    "Run it on every remaining member. Never start a removed member with its old data: it could "
+    "form a second ensemble.";
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): the signature is argp's */
+static error_t parse_option(int key, char *arg, struct argp_state *state)
+{
+    (void)arg;
+    if (key != ARGP_KEY_INIT) {
+        return ARGP_ERR_UNKNOWN;
+    }
+    state->child_inputs[0] = state->input;
+    return 0;
+}
+
+static bool check(int err, const char *what, const char *path)
+{
+    if (err < 0) {
+        fprintf(stderr, "cannot %s %s: %s\n", what, path, strerror(-err));
+    }
+    return err == 0;
+}
+
+/* Root runs this command in the directory of the server's user. */
+static int restore_owner(const char *dir, const char *name)
+{
+    char *path = fs_join(dir, name);
+    int err = owner_inherit(path);
+    free(path);
+    return err;
+}
+
+static bool record(const struct config *cfg, const char *dir, const char *source)
+{
+    int64_t sid;
+    if (!check(number_file_read(&fsops_posix, cfg->data_dir, "myid", &sid), "read myid in",
+               cfg->data_dir)) {
+        return false;
+    }
+    if (!quorum_config_find(cfg->members, sid) || cfg->members->voter_count == 0) {
+        fprintf(stderr, "%s: the server.N lines must name this server, and a voter\n", source);
+        return false;
+    }
+    struct ensemble e;
+    ensemble_init(&e, sid, cfg->members, cfg->next_members);
+    int err = member_record_force(&fsops_posix, dir, &e, !cfg->reconfig_enabled);
+    err = err != 0 ? err : restore_owner(dir, "members");
+    err = err != 0 ? err : restore_owner(dir, "acceptedEpoch");
+    bool ok = check(err, "record the members in", dir);
+    if (ok && cfg->reconfig_enabled) {
+        err = config_dynamic_save_next(cfg->path, NULL);
+        ok = check(err, "remove the proposed configuration of", cfg->path);
+    }
+    if (ok) {
+        printf("Forced the members of %s:\n", source);
+        struct buf text = BUF_EMPTY;
+        quorum_config_print(e.active, &text);
+        fwrite(text.data, 1, text.len, stdout);
+        buf_fini(&text);
+    }
+    ensemble_fini(&e);
+    return ok;
+}
+
+static bool force(const struct config *cfg, const struct data_dir *dir)
+{
+    const char *source = cfg->dynamic_config_file ? cfg->dynamic_config_file : cfg->path;
+    size_t count = cfg->members->server_count;
+    if (dir->lock_fd < 0) {
+        fprintf(stderr, "%s does not exist: a server without data has no members to replace\n",
+                dir->path);
+        return false;
+    }
+    if (count > 1 || (count == 1 && !cfg->standalone_enabled)) {
+        return record(cfg, dir->path, source);
+    }
+    if (!check(member_record_remove(&fsops_posix, dir->path), "remove the members in", dir->path)) {
+        return false;
+    }
+    printf("%s names no other member: this server will run standalone\n", source);
+    return true;
+}
+
+int tool_force_members(int argc, char **argv)
+{
+    static const struct argp argp = { NULL,        parse_option,      "[ZOO.CFG]",
+                                      program_doc, tool_target_child, NULL,
+                                      NULL };
+    struct tool_target target = { 0 };
+    struct config *cfg = tool_config_parse(&argp, argc, argv, &target, &target);
+    if (!cfg) {
+        return 2;
+    }
+    struct data_dirs dirs;
+    bool ok = data_dirs_claim(cfg, &dirs);
+    if (ok) {
+        ok = force(cfg, &dirs.dirs[0]);
+        data_dirs_release(&dirs);
+    }
+    config_free(cfg);
+    return ok ? 0 : 1;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_COMMANDS_PROCESS_H
+#define SERVER_COMMANDS_PROCESS_H
+
+/*
+ * Finds the process of a server from outside, however it was started, and sends it signals: SIGUSR1 and those of
+ * zkserver(8).
+ */
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "server/config/config.h"
+
+/* The process that uses its data directory, however it was started, or whose number is in its pid file,
+ * which may be Apache's. 0: none is seen. */
+pid_t process_find(const struct config *cfg);
+/* Whether anything answers as a server at its client port: one whose process cannot be seen, too. */
+bool process_answers(const struct config *cfg);
+/* Sends a signal to one that handles it; others would be killed by it. 0; -ENOTSUP: it does not handle it; or
+ * -errno. */
+int process_signal(pid_t pid, int number);
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkserver restore: a snapshot in place of all that a server has. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/store/restore.h"
+#include "server/store/volume.h"
+#include "server/commands/data_dirs.h"
+#include "server/commands/new_file.h"
+#include "server/commands/file_progress.h"
+#include "server/commands/snapshot_nodes.h"
+#include "server/commands/tool_config.h"
+#include "server/commands/tools.h"
+
+struct options {
+    struct tool_target target;
+    char *path;    /* of the snapshot */
+    int64_t epoch; /* 0: not given */
+};
+
+static const struct argp_option option_table[] = {
+    { "epoch", 'e', "N", 0,
+      "the epoch that begins now, if clients have seen a later one than the data directory tells",
+      0 },
+    { 0 },
+};
+
+static const char program_doc[] =
+    "Puts the tree of SNAPSHOT in place of what the server of ZOO.CFG has. The server must not "
+    "run; what it had is kept beside. The sessions of that time are over, with their ephemeral "
+    "znodes, and a new epoch begins, so that clients that have seen more are let in and told so.\v"
+    "The members of an ensemble take the newest tree among them: stop all, restore all from the "
+    "same snapshot, then start them.";
+
+static error_t take_epoch(struct options *options, const char *arg, struct argp_state *state)
+{
+    char *end;
+    errno = 0;
+    options->epoch = strtoll(arg, &end, 0);
+    if (errno != 0 || end == arg || *end || options->epoch < 1 || options->epoch > INT32_MAX) {
+        argp_error(state, "--epoch=%s: must be from 1 to %d", arg, INT32_MAX);
+    }
+    return 0;
+}
+
+static error_t parse_option(int key, char *arg, struct argp_state *state)
+{
+    struct options *options = state->input;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &options->target;
+        return 0;
+    case 'e':
+        return take_epoch(options, arg, state);
+    case ARGP_KEY_ARG:
+        if (options->path) {
+            return ARGP_ERR_UNKNOWN; /* the configuration */
+        }
+        options->path = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!options->path) {
+            argp_error(state, "a snapshot file is needed");
+        }
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static bool complain(const char *path, const char *what)
+{
+    fprintf(stderr, "%s: %s\n", path, what);
+    return false;
+}
+
+/* ---- the new directory ------------------------------------------------------------------------- */
+
+static bool is_member(const struct config *cfg)
+{
+    size_t count = cfg->members->server_count;
+    return count > 1 || (count == 1 && !cfg->standalone_enabled);
+}
+
+static bool fill(const struct fsops *fs, const struct config *cfg, const struct backup_tree *backup,
+                 const struct data_dir *dir, int64_t epoch)
+{
+    int err = restore_write(fs, backup, dir->path, dir->new_path, epoch, is_member(cfg));
+    return err == 0 || complain(dir->new_path, strerror(-err));
+}
+
+static void tell(const struct config *cfg, const struct options *options, const char *dir,
+                 const struct backup_tree *backup, int64_t epoch)
+{
+    printf("%s has the tree of %s\n", dir, options->path);
+    printf("Its %zu sessions and %" PRId64 " ephemeral znodes are over; epoch %" PRId64 " begins\n",
+           backup->session_count, backup->ephemeral_count, epoch);
+    if (is_member(cfg)) {
+        printf("Restore all other members from the same snapshot before you start any of them\n");
+    }
+}
+
+static bool replace(const struct fsops *fs, const struct config *cfg, const struct options *options,
+                    const struct backup_tree *backup)
+{
+    struct data_dirs dirs;
+    if (!data_dirs_claim(cfg, &dirs)) {
+        return false;
+    }
+    const struct data_dir *snapshots = &dirs.dirs[0];
+    const char *log_dir = dirs.dirs[dirs.count - 1].path;
+    bool was_empty = snapshots->is_blank || volume_is_incomplete(fs, snapshots->path);
+    int64_t epoch = restore_choose_epoch(fs, snapshots->path, log_dir, was_empty, backup->zxid);
+    epoch = epoch > options->epoch ? epoch : options->epoch;
+    bool ok = data_dirs_prepare(&dirs) && fill(fs, cfg, backup, snapshots, epoch) &&
+              data_dirs_replace(&dirs);
+    if (ok) {
+        tell(cfg, options, snapshots->path, backup, epoch);
+    }
+    data_dirs_release(&dirs);
+    return ok;
+}
+
+/* Every byte of the snapshot is read and checked before anything is changed. */
+static bool restore(const struct config *cfg, const struct options *options)
+{
+    struct file_progress progress;
+    struct version_file file;
+    char *dir;
+    struct backup_tree backup;
+    const char *reason = NULL;
+    file_progress_init(&progress);
+    int err = snapshot_file_find(&progress.fs, options->path, &dir, &file);
+    if (err == 0) {
+        err = backup_tree_read(&progress.fs, dir, &file, cfg->extended_types, &backup, &reason);
+        free(file.name);
+        free(dir);
+    }
+    bool ok = err == 0 || complain(options->path, reason ? reason : strerror(-err));
+    if (ok) {
+        ok = replace(&progress.fs, cfg, options, &backup);
+        backup_tree_fini(&backup);
+    }
+    file_progress_fini(&progress);
+    return ok;
+}
+
+int tool_restore(int argc, char **argv)
+{
+    static const struct argp argp = { option_table, parse_option,      "SNAPSHOT [ZOO.CFG]",
+                                      program_doc,  tool_target_child, NULL,
+                                      NULL };
+    struct options options = { 0 };
+    struct config *cfg = tool_config_parse(&argp, argc, argv, &options, &options.target);
+    if (!cfg) {
+        return 2;
+    }
+    bool ok = restore(cfg, &options);
+    config_free(cfg);
+    return ok ? 0 : 1;
+}

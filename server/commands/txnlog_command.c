@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkserver txnlog: one transaction log file, as TxnLogToolkit treats it. */
+#include <argp.h>
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <libdeflate.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "server/core/zxid.h"
+#include "server/store/txnlog.h"
+#include "server/store/txnlog_file.h"
+#include "server/commands/java_text.h"
+#include "server/commands/new_file.h"
+#include "server/commands/file_progress.h"
+#include "server/commands/snapshot_command.h"
+#include "server/commands/tools.h"
+
+enum mode { MODE_DUMP, MODE_RECOVER, MODE_CHOP };
+
+static const char *const mode_names[] = { "dump", "recover", "chop" };
+enum { MODE_COUNT = sizeof(mode_names) / sizeof(mode_names[0]) };
+
+struct options {
+    enum mode mode;
+    const char *path; /* of the log */
+    bool is_verbose;
+    bool is_yes;
+    int64_t zxid; /* -1: not given */
+};
+
+static const struct argp_option option_table[] = {
+    { "verbose", 'v', NULL, 0, "recover: print every txn, not only those that are repaired", 0 },
+    { "yes", 'y', NULL, 0, "recover: repair all without asking", 0 },
+    { "zxid", 'z', "ZXID", 0, "chop: the last txn to keep, decimal or 0x...", 0 },
+    { 0 },
+};
+
+static const char program_doc[] =
+    "Reads one file of the transaction log.\v"
+    "dump     prints each txn.\n"
+    "recover  writes LOG.fixed, with new checksums where they are wrong.\n"
+    "chop     writes LOG.choppedN, with the txns up to zxid N. If a damaged record comes before "
+    "the one behind N, LOG itself ends in front of it from then on, and the damaged file is "
+    "LOG.damaged.\n\n"
+    "Otherwise LOG is never changed, and may belong to a running server. Exit status: 0 done, 1 "
+    "failed, 2 wrong usage.";
+
+static error_t take_argument(struct options *options, char *arg, struct argp_state *state)
+{
+    if (state->arg_num == 0) {
+        int mode = 0;
+        while (mode < MODE_COUNT && strcmp(arg, mode_names[mode]) != 0) {
+            mode++;
+        }
+        if (mode == MODE_COUNT) {
+            argp_error(state, "%s is none of dump, recover and chop", arg);
+        }
+        options->mode = (enum mode)mode;
+    } else if (state->arg_num == 1) {
+        options->path = arg;
+    } else {
+        argp_error(state, "too many arguments");
+    }
+    return 0;
+}
+
+static error_t parse_option(int key, char *arg, struct argp_state *state)
+{
+    struct options *options = state->input;
+    char *end;
+    switch (key) {
+    case 'v':
+        options->is_verbose = true;
+        return 0;
+    case 'y':
+        options->is_yes = true;
+        return 0;
+    case 'z':
+        errno = 0;
+        options->zxid = strtoll(arg, &end, 0);
+        if (errno != 0 || end == arg || *end || options->zxid < 0) {
+            argp_error(state, "%s is not a zxid", arg);
+        }
+        return 0;
+    case ARGP_KEY_ARG:
+        return take_argument(options, arg, state);
+    case ARGP_KEY_END:
+        if (!options->path) {
+            argp_error(state, "one of dump, recover and chop, and a log file are needed");
+        }
+        if ((options->mode == MODE_CHOP) != (options->zxid >= 0)) {
+            argp_error(state, "chop needs --zxid, and nothing else does");
+        }
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+/* ---- what the three modes share -------------------------------------------------------------- */
+
+struct run {
+    const struct options *options;
+    struct txnlog_file log;
+    struct new_file out; /* only for recover and chop */
+    int64_t count;       /* records so far */
+    int64_t repaired;
+    int64_t previous_zxid; /* 0: none yet */
+    bool has_zxid;         /* chop: the last txn to keep was there */
+    bool is_damaged;       /* chop: what is kept ends in front of a damaged record */
+    struct buf text;
+};
+
+static int complain(const char *path, const char *what)
+{
+    fflush(stdout);
+    fprintf(stderr, "%s: %s\n", path, what);
+    return 1;
+}
+
+static void print_txn(struct run *r, const char *prefix, const struct txnlog_record *record)
+{
+    struct txn txn;
+    buf_reset(&r->text);
+    buf_append_str(&r->text, prefix);
+    if (txn_decode(record->data, record->len, &txn)) {
+        java_put_txn(&r->text, &txn);
+    } else {
+        buf_printf(&r->text,
+                   "zxid 0x%" PRIx64 " cannot be read: unknown type, or it does not fit it",
+                   (uint64_t)record->zxid);
+    }
+    buf_append_str(&r->text, "\n");
+    java_print(&r->text);
+}
+
+static int copy_record(struct run *r, const struct txnlog_record *record, int64_t checksum)
+{
+    struct buf head = BUF_EMPTY;
+    uint8_t end_mark = TXNLOG_END_MARK;
+    put_long(&head, checksum);
+    put_int(&head, (int32_t)record->len);
+    int err = new_file_write(&r->out, buf_head(&head), buf_readable(&head));
+    err = err != 0 ? err : new_file_write(&r->out, record->data, record->len);
+    err = err != 0 ? err : new_file_write(&r->out, &end_mark, 1);
+    buf_fini(&head);
+    return err;
+}
+
+/* Prints the file's header, and copies it if there is a new file. 0, or the exit status. */
+static int take_header(struct run *r)
+{
+    const char *path = r->options->path;
+    enum header_state state;
+    uint8_t bytes[TXNLOG_HEADER_BYTES];
+    int err = txnlog_file_header(&r->log, &state);
+    if (err != 0) {
+        return complain(path, strerror(-err));
+    }
+    if (state != HEADER_OK) {
+        return complain(path, state == HEADER_BAD ? "not a transaction log (invalid magic number)"
+                                                  : "shorter than a log's header");
+    }
+    ssize_t got = fs_read_full(r->log.fs, r->log.fd, bytes, sizeof(bytes), 0);
+    struct wire w;
+    wire_init(&w, bytes, got > 0 ? (size_t)got : 0);
+    wire_int(&w);
+    int32_t version = wire_int(&w);
+    printf("ZooKeeper Transactional Log File with dbid %" PRId64 " txnlog format version %d\n",
+           wire_long(&w), version);
+    err = r->options->mode == MODE_DUMP ? 0 : new_file_write(&r->out, bytes, sizeof(bytes));
+    return err != 0 ? complain(r->out.tmp_path, strerror(-err)) : 0;
+}
+
+/* ---- dump and recover ------------------------------------------------------------------------ */
+
+/* 'Y', 'N' or 'A'; the end of the input is 'A'. */
+static int ask(void)
+{
+    char answer[64];
+    do {
+        printf("Would you like to fix it (Yes/No/Abort) ? ");
+        fflush(stdout);
+        if (!fgets(answer, sizeof(answer), stdin)) {
+            return 'A';
+        }
+    } while (!answer[0] || !strchr("YNA", toupper((unsigned char)answer[0])));
+    return toupper((unsigned char)answer[0]);
+}
+
+/* 0 to go on, or the exit status. */
+static int dump_record(struct run *r, const struct txnlog_record *record)
+{
+    if (record->state == RECORD_BAD) {
+        print_txn(r, "CRC ERROR - ", record);
+    }
+    print_txn(r, "", record);
+    return 0;
+}
+
+static int recover_record(struct run *r, const struct txnlog_record *record)
+{
+    int64_t checksum = libdeflate_adler32(1, record->data, record->len);
+    if (record->state == RECORD_BAD) {
+        print_txn(r, r->options->is_yes ? "CRC FIXED - " : "CRC ERROR - ", record);
+        int answer = r->options->is_yes ? 'Y' : ask();
+        if (answer == 'A') {
+            return complain(r->options->path, "Recovery aborted.");
+        }
+        r->repaired += answer == 'Y';
+        checksum = answer == 'Y' ? checksum : record->checksum;
+    }
+    if (r->options->is_verbose) {
+        print_txn(r, "", record);
+    }
+    int err = copy_record(r, record, checksum);
+    return err != 0 ? complain(r->out.tmp_path, strerror(-err)) : 0;
+}
+
+/* ---- chop ------------------------------------------------------------------------------------ */
+
+enum { CHOPPED = -1 };
+
+static void tell_gap(int64_t previous, int64_t zxid)
+{
+    if (previous == 0 || zxid == previous + 1) {
+        return;
+    }
+    if (zxid_epoch(previous) == zxid_epoch(zxid)) {
+        printf("There is intra-epoch gap between %" PRIx64 " and %" PRIx64 "\n", previous, zxid);
+    } else if (zxid_counter(zxid) != 1) {
+        printf("There is inter-epoch gap between %" PRIx64 " and %" PRIx64 "\n", previous, zxid);
+    }
+}
+
+/* What stands in front of the damage is all that can be kept of this file. */
+static int chop_damage(struct run *r, const char *reason)
+{
+    r->is_damaged = true;
+    printf("Chopping at %" PRIx64 " new log has %" PRId64 " records, behind it: %s\n",
+           r->previous_zxid, r->count, reason);
+    return CHOPPED;
+}
+
+/* CHOPPED when all that is wanted has been copied. */
+static int chop_record(struct run *r, const struct txnlog_record *record)
+{
+    int64_t last = r->options->zxid;
+    if (record->state == RECORD_BAD) {
+        return chop_damage(r, record->reason);
+    }
+    tell_gap(r->previous_zxid, record->zxid);
+    r->previous_zxid = record->zxid;
+    if (record->zxid > last && !r->has_zxid) {
+        printf("This log does not contain zxid %" PRIx64 "\n", last);
+        return 1;
+    }
+    if (record->zxid > last) {
+        printf("Chopping at %" PRIx64 " new log has %" PRId64 " records\n", last, r->count);
+        return CHOPPED;
+    }
+    r->has_zxid = record->zxid == last;
+    int err = copy_record(r, record, record->checksum);
+    return err != 0 ? complain(r->out.tmp_path, strerror(-err)) : 0;
+}
+
+/* ---- the whole file -------------------------------------------------------------------------- */
+
+static int take_record(struct run *r, const struct txnlog_record *record)
+{
+    switch (r->options->mode) {
+    case MODE_DUMP:
+        return dump_record(r, record);
+    case MODE_RECOVER:
+        return recover_record(r, record);
+    case MODE_CHOP:
+        break;
+    }
+    return chop_record(r, record);
+}
+
+/* A server takes the end of a file for damage, too, if txns stand behind it. */
+static bool is_damage(struct run *r, const struct txnlog_record *record, int64_t offset)
+{
+    int64_t next;
+    return record->state == RECORD_BAD ||
+           txnlog_file_find_record(&r->log, offset + 1, r->previous_zxid, &next) == 1;
+}
+
+/* Nothing more can be read at this offset. */
+static int end_of_log(struct run *r, const struct txnlog_record *record, int64_t offset)
+{
+    const char *path = r->options->path;
+    if (r->options->mode == MODE_CHOP && is_damage(r, record, offset)) {
+        return chop_damage(r, record->state == RECORD_END ? "missing record" : record->reason);
+    }
+    printf("EOF reached after %" PRId64 " txns.\n", r->count);
+    fflush(stdout);
+    if (record->state != RECORD_END) {
+        fprintf(stderr, "%s: at offset %" PRId64 ": %s\n", path, offset, record->reason);
+    }
+    if (r->options->mode == MODE_CHOP) {
+        return complain(path, r->has_zxid ? "nothing to chop: this zxid is its last"
+                                          : "nothing to chop: it ends before this zxid");
+    }
+    return record->state == RECORD_BAD;
+}
+
+static int take_file(struct run *r)
+{
+    int status = take_header(r);
+    int64_t offset = TXNLOG_HEADER_BYTES;
+    while (status == 0) {
+        struct txnlog_record record;
+        int err = txnlog_file_record(&r->log, offset, &record);
+        if (err != 0) {
+            return complain(r->options->path, strerror(-err));
+        }
+        if (record.state != RECORD_OK && !record.data) {
+            return end_of_log(r, &record, offset);
+        }
+        status = take_record(r, &record);
+        r->count++;
+        offset = record.end;
+    }
+    return status == CHOPPED ? 0 : status;
+}
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+static char *new_path(const struct options *options)
+{
+    return options->mode == MODE_RECOVER
+               ? xasprintf("%s.fixed", options->path)
+               : xasprintf("%s.chopped%" PRId64, options->path, options->zxid);
+}
+
+/* The server is to start on the new file. The old name always leads to one of the two. */
+static int put_in_place(const char *new_path, const char *path)
+{
+    char *damaged = xasprintf("%s.damaged", path);
+    char *dir = path_dir(path);
+    int status = 0;
+    if (link(path, damaged) < 0) {
+        status = complain(damaged, strerror(errno));
+    } else if (rename(new_path, path) < 0) {
+        status = complain(path, strerror(errno));
+    } else {
+        int err = fsops_posix.fsync_dir(NULL, dir);
+        status = err != 0 ? complain(dir, strerror(-err)) : 0;
+        printf("%s ends there now, the damaged file is %s\n", path, damaged);
+    }
+    free(dir);
+    free(damaged);
+    return status;
+}
+
+static int replace_damaged(const char *new_path, const char *path)
+{
+    char *dir = path_dir(path);
+    int lock = fsops_posix.lock_dir(NULL, dir);
+    int status = lock < 0 ? complain(dir, lock == -EBUSY ? "in use by a server: stop it first"
+                                                         : strerror(-lock))
+                          : put_in_place(new_path, path);
+    if (lock >= 0) {
+        fsops_posix.close(NULL, lock);
+    }
+    free(dir);
+    if (status != 0) {
+        unlink(new_path);
+    }
+    return status;
+}
+
+static int write_new_file(struct run *r)
+{
+    char *path = new_path(r->options);
+    int err = new_file_open(r->log.fs, path, &r->out);
+    int status = 0;
+    if (err != 0) {
+        status = complain(path, err == -EEXIST ? "is there already" : strerror(-err));
+    } else if ((status = take_file(r)) != 0) {
+        new_file_abort(&r->out);
+    } else if ((err = new_file_commit(&r->out)) != 0) {
+        status = complain(path, strerror(-err));
+    } else if (r->is_damaged) {
+        status = replace_damaged(path, r->options->path);
+    } else if (r->options->mode == MODE_RECOVER) {
+        printf("Recovery file %s has been written with %" PRId64 " fixed CRC error(s)\n", path,
+               r->repaired);
+    }
+    free(path);
+    return status;
+}
+
+int tool_txnlog(int argc, char **argv)
+{
+    static const struct argp argp = { option_table, parse_option, "dump|recover|chop LOG",
+                                      program_doc,  NULL,         NULL,
+                                      NULL };
+    struct options options = { .zxid = -1 };
+    argp_err_exit_status = 2;
+    if (argp_parse(&argp, argc, argv, 0, NULL, &options) != 0) {
+        return 2;
+    }
+    struct file_progress progress;
+    file_progress_init(&progress);
+    if (isatty(STDOUT_FILENO)) {
+        progress.line.is_on = false; /* what is printed shows it */
+    }
+    struct run r = { .options = &options, .text = BUF_EMPTY };
+    int err = txnlog_file_open(&progress.fs, options.path, 0, &r.log);
+    int status = 0;
+    if (err != 0) {
+        status = complain(options.path, strerror(-err));
+    } else {
+        status = options.mode == MODE_DUMP ? take_file(&r) : write_new_file(&r);
+        txnlog_file_close(&r.log);
+    }
+    file_progress_fini(&progress);
+    buf_fini(&r.text);
+    int ended = snapshot_command_end();
+    return ended != 0 ? ended : status;
+}
