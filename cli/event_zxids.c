@@ -45,18 +45,18 @@ void event_zxids_fini(struct event_zxids *z)
         forget_oldest(z);
     }
     thread_queue_fini(&z->noted);
-    answer_heads_reset(&z->answers);
+    reply_headers_reset(&z->answers);
 }
 
 /* ---- on libzookeeper's thread ---------------------------------------------------------------- */
 
 void event_zxids_receive(struct event_zxids *z, const void *data, size_t len)
 {
-    struct answer_head head;
+    struct reply_header_fields head;
     if (len == 0) {
-        answer_heads_reset(&z->answers); /* the next connection begins with a new one */
+        reply_headers_reset(&z->answers); /* the next connection begins with a new one */
     }
-    for (const uint8_t *at = data; answer_heads_take(&z->answers, &at, &len, &head);) {
+    for (const uint8_t *at = data; reply_headers_take(&z->answers, &at, &len, &head);) {
         if (head.path) {
             struct noted_event *e = xcalloc(1, sizeof(*e));
             e->zxid = head.zxid;

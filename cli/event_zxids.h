@@ -12,10 +12,10 @@
 #include <stdint.h>
 
 #include "common/thread_queue.h"
-#include "client/answer_heads.h"
+#include "client/reply_headers.h"
 
 struct event_zxids {
-    struct answer_heads answers; /* libzookeeper's thread */
+    struct reply_headers answers; /* libzookeeper's thread */
     struct thread_queue noted;  /* struct noted_event */
     struct queue_item *oldest;  /* main thread: taken from there; a chain */
 };

@@ -23,7 +23,7 @@ void side_session_init(struct side_session *s, side_on_event *on_event, void *ar
 
 static void drop(struct side_session *s)
 {
-    ask_line_close(&s->line);
+    probe_connection_close(&s->line);
     buf_reset(&s->in);
     s->answer_bytes = 0;
 }
@@ -35,7 +35,7 @@ static bool transmit(struct side_session *s, const struct buf *frame)
     struct buf out = BUF_EMPTY;
     put_int(&out, (int32_t)frame->len);
     buf_append(&out, frame->data, frame->len);
-    bool ok = ask_line_send(&s->line, out.data, out.len);
+    bool ok = probe_connection_send(&s->line, out.data, out.len);
     buf_fini(&out);
     s->sent_ms = clock_now_ms();
     return ok;
@@ -44,7 +44,8 @@ static bool transmit(struct side_session *s, const struct buf *frame)
 /* False: nothing more to come, or nothing in time. */
 static bool receive(struct side_session *s, int flags)
 {
-    ssize_t got = ask_line_recv_some(&s->line, buf_reserve(&s->in, READ_BYTES), READ_BYTES, flags);
+    ssize_t got =
+        probe_connection_recv_some(&s->line, buf_reserve(&s->in, READ_BYTES), READ_BYTES, flags);
     if (got > 0) {
         s->in.len += (size_t)got;
     }
@@ -103,7 +104,7 @@ bool side_session_open(struct side_session *s, const char *address,
                        const struct connection_plan *plan)
 {
     drop(s);
-    bool ok = ask_line_open(&s->line, address, WAIT_S, plan) == 0 && begin_session(s);
+    bool ok = probe_connection_open(&s->line, address, WAIT_S, plan) == 0 && begin_session(s);
     if (!ok) {
         drop(s);
     }

@@ -14,13 +14,13 @@
 
 #include "common/buf.h"
 #include "common/proto/wire.h"
-#include "client/ask_line.h"
+#include "client/probe_connection.h"
 
 /* What has happened at path: enum watch_event_type. path is only for the call. */
 typedef void side_on_event(void *arg, int32_t type, struct slice path, int64_t zxid);
 
 struct side_session {
-    struct ask_line line;
+    struct probe_connection line;
     struct buf in;
     size_t answer_bytes; /* of in, which the last answer still points into */
     int32_t last_xid;
@@ -34,7 +34,7 @@ static inline bool side_session_is_open(const struct side_session *s)
 {
     return s->line.fd >= 0;
 }
-/* address, plan: as for ask_line_open. False: the server cannot be reached or gives no session. */
+/* address, plan: as for probe_connection_open. False: the server cannot be reached or gives no session. */
 bool side_session_open(struct side_session *s, const char *address,
                        const struct connection_plan *plan);
 /* Ends the session at the server, if it is open. */

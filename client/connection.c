@@ -10,16 +10,16 @@
 #include <sys/uio.h>
 
 #include "common/xalloc.h"
-#include "client/gate.h"
-#include "client/secret.h"
+#include "client/sasl_handshake.h"
+#include "client/tls_layer.h"
 #include "client/security.h"
 
 enum { OUT_BYTES = 1 << 16, IN_BYTES = 1 << 16, SOME_BYTES = 4096 };
 
 struct connection {
     int fd;
-    struct secret *secret; /* owned; NULL: no TLS */
-    struct gate *gate;     /* owned; NULL: no login */
+    struct tls_layer *tls;            /* owned; NULL: no TLS */
+    struct sasl_handshake *handshake; /* owned; NULL: no login */
     bool is_full; /* the sender keeps a request, or the rest of one, that there was no room for */
     bool hides_watches;      /* see connection_hide_watches */
     bool is_drained;         /* the socket had no more than has been taken */
@@ -33,14 +33,14 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
 {
     struct connection *c = xcalloc(1, sizeof(*c));
     c->fd = fd;
-    c->secret = plan->tls ? secret_new(fd, plan->tls, plan->host, plan->security) : NULL;
+    c->tls = plan->tls ? tls_layer_new(fd, plan->tls, plan->host, plan->security) : NULL;
     if (plan->security && plan->security->has_tls && !plan->tls) {
         shutdown(fd, SHUT_RDWR); /* rather nothing than a word without TLS */
     }
     if (plan->security && security_has_login(plan->security)) {
-        c->gate = xcalloc(1, sizeof(*c->gate));
-        gate_init(c->gate, plan->security, plan->host, plan->may_wait);
-        c->gate->asks_identity = plan->asks_identity;
+        c->handshake = xcalloc(1, sizeof(*c->handshake));
+        sasl_handshake_init(c->handshake, plan->security, plan->host, plan->may_wait);
+        c->handshake->asks_identity = plan->asks_identity;
     }
     return c;
 }
@@ -50,11 +50,11 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
 /* Sends what has been gathered and data behind it; returns how much of data has left, or seems to have. */
 static size_t put(struct connection *c, const void *data, size_t len)
 {
-    if (c->secret) {
-        if (c->out_len > 0 && secret_send(c->secret, c->out, c->out_len)) {
+    if (c->tls) {
+        if (c->out_len > 0 && tls_layer_send(c->tls, c->out, c->out_len)) {
             c->out_len = 0;
         }
-        return c->out_len == 0 && secret_send(c->secret, data, len) ? len : 0;
+        return c->out_len == 0 && tls_layer_send(c->tls, data, len) ? len : 0;
     }
     if (c->out_len + len == 0) {
         return 0;
@@ -79,8 +79,8 @@ static ssize_t take_secret(struct connection *c, void *data, size_t len, int fla
     ssize_t plain;
     do {
         put(c, NULL, 0); /* it may have waited for the handshake */
-        plain = secret_recv(c->secret, c->in, sizeof(c->in), flags, &c->is_drained);
-    } while (plain == 0 && !secret_is_ended(c->secret));
+        plain = tls_layer_recv(c->tls, c->in, sizeof(c->in), flags, &c->is_drained);
+    } while (plain == 0 && !tls_layer_is_ended(c->tls));
     if (plain <= 0) {
         return plain;
     }
@@ -94,7 +94,7 @@ static ssize_t take_secret(struct connection *c, void *data, size_t len, int fla
 /* Takes all that is there: up to len bytes for data, what is behind them for later. Returns as recv does. */
 static ssize_t take(struct connection *c, void *data, size_t len, int flags)
 {
-    if (c->secret) {
+    if (c->tls) {
         return take_secret(c, data, len, flags);
     }
     struct iovec parts[] = { { data, len }, { c->in, sizeof(c->in) } };
@@ -113,16 +113,16 @@ static ssize_t take(struct connection *c, void *data, size_t len, int flags)
 static bool waits_for_room(const struct connection *c, bool more)
 {
     bool has_some = c->out_len > 0 || more;
-    return c->secret ? secret_wants_room(c->secret, has_some) : has_some;
+    return c->tls ? tls_layer_wants_room(c->tls, has_some) : has_some;
 }
 
 void connection_free(struct connection *c)
 {
     put(c, NULL, 0);
-    secret_free(c->secret);
-    if (c->gate) {
-        gate_fini(c->gate);
-        free(c->gate);
+    tls_layer_free(c->tls);
+    if (c->handshake) {
+        sasl_handshake_fini(c->handshake);
+        free(c->handshake);
     }
     free(c);
 }
@@ -202,8 +202,9 @@ ssize_t connection_send(struct connection *c, const void *data, size_t len)
 
 bool connection_has_input(const struct connection *c)
 {
-    const struct gate *g = c->gate;
-    return c->in_begin < c->in_end || (g && g->state == GATE_IS_OPEN && buf_readable(&g->held) > 0);
+    const struct sasl_handshake *g = c->handshake;
+    return c->in_begin < c->in_end ||
+           (g && g->state == SASL_HANDSHAKE_DONE && buf_readable(&g->held) > 0);
 }
 
 bool connection_was_drained(struct connection *c)
@@ -231,31 +232,31 @@ static ssize_t receive(struct connection *c, void *data, size_t len, int flags)
 /* Goes on with the login as far as what comes allows. False: errno says why there is no more. */
 static bool pass_gate(struct connection *c, int flags)
 {
-    struct gate *g = c->gate;
-    while (g->state < GATE_IS_OPEN) {
+    struct sasl_handshake *g = c->handshake;
+    while (g->state < SASL_HANDSHAKE_DONE) {
         uint8_t some[SOME_BYTES];
         ssize_t got = receive(c, some, sizeof(some), flags);
         if (got < 0) {
             return false;
         }
         if (got == 0) {
-            gate_end(g);
+            sasl_handshake_end(g);
             break;
         }
-        gate_receive(g, some, (size_t)got);
+        sasl_handshake_receive(g, some, (size_t)got);
         connection_send(c, buf_head(&g->out), buf_readable(&g->out));
         buf_consume(&g->out, buf_readable(&g->out));
     }
     errno = EPROTO;
-    return g->state == GATE_IS_OPEN;
+    return g->state == SASL_HANDSHAKE_DONE;
 }
 
 ssize_t connection_recv(struct connection *c, void *data, size_t len, int flags)
 {
-    if (c->gate && !pass_gate(c, flags)) {
+    if (c->handshake && !pass_gate(c, flags)) {
         return -1;
     }
-    struct buf *held = c->gate ? &c->gate->held : NULL;
+    struct buf *held = c->handshake ? &c->handshake->held : NULL;
     if (!held || buf_readable(held) == 0) {
         return receive(c, data, len, flags);
     }
@@ -267,23 +268,24 @@ ssize_t connection_recv(struct connection *c, void *data, size_t len, int flags)
 
 const struct identity *connection_identity(const struct connection *c)
 {
-    return c->gate && c->gate->state == GATE_IS_OPEN ? &c->gate->identity : NULL;
+    return c->handshake && c->handshake->state == SASL_HANDSHAKE_DONE ? &c->handshake->identity
+                                                                      : NULL;
 }
 
 bool connection_is_refused(const struct connection *c)
 {
-    return c->gate && c->gate->is_refused;
+    return c->handshake && c->handshake->is_refused;
 }
 
 bool connection_lacks_who_am_i(const struct connection *c)
 {
-    return c->gate && c->gate->lacks_who_am_i;
+    return c->handshake && c->handshake->lacks_who_am_i;
 }
 
 const char *connection_error(const struct connection *c)
 {
-    if (c->gate && c->gate->error) {
-        return c->gate->error;
+    if (c->handshake && c->handshake->error) {
+        return c->handshake->error;
     }
-    return c->secret ? secret_error(c->secret) : "";
+    return c->tls ? tls_layer_error(c->tls) : "";
 }

@@ -7,7 +7,7 @@
  * there:
  *
  *      who asks -- connection_send --> out -- put --------------------> [ TLS ] --> socket
- *              <-- connection_recv --- in <-- take -- [ login: gate.h ] -- [ TLS ] <--
+ *              <-- connection_recv --- in <-- take -- [ login: sasl_handshake.h ] -- [ TLS ] <--
  *
  * put and take (connection.c) are the only functions that see the socket. Whoever has the connection may use it, one thread
  * at a time. The socket may block: then receiving does, until something comes. EPROTO: the server and we cannot

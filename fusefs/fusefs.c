@@ -25,7 +25,7 @@
 #include "fusefs/runtime/rescue.h"
 #include "fusefs/runtime/serve.h"
 #include "fusefs/runtime/session_io.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
 #include "client/security.h"
 #include "client/libzookeeper/transport.h"
@@ -83,7 +83,7 @@ static struct fuse_session *new_session(struct fusefs *fs)
 
 static void step(struct fusefs *fs, enum mount_event_kind kind)
 {
-    shell_step(fs, &(struct mount_event){ .kind = kind });
+    runtime_step(fs, &(struct mount_event){ .kind = kind });
 }
 
 static struct core *new_core(struct fusefs *fs)
@@ -104,7 +104,7 @@ static int start_threads(struct fusefs *fs)
 {
     struct identity identity;
     transport_get_identity(&fs->options.security, &identity);
-    shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_START, .identity = &identity });
+    runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_START, .identity = &identity });
     int err = notifier_start(fs);
     err = err ? err : zkc_start(fs->zkc);
     if (err) {
@@ -202,7 +202,7 @@ static void *wait_ready(void *arg)
     struct ready *ready = arg;
     struct fusefs *fs = ready->fs;
     struct mount_event mounted = { .kind = MOUNT_ON_MOUNTED };
-    shell_step(fs, &mounted);
+    runtime_step(fs, &mounted);
     if (mounted.state.is_connected && show_root(fs->mountpoint) != 0) {
         if (!atomic_load(&fs->stopping)) {
             log_error("fusefs", "the mount does not answer: %s", strerror(errno));

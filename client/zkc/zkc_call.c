@@ -101,10 +101,10 @@ void zkc_call_take_back(struct zkc *z)
 static void note_stats_locked(struct zkc *z, const struct zkc_call *call, const struct Stat *stat)
 {
     if (stat && call->path) {
-        zkc_history_note_locked(z, call->path, stat);
+        zkc_regression_note_locked(z, call->path, stat);
     }
     for (int i = 0; call->steps && i < call->steps->count; i++) {
-        zkc_history_note_locked(z, call->steps->copies[i].path, &call->steps->copies[i].stat);
+        zkc_regression_note_locked(z, call->steps->copies[i].path, &call->steps->copies[i].stat);
     }
 }
 

@@ -19,7 +19,7 @@
 #include "common/list.h"
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_dial.h"
-#include "client/zkc/zkc_history.h"
+#include "client/zkc/zkc_regression.h"
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_read_only.h"
 #include "client/zkc/zkc_trees.h"
@@ -70,7 +70,7 @@ struct zkc {
     int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */
     bool stopping;              /* by lock */
     _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
-    struct zkc_history history; /* by lock */
+    struct zkc_regression history; /* by lock */
     uint64_t connections;       /* by lock */
     int64_t connected_ms;       /* by lock: monotonic, of the last of them */
     int64_t asked_ms;           /* by lock: monotonic, of the last call that was handed over */

@@ -18,7 +18,7 @@
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_read_only.h"
-#include "client/zkc/zkc_scout.h"
+#include "client/zkc/zkc_discovery.h"
 #include "client/zkc/zkc_session.h"
 #include "client/security.h"
 #include "client/ticket.h"
@@ -47,16 +47,16 @@ void zkc_dial_init(struct zkc *z)
     atomic_init(&z->dial.certain_until_ms, INT64_MAX);
     security_copy(&z->dial.security, &z->options->security);
     login_files_begin(&z->dial.login_files, z->options->auth_file, &z->dial.security);
-    z->dial.scout = zkc_scout_new(z->options, on_news, z);
+    z->dial.scout = zkc_discovery_new(z->options, on_news, z);
 }
 
 void zkc_dial_fini(struct zkc *z)
 {
-    zkc_scout_free(z->dial.scout);
-    zkc_line_fini(&z->dial.line);
+    zkc_discovery_free(z->dial.scout);
+    zkc_rotation_fini(&z->dial.line);
     tls_context_unref(z->dial.tls);
     security_fini(&z->dial.security);
-    answer_heads_reset(&z->dial.answers);
+    reply_headers_reset(&z->dial.answers);
 }
 
 bool zkc_dial_is_up(zhandle_t *zh)
@@ -79,11 +79,11 @@ static void tell_trouble(struct zkc *z, int64_t now_ms)
 {
     struct zkc_dial *d = &z->dial;
     struct buf text = BUF_EMPTY;
-    zkc_line_describe(&d->line, &text);
-    zkc_scout_describe(d->scout, &text);
+    zkc_rotation_describe(&d->line, &text);
+    zkc_discovery_describe(d->scout, &text);
     char error[TRANSPORT_ERROR_BYTES];
     transport_get_error(error);
-    bool is_login = zkc_line_is_login_refused(&d->line);
+    bool is_login = zkc_rotation_is_login_refused(&d->line);
     if (error[0] && !is_login) {
         buf_printf(&text, "; %s", error);
     }
@@ -110,7 +110,7 @@ static void note_connected(struct zkc *z)
     d->troubled_ms = d->told_ms = 0;
     z->refusal.answers = 0;
     zkc_read_only_begin(&z->read_only_server);
-    zkc_line_note_connected(&d->line, clock_now_ms());
+    zkc_rotation_note_connected(&d->line, clock_now_ms());
     pthread_mutex_lock(&z->lock);
     z->trouble[0] = '\0';
     pthread_mutex_unlock(&z->lock);
@@ -118,17 +118,18 @@ static void note_connected(struct zkc *z)
 
 static void note_failed(struct zkc *z, int error)
 {
-    error = z->dial.is_refused ? ZKC_LINE_REFUSES_LOGIN : error;
+    error = z->dial.is_refused ? ZKC_ROTATION_REFUSES_LOGIN : error;
     z->dial.is_refused = false;
     if (z->dial.is_trying || z->dial.line.is_connected) {
         z->dial.is_trying = false;
-        zkc_line_note_failed(&z->dial.line, clock_now_ms(), error);
+        zkc_rotation_note_failed(&z->dial.line, clock_now_ms(), error);
     }
 }
 
 static int attempt_left_ms(const struct zkc *z, zhandle_t *zh)
 {
-    return zkc_line_left_ms(&z->dial.line, clock_now_ms(), zoo_state(zh) == ZOO_ASSOCIATING_STATE);
+    return zkc_rotation_left_ms(&z->dial.line, clock_now_ms(),
+                                zoo_state(zh) == ZOO_ASSOCIATING_STATE);
 }
 
 /* ---- the library's socket --------------------------------------------------------------------------------- */
@@ -153,7 +154,7 @@ static struct zkc_wait ask_library(struct zkc *z, zhandle_t *zh)
     int interest = 0;
     errno = 0;
     int rc = zookeeper_interest(zh, &w.fd, &interest, &tv);
-    if (rc == ZOK && w.fd < 0) { /* it wants a pause first, and for that zkc_line.h is there */
+    if (rc == ZOK && w.fd < 0) { /* it wants a pause first, and for that zkc_rotation.h is there */
         rc = zookeeper_interest(zh, &w.fd, &interest, &tv);
     }
     if (rc != ZOK || !has_line(zh)) {
@@ -187,7 +188,7 @@ static void look_up(struct zkc_dial *d, int64_t now_ms)
 {
     if (d->looked_up_ms == 0 || now_ms - d->looked_up_ms >= LOOK_UP_PAUSE_MS) {
         d->looked_up_ms = now_ms;
-        zkc_scout_look_up(d->scout);
+        zkc_discovery_look_up(d->scout);
     }
 }
 
@@ -217,14 +218,14 @@ static void on_received(void *arg, const void *data, size_t len)
 {
     struct zkc *z = arg;
     struct zkc_dial *d = &z->dial;
-    struct answer_head head;
+    struct reply_header_fields head;
     if (len == 0) {
-        answer_heads_reset(&d->answers);
-        d->first_answer = (struct first_answer){ .is_there = false };
+        reply_headers_reset(&d->answers);
+        d->first_reply = (struct first_reply){ .is_there = false };
     }
-    for (const uint8_t *at = data; answer_heads_take(&d->answers, &at, &len, &head);) {
+    for (const uint8_t *at = data; reply_headers_take(&d->answers, &at, &len, &head);) {
         zkc_trees_note_answer(z, &head);
-        if (first_answer_take(&d->first_answer, &head)) {
+        if (first_reply_take(&d->first_reply, &head)) {
             note_nobody_is_served(z);
         }
     }
@@ -257,7 +258,7 @@ static void renew_login(struct zkc *z)
     char *error = NULL;
     if (login_files_read_again(&z->dial.login_files, &z->dial.security, &error)) {
         log_info("zkc", "the login is read again");
-        zkc_line_end_rests(&z->dial.line);
+        zkc_rotation_reset_backoff(&z->dial.line);
     } else if (error) {
         log_warn("zkc", "%s; going on with what was there before", error);
         free(error);
@@ -269,7 +270,7 @@ static bool has_ticket(const struct zkc *z)
 {
     char host[ADDRESS_BYTES];
     const struct security *security = &z->options->security;
-    const struct zkc_line *line = &z->dial.line;
+    const struct zkc_rotation *line = &z->dial.line;
     if (!security->has_kerberos) {
         return true;
     }
@@ -284,15 +285,15 @@ static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
     int64_t now_ms = clock_now_ms();
     look_up(d, now_ms);
     int64_t names_ms = d->looked_up_ms + NAMES_MS - now_ms;
-    if (names_ms > 0 && zkc_scout_is_looking_up(d->scout)) {
+    if (names_ms > 0 && zkc_discovery_is_looking_up(d->scout)) {
         *wait_ms = (int)names_ms;
         return false;
     }
-    zkc_scout_fill_line(d->scout, &d->line);
+    zkc_discovery_fill_rotation(d->scout, &d->line);
     renew_login(z);
-    const char *address = zkc_line_next(&d->line, now_ms, wait_ms);
+    const char *address = zkc_rotation_next(&d->line, now_ms, wait_ms);
     if (!address) {
-        zkc_history_on_refusal(z, now_ms);
+        zkc_regression_on_refusal(z, now_ms);
         tell_trouble(z, now_ms);
         *wait_ms = *wait_ms < 0 ? LOOK_UP_PAUSE_MS : *wait_ms;
         *wait_ms = *wait_ms > LOGIN_FILES_MS ? LOGIN_FILES_MS : *wait_ms;
@@ -317,7 +318,7 @@ static void move_to_quorum(struct zkc *z, zhandle_t *zh)
     if (zkc_read_only_find_better(z, address)) {
         log_info("zkc", "server=%s has a quorum", address);
         hang_up(z, zh, z->io.socket, 0);
-        zkc_line_prefer(&z->dial.line, address);
+        zkc_rotation_prefer(&z->dial.line, address);
     }
 }
 
@@ -395,7 +396,7 @@ bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events)
     int rc = zookeeper_process(zh, events);
     int error = errno;
     if (!has_line(zh)) {
-        error = gave_connection ? ZKC_LINE_REFUSES_SESSION : error;
+        error = gave_connection ? ZKC_ROTATION_REFUSES_SESSION : error;
         note_failed(z, is_unrecoverable(zh) ? 0 : error);
     } else if (z->dial.is_trying && zkc_dial_is_up(zh)) {
         note_connected(z);

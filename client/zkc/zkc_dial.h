@@ -7,7 +7,7 @@
  * attempts ended when they have taken long enough. By itself it skips every other address, waits for a dead one
  * until the session has ended, and looks names up in the thread that has to keep the session alive.
  *
- *      lost --> names are looked up (zkc_scout.h), for a moment at most --> an address (zkc_line.h)
+ *      lost --> names are looked up (zkc_discovery.h), for a moment at most --> an address (zkc_rotation.h)
  *        ^                                                                        |
  *        +------------ it fails, or takes too long, or has no quorum <------------+--> connected
  *
@@ -19,24 +19,24 @@
 
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_expiry.h"
-#include "client/zkc/zkc_line.h"
-#include "client/answer_heads.h"
-#include "client/first_answer.h"
+#include "client/zkc/zkc_rotation.h"
+#include "client/reply_headers.h"
+#include "client/first_reply.h"
 #include "client/login_files.h"
 #include "client/security.h"
 
-struct zkc_scout;
+struct zkc_discovery;
 
 struct zkc_dial {
     struct security security; /* owned; the options', with the login as its files have it now */
     struct login_files login_files;
     bool is_refused; /* the login or the want of one, in the attempt that is under way */
-    struct answer_heads answers; /* of the connection, as this and the next */
-    struct first_answer first_answer;
+    struct reply_headers answers; /* of the connection, as this and the next */
+    struct first_reply first_reply;
     struct tls_context *tls; /* a reference; NULL: no TLS */
     struct zkc_expiry expiry;
-    struct zkc_line line;
-    struct zkc_scout *scout; /* owned */
+    struct zkc_rotation line;
+    struct zkc_discovery *scout; /* owned */
     bool is_trying;          /* an attempt is under way */
     bool is_listed_twice;    /* the address that the library has: see give_address */
     int64_t looked_up_ms;    /* when the names were last sent for; 0: never */

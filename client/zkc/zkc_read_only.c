@@ -3,7 +3,7 @@
 
 #include "common/clock.h"
 #include "client/zkc/zkc_call.h"
-#include "client/zkc/zkc_scout.h"
+#include "client/zkc/zkc_discovery.h"
 
 /* Between two searches; the first pause, doubled each time. */
 enum { SEEK_MS = 200, SEEK_MS_MAX = 60000 };
@@ -41,12 +41,12 @@ bool zkc_read_only_is_deaf(struct zkc *z, zhandle_t *zh, bool is_silent)
 bool zkc_read_only_find_better(struct zkc *z, char address[ADDRESS_BYTES])
 {
     struct zkc_read_only *r = &z->read_only_server;
-    if (zkc_scout_take_writable(z->dial.scout, address)) {
+    if (zkc_discovery_take_writable(z->dial.scout, address)) {
         return true;
     }
     int64_t now_ms = clock_now_ms();
     if (now_ms >= r->seek_ms) {
-        zkc_scout_seek_writable(z->dial.scout, &z->dial.security, z->dial.tls);
+        zkc_discovery_seek_writable(z->dial.scout, &z->dial.security, z->dial.tls);
         r->pause_ms = r->pause_ms < SEEK_MS_MAX / 2 ? 2 * r->pause_ms : SEEK_MS_MAX;
         r->seek_ms = now_ms + r->pause_ms;
     }

@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <zookeeper/zookeeper.h>
 
-#include "client/zkc/zkc_line.h"
+#include "client/zkc/zkc_rotation.h"
 
 struct zkc;
 

@@ -80,7 +80,7 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
     zkc_call_fail_all(&refused, ZBADARGUMENTS);
     z->callbacks.on_state(z->callbacks.owner, is_new ? ZKC_NEW_SESSION : ZKC_CONNECTED);
     if (!is_new) {
-        zkc_history_check(z);
+        zkc_regression_check(z);
     }
 }
 

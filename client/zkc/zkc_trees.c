@@ -9,7 +9,7 @@
 #include "common/xalloc.h"
 #include "client/libzookeeper/zkc_adaptor.h"
 #include "client/zkc/zkc_call.h"
-#include "client/answer_heads.h"
+#include "client/reply_headers.h"
 #include "client/libzookeeper/transport.h"
 
 /* Requests, and what they take. */
@@ -233,7 +233,7 @@ bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn
 /* ---- answers --------------------------------------------------------------------------------------------- */
 
 /* An event of the tree's watch, of which the library tells only if it has been asked about the child. */
-static void note_event(struct zkc *z, const struct answer_head *head)
+static void note_event(struct zkc *z, const struct reply_header_fields *head)
 {
     const char *chroot = strchr(z->options->hosts, '/');
     size_t skip = chroot ? strlen(chroot) : 0;
@@ -265,7 +265,7 @@ static void note_event(struct zkc *z, const struct answer_head *head)
     }
 }
 
-void zkc_trees_note_answer(struct zkc *z, const struct answer_head *head)
+void zkc_trees_note_answer(struct zkc *z, const struct reply_header_fields *head)
 {
     if (head->xid == 0) {
         /* The first one, in which something else stands there. */

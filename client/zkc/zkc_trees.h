@@ -26,7 +26,7 @@
 #include "common/htable.h"
 #include "common/list.h"
 
-struct answer_head;
+struct reply_header_fields;
 struct zkc;
 struct zkc_call;
 
@@ -43,7 +43,7 @@ void zkc_trees_init(struct zkc_trees *t);
 void zkc_trees_fini(struct zkc_trees *t);
 /* Takes in what the library never tells: that a server has no such watches, and what happens to children. On the I/O
  * thread, as the next one. */
-void zkc_trees_note_answer(struct zkc *z, const struct answer_head *head);
+void zkc_trees_note_answer(struct zkc *z, const struct reply_header_fields *head);
 /* Tells of the latter, when the library is not at work. */
 void zkc_trees_tell(struct zkc *z);
 /* Whether a read of the path need not leave a watch at the server: that of a tree tells of it. */

@@ -3,20 +3,20 @@
 
 #include <stdio.h>
 
-#include "common/security/revocation_list.h"
-#include "common/security/revocation_responder.h"
+#include "common/security/crl.h"
+#include "common/security/ocsp.h"
 
-bool certificate_status_is_good(struct authorities *a, bool by_ocsp, X509 *certificate,
+bool certificate_status_is_good(struct revocation_cache *a, bool by_ocsp, X509 *certificate,
                                 X509 *issuer, char refusal[CERTIFICATE_REFUSAL_BYTES])
 {
     enum revocation_status status = REVOCATION_UNKNOWN;
     const char *no_answer = NULL;
     const char *no_list = NULL;
     if (by_ocsp) {
-        status = revocation_responder_ask(a, certificate, issuer, &no_answer);
+        status = ocsp_query(a, certificate, issuer, &no_answer);
     }
     if (status == REVOCATION_UNKNOWN) {
-        status = revocation_list_look_up(a, certificate, issuer, &no_list);
+        status = crl_look_up(a, certificate, issuer, &no_list);
     }
     if (status == REVOCATION_REVOKED) {
         snprintf(refusal, CERTIFICATE_REFUSAL_BYTES, "TLS: certificate revoked");

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "common/security/undumped.h"
+#include "common/security/secure_memory.h"
 #include "common/xalloc.h"
 
 /* Those that there are have some hundred bytes. */
@@ -13,8 +13,8 @@ enum { FILE_BYTES_MAX = 1024 * 1024 };
 int jaas_file_read(const char *path, const char *section, struct jaas_file *out, char **error)
 {
     /* Pages that are never written to cost nothing. */
-    struct jaas_file f = { .text = undumped_new(FILE_BYTES_MAX), .size = FILE_BYTES_MAX };
-    ssize_t len = f.text ? undumped_read_file(path, f.text, f.size) : -errno;
+    struct jaas_file f = { .text = secure_memory_new(FILE_BYTES_MAX), .size = FILE_BYTES_MAX };
+    ssize_t len = f.text ? secure_memory_read_file(path, f.text, f.size) : -errno;
     int status = -1;
     if (len < 0) {
         *error = xasprintf("%s: %s", path, strerror((int)-len));
@@ -32,6 +32,6 @@ int jaas_file_read(const char *path, const char *section, struct jaas_file *out,
 void jaas_file_fini(struct jaas_file *f)
 {
     jaas_section_fini(&f->section);
-    undumped_free(f->text, f->size);
+    secure_memory_free(f->text, f->size);
     *f = (struct jaas_file){ 0 };
 }

@@ -4,13 +4,13 @@
 
 /*
  * A section of a JAAS file (common/security/jaas.h), whose passwords are in no core dump: the section points into memory of
- * common/security/undumped.h. Any thread.
+ * common/security/secure_memory.h. Any thread.
  */
 #include "common/security/jaas.h"
 
 struct jaas_file {
     struct jaas_section section;
-    char *text; /* owned; of common/security/undumped.h */
+    char *text; /* owned; of common/security/secure_memory.h */
     size_t size;
 };
 

@@ -8,7 +8,7 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "fusefs/fusefs.h"
 
 /* Who waits and the answer have different lives: whoever is last frees. */

@@ -5,7 +5,7 @@
 #include "common/list.h"
 #include "client/base/ensemble.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_call.h"
 #include "client/security.h"
@@ -19,7 +19,7 @@ static void step_with_identity(struct fusefs *fs, struct mount_event ev)
     struct identity identity;
     transport_get_identity(&fs->options.security, &identity);
     ev.identity = &identity;
-    shell_step(fs, &ev);
+    runtime_step(fs, &ev);
 }
 
 static void on_answer(void *arg, const struct zkc_result *result)
@@ -29,7 +29,7 @@ static void on_answer(void *arg, const struct zkc_result *result)
     if (a->kind == ZK_REQUEST_GET_ACL) {
         step_with_identity(a->sender, ev);
     } else {
-        shell_step(a->sender, &ev);
+        runtime_step(a->sender, &ev);
     }
 }
 
@@ -40,13 +40,14 @@ static void on_time(void *arg, bool is_due)
 
 static void on_watch(void *owner, int type, const char *path)
 {
-    shell_step(owner, &(struct mount_event){ .kind = MOUNT_ON_WATCH, .type = type, .path = path });
+    runtime_step(owner,
+                 &(struct mount_event){ .kind = MOUNT_ON_WATCH, .type = type, .path = path });
 }
 
 static void on_child(void *owner, int type, const char *dir, const char *name)
 {
-    shell_step(owner, &(struct mount_event){
-                          .kind = MOUNT_ON_CHILD, .type = type, .path = dir, .name = name });
+    runtime_step(owner, &(struct mount_event){
+                            .kind = MOUNT_ON_CHILD, .type = type, .path = dir, .name = name });
 }
 
 static void on_state(void *owner, enum zkc_event event)

@@ -11,7 +11,7 @@
 
 #include "common/xalloc.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
 
 /* ---- operations -------------------------------------------------------------------------------------------------------- */
@@ -28,7 +28,7 @@ static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
         op->has_file = true;
         op->file = *fi;
     }
-    shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_OP, .op = op });
+    runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_OP, .op = op });
 }
 
 /* Passes the arguments on under the names that struct op has for them. */
@@ -283,7 +283,7 @@ static void on_signalled(void *arg, bool is_due)
 {
     struct signalled *s = arg;
     if (is_due) {
-        shell_step(s->fs, &(struct mount_event){ .kind = MOUNT_ON_SIGNAL, .id = s->id });
+        runtime_step(s->fs, &(struct mount_event){ .kind = MOUNT_ON_SIGNAL, .id = s->id });
     }
     free(s);
 }

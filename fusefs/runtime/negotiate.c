@@ -4,7 +4,7 @@
 
 #include "common/log.h"
 #include "fusefs/runtime/session_io.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/visibility.h"
 
 /* With libfuse before 3.17, session_io.c sets these. */

@@ -14,7 +14,7 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 
 /* False: the thread is to end. */
 static bool wait_until_due(struct fusefs *fs)
@@ -36,7 +36,7 @@ static bool wait_until_due(struct fusefs *fs)
 static void *notifier_main(void *arg)
 {
     while (wait_until_due(arg)) {
-        shell_step(arg, &(struct mount_event){ .kind = MOUNT_ON_NOTIFY });
+        runtime_step(arg, &(struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     }
     return NULL;
 }

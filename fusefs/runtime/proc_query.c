@@ -5,7 +5,7 @@
 #include "fusefs/runtime/caller.h"
 #include "fusefs/runtime/descriptor.h"
 #include "fusefs/runtime/replacer.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/worker_pool.h"
 
 static int64_t find_offset(struct proc_query *p)

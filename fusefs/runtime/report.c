@@ -6,7 +6,7 @@
 #include "common/buf.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/stats.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_call.h"
 

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "fusefs/runtime/session_io.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/worker_pool.h"
 
 enum { WORKER_COUNT = 4 };

@@ -9,7 +9,7 @@
 
 #include "common/log.h"
 #include "common/xalloc.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 
 /* Beside what is written: the header, and what stands before the data. */
 enum { BUFFER_BYTES = SESSION_WRITE_BYTES_MAX + 4096 };

@@ -9,7 +9,7 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
 #include "fusefs/runtime/serve.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
 
 static void print(struct fusefs *fs, struct action *m)
@@ -96,7 +96,7 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct moun
     return step;
 }
 
-void shell_step(struct fusefs *fs, struct mount_event *ev)
+void runtime_step(struct fusefs *fs, struct mount_event *ev)
 {
     struct mount_actions actions;
     uint64_t step = take_step(fs, ev, &actions);
@@ -105,7 +105,8 @@ void shell_step(struct fusefs *fs, struct mount_event *ev)
         struct action *m = &actions.all[i];
         int err = carry_out(fs, m);
         if (is_reported(fs, m, err, step)) {
-            shell_step(fs, &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
+            runtime_step(fs,
+                         &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
         }
     }
     mount_actions_fini(&actions);

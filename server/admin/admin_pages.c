@@ -213,8 +213,8 @@ static bool begin_shed(struct http_request *r)
     struct shed *shed = shed_parse(&r->upload);
     r->q.answer = answer_shed;
     r->q.shed = shed ? shed : xcalloc(1, sizeof(*shed));
-    struct http_site site = http_request_site(r);
-    if (http_site_is_foreign(&site) || !http_request_asker(r, &r->q.shed->asker)) {
+    struct http_origin site = http_request_site(r);
+    if (http_origin_is_foreign(&site) || !http_request_asker(r, &r->q.shed->asker)) {
         demand_credentials(r);
         return false;
     }
@@ -259,14 +259,14 @@ static void answer_greeting(struct question *q)
 static bool greet_rollback(struct http_request *r)
 {
     const struct config *cfg = r->arg;
-    struct http_site site = http_request_site(r);
+    struct http_origin site = http_request_site(r);
     r->q.rollback = rollback_new();
     r->q.answer = answer_greeting;
     if (!cfg->admin_restore_enabled) {
         respond_command(r, HTTP_SERVICE_UNAVAILABLE, "admin.restore.enabled is false");
         return false;
     }
-    if (http_site_is_foreign(&site) || !http_request_asker(r, &r->q.rollback->asker)) {
+    if (http_origin_is_foreign(&site) || !http_request_asker(r, &r->q.rollback->asker)) {
         demand_credentials(r);
         return false;
     }
@@ -426,10 +426,10 @@ static void answer_editor(struct question *q)
 static bool greet_edit(struct http_request *r)
 {
     struct znode_edit *e = xcalloc(1, sizeof(*e));
-    struct http_site site = http_request_site(r);
+    struct http_origin site = http_request_site(r);
     r->q.edit = e;
     r->q.answer = answer_editor;
-    if (http_site_is_foreign(&site) || !http_request_credentials(r, &e->user, &e->password)) {
+    if (http_origin_is_foreign(&site) || !http_request_credentials(r, &e->user, &e->password)) {
         respond_edit(r, HTTP_FORBIDDEN, "only for this server's own page, with user and password");
         return false;
     }
@@ -532,9 +532,9 @@ static bool is_own_name(const struct config *cfg, const char *name, size_t len)
 /* A site can make its own name mean this address, and then read our pages as its own. */
 static bool is_misled(const struct http_request *r)
 {
-    struct http_site site = http_request_site(r);
+    struct http_origin site = http_request_site(r);
     size_t len = 0;
-    const char *name = http_site_claimed_name(&site, &len);
+    const char *name = http_origin_claimed_name(&site, &len);
     return name && !is_own_name(r->arg, name, len);
 }
 

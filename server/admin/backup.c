@@ -6,7 +6,7 @@
 void backup_free(struct backup *b)
 {
     if (b) {
-        asker_fini(&b->asker);
+        admin_credentials_fini(&b->asker);
         free(b);
     }
 }

@@ -7,11 +7,11 @@
 #include <stdint.h>
 
 #include "common/list.h"
-#include "server/admin/asker.h"
+#include "server/admin/admin_credentials.h"
 
 struct backup {
     /* What is asked: */
-    struct asker asker;
+    struct admin_credentials asker;
     bool is_kept; /* it stays here: only its zxid and size are wanted */
     /* The loop's: */
     struct list link;

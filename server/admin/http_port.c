@@ -93,7 +93,7 @@ static const char *subject_of(const struct http_request *r)
     return g ? g->subject : NULL;
 }
 
-bool http_request_asker(const struct http_request *r, struct asker *out)
+bool http_request_asker(const struct http_request *r, struct admin_credentials *out)
 {
     const char *scheme = header(r, MHD_HTTP_HEADER_AUTHORIZATION);
     const char *subject = subject_of(r);
@@ -107,9 +107,9 @@ bool http_request_asker(const struct http_request *r, struct asker *out)
     return true;
 }
 
-struct http_site http_request_site(const struct http_request *r)
+struct http_origin http_request_site(const struct http_request *r)
 {
-    return (struct http_site){
+    return (struct http_origin){
         .host = header(r, "Host"),
         .forwarded = header(r, "X-Forwarded-Host"),
         .origin = header(r, "Origin"),

@@ -14,8 +14,8 @@
 
 #include "common/buf.h"
 #include "common/thread_queue.h"
-#include "server/admin/asker.h"
-#include "server/admin/http_site.h"
+#include "server/admin/admin_credentials.h"
+#include "server/admin/http_origin.h"
 #include "server/admin/question.h"
 
 struct http_port;
@@ -86,9 +86,9 @@ void http_request_address(const struct http_request *r, struct sockaddr_storage 
  * `Authorization: digest USER:PASSWORD'. False: there are none. */
 bool http_request_credentials(const struct http_request *r, char **user, char **password);
 /* Who asks, by the same, or by `Authorization: ip' or `x509'. False: he does not say, or has shown no certificate. */
-bool http_request_asker(const struct http_request *r, struct asker *out);
+bool http_request_asker(const struct http_request *r, struct admin_credentials *out);
 /* What a browser says of the site that it speaks to; the strings live as long as the request. */
-struct http_site http_request_site(const struct http_request *r);
+struct http_origin http_request_site(const struct http_request *r);
 /* The response is there; the request must not be touched any more. */
 void http_request_done(struct http_request *r);
 

@@ -32,7 +32,7 @@ struct rollback *rollback_new(void)
 void rollback_free(struct rollback *r)
 {
     if (r) {
-        asker_fini(&r->asker);
+        admin_credentials_fini(&r->asker);
         if (r->fd >= 0) {
             close(r->fd);
         }

@@ -7,7 +7,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "server/admin/asker.h"
+#include "server/admin/admin_credentials.h"
 
 enum rollback_outcome {
     ROLLBACK_DONE, /* or, before the snapshot is here: it may be sent */
@@ -22,7 +22,7 @@ enum rollback_outcome {
 
 struct rollback {
     /* What is asked: */
-    struct asker asker;
+    struct admin_credentials asker;
     int fd; /* of the snapshot, owned; -1: it is not here yet */
     /* The answer: */
     enum rollback_outcome outcome;

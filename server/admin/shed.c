@@ -28,7 +28,7 @@ void shed_print(const struct shed *s, json_t *out)
 void shed_free(struct shed *s)
 {
     if (s) {
-        asker_fini(&s->asker);
+        admin_credentials_fini(&s->asker);
         free(s);
     }
 }

@@ -9,11 +9,11 @@
 #include <stdint.h>
 
 #include "common/buf.h"
-#include "server/admin/asker.h"
+#include "server/admin/admin_credentials.h"
 
 struct shed {
     /* What is asked: */
-    struct asker asker;
+    struct admin_credentials asker;
     int percentage;
     /* The answer: */
     bool is_allowed;

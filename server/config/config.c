@@ -12,7 +12,7 @@
 #include "common/assert.h"
 #include "common/byte_order_mark.h"
 #include "common/properties.h"
-#include "common/security/undumped.h"
+#include "common/security/secure_memory.h"
 #include "common/xalloc.h"
 #include "server/config/config_doubt.h"
 #include "server/config/config_dynamic.h"
@@ -235,8 +235,8 @@ static bool set_text(struct load *l, const struct config_key *key, const char *t
 static bool set_secret(struct load *l, const struct config_key *key, const char *text)
 {
     char **field = field_of(l->cfg, key);
-    undumped_free_text(*field);
-    *field = *text ? undumped_copy_text(text) : NULL;
+    secure_memory_free_text(*field);
+    *field = *text ? secure_memory_copy_text(text) : NULL;
     return true;
 }
 
@@ -609,11 +609,11 @@ static bool settle_trust_store(struct load *l)
     free(to->location);
     free(to->type);
     free(to->password_path);
-    undumped_free_text(to->password);
+    secure_memory_free_text(to->password);
     *to = (struct tls_store_options){
         .location = xstrdup(from->location),
         .type = from->type ? xstrdup(from->type) : NULL,
-        .password = from->password ? undumped_copy_text(from->password) : NULL,
+        .password = from->password ? secure_memory_copy_text(from->password) : NULL,
         .password_path = from->password_path ? xstrdup(from->password_path) : NULL,
     };
     return true;
@@ -670,8 +670,8 @@ struct config *config_parse(const char *text, size_t len, const char *name,
 struct config *config_load(const char *path, struct config_report *report)
 {
     struct config *cfg = NULL;
-    char *text = undumped_new(CONFIG_FILE_BYTES_MAX);
-    ssize_t status = text ? undumped_read_file(path, text, CONFIG_FILE_BYTES_MAX) : -errno;
+    char *text = secure_memory_new(CONFIG_FILE_BYTES_MAX);
+    ssize_t status = text ? secure_memory_read_file(path, text, CONFIG_FILE_BYTES_MAX) : -errno;
     if (status < 0) {
         add_message(&report->errors, &report->error_count,
                     xasprintf("%s: %s%s", path, strerror((int)-status),
@@ -689,7 +689,7 @@ struct config *config_load(const char *path, struct config_report *report)
             cfg = NULL;
         }
     }
-    undumped_free(text, CONFIG_FILE_BYTES_MAX);
+    secure_memory_free(text, CONFIG_FILE_BYTES_MAX);
     return cfg;
 }
 
@@ -712,7 +712,7 @@ void config_free(struct config *cfg)
         if (config_keys[i].kind == CONFIG_TEXT) {
             free(*(char **)field);
         } else if (config_keys[i].kind == CONFIG_SECRET) {
-            undumped_free_text(*(char **)field);
+            secure_memory_free_text(*(char **)field);
         } else if (config_keys[i].kind == CONFIG_FAMILY) {
             free_family(field);
         }

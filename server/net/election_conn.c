@@ -65,11 +65,11 @@ void election_conn_close(struct election_conn *conn)
     if (conn->state == ELECTION_CONN_CLOSED) {
         return;
     }
-    if (conn->login.state == MEMBER_LOGIN_REFUSED) {
+    if (conn->login.state == QUORUM_AUTH_REFUSED) {
         flush(conn); /* the other side shall hear of it */
     }
     conn->state = ELECTION_CONN_CLOSED;
-    member_login_end(&conn->login);
+    quorum_auth_end(&conn->login);
     loop_timer_cancel(conn->loop, &conn->timer);
     channel_close(&conn->channel);
 }
@@ -127,7 +127,7 @@ struct election_conn *election_conn_dialled(struct loop *loop, int fd, int64_t s
     conn->sid = sid;
     buf_append(&conn->out, handshake.data, slice_size(handshake));
     flush(conn); /* in one segment: Apache reads the address with one call */
-    member_login_connect(&conn->login, members->logins, host, &conn->out, on_login, conn);
+    quorum_auth_connect(&conn->login, members->logins, host, &conn->out, on_login, conn);
     return conn;
 }
 
@@ -232,20 +232,20 @@ static void take_handshake(struct election_conn *conn)
         loop_timer_cancel(conn->loop, &conn->timer);
         conn->sid = sid;
         conn->state = ELECTION_CONN_LOGIN;
-        member_login_accept(&conn->login, conn->members->logins, &conn->members->config, &conn->out,
-                            on_login, conn);
+        quorum_auth_accept(&conn->login, conn->members->logins, &conn->members->config, &conn->out,
+                           on_login, conn);
     }
 }
 
 /* What has come in goes to a login first. False: that is not over. */
 static bool take_login(struct election_conn *conn)
 {
-    member_login_take(&conn->login, &conn->in);
-    if (conn->login.state == MEMBER_LOGIN_REFUSED) {
+    quorum_auth_take(&conn->login, &conn->in);
+    if (conn->login.state == QUORUM_AUTH_REFUSED) {
         lose(conn, conn->login.error);
         return false;
     }
-    if (conn->login.state == MEMBER_LOGIN_UNDER_WAY) {
+    if (conn->login.state == QUORUM_AUTH_IN_PROGRESS) {
         return false;
     }
     if (conn->state == ELECTION_CONN_LOGIN) {
@@ -315,7 +315,7 @@ static void on_readable(struct election_conn *conn)
     }
     if (got == 0 && conn->state == ELECTION_CONN_LOGIN) {
         /* Who only wants us to dial back says who it is, and goes. */
-        member_login_take_end(&conn->login);
+        quorum_auth_take_end(&conn->login);
         take_on(conn);
         if (conn->state == ELECTION_CONN_CLOSED) {
             return;

@@ -41,7 +41,7 @@ struct election_conn {
     struct loop *loop;
     struct channel channel;
     struct loop_timer timer; /* set during the handshake */
-    struct member_login login;
+    struct quorum_auth login;
     const struct members *members; /* borrowed */
     char *addresses; /* owned; what it has said in its handshake; NULL: nothing */
     enum election_conn_state state;
@@ -81,7 +81,7 @@ struct election_conn *election_conn_dialled(struct loop *loop, int fd, int64_t s
 static inline bool election_conn_is_drained(const struct election_conn *conn)
 {
     return buf_readable(&conn->out) + channel_backlog(&conn->channel) == 0 &&
-           conn->login.state != MEMBER_LOGIN_UNDER_WAY;
+           conn->login.state != QUORUM_AUTH_IN_PROGRESS;
 }
 /* NULL: it was not TLS or SASL that ended it. */
 static inline const char *election_conn_refusal(const struct election_conn *conn)

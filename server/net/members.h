@@ -13,7 +13,7 @@
 
 #include "server/core/quorum_config.h"
 #include "server/net/channel.h"
-#include "server/net/member_login.h"
+#include "server/net/quorum_auth.h"
 
 struct members {
     int64_t self_sid;
@@ -22,7 +22,7 @@ struct members {
     int connect_timeout_ms;             /* to another server */
     struct channel_options accept;      /* how connections between servers begin */
     struct channel_options dial;
-    const struct member_logins *logins; /* NULL: no SASL */
+    const struct quorum_auth_config *logins; /* NULL: no SASL */
 };
 
 /* Is this a connection of the server that m stands for, or of any of them if it is NULL? Under TLS its certificate

@@ -34,7 +34,7 @@ static struct quorum_conn *conn_new(struct loop *loop, int64_t id,
 /* Neither TLS nor SASL stands in front of the packets. */
 static bool is_ready(const struct quorum_conn *conn)
 {
-    return channel_is_open(&conn->channel) && conn->login.state == MEMBER_LOGIN_OVER;
+    return channel_is_open(&conn->channel) && conn->login.state == QUORUM_AUTH_DONE;
 }
 
 struct quorum_conn *quorum_conn_accept(struct loop *loop, int fd, int64_t id,
@@ -47,7 +47,7 @@ struct quorum_conn *quorum_conn_accept(struct loop *loop, int fd, int64_t id,
         free(conn);
         return NULL;
     }
-    member_login_accept(&conn->login, members->logins, &members->config, &conn->out, on_login, conn);
+    quorum_auth_accept(&conn->login, members->logins, &members->config, &conn->out, on_login, conn);
     conn->is_open = is_ready(conn);
     return conn;
 }
@@ -62,7 +62,7 @@ struct quorum_conn *quorum_conn_dialled(struct loop *loop, int fd, int64_t id,
         free(conn);
         return NULL;
     }
-    member_login_connect(&conn->login, members->logins, host, &conn->out, on_login, conn);
+    quorum_auth_connect(&conn->login, members->logins, host, &conn->out, on_login, conn);
     conn->is_open = is_ready(conn);
     return conn;
 }
@@ -88,7 +88,7 @@ void quorum_conn_close(struct quorum_conn *conn)
     }
     send_some(conn);
     conn->is_closed = true;
-    member_login_end(&conn->login);
+    quorum_auth_end(&conn->login);
     channel_close(&conn->channel);
 }
 
@@ -208,8 +208,8 @@ static void take_input(struct quorum_conn *conn)
 /* What has come in goes to the login first, and then further. */
 static void take_on(struct quorum_conn *conn)
 {
-    member_login_take(&conn->login, &conn->in);
-    if (conn->login.state == MEMBER_LOGIN_REFUSED) {
+    quorum_auth_take(&conn->login, &conn->in);
+    if (conn->login.state == QUORUM_AUTH_REFUSED) {
         conn->ops->on_lost(conn->arg, conn, conn->login.error);
         return;
     }

@@ -53,7 +53,7 @@ struct quorum_conn {
     int64_t sid;         /* the owner's: the server that was dialled */
     struct loop *loop;
     struct channel channel;
-    struct member_login login;
+    struct quorum_auth login;
     const struct quorum_conn_limits *limits; /* borrowed */
     const struct quorum_conn_ops *ops;       /* borrowed */
     void *arg;

@@ -18,7 +18,7 @@ struct revocation_thread {
 struct revocation {
     struct loop *loop;
     bool by_ocsp;
-    struct authorities authorities; /* shared by the threads */
+    struct revocation_cache authorities; /* shared by the threads */
     struct revocation_thread threads[THREADS];
     unsigned next; /* thread, by OCSP */
     struct thread_queue answered;
@@ -89,12 +89,12 @@ static void stop_threads(struct revocation *r, int number)
     while (number-- > 0) {
         worker_stop(&r->threads[number].worker);
     }
-    authorities_fini(&r->authorities);
+    revocation_cache_fini(&r->authorities);
 }
 
 static int start_threads(struct revocation *r)
 {
-    authorities_init(&r->authorities, &r->is_stopping);
+    revocation_cache_init(&r->authorities, &r->is_stopping);
     for (int i = 0; i < THREADS; i++) {
         r->threads[i].revocation = r;
         int err = worker_start(&r->threads[i].worker, "zk-revocation", handle, &r->threads[i]);

@@ -8,7 +8,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "common/security/revocation_list.h"
+#include "common/security/crl.h"
 
 enum { LOOK_MS = 1000, EXPIRY_CHECK_MS = 60 * 1000, TURN_US_MAX = 4000 };
 
@@ -36,9 +36,8 @@ static void warn_of_lists(const struct tls_source *s)
 {
     const struct tls_options *o = s->options;
     const X509 *own = SSL_CTX_get0_certificate(s->context->ctx);
-    char *url = o->checks_revocation && !o->asks_responders && own
-                    ? revocation_list_find_unreadable(own)
-                    : NULL;
+    char *url =
+        o->checks_revocation && !o->asks_responders && own ? crl_find_unreadable(own) : NULL;
     if (url) {
         log_warn("net",
                  "%s: the revocation list of our certificate is at %.200s, and only http and https "

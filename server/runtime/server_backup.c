@@ -30,7 +30,8 @@ static bool is_in_charge(const struct server *s, struct vec ids)
 }
 
 /* The ids that he proves; they are in bytes, which was empty. */
-static struct vec identify(const struct server *s, const struct asker *a, struct buf *bytes)
+static struct vec identify(const struct server *s, const struct admin_credentials *a,
+                           struct buf *bytes)
 {
     int32_t count = 1;
     if (a->address.ss_family != AF_UNSPEC) {
@@ -51,7 +52,7 @@ static struct vec identify(const struct server *s, const struct asker *a, struct
     return (struct vec){ count, { bytes->data, (int32_t)bytes->len } };
 }
 
-bool server_may_do_all(const struct server *s, const struct asker *asker)
+bool server_may_do_all(const struct server *s, const struct admin_credentials *asker)
 {
     struct buf bytes = BUF_EMPTY;
     bool may = is_in_charge(s, identify(s, asker, &bytes));

@@ -152,8 +152,8 @@ static int64_t first_certificate_expiry_s(const struct server *s)
     int64_t first_s =
         earlier(atomic_load(&s->client_tls.not_after_s), atomic_load(&s->quorum_tls.not_after_s));
     for (size_t i = 0; i < HTTP_ENTRANCES; i++) {
-        const struct tls_front *front = s->admin.http[i].front;
-        first_s = earlier(first_s, front ? tls_front_not_after_s(front) : 0);
+        const struct tls_terminator *front = s->admin.http[i].front;
+        first_s = earlier(first_s, front ? tls_terminator_not_after_s(front) : 0);
     }
     return first_s;
 }

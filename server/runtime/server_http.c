@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The ports that speak HTTP, in plain, or by TLS with a tls_front before them. */
+/* The ports that speak HTTP, in plain, or by TLS with a tls_terminator before them. */
 #include "server/runtime/server_parts.h"
 
 #include <errno.h>
@@ -57,7 +57,7 @@ static int open_http(struct server *s, const struct wanted_port *w, struct http_
 
 static int open_front(const struct wanted_port *w, struct http_entrance *e)
 {
-    const struct tls_front_options options = {
+    const struct tls_terminator_options options = {
         .name = w->name,
         .host = w->host ? w->host : "0.0.0.0",
         .port = w->port,
@@ -68,12 +68,12 @@ static int open_front(const struct wanted_port *w, struct http_entrance *e)
         .take = serve_client,
         .arg = e->http,
     };
-    return tls_front_open(&options, &e->front);
+    return tls_terminator_open(&options, &e->front);
 }
 
 static void close_entrance(struct http_entrance *e)
 {
-    tls_front_close(e->front);
+    tls_terminator_close(e->front);
     http_port_close(e->http);
     *e = (struct http_entrance){ NULL, NULL };
 }

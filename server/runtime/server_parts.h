@@ -48,7 +48,7 @@
 #include "server/net/loop.h"
 #include "server/net/resolver.h"
 #include "server/net/sasl_thread.h"
-#include "server/net/tls_front.h"
+#include "server/net/tls_terminator.h"
 #include "server/net/tls_source.h"
 #include "server/net/token_bucket.h"
 #include "server/runtime/server.h"
@@ -115,7 +115,7 @@ struct gathering {
 /* A port that speaks HTTP. */
 struct http_entrance {
     struct http_port *http;  /* NULL: not wanted, or not to be had */
-    struct tls_front *front; /* NULL: it speaks plain HTTP alone */
+    struct tls_terminator *front; /* NULL: it speaks plain HTTP alone */
 };
 
 enum { HTTP_ADMIN, HTTP_METRICS, HTTP_METRICS_BY_TLS, HTTP_ENTRANCES };
@@ -164,7 +164,7 @@ struct sasl_logins {
     struct login_sections known;  /* who may log in, and who we are elsewhere; clients without a service: none may */
     struct list unfinished;       /* of clients; struct client_login.by_age, oldest first */
     struct loop_timer timer;      /* of the oldest */
-    struct member_logins between; /* servers */
+    struct quorum_auth_config between; /* servers */
     struct quiet told[2];         /* of between */
 };
 
@@ -446,7 +446,7 @@ void server_rollback_ended(struct server *s, int64_t zxid, const char *reason);
 
 /* The super user, or who is named in the root's ACL with all permissions; that everybody has them, as in a new tree, does
  * not count. */
-bool server_may_do_all(const struct server *s, const struct asker *asker);
+bool server_may_do_all(const struct server *s, const struct admin_credentials *asker);
 /* Takes q, which has a backup. */
 void server_backup_begin(struct server *s, struct question *q);
 /* There is a snapshot; or there will be none, and error is the -errno. */

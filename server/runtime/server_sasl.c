@@ -200,7 +200,7 @@ static void set_member_logins(struct server *s)
     if (!cfg->quorum_sasl || server_is_alone(s)) {
         return;
     }
-    s->sasl.between = (struct member_logins){
+    s->sasl.between = (struct quorum_auth_config){
         .loop = &s->loop,
         .accepting = &s->sasl.accepting,
         .connecting = &s->sasl.connecting,

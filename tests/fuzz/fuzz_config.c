@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/assert.h"
-#include "common/security/undumped.h"
+#include "common/security/secure_memory.h"
 #include "server/admin/fourletter.h"
 #include "server/config/config.h"
 #include "server/config/config_http.h"
@@ -30,7 +30,7 @@ static void forget_secrets(struct config *cfg)
     for (size_t i = 0; i < config_key_count; i++) {
         if (config_keys[i].kind == CONFIG_SECRET) {
             char **field = (char **)((char *)cfg + config_keys[i].offset);
-            undumped_free_text(*field);
+            secure_memory_free_text(*field);
             *field = NULL;
         }
     }

@@ -14,7 +14,7 @@
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "server/config/login_sections.h"
-#include "client/gate.h"
+#include "client/sasl_handshake.h"
 #include "client/security.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
@@ -62,10 +62,10 @@ static void set_up_client(const char *path)
     bool ok = security_read_jaas(&security, &error) == 0 && security_check(&security, &error) == 0;
     zk_assert(ok == (error == NULL));
     if (ok) {
-        struct gate gate;
+        struct sasl_handshake gate;
         zk_assert(security_has_login(&security));
-        gate_init(&gate, &security, "localhost:2181", false);
-        gate_fini(&gate);
+        sasl_handshake_init(&gate, &security, "localhost:2181", false);
+        sasl_handshake_fini(&gate);
     }
     free(error);
     security_fini(&security);

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/xalloc.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/serve.h"
 #include "fusefs/runtime/session_io.h"
 #include "tests/simfs/machine.h"

@@ -6,7 +6,7 @@
 
 #include "fusefs/core/core.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/timeline.h"

@@ -8,7 +8,7 @@
 #include <sys/file.h>
 
 #include "common/list.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"

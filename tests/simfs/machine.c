@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "fusefs/fusefs.h"
 #include "tests/simfs/device.h"
 #include "tests/simfs/ensemble.h"

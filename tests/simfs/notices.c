@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/inotify.h>
 
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/inotify_model.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/timeline.h"

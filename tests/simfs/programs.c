@@ -10,7 +10,7 @@
 #include <sys/inotify.h>
 
 #include "common/xalloc.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/diaries.h"
 #include "tests/simfs/ensemble.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"

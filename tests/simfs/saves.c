@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
-#include "fusefs/runtime/shell.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"

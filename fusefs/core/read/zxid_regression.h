@@ -4,7 +4,7 @@
 
 /*
  * The cache ignores replies that are older than its copy. In a new session such a reply is valid: zxids have regressed, as
- * after a restore (zkc_history.h). So the Stat of each cached znode is checked first. If it is older than the copy, the copy
+ * after a restore (zkc_regression.h). So the Stat of each cached znode is checked first. If it is older than the copy, the copy
  * is backdated, and the following read finds and reports an ordinary change.
  */
 struct core;

@@ -1,0 +1,353 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_discovery.h"
+
+#include <netdb.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "common/buf.h"
+#include "common/hosts.h"
+#include "common/xalloc.h"
+#include "client/zkc/zkc_probe.h"
+#include "client/connection.h"
+#include "client/security.h"
+#include "client/ticket.h"
+
+/* What is known of a host. */
+struct scouted {
+    struct address *addresses; /* owned */
+    size_t count;
+    bool is_number;    /* an address, not a name */
+    bool is_asked;     /* a look-up is under way */
+    const char *error; /* of the last one, or NULL */
+    char *no_ticket;   /* owned: why Kerberos has given none; NULL: it has, or is not asked */
+};
+
+struct zkc_discovery {
+    pthread_mutex_t lock;
+    unsigned users;               /* by lock: the owner, and each thread; the last one frees */
+    void (*on_news)(void *owner); /* by lock; NULL: nobody listens any more */
+    void *owner;
+    struct security security; /* owned; threads may outlive whoever has given the options */
+    struct host *hosts;       /* owned */
+    size_t count;
+    struct scouted *found;        /* by lock; owned, one for each host */
+    bool is_seeking;              /* by lock */
+    char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
+    bool is_asking;               /* by lock: for a zxid */
+    int64_t zxid;                 /* by lock; 0: no answer */
+};
+
+static void leave_locked(struct zkc_discovery *s)
+{
+    bool is_last = --s->users == 0;
+    pthread_mutex_unlock(&s->lock);
+    if (!is_last) {
+        return;
+    }
+    for (size_t i = 0; i < s->count; i++) {
+        free(s->found[i].addresses);
+        free(s->found[i].no_ticket);
+    }
+    free(s->found);
+    hosts_free(s->hosts, s->count);
+    security_fini(&s->security);
+    pthread_mutex_destroy(&s->lock);
+    free(s);
+}
+
+/* Kerberos' word, which the caller frees, or NULL. */
+static char *get_ticket(const struct zkc_discovery *s, size_t host)
+{
+    return s->security.has_kerberos ? ticket_get(&s->security, s->hosts[host].name) : NULL;
+}
+
+/* What address_find says. */
+static const char *resolve(const struct host *host, int flags, struct scouted *out)
+{
+    return address_find(host, flags, &out->addresses, &out->count);
+}
+
+struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
+                                        void (*on_news)(void *owner), void *owner)
+{
+    struct zkc_discovery *s = xcalloc(1, sizeof(*s));
+    pthread_mutex_init(&s->lock, NULL);
+    s->users = 1;
+    security_copy(&s->security, &options->security);
+    s->on_news = on_news;
+    s->owner = owner;
+    s->hosts = hosts_split(options->hosts, &s->count);
+    s->found = xcalloc(s->count, sizeof(*s->found));
+    for (size_t i = 0; i < s->count; i++) {
+        s->found[i].is_number = resolve(&s->hosts[i], AI_NUMERICHOST, &s->found[i]) == NULL;
+    }
+    return s;
+}
+
+void zkc_discovery_free(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->on_news = NULL;
+    leave_locked(s);
+}
+
+/* The end of a thread. */
+static void report(struct zkc_discovery *s)
+{
+    if (s->on_news) {
+        s->on_news(s->owner);
+    }
+    leave_locked(s);
+}
+
+/* What a thread is sent out for. */
+struct errand {
+    struct zkc_discovery *scout;
+    size_t host;                 /* that is looked up */
+    struct address address;      /* of the server that is asked */
+    struct security security;    /* owned; for questions, as all that follows */
+    struct connection_plan plan; /* the TLS context is the thread's own */
+};
+
+/* False: there is no thread, and nothing of the errand is used. */
+static bool send_out(struct zkc_discovery *s, void *(*run)(void *errand),
+                     const struct errand *errand)
+{
+    struct errand *own = xmemdup(errand, sizeof(*errand));
+    pthread_t thread;
+    if (pthread_create(&thread, NULL, run, own) != 0) {
+        free(own);
+        return false;
+    }
+    pthread_detach(thread);
+    s->users++;
+    return true;
+}
+
+/* ---- names --------------------------------------------------------------------------------------------- */
+
+static void *look_up(void *arg)
+{
+    struct errand e = *(struct errand *)arg;
+    free(arg);
+    struct scouted now = { .is_asked = false };
+    now.error = resolve(&e.scout->hosts[e.host], 0, &now);
+    now.no_ticket = get_ticket(e.scout, e.host);
+    pthread_mutex_lock(&e.scout->lock);
+    struct scouted *known = &e.scout->found[e.host];
+    now.is_number = known->is_number;
+    free(known->no_ticket);
+    known->no_ticket = now.no_ticket;
+    if (now.count > 0) {
+        free(known->addresses);
+        *known = now;
+    } else {
+        free(now.addresses);
+        known->is_asked = false;
+        known->error = now.error;
+    }
+    report(e.scout);
+    return NULL;
+}
+
+void zkc_discovery_look_up(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; i < s->count; i++) {
+        struct scouted *known = &s->found[i];
+        if (!known->is_asked && (!known->is_number || s->security.has_kerberos)) {
+            known->is_asked = send_out(s, look_up, &(struct errand){ .scout = s, .host = i });
+        }
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+bool zkc_discovery_is_looking_up(struct zkc_discovery *s)
+{
+    bool is_asked = false;
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; i < s->count; i++) {
+        is_asked = is_asked || s->found[i].is_asked;
+    }
+    pthread_mutex_unlock(&s->lock);
+    return is_asked;
+}
+
+static bool has_address(const struct address *all, size_t count, const char *text)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(all[i].text, text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* All addresses, each once, which the caller frees. */
+static struct address *gather_locked(const struct zkc_discovery *s, size_t *count)
+{
+    size_t room = 1;
+    for (size_t i = 0; i < s->count; i++) {
+        room += s->found[i].count;
+    }
+    struct address *all = xcalloc(room, sizeof(*all));
+    *count = 0;
+    for (size_t i = 0; i < s->count; i++) {
+        for (size_t j = 0; j < s->found[i].count; j++) {
+            if (!has_address(all, *count, s->found[i].addresses[j].text)) {
+                all[(*count)++] = s->found[i].addresses[j];
+            }
+        }
+    }
+    return all;
+}
+
+/* The mounts of an ensemble are to spread over its servers. */
+static void shuffle(struct address *all, size_t count)
+{
+    for (size_t i = count; i > 1; i--) {
+        uint32_t random = 0;
+        ssize_t got = getrandom(&random, sizeof(random), 0);
+        (void)got; /* without it the order is as good as any */
+        struct address last = all[i - 1];
+        all[i - 1] = all[random % i];
+        all[random % i] = last;
+    }
+}
+
+void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *line)
+{
+    size_t count;
+    pthread_mutex_lock(&s->lock);
+    struct address *all = gather_locked(s, &count);
+    pthread_mutex_unlock(&s->lock);
+    shuffle(all, count);
+    zkc_rotation_set(line, all, count);
+    free(all);
+}
+
+void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out)
+{
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; i < s->count; i++) {
+        const struct scouted *known = &s->found[i];
+        const char *error = known->error || !known->is_asked ? known->error : "no answer yet";
+        if (error) {
+            buf_printf(out, "%s%s: %s", buf_readable(out) > 0 ? "; " : "", s->hosts[i].text, error);
+        }
+        if (known->no_ticket) {
+            buf_printf(out, "%s%s", buf_readable(out) > 0 ? "; " : "", known->no_ticket);
+        }
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* ---- single servers ------------------------------------------------------------------------------------- */
+
+static void end_question(struct errand *e)
+{
+    tls_context_unref(e->plan.tls);
+    security_fini(&e->security);
+}
+
+/* Sends a thread out for a question, with the certificate that the next connection would use. False: there is no thread. */
+static bool send_to_ask(struct zkc_discovery *s, void *(*run)(void *errand),
+                        const struct address *address, const struct security *security,
+                        struct tls_context *tls)
+{
+    struct errand e = { .scout = s,
+                        .address = *address,
+                        .plan = { .tls = tls ? tls_context_ref(tls) : NULL, .may_wait = true } };
+    free(security_reload_tls(security, &e.plan.tls));
+    security_copy(&e.security, security);
+    bool is_out = (e.plan.tls || !security->has_tls) && send_out(s, run, &e);
+    if (!is_out) {
+        end_question(&e);
+    }
+    return is_out;
+}
+
+/* What the thread was sent out for, which it ends. */
+static void take_question(void *arg, struct errand *out)
+{
+    *out = *(struct errand *)arg;
+    out->plan.security = &out->security;
+    free(arg);
+}
+
+static void *seek_writable(void *arg)
+{
+    struct errand e;
+    take_question(arg, &e);
+    struct zkc_discovery *s = e.scout;
+    size_t count;
+    pthread_mutex_lock(&s->lock);
+    struct address *all = gather_locked(s, &count);
+    pthread_mutex_unlock(&s->lock);
+    size_t at = 0;
+    while (at < count && !zkc_probe_is_writable(&all[at], &e.plan)) {
+        at++;
+    }
+    end_question(&e);
+    pthread_mutex_lock(&s->lock);
+    s->is_seeking = false;
+    if (at < count) {
+        memcpy(s->writable, all[at].text, sizeof(s->writable));
+    }
+    free(all);
+    report(s);
+    return NULL;
+}
+
+void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct security *security,
+                                 struct tls_context *tls)
+{
+    pthread_mutex_lock(&s->lock);
+    s->is_seeking = s->is_seeking ||
+                    send_to_ask(s, seek_writable, &(struct address){ .host = NULL }, security, tls);
+    pthread_mutex_unlock(&s->lock);
+}
+
+bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES])
+{
+    pthread_mutex_lock(&s->lock);
+    memcpy(out, s->writable, sizeof(s->writable));
+    s->writable[0] = '\0';
+    pthread_mutex_unlock(&s->lock);
+    return out[0] != '\0';
+}
+
+static void *ask_zxid(void *arg)
+{
+    struct errand e;
+    take_question(arg, &e);
+    int64_t zxid = 0;
+    int err = zkc_probe_zxid(&e.address, &e.plan, &zxid);
+    end_question(&e);
+    pthread_mutex_lock(&e.scout->lock);
+    e.scout->is_asking = false;
+    e.scout->zxid = err ? 0 : zxid;
+    report(e.scout);
+    return NULL;
+}
+
+void zkc_discovery_ask_zxid(struct zkc_discovery *s, const struct address *address,
+                            const struct security *security, struct tls_context *tls)
+{
+    pthread_mutex_lock(&s->lock);
+    s->is_asking = s->is_asking || send_to_ask(s, ask_zxid, address, security, tls);
+    pthread_mutex_unlock(&s->lock);
+}
+
+int64_t zkc_discovery_take_zxid(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    int64_t zxid = s->zxid;
+    s->zxid = 0;
+    pthread_mutex_unlock(&s->lock);
+    return zxid;
+}

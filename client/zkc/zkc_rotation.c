@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_rotation.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/buf.h"
+#include "common/xalloc.h"
+
+enum {
+    HOST_MS = 500,     /* for a host to accept the connection, in the first round */
+    SESSION_MS = 2000, /* for its server to give the session after that */
+    PAUSE_MS = 25,     /* after the first round */
+    PAUSE_MS_MAX = 1000,
+    DOUBLINGS_MAX = 6,
+    REST_MS = 1000, /* after a login that was refused; doubled with each one more */
+    REST_MS_MAX = 30000,
+    SHORT_MS = 50, /* a connection that ends sooner is a failed attempt */
+};
+
+void zkc_rotation_fini(struct zkc_rotation *l)
+{
+    free(l->targets);
+    memset(l, 0, sizeof(*l));
+}
+
+static struct zkc_target *find_target(const struct zkc_rotation *l, const char *address)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        if (strcmp(l->targets[i].address.text, address) == 0) {
+            return &l->targets[i];
+        }
+    }
+    return NULL;
+}
+
+void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, size_t count)
+{
+    struct zkc_target *targets = xcalloc(count ? count : 1, sizeof(*targets));
+    size_t current = count;
+    for (size_t i = 0; i < count; i++) {
+        const struct zkc_target *known = find_target(l, addresses[i].text);
+        if (known) {
+            targets[i] = *known;
+            current = known == &l->targets[l->current] ? i : current;
+        }
+        targets[i].address = addresses[i];
+    }
+    free(l->targets);
+    l->targets = targets;
+    l->count = count;
+    l->current = current;
+}
+
+void zkc_rotation_prefer(struct zkc_rotation *l, const char *address)
+{
+    struct zkc_target *target = find_target(l, address);
+    if (target) {
+        target->failed = 0;
+        target->is_tried = false;
+        l->resume_ms = 0;
+    }
+}
+
+/* Doubled with each round that has failed. */
+static int longer(const struct zkc_rotation *l, int ms)
+{
+    return ms << (l->rounds < DOUBLINGS_MAX ? l->rounds : DOUBLINGS_MAX);
+}
+
+static void begin_round(struct zkc_rotation *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        l->targets[i].is_tried = false;
+    }
+}
+
+static void end_round(struct zkc_rotation *l, int64_t now_ms)
+{
+    int pause_ms = longer(l, PAUSE_MS);
+    l->resume_ms = now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
+    l->rounds++;
+    begin_round(l);
+}
+
+static struct zkc_target *find_next(struct zkc_rotation *l, int64_t now_ms)
+{
+    struct zkc_target *next = NULL;
+    for (size_t i = 0; i < l->count; i++) {
+        struct zkc_target *target = &l->targets[i];
+        if (!target->is_tried && target->rests_until_ms <= now_ms &&
+            (!next || target->failed < next->failed)) {
+            next = target;
+        }
+    }
+    return next;
+}
+
+/* When the first address has rested; there is one. */
+static int64_t end_of_rest(const struct zkc_rotation *l)
+{
+    int64_t end_ms = INT64_MAX;
+    for (size_t i = 0; i < l->count; i++) {
+        int64_t until_ms = l->targets[i].rests_until_ms;
+        end_ms = until_ms < end_ms ? until_ms : end_ms;
+    }
+    return end_ms;
+}
+
+void zkc_rotation_reset_backoff(struct zkc_rotation *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        l->targets[i].refused = 0;
+        l->targets[i].rests_until_ms = 0;
+    }
+}
+
+const char *zkc_rotation_next(struct zkc_rotation *l, int64_t now_ms, int *wait_ms)
+{
+    if (l->count == 0) {
+        *wait_ms = -1;
+        return NULL;
+    }
+    int64_t rest_ms = end_of_rest(l) - now_ms;
+    if (rest_ms > 0) {
+        *wait_ms = (int)rest_ms;
+        return NULL;
+    }
+    struct zkc_target *next = find_next(l, now_ms);
+    if (!next) {
+        end_round(l, now_ms);
+        next = find_next(l, now_ms);
+    }
+    *wait_ms = l->resume_ms > now_ms ? (int)(l->resume_ms - now_ms) : 0;
+    if (!next || *wait_ms != 0) {
+        return NULL;
+    }
+    next->is_tried = true;
+    l->current = (size_t)(next - l->targets);
+    l->since_ms = now_ms;
+    return next->address.text;
+}
+
+int zkc_rotation_left_ms(const struct zkc_rotation *l, int64_t now_ms, bool is_host_there)
+{
+    int limit_ms = longer(l, HOST_MS) + (is_host_there ? longer(l, SESSION_MS) : 0);
+    int64_t left_ms = l->since_ms + limit_ms - now_ms;
+    return left_ms > 0 ? (int)left_ms : 0;
+}
+
+void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms)
+{
+    l->is_connected = true;
+    l->since_ms = now_ms;
+    if (l->current < l->count) {
+        l->targets[l->current].error = 0;
+    }
+}
+
+/* It has no part in a round, so that the others' pauses are not longer for it. */
+static void begin_rest(struct zkc_target *target, int64_t now_ms)
+{
+    int rest_ms = REST_MS << (target->refused < DOUBLINGS_MAX ? target->refused : DOUBLINGS_MAX);
+    target->rests_until_ms = now_ms + (rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX);
+    target->refused++;
+    target->is_tried = false;
+}
+
+void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error)
+{
+    bool was_served = l->is_connected && error != ZKC_ROTATION_REFUSES_LOGIN;
+    if (l->is_connected && now_ms - l->since_ms >= SHORT_MS) {
+        l->rounds = 0;
+        l->resume_ms = 0;
+        begin_round(l);
+    }
+    l->is_connected = false;
+    if (l->current < l->count) {
+        l->targets[l->current].failed = ++l->failures;
+        l->targets[l->current].error = error;
+        l->targets[l->current].refused = was_served ? 0 : l->targets[l->current].refused;
+        if (error == ZKC_ROTATION_REFUSES_LOGIN) {
+            begin_rest(&l->targets[l->current], now_ms);
+        }
+    }
+}
+
+const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        if (l->targets[i].error == ZKC_ROTATION_REFUSES_SESSION) {
+            return &l->targets[i].address;
+        }
+    }
+    return NULL;
+}
+
+bool zkc_rotation_is_login_refused(const struct zkc_rotation *l)
+{
+    bool is_refused = l->count > 0;
+    for (size_t i = 0; i < l->count; i++) {
+        is_refused = is_refused && l->targets[i].error == ZKC_ROTATION_REFUSES_LOGIN;
+    }
+    return is_refused;
+}
+
+static const char *error_text(int error)
+{
+    return error == ZKC_ROTATION_REFUSES_SESSION ? "takes the connection and gives no session"
+           : error == ZKC_ROTATION_REFUSES_LOGIN ? "refuses the login"
+                                                 : strerror(error);
+}
+
+void zkc_rotation_describe(const struct zkc_rotation *l, struct buf *out)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        const struct zkc_target *target = &l->targets[i];
+        const char *address = target->address.text;
+        if (!target->failed || !target->error) {
+            continue;
+        }
+        buf_append_str(out, buf_readable(out) > 0 ? "; " : "");
+        buf_append_str(out, target->address.host);
+        if (strcmp(target->address.host, address) != 0) {
+            buf_printf(out, " (%s)", address);
+        }
+        buf_printf(out, ": %s", error_text(target->error));
+    }
+}

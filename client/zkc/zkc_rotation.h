@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CLIENT_ZKC_ZKC_ROTATION_H
+#define CLIENT_ZKC_ZKC_ROTATION_H
+
+/*
+ * Which address of the ensemble is tried next, for how long, and what is wrong with those that were tried.
+ * Pure: time is an argument. Private to zkc*.c.
+ *
+ *      a round:  each address once, that which failed longest ago first
+ *      a pause:  after a round that has failed, longer each time
+ *      a rest:   of an address whose server refuses our login, up to half a minute; no round has it then
+ *
+ * An address that swallows packets takes half a second in the first round, and twice as long in each that
+ * follows, so that a server that is slow, or far away, gets its time too.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "client/address.h"
+
+struct buf;
+
+/* Beside the numbers of errno(3): the server took the connection and closed it without a word, or does not believe that we
+ * are who we say, or wants to know it; the latter when we are connected. */
+enum { ZKC_ROTATION_REFUSES_SESSION = -1, ZKC_ROTATION_REFUSES_LOGIN = -2 };
+
+struct zkc_target {
+    struct address address;
+    uint64_t failed;  /* which failure was its last one; 0: none */
+    bool is_tried;    /* in this round */
+    int error;        /* of the last failure */
+    unsigned refused; /* logins in a row */
+    int64_t rests_until_ms;
+};
+
+struct zkc_rotation {
+    struct zkc_target *targets; /* owned */
+    size_t count;
+    size_t current;    /* that is, or was last, tried */
+    uint64_t failures; /* so far */
+    unsigned rounds;   /* that have failed since a connection has lasted */
+    int64_t resume_ms; /* not before */
+    int64_t since_ms;  /* when the current one was tried, or connected */
+    bool is_connected;
+};
+
+void zkc_rotation_fini(struct zkc_rotation *l);
+/* Makes these the addresses. What is known of those that stay is kept; new ones are tried first. */
+void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, size_t count);
+/* Makes this address the next one, if it is there still. */
+void zkc_rotation_prefer(struct zkc_rotation *l, const char *address);
+/* There is another login: no address rests. */
+void zkc_rotation_reset_backoff(struct zkc_rotation *l);
+/* The address to be tried now; NULL: none for *wait_ms, -1: none before there are addresses. */
+const char *zkc_rotation_next(struct zkc_rotation *l, int64_t now_ms, int *wait_ms);
+/* How long to wait still for the server that is being tried: first for its host, then for a session. */
+int zkc_rotation_left_ms(const struct zkc_rotation *l, int64_t now_ms, bool is_host_there);
+void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
+/* The attempt has failed, or the connection has ended. */
+void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error);
+/* An address whose server has given no session at the last try, NULL: none has. */
+const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l);
+/* Whether nothing else is wrong with any address than that its server refuses our login. */
+bool zkc_rotation_is_login_refused(const struct zkc_rotation *l);
+/* Appends what is wrong with each address: "zk1:2181 (10.0.0.1:2181): Connection refused". */
+void zkc_rotation_describe(const struct zkc_rotation *l, struct buf *out);
+
+#endif

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_RUNTIME_RUNTIME_H
+#define FUSEFS_RUNTIME_RUNTIME_H
+
+/*
+ * The shell around the core (fusefs/core/mount.h): it makes events of what happens, takes the core's step under the only lock,
+ * and carries the actions out without it. It decides nothing about files. Private to this folder and fusefs.c.
+ *
+ *      thread          its events                                            file
+ *      FUSE workers    operations of the kernel; they never wait             kernel.c
+ *      zkc I/O         answers, watches, the session's state                 ensemble.c
+ *      zkc keeper      times that have come, deadlines, signals              ensemble.c
+ *      notifier        kernel notifications, events through the helper       notifier.c
+ */
+#include <limits.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <fuse_lowlevel.h>
+
+#include "common/list.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/options/options.h"
+#include "fusefs/runtime/worker_pool.h"
+#include "client/zkc/zkc.h"
+
+struct buf;
+struct core;
+struct event_helper;
+struct report;
+struct zkc;
+
+/* Of the event helper, which was started again: whatever ends it may end the next one, too. */
+struct revivals {
+    int64_t since_ms; /* monotonic */
+    int count;        /* since then */
+};
+
+struct fusefs {
+    struct fusefs_options options; /* owned copy */
+    char host[HOST_NAME_MAX + 1];
+
+    pthread_mutex_t lock;
+    struct core *core;          /* by lock */
+    atomic_uint_fast64_t steps; /* taken so far */
+    /* by lock: struct zk_request, of all steps in their order, not sent yet */
+    struct list zk_requests;
+    bool is_sending;              /* by lock: a thread is sending them */
+    int64_t notify_ms;            /* by lock: mount_moves.notify_ms of the last step */
+    bool is_notifier_done;        /* by lock: it is to end */
+    pthread_cond_t notifier_wake; /* one of those two has changed */
+    bool is_settled;              /* by lock: ACTION_DRAINED has come */
+    pthread_cond_t settled_wake;  /* ... just now */
+
+    struct zkc_options zkc_options;
+    struct zkc *zkc;
+    struct fuse_session *se; /* NULL until mounted */
+    char *mountpoint;        /* owned */
+    struct worker_pool pool;
+    sem_t receiving;           /* held by the one worker that reads the device, see serve.c */
+    bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */
+    atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS]; /* see mount_time */
+    atomic_bool init_answered;                            /* see session_io.h */
+
+    pthread_t notifier;
+    bool notifier_runs;
+    struct event_helper *helper;
+    atomic_int helper_pid;    /* 0: none; its requests are told by it from everybody else's */
+    struct revivals revivals; /* the notifier's */
+
+    int stop_fd;             /* eventfd, readable when serving is to end */
+    atomic_bool is_detached; /* the kernel has closed the connection */
+    atomic_bool stopping;
+};
+
+/* step.c: fills in the time and the session's state, takes the step, and carries out its actions. Any thread, without the lock. */
+void runtime_step(struct fusefs *fs, struct mount_event *ev);
+
+/* kernel.c: fills in libfuse's operations, each of which is a step. The session's userdata has to be the struct fusefs. */
+void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
+/* kernel.c: has a signal to the caller of the request, which cannot be answered meanwhile, become MOUNT_ON_SIGNAL of this id. */
+void kernel_listen(fuse_req_t req, uint64_t id);
+/* kernel.c: carries out an action that answers the kernel or tells it something. 0 or -errno. */
+int kernel_carry_out(struct fusefs *fs, const struct action *m);
+
+/* ensemble.c: returns zkc's callbacks, each of which is a step. */
+struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
+/* ensemble.c: sends all ZooKeeper requests that wait, unless another thread is doing that. */
+void ensemble_send(struct fusefs *fs);
+
+/* notifier.c: starts the thread; 0 or -errno. */
+int notifier_start(struct fusefs *fs);
+/* notifier.c: ends it, behind the notification at hand. */
+void notifier_stop(struct fusefs *fs);
+/* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */
+int notifier_raise(struct fusefs *fs, const struct action *m);
+
+/* negotiate.c: handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct fusefs. */
+void negotiate_init(void *userdata, struct fuse_conn_info *conn);
+/* negotiate.c: whether shared mappings are to be allowed with direct I/O. */
+bool negotiate_maps_direct_files(const struct fusefs *fs);
+
+/* proc_query.c: fills in the answer of ACTION_PROC_QUERY. */
+void proc_query_run(struct fusefs *fs, struct proc_query *p);
+
+/* report.c: appends the text of a control file. */
+void report_print(struct zkc *zkc, const struct report *report, struct buf *out);
+
+#endif
