@@ -77,7 +77,7 @@ SOURCE_DIRS := $(call dirs_in,common client server cli fusefs mountd)
 PURE_DIRS   := common/proto client/base server/tree server/core $(call dirs_in,fusefs/core)
 SHARED_A    := $(call libs_of,$(call dirs_in,common client))
 SERVER_A    := $(call libs_of,$(call dirs_in,server)) $(SHARED_A)
-CLI_A       := $(call libs_of,cli zookeeper_threads zookeeper) $(filter-out %/client/zkc.a,$(SHARED_A))
+CLI_A       := $(B)/obj/zookeeper_threads.o $(call libs_of,cli zookeeper) $(filter-out %/client/zkc.a,$(SHARED_A))
 MOUNT_A     := $(call libs_of,$(call dirs_in,mountd fusefs) zookeeper) $(SHARED_A)
 PROGRAMS    := $(B)/bin/zkserver $(B)/bin/zkcli $(B)/bin/zkfs
 
