@@ -10,12 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/log.h"
+#include "common/systemd_notify.h"
 #include "common/xalloc.h"
 
 #define MODULE "daemonise"
@@ -222,29 +221,6 @@ int daemonise_start(struct daemonise *d)
 
 /* ---- ready ---------------------------------------------------------------------------------- */
 
-/* One datagram, as sd_notify(3) sends it; not worth a library. */
-static void notify_systemd(void)
-{
-    const char *path = getenv("NOTIFY_SOCKET");
-    struct sockaddr_un addr = { .sun_family = AF_UNIX };
-    if (path == NULL || (*path != '/' && *path != '@') || strlen(path) >= sizeof(addr.sun_path)) {
-        return;
-    }
-    memcpy(addr.sun_path, path, strlen(path));
-    if (addr.sun_path[0] == '@') {
-        addr.sun_path[0] = '\0'; /* an abstract name */
-    }
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) {
-        return;
-    }
-    socklen_t len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
-    if (sendto(fd, "READY=1", 7, MSG_NOSIGNAL, (struct sockaddr *)&addr, len) < 0) {
-        log_warn(MODULE, "systemd was not told: %s", strerror(errno));
-    }
-    close(fd);
-}
-
 /* From here on nobody reads the pipe that stderr has been. */
 static void stderr_to_log(const struct daemonise *d)
 {
@@ -272,7 +248,7 @@ void daemonise_report(struct daemonise *d, int exit_code)
 {
     if (exit_code == EXIT_OK && !d->has_told) {
         d->has_told = true;
-        notify_systemd();
+        systemd_notify("READY=1");
     }
     if (d->report_fd < 0) {
         return;

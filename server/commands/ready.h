@@ -3,7 +3,7 @@
 #define SERVER_COMMANDS_READY_H
 
 /* Tells whoever started the server that it listens to clients, or that it stops: a line on a descriptor,
- * and systemd's notification socket, spoken by hand. A quorum may come later. Failures are logged, since
+ * and systemd's notification socket. A quorum may come later. Failures are logged, since
  * nobody is served worse for them. */
 
 /* Writes `ready port=N\n` to fd, unless fd < 0, and closes it; then READY=1 to $NOTIFY_SOCKET if
