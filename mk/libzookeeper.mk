@@ -1,17 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Debian's static libzookeeper_mt, relinked for client/libzookeeper/.
+# Debian's static libzookeeper_mt, relinked for client/libzookeeper/ (docs/internals/libzookeeper.md).
 ZOOKEEPER_A = $$($(CC) -print-file-name=libzookeeper_mt.a)
 
+# The versions whose private symbols match client/libzookeeper/.
+LIBZOOKEEPER_VERSIONS ?= $(addprefix 3.8.,0 1 2 3 4 5 6) $(addprefix 3.9.,0 1 2 3 4 5)
+
+.PHONY: libzookeeper-version
+libzookeeper-version:
+	@header=$$($(CC) $(CPPFLAGS) $(EXTRA_CFLAGS) -E -dM -include zookeeper/zookeeper_version.h - </dev/null) $(or_missing); \
+	version=$$(echo "$$header" | sed -n 's/^.define ZOO_VERSION "\(.*\)"/\1/p'); \
+	case ' $(LIBZOOKEEPER_VERSIONS) ' in *" $${version:-none} "*) exit 0 ;; esac; \
+	echo "cannot build with libzookeeper $${version:-older than 3.8}: zkfs uses private symbols of the library," \
+		"which are known to match only in $(LIBZOOKEEPER_VERSIONS)." >&2; \
+	[ -z "$$version" ] || echo "To build anyway: make LIBZOOKEEPER_VERSIONS=$$version;" \
+		"docs/internals/libzookeeper.md says what to check." >&2; \
+	exit 1
+$(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | libzookeeper-version
+
 # The library without its threading module. Its socket calls go to client/libzookeeper/transport.c.
-$(call libs_of,zookeeper): mk/libzookeeper.mk
+$(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
 	@$(OBJCOPY) $(foreach f,send recv poll close,--redefine-sym $(f)=transport_$(f)) $(ZOOKEEPER_A) $@ $(or_missing)
 	@$(AR) d $@ libzkmt_la-mt_adaptor.o
 
-# The threading module, for zkcli; zkfs has client/libzookeeper/zkc_adaptor.c instead. Both define the same symbols,
+# The threading module, for zkcli; zkfs has client/libzookeeper/adaptor.c instead. Both define the same symbols,
 # so this one is an object file, which the linker prefers to any archive.
-$(B)/obj/zookeeper_threads.o: mk/libzookeeper.mk
+$(B)/obj/zookeeper_threads.o: mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
 	@$(AR) p $(ZOOKEEPER_A) libzkmt_la-mt_adaptor.o >$@.tmp $(or_missing)
 	@$(OBJCOPY) --redefine-sym poll=transport_poll $@.tmp $@ && rm $@.tmp

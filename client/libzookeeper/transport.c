@@ -30,12 +30,12 @@ static struct list sockets = { &sockets, &sockets };         /* by lock */
 static struct transport_plan current_plan = { .tls = NULL }; /* by lock */
 static struct identity last_identity;                        /* by lock */
 static bool lacks_who_am_i;   /* a server has closed a connection because of it */
-static char *current_subject; /* by lock; owned; of the certificate that we show; NULL: none */
+static char *current_subject; /* by lock; owned; of the client certificate; NULL: none */
 static char last_error[TRANSPORT_ERROR_BYTES]; /* by lock */
 
-/* ---- how to speak ------------------------------------------------------------------------------------------ */
+/* ---- settings ------------------------------------------------------------------------------------------------ */
 
-/* NULL: it shows none. */
+/* NULL: no client certificate. */
 static char *subject_of(const struct tls_context *tls)
 {
     const X509 *certificate = tls ? SSL_CTX_get0_certificate(tls->ctx) : NULL;
@@ -76,7 +76,7 @@ void transport_get_identity(const struct security *s, struct identity *out)
     pthread_mutex_unlock(&lock);
 }
 
-/* What the user calls the host at the other end; in digits if it is none of his. */
+/* The peer's configured host name, or its numeric address if it has none. */
 static const char *name_peer_locked(int fd, char digits[ADDRESS_BYTES])
 {
     struct sockaddr_storage peer;
@@ -116,7 +116,7 @@ static struct connection *find(int fd)
     return c;
 }
 
-static struct connection *find_or_begin(int fd)
+static struct connection *find_or_create(int fd)
 {
     char digits[ADDRESS_BYTES];
     pthread_mutex_lock(&lock);
@@ -139,8 +139,8 @@ static struct connection *find_or_begin(int fd)
     return c;
 }
 
-/* Tells who wants to hear what the library receives. */
-static void tell_received(const void *data, size_t len)
+/* Passes received data to the on_received callback. */
+static void notify_received(const void *data, size_t len)
 {
     pthread_mutex_lock(&lock);
     const struct transport_plan plan = current_plan;
@@ -183,7 +183,7 @@ void transport_hide_watches(int fd, bool hides)
 ssize_t transport_send(int fd, const void *data, size_t len, int flags)
 {
     (void)flags;
-    return connection_send(find_or_begin(fd), data, len);
+    return connection_send(find_or_create(fd), data, len);
 }
 
 static void on_failure(int fd, const struct connection *c)
@@ -198,11 +198,11 @@ static void on_failure(int fd, const struct connection *c)
     }
 }
 
-/* The library reads on until it gets less than it wants. If the socket is known to be empty it need not be asked for
- * that; should something have come since, poll tells. */
+/* The library reads until it gets a short read. If the socket is known to be empty, that system call is skipped;
+ * poll reports data that has arrived since. */
 ssize_t transport_recv(int fd, void *data, size_t len, int flags)
 {
-    struct connection *c = find_or_begin(fd);
+    struct connection *c = find_or_create(fd);
     if (connection_was_drained(c)) {
         errno = EAGAIN;
         return -1;
@@ -218,12 +218,12 @@ ssize_t transport_recv(int fd, void *data, size_t len, int flags)
         pthread_mutex_unlock(&lock);
     }
     if (got > 0) {
-        tell_received(data, (size_t)got);
+        notify_received(data, (size_t)got);
     }
     return got;
 }
 
-/* The connection among them. */
+/* Finds the polled descriptor that is a connection. */
 static struct connection *find_among(struct pollfd *fds, nfds_t count, struct pollfd **its)
 {
     struct connection *c = NULL;
@@ -234,7 +234,7 @@ static struct connection *find_among(struct pollfd *fds, nfds_t count, struct po
     return c;
 }
 
-/* The library waits for room when it has something to send, and does not know of what has been gathered. */
+/* The library polls for POLLOUT only for its own queue; it does not know of the connection's buffers. */
 int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
     struct pollfd *its = NULL;
@@ -271,7 +271,7 @@ int transport_close(int fd)
     if (s) {
         connection_free(s->connection);
         free(s);
-        tell_received(NULL, 0);
+        notify_received(NULL, 0);
     }
     return close(fd);
 }

@@ -30,11 +30,11 @@ enum {
     TICKET_MS = 50,        /* until it is looked for again */
     RENEW_MS = 60000,      /* between two looks at tickets that are in use */
     LOGIN_FILES_MS = 1000, /* between two looks at the password, while it is refused */
-    TELL_AFTER_MS = 2000,  /* in the log: an election or a restart is over by then */
-    TELL_AGAIN_MS = 60000, /* if something else is wrong by then */
+    LOG_AFTER_MS = 2000,   /* in the log: an election or a restart is over by then */
+    LOG_AGAIN_MS = 60000,  /* if something else is wrong by then */
 };
 
-static void on_news(void *owner)
+static void on_discovery_result(void *owner)
 {
     struct zkc *z = owner;
     pthread_mutex_lock(&z->lock);
@@ -47,16 +47,16 @@ void zkc_dial_init(struct zkc *z)
     atomic_init(&z->dial.certain_until_ms, INT64_MAX);
     security_copy(&z->dial.security, &z->options->security);
     login_files_begin(&z->dial.login_files, z->options->auth_file, &z->dial.security);
-    z->dial.scout = zkc_discovery_new(z->options, on_news, z);
+    z->dial.discovery = zkc_discovery_new(z->options, on_discovery_result, z);
 }
 
 void zkc_dial_fini(struct zkc *z)
 {
-    zkc_discovery_free(z->dial.scout);
-    zkc_rotation_fini(&z->dial.line);
+    zkc_discovery_free(z->dial.discovery);
+    zkc_rotation_fini(&z->dial.rotation);
     tls_context_unref(z->dial.tls);
     security_fini(&z->dial.security);
-    reply_headers_reset(&z->dial.answers);
+    reply_headers_reset(&z->dial.replies);
 }
 
 bool zkc_dial_is_up(zhandle_t *zh)
@@ -66,7 +66,7 @@ bool zkc_dial_is_up(zhandle_t *zh)
 }
 
 /* Whether there is a socket. */
-static bool has_line(zhandle_t *zh)
+static bool has_socket(zhandle_t *zh)
 {
     int state = zoo_state(zh);
     return zkc_dial_is_up(zh) || state == ZOO_CONNECTING_STATE || state == ZOO_ASSOCIATING_STATE;
@@ -75,15 +75,15 @@ static bool has_line(zhandle_t *zh)
 /* ---- what is wrong -------------------------------------------------------------------------------------- */
 
 /* The log has it once, if it lasts. */
-static void tell_trouble(struct zkc *z, int64_t now_ms)
+static void log_connect_errors(struct zkc *z, int64_t now_ms)
 {
     struct zkc_dial *d = &z->dial;
     struct buf text = BUF_EMPTY;
-    zkc_rotation_describe(&d->line, &text);
-    zkc_discovery_describe(d->scout, &text);
+    zkc_rotation_describe(&d->rotation, &text);
+    zkc_discovery_describe(d->discovery, &text);
     char error[TRANSPORT_ERROR_BYTES];
     transport_get_error(error);
-    bool is_login = zkc_rotation_is_login_refused(&d->line);
+    bool is_login = zkc_rotation_is_login_refused(&d->rotation);
     if (error[0] && !is_login) {
         buf_printf(&text, "; %s", error);
     }
@@ -93,12 +93,12 @@ static void tell_trouble(struct zkc *z, int64_t now_ms)
     snprintf(z->trouble, sizeof(z->trouble), "%s", trouble);
     pthread_mutex_unlock(&z->lock);
     d->troubled_ms = !trouble[0] ? 0 : d->troubled_ms ? d->troubled_ms : now_ms;
-    bool is_first = d->told_ms == 0 && now_ms - d->troubled_ms >= TELL_AFTER_MS;
-    bool is_other = d->told_ms != 0 && is_news && now_ms - d->told_ms >= TELL_AGAIN_MS;
+    bool is_first = d->logged_ms == 0 && now_ms - d->troubled_ms >= LOG_AFTER_MS;
+    bool is_other = d->logged_ms != 0 && is_news && now_ms - d->logged_ms >= LOG_AGAIN_MS;
     /* Of the login there is a line already, with the user's name. */
     if (trouble[0] && !is_login && (is_first || is_other)) {
-        d->told_ms = now_ms;
-        log_warn("zkc", "no server gives a connection: %s", trouble);
+        d->logged_ms = now_ms;
+        log_warn("zkc", "cannot connect to any server: %s", trouble);
     }
     free(trouble);
 }
@@ -107,10 +107,10 @@ static void note_connected(struct zkc *z)
 {
     struct zkc_dial *d = &z->dial;
     d->is_trying = false;
-    d->troubled_ms = d->told_ms = 0;
+    d->troubled_ms = d->logged_ms = 0;
     z->refusal.answers = 0;
     zkc_read_only_begin(&z->read_only_server);
-    zkc_rotation_note_connected(&d->line, clock_now_ms());
+    zkc_rotation_note_connected(&d->rotation, clock_now_ms());
     pthread_mutex_lock(&z->lock);
     z->trouble[0] = '\0';
     pthread_mutex_unlock(&z->lock);
@@ -120,15 +120,15 @@ static void note_failed(struct zkc *z, int error)
 {
     error = z->dial.is_refused ? ZKC_ROTATION_REFUSES_LOGIN : error;
     z->dial.is_refused = false;
-    if (z->dial.is_trying || z->dial.line.is_connected) {
+    if (z->dial.is_trying || z->dial.rotation.is_connected) {
         z->dial.is_trying = false;
-        zkc_rotation_note_failed(&z->dial.line, clock_now_ms(), error);
+        zkc_rotation_note_failed(&z->dial.rotation, clock_now_ms(), error);
     }
 }
 
 static int attempt_left_ms(const struct zkc *z, zhandle_t *zh)
 {
-    return zkc_rotation_left_ms(&z->dial.line, clock_now_ms(),
+    return zkc_rotation_left_ms(&z->dial.rotation, clock_now_ms(),
                                 zoo_state(zh) == ZOO_ASSOCIATING_STATE);
 }
 
@@ -139,7 +139,7 @@ static int attempt_left_ms(const struct zkc *z, zhandle_t *zh)
 static void hang_up(struct zkc *z, zhandle_t *zh, int fd, int error)
 {
     shutdown(fd, SHUT_RDWR);
-    while (has_line(zh)) {
+    while (has_socket(zh)) {
         zookeeper_process(zh, ZOOKEEPER_READ | ZOOKEEPER_WRITE);
     }
     zkc_call_take_back(z);
@@ -157,7 +157,7 @@ static struct zkc_wait ask_library(struct zkc *z, zhandle_t *zh)
     if (rc == ZOK && w.fd < 0) { /* it wants a pause first, and for that zkc_rotation.h is there */
         rc = zookeeper_interest(zh, &w.fd, &interest, &tv);
     }
-    if (rc != ZOK || !has_line(zh)) {
+    if (rc != ZOK || !has_socket(zh)) {
         note_failed(z, errno);
         w.fd = -1;
         return w;
@@ -188,7 +188,7 @@ static void look_up(struct zkc_dial *d, int64_t now_ms)
 {
     if (d->looked_up_ms == 0 || now_ms - d->looked_up_ms >= LOOK_UP_PAUSE_MS) {
         d->looked_up_ms = now_ms;
-        zkc_discovery_look_up(d->scout);
+        zkc_discovery_look_up(d->discovery);
     }
 }
 
@@ -202,12 +202,11 @@ static void on_refused(void *arg)
     zkc_session_note_refused(z, why);
 }
 
-static void note_nobody_is_served(struct zkc *z)
+static void note_auth_required(struct zkc *z)
 {
     struct zkc_dial *d = &z->dial;
-    char *why = xasprintf("%s serves nobody without an identity; auth_file= or kerberos gives "
-                          "the mount one",
-                          d->line.targets[d->line.current].address.host);
+    char *why = xasprintf("server %s requires authentication; mount with auth_file= or kerberos",
+                          d->rotation.targets[d->rotation.current].address.host);
     d->is_refused = true;
     zkc_session_note_refused(z, why);
     free(why);
@@ -220,31 +219,31 @@ static void on_received(void *arg, const void *data, size_t len)
     struct zkc_dial *d = &z->dial;
     struct reply_header_fields head;
     if (len == 0) {
-        reply_headers_reset(&d->answers);
+        reply_headers_reset(&d->replies);
         d->first_reply = (struct first_reply){ .is_there = false };
     }
-    for (const uint8_t *at = data; reply_headers_take(&d->answers, &at, &len, &head);) {
-        zkc_trees_note_answer(z, &head);
+    for (const uint8_t *at = data; reply_headers_take(&d->replies, &at, &len, &head);) {
+        zkc_trees_note_reply(z, &head);
         if (first_reply_take(&d->first_reply, &head)) {
-            note_nobody_is_served(z);
+            note_auth_required(z);
         }
     }
 }
 
 /* How the next connection speaks, with the files as they are now: certificates are renewed while the session goes on. */
-static void plan_transport(struct zkc *z)
+static void configure_transport(struct zkc *z)
 {
     struct zkc_dial *d = &z->dial;
     char *error = security_reload_tls(&d->security, &d->tls);
     if (error) {
-        log_warn("zkc", "%s; going on with what was there before", error);
+        log_warn("zkc", "cannot reload the TLS files: %s; keeping the previous ones", error);
         free(error);
     }
     zkc_expiry_check(&d->expiry, &d->security, d->tls);
     transport_set_plan(
         &(struct transport_plan){ .tls = d->tls,
                                   .security = &d->security,
-                                  .addresses = &d->line.targets[d->line.current].address,
+                                  .addresses = &d->rotation.targets[d->rotation.current].address,
                                   .count = 1,
                                   .asks_identity = true,
                                   .on_refused = on_refused,
@@ -257,24 +256,24 @@ static void renew_login(struct zkc *z)
 {
     char *error = NULL;
     if (login_files_read_again(&z->dial.login_files, &z->dial.security, &error)) {
-        log_info("zkc", "the login is read again");
-        zkc_rotation_reset_backoff(&z->dial.line);
+        log_info("zkc", "credentials reloaded");
+        zkc_rotation_reset_backoff(&z->dial.rotation);
     } else if (error) {
-        log_warn("zkc", "%s; going on with what was there before", error);
+        log_warn("zkc", "cannot reload the credentials: %s; keeping the previous ones", error);
         free(error);
     }
 }
 
-/* Without one for the next server, the login would wait for Kerberos. The scout does that. */
+/* Without one for the next server, the login would wait for Kerberos. zkc_discovery.h fetches it. */
 static bool has_ticket(const struct zkc *z)
 {
     char host[ADDRESS_BYTES];
     const struct security *security = &z->options->security;
-    const struct zkc_rotation *line = &z->dial.line;
+    const struct zkc_rotation *rotation = &z->dial.rotation;
     if (!security->has_kerberos) {
         return true;
     }
-    address_copy_host(line->targets[line->current].address.host, host, sizeof(host));
+    address_copy_host(rotation->targets[rotation->current].address.host, host, sizeof(host));
     return ticket_is_there(security, host);
 }
 
@@ -285,16 +284,16 @@ static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
     int64_t now_ms = clock_now_ms();
     look_up(d, now_ms);
     int64_t names_ms = d->looked_up_ms + NAMES_MS - now_ms;
-    if (names_ms > 0 && zkc_discovery_is_looking_up(d->scout)) {
+    if (names_ms > 0 && zkc_discovery_is_looking_up(d->discovery)) {
         *wait_ms = (int)names_ms;
         return false;
     }
-    zkc_discovery_fill_rotation(d->scout, &d->line);
+    zkc_discovery_fill_rotation(d->discovery, &d->rotation);
     renew_login(z);
-    const char *address = zkc_rotation_next(&d->line, now_ms, wait_ms);
+    const char *address = zkc_rotation_next(&d->rotation, now_ms, wait_ms);
     if (!address) {
         zkc_regression_on_refusal(z, now_ms);
-        tell_trouble(z, now_ms);
+        log_connect_errors(z, now_ms);
         *wait_ms = *wait_ms < 0 ? LOOK_UP_PAUSE_MS : *wait_ms;
         *wait_ms = *wait_ms > LOGIN_FILES_MS ? LOGIN_FILES_MS : *wait_ms;
         return false;
@@ -305,7 +304,7 @@ static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
         *wait_ms = TICKET_MS;
         return false;
     }
-    plan_transport(z);
+    configure_transport(z);
     give_address(z, zh, address);
     d->is_trying = true;
     return true;
@@ -315,10 +314,10 @@ static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
 static void move_to_quorum(struct zkc *z, zhandle_t *zh)
 {
     char address[ADDRESS_BYTES];
-    if (zkc_read_only_find_better(z, address)) {
+    if (zkc_read_only_find_writable(z, address)) {
         log_info("zkc", "server=%s has a quorum", address);
         hang_up(z, zh, z->io.socket, 0);
-        zkc_rotation_prefer(&z->dial.line, address);
+        zkc_rotation_prefer(&z->dial.rotation, address);
     }
 }
 
@@ -338,7 +337,7 @@ static void notice_pause(struct zkc *z, zhandle_t *zh)
     if (clock_boot_ms() < atomic_load(&z->dial.certain_until_ms)) {
         extend_certainty(z, zh);
     } else if (zkc_dial_is_up(zh)) {
-        log_info("zkc", "stood still for so long that the session may have ended");
+        log_info("zkc", "the daemon was paused for so long that the session may have expired");
         hang_up(z, zh, z->io.socket, ECONNRESET);
     }
 }
@@ -367,7 +366,7 @@ static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
         zkc_read_only_keep_alive(z, zh);
         return (struct zkc_wait){ z->io.socket, POLLIN, ZKC_READ_ONLY_WAIT_MS };
     }
-    if (!has_line(zh) && !choose_server(z, zh, &w.timeout_ms)) {
+    if (!has_socket(zh) && !choose_server(z, zh, &w.timeout_ms)) {
         return w;
     }
     return ask_library(z, zh);
@@ -395,7 +394,7 @@ bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events)
     errno = 0;
     int rc = zookeeper_process(zh, events);
     int error = errno;
-    if (!has_line(zh)) {
+    if (!has_socket(zh)) {
         error = gave_connection ? ZKC_ROTATION_REFUSES_SESSION : error;
         note_failed(z, is_unrecoverable(zh) ? 0 : error);
     } else if (z->dial.is_trying && zkc_dial_is_up(zh)) {
@@ -407,8 +406,8 @@ bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events)
 
 void zkc_dial_end_wait(struct zkc *z, zhandle_t *zh, bool is_silent)
 {
-    bool is_late = z->dial.is_trying && has_line(zh) && attempt_left_ms(z, zh) == 0;
-    if (is_late || zkc_read_only_is_deaf(z, zh, is_silent)) {
+    bool is_late = z->dial.is_trying && has_socket(zh) && attempt_left_ms(z, zh) == 0;
+    if (is_late || zkc_read_only_has_timed_out(z, zh, is_silent)) {
         hang_up(z, zh, z->io.socket, ETIMEDOUT);
     }
 }

@@ -17,7 +17,7 @@
 #include "client/ticket.h"
 
 /* What is known of a host. */
-struct scouted {
+struct host_lookup {
     struct address *addresses; /* owned */
     size_t count;
     bool is_number;    /* an address, not a name */
@@ -29,12 +29,12 @@ struct scouted {
 struct zkc_discovery {
     pthread_mutex_t lock;
     unsigned users;               /* by lock: the owner, and each thread; the last one frees */
-    void (*on_news)(void *owner); /* by lock; NULL: nobody listens any more */
+    void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
     void *owner;
     struct security security; /* owned; threads may outlive whoever has given the options */
     struct host *hosts;       /* owned */
     size_t count;
-    struct scouted *found;        /* by lock; owned, one for each host */
+    struct host_lookup *found;    /* by lock; owned, one for each host */
     bool is_seeking;              /* by lock */
     char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
     bool is_asking;               /* by lock: for a zxid */
@@ -66,19 +66,19 @@ static char *get_ticket(const struct zkc_discovery *s, size_t host)
 }
 
 /* What address_find says. */
-static const char *resolve(const struct host *host, int flags, struct scouted *out)
+static const char *resolve(const struct host *host, int flags, struct host_lookup *out)
 {
     return address_find(host, flags, &out->addresses, &out->count);
 }
 
 struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
-                                        void (*on_news)(void *owner), void *owner)
+                                        void (*on_result)(void *owner), void *owner)
 {
     struct zkc_discovery *s = xcalloc(1, sizeof(*s));
     pthread_mutex_init(&s->lock, NULL);
     s->users = 1;
     security_copy(&s->security, &options->security);
-    s->on_news = on_news;
+    s->on_result = on_result;
     s->owner = owner;
     s->hosts = hosts_split(options->hosts, &s->count);
     s->found = xcalloc(s->count, sizeof(*s->found));
@@ -91,33 +91,32 @@ struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
 void zkc_discovery_free(struct zkc_discovery *s)
 {
     pthread_mutex_lock(&s->lock);
-    s->on_news = NULL;
+    s->on_result = NULL;
     leave_locked(s);
 }
 
 /* The end of a thread. */
 static void report(struct zkc_discovery *s)
 {
-    if (s->on_news) {
-        s->on_news(s->owner);
+    if (s->on_result) {
+        s->on_result(s->owner);
     }
     leave_locked(s);
 }
 
 /* What a thread is sent out for. */
-struct errand {
-    struct zkc_discovery *scout;
+struct job {
+    struct zkc_discovery *discovery;
     size_t host;                 /* that is looked up */
     struct address address;      /* of the server that is asked */
     struct security security;    /* owned; for questions, as all that follows */
     struct connection_plan plan; /* the TLS context is the thread's own */
 };
 
-/* False: there is no thread, and nothing of the errand is used. */
-static bool send_out(struct zkc_discovery *s, void *(*run)(void *errand),
-                     const struct errand *errand)
+/* False: there is no thread, and nothing of the job is used. */
+static bool start_job(struct zkc_discovery *s, void *(*run)(void *job), const struct job *job)
 {
-    struct errand *own = xmemdup(errand, sizeof(*errand));
+    struct job *own = xmemdup(job, sizeof(*job));
     pthread_t thread;
     if (pthread_create(&thread, NULL, run, own) != 0) {
         free(own);
@@ -132,13 +131,13 @@ static bool send_out(struct zkc_discovery *s, void *(*run)(void *errand),
 
 static void *look_up(void *arg)
 {
-    struct errand e = *(struct errand *)arg;
+    struct job e = *(struct job *)arg;
     free(arg);
-    struct scouted now = { .is_asked = false };
-    now.error = resolve(&e.scout->hosts[e.host], 0, &now);
-    now.no_ticket = get_ticket(e.scout, e.host);
-    pthread_mutex_lock(&e.scout->lock);
-    struct scouted *known = &e.scout->found[e.host];
+    struct host_lookup now = { .is_asked = false };
+    now.error = resolve(&e.discovery->hosts[e.host], 0, &now);
+    now.no_ticket = get_ticket(e.discovery, e.host);
+    pthread_mutex_lock(&e.discovery->lock);
+    struct host_lookup *known = &e.discovery->found[e.host];
     now.is_number = known->is_number;
     free(known->no_ticket);
     known->no_ticket = now.no_ticket;
@@ -150,7 +149,7 @@ static void *look_up(void *arg)
         known->is_asked = false;
         known->error = now.error;
     }
-    report(e.scout);
+    report(e.discovery);
     return NULL;
 }
 
@@ -158,9 +157,9 @@ void zkc_discovery_look_up(struct zkc_discovery *s)
 {
     pthread_mutex_lock(&s->lock);
     for (size_t i = 0; i < s->count; i++) {
-        struct scouted *known = &s->found[i];
+        struct host_lookup *known = &s->found[i];
         if (!known->is_asked && (!known->is_number || s->security.has_kerberos)) {
-            known->is_asked = send_out(s, look_up, &(struct errand){ .scout = s, .host = i });
+            known->is_asked = start_job(s, look_up, &(struct job){ .discovery = s, .host = i });
         }
     }
     pthread_mutex_unlock(&s->lock);
@@ -219,14 +218,14 @@ static void shuffle(struct address *all, size_t count)
     }
 }
 
-void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *line)
+void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *rotation)
 {
     size_t count;
     pthread_mutex_lock(&s->lock);
     struct address *all = gather_locked(s, &count);
     pthread_mutex_unlock(&s->lock);
     shuffle(all, count);
-    zkc_rotation_set(line, all, count);
+    zkc_rotation_set(rotation, all, count);
     free(all);
 }
 
@@ -234,7 +233,7 @@ void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out)
 {
     pthread_mutex_lock(&s->lock);
     for (size_t i = 0; i < s->count; i++) {
-        const struct scouted *known = &s->found[i];
+        const struct host_lookup *known = &s->found[i];
         const char *error = known->error || !known->is_asked ? known->error : "no answer yet";
         if (error) {
             buf_printf(out, "%s%s: %s", buf_readable(out) > 0 ? "; " : "", s->hosts[i].text, error);
@@ -248,42 +247,42 @@ void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out)
 
 /* ---- single servers ------------------------------------------------------------------------------------- */
 
-static void end_question(struct errand *e)
+static void end_probe(struct job *e)
 {
     tls_context_unref(e->plan.tls);
     security_fini(&e->security);
 }
 
 /* Sends a thread out for a question, with the certificate that the next connection would use. False: there is no thread. */
-static bool send_to_ask(struct zkc_discovery *s, void *(*run)(void *errand),
+static bool start_probe(struct zkc_discovery *s, void *(*run)(void *job),
                         const struct address *address, const struct security *security,
                         struct tls_context *tls)
 {
-    struct errand e = { .scout = s,
-                        .address = *address,
-                        .plan = { .tls = tls ? tls_context_ref(tls) : NULL, .may_wait = true } };
+    struct job e = { .discovery = s,
+                     .address = *address,
+                     .plan = { .tls = tls ? tls_context_ref(tls) : NULL, .may_wait = true } };
     free(security_reload_tls(security, &e.plan.tls));
     security_copy(&e.security, security);
-    bool is_out = (e.plan.tls || !security->has_tls) && send_out(s, run, &e);
+    bool is_out = (e.plan.tls || !security->has_tls) && start_job(s, run, &e);
     if (!is_out) {
-        end_question(&e);
+        end_probe(&e);
     }
     return is_out;
 }
 
 /* What the thread was sent out for, which it ends. */
-static void take_question(void *arg, struct errand *out)
+static void take_probe(void *arg, struct job *out)
 {
-    *out = *(struct errand *)arg;
+    *out = *(struct job *)arg;
     out->plan.security = &out->security;
     free(arg);
 }
 
 static void *seek_writable(void *arg)
 {
-    struct errand e;
-    take_question(arg, &e);
-    struct zkc_discovery *s = e.scout;
+    struct job e;
+    take_probe(arg, &e);
+    struct zkc_discovery *s = e.discovery;
     size_t count;
     pthread_mutex_lock(&s->lock);
     struct address *all = gather_locked(s, &count);
@@ -292,7 +291,7 @@ static void *seek_writable(void *arg)
     while (at < count && !zkc_probe_is_writable(&all[at], &e.plan)) {
         at++;
     }
-    end_question(&e);
+    end_probe(&e);
     pthread_mutex_lock(&s->lock);
     s->is_seeking = false;
     if (at < count) {
@@ -308,7 +307,7 @@ void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct security 
 {
     pthread_mutex_lock(&s->lock);
     s->is_seeking = s->is_seeking ||
-                    send_to_ask(s, seek_writable, &(struct address){ .host = NULL }, security, tls);
+                    start_probe(s, seek_writable, &(struct address){ .host = NULL }, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -323,23 +322,23 @@ bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES
 
 static void *ask_zxid(void *arg)
 {
-    struct errand e;
-    take_question(arg, &e);
+    struct job e;
+    take_probe(arg, &e);
     int64_t zxid = 0;
     int err = zkc_probe_zxid(&e.address, &e.plan, &zxid);
-    end_question(&e);
-    pthread_mutex_lock(&e.scout->lock);
-    e.scout->is_asking = false;
-    e.scout->zxid = err ? 0 : zxid;
-    report(e.scout);
+    end_probe(&e);
+    pthread_mutex_lock(&e.discovery->lock);
+    e.discovery->is_asking = false;
+    e.discovery->zxid = err ? 0 : zxid;
+    report(e.discovery);
     return NULL;
 }
 
-void zkc_discovery_ask_zxid(struct zkc_discovery *s, const struct address *address,
-                            const struct security *security, struct tls_context *tls)
+void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *address,
+                              const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    s->is_asking = s->is_asking || send_to_ask(s, ask_zxid, address, security, tls);
+    s->is_asking = s->is_asking || start_probe(s, ask_zxid, address, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -3,10 +3,9 @@
 #define CLIENT_ZKC_ZKC_DISCOVERY_H
 
 /*
- * What is found out about the ensemble beside the session, by threads that may hang as long as they like:
- * the addresses of its names, and what single servers say of themselves. A thread has one question and ends
- * with the answer; nobody waits for it, not even the end of the mount. Any thread may call this. Private to
- * zkc*.c.
+ * Runs the operations that can block in background threads: name resolution, Kerberos ticket requests, and probes of
+ * single servers (zkc_probe.h). Each job has a detached thread, so a hung one delays neither the session nor unmounting.
+ * Thread-safe. Private to zkc*.c.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,18 +18,19 @@ struct security;
 struct tls_context;
 struct zkc_discovery;
 
-/* options: borrowed until zkc_discovery_free. on_news(owner): there is an answer; with a lock held that these functions take. */
+/* options: borrowed until zkc_discovery_free. on_result(owner) is called when a job has finished, with a lock held that
+ * these functions take. */
 struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
-                                        void (*on_news)(void *owner), void *owner);
-/* No news from now on. */
+                                        void (*on_result)(void *owner), void *owner);
+/* on_result is not called after this. */
 void zkc_discovery_free(struct zkc_discovery *s);
 
-/* Looks up every name anew, and sees to Kerberos' tickets if the login needs them, but for those whose last look-up has not ended. */
+/* Resolves every name again and fetches the Kerberos tickets that the login needs. Skips names with a pending lookup. */
 void zkc_discovery_look_up(struct zkc_discovery *s);
 /* A look-up is under way. */
 bool zkc_discovery_is_looking_up(struct zkc_discovery *s);
-/* Gives the line the addresses found last; a name that cannot be resolved any more keeps its old ones. */
-void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *line);
+/* Passes the latest addresses to the rotation; a name that no longer resolves keeps its old ones. */
+void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *rotation);
 /* Appends what is wrong with each name: "zk1:2181: Name or service not known". */
 void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out);
 
@@ -41,10 +41,10 @@ void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct security 
 /* Whether one was found since the last call: its address. */
 bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
 
-/* Asks the server how far the ensemble has got: zkc_probe_zxid, with the login as it is now. One question at a time. */
-void zkc_discovery_ask_zxid(struct zkc_discovery *s, const struct address *address,
-                            const struct security *security, struct tls_context *tls);
-/* The answer since the last call, 0: none. */
+/* Starts zkc_probe_zxid with the current credentials. One probe at a time. */
+void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *address,
+                              const struct security *security, struct tls_context *tls);
+/* Its result, once; 0: none. */
 int64_t zkc_discovery_take_zxid(struct zkc_discovery *s);
 
 #endif

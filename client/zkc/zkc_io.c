@@ -76,11 +76,11 @@ static void *io_main(void *arg)
         bool is_silent = events == 0;
         while (!ends && zkc_dial_process(z, zh, events) && (events & ZOOKEEPER_READ)) {
             events = ZOOKEEPER_READ;
-            zkc_trees_tell(z);
+            zkc_trees_dispatch_events(z);
             send_parked(z, false);
             transport_flush_if_read(w.fd); /* an event waits for the read behind its watch */
         }
-        zkc_trees_tell(z);
+        zkc_trees_dispatch_events(z);
         if (!ends) {
             zkc_dial_end_wait(z, zh, is_silent);
         }

@@ -143,7 +143,10 @@ void *zkc_keeper_main(void *arg)
                 z->callbacks.on_state(z->callbacks.owner, ZKC_DOUBTFUL);
             }
             if (went_offline) {
-                log_warn("zkc", "no server for a whole session timeout, offline");
+                log_warn("zkc",
+                         "no server reachable for a whole session timeout; the mount is offline "
+                         "hosts=%s",
+                         z->options->hosts);
                 z->callbacks.on_state(z->callbacks.owner, ZKC_WENT_OFFLINE);
             }
             if (reopen) {

@@ -30,7 +30,7 @@ void zkc_read_only_keep_alive(struct zkc *z, zhandle_t *zh)
     }
 }
 
-bool zkc_read_only_is_deaf(struct zkc *z, zhandle_t *zh, bool is_silent)
+bool zkc_read_only_has_timed_out(struct zkc *z, zhandle_t *zh, bool is_silent)
 {
     struct zkc_read_only *r = &z->read_only_server;
     int64_t now_ms = clock_now_ms();
@@ -38,15 +38,15 @@ bool zkc_read_only_is_deaf(struct zkc *z, zhandle_t *zh, bool is_silent)
     return zkc_read_only_is_on(zh) && now_ms - r->heard_ms > zoo_recv_timeout(zh) * 2 / 3;
 }
 
-bool zkc_read_only_find_better(struct zkc *z, char address[ADDRESS_BYTES])
+bool zkc_read_only_find_writable(struct zkc *z, char address[ADDRESS_BYTES])
 {
     struct zkc_read_only *r = &z->read_only_server;
-    if (zkc_discovery_take_writable(z->dial.scout, address)) {
+    if (zkc_discovery_take_writable(z->dial.discovery, address)) {
         return true;
     }
     int64_t now_ms = clock_now_ms();
     if (now_ms >= r->seek_ms) {
-        zkc_discovery_seek_writable(z->dial.scout, &z->dial.security, z->dial.tls);
+        zkc_discovery_seek_writable(z->dial.discovery, &z->dial.security, z->dial.tls);
         r->pause_ms = r->pause_ms < SEEK_MS_MAX / 2 ? 2 * r->pause_ms : SEEK_MS_MAX;
         r->seek_ms = now_ms + r->pause_ms;
     }

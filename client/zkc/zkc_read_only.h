@@ -3,10 +3,10 @@
 #define CLIENT_ZKC_ZKC_READ_ONLY_H
 
 /*
- * The time with a read-only server, which the ro_ok option allows. The library looks for one with a quorum by itself: it asks
- * the server that it is connected with, since it knows no other, waits up to a second for the answer, and if that is yes it
- * completes the calls that it has as if they were answered, without data. So it is not asked what to do in this time. The
- * session is kept alive, silence noticed, and a better server looked for here. The I/O thread only; private to zkc*.c.
+ * Maintains a session with a read-only server (the ro_ok option): sends keepalives, detects a silent server, and looks
+ * for a server with a quorum. It replaces zookeeper_interest in that state, whose own search probes only the connected
+ * server, blocks for up to a second, and on success completes the pending calls as if they had succeeded, without data.
+ * I/O thread only. Private to zkc*.c.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,10 +20,10 @@ struct zkc;
 enum { ZKC_READ_ONLY_WAIT_MS = 50 };
 
 struct zkc_read_only {
-    int64_t seek_ms;         /* when to look for a better server */
-    int pause_ms;            /* after that */
-    int64_t asked_ms;        /* when the server last heard of us for sure */
-    int64_t heard_ms;        /* when we last heard of it */
+    int64_t seek_ms;  /* time of the next search for a read-write server */
+    int pause_ms;     /* interval between searches */
+    int64_t asked_ms; /* time of the last keepalive request */
+    int64_t heard_ms; /* time of the last data received */
 };
 
 /* There is a connection. */
@@ -33,11 +33,11 @@ static inline bool zkc_read_only_is_on(zhandle_t *zh)
 {
     return zoo_state(zh) == ZOO_READONLY_STATE;
 }
-/* Asks something now and then, so that the session lives on. */
+/* Sends a request periodically to keep the session alive. */
 void zkc_read_only_keep_alive(struct zkc *z, zhandle_t *zh);
 /* After a wait: whether answers have been missing for too long. */
-bool zkc_read_only_is_deaf(struct zkc *z, zhandle_t *zh, bool is_silent);
+bool zkc_read_only_has_timed_out(struct zkc *z, zhandle_t *zh, bool is_silent);
 /* Looks for a server with a quorum now and then, without waiting: whether one was found, and where. */
-bool zkc_read_only_find_better(struct zkc *z, char address[ADDRESS_BYTES]);
+bool zkc_read_only_find_writable(struct zkc *z, char address[ADDRESS_BYTES]);
 
 #endif

@@ -38,10 +38,11 @@ static void give_up_history(struct zkc *z, int64_t theirs, int64_t ours)
     memset(&z->history, 0, sizeof(z->history));
     pthread_mutex_unlock(&z->lock);
     log_error("zkc",
-              "the ensemble went back, as after a restore: zxid=0x%" PRIx64
-              " there, and this mount has seen 0x%" PRIx64 "; everything is read again",
+              "zxid regression: the ensemble is at zxid 0x%" PRIx64
+              ", but this mount has seen 0x%" PRIx64
+              ". The ensemble was restored or rebuilt; rereading all znodes",
               (uint64_t)theirs, (uint64_t)ours);
-    zkc_session_give_up(z, "the session belongs to what is gone");
+    zkc_session_give_up(z, "session abandoned after a zxid regression");
 }
 
 /* ---- no session ------------------------------------------------------------------------------------------- */
@@ -64,8 +65,8 @@ static bool is_ahead_of(struct zkc *z, int64_t zxid)
 void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
 {
     struct zkc_refusal *r = &z->refusal;
-    int64_t theirs = zkc_discovery_take_zxid(z->dial.scout);
-    const struct address *refusing = zkc_rotation_find_refusing(&z->dial.line);
+    int64_t theirs = zkc_discovery_take_zxid(z->dial.discovery);
+    const struct address *refusing = zkc_rotation_find_refusing(&z->dial.rotation);
     if (theirs > 0 && refusing) {
         r->answers++;
         if (!is_ahead_of(z, theirs) && r->answers >= ANSWERS_MAX) {
@@ -74,7 +75,7 @@ void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
         }
     } else if (refusing && z->offline && now_ms - r->asked_ms >= ASK_PAUSE_MS) {
         r->asked_ms = now_ms;
-        zkc_discovery_ask_zxid(z->dial.scout, refusing, &z->dial.security, z->dial.tls);
+        zkc_discovery_probe_zxid(z->dial.discovery, refusing, &z->dial.security, z->dial.tls);
     }
 }
 

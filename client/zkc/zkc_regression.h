@@ -3,17 +3,16 @@
 #define CLIENT_ZKC_ZKC_REGRESSION_H
 
 /*
- * Notices that the ensemble went back: it was restored, or built anew behind the same addresses, and does not know
- * any more what it has told this mount. Then the session and all that is known belong to a history that has ended:
- * the session is given up as if it had expired, and everything is read again in a new one.
+ * Detects a zxid regression: the ensemble was restored from a backup or rebuilt, and has lost changes that this mount has
+ * seen. The mount then abandons its session as if it had expired, and rereads everything in a new one.
  *
- * A member that lags is no evidence, so two things are:
+ * A lagging server proves nothing. The evidence is one of:
  *
- *      connected        the newest change that the mount has seen is not there. A session never gets to a member that
- *                       lags behind it
- *      no session       a quorum commits something now, and its zxid is less than what the mount has seen
+ *      reconnected       the newest change that the mount has seen is missing. A server never accepts a session that
+ *                        is ahead of it
+ *      session refused   a quorum commits a new transaction with a zxid below the highest that the mount has seen
  *
- * What a new session hears is right in any case: see zxid_regression.h. Private to zkc*.c.
+ * A new session always trusts what it reads: see zxid_regression.h. Private to zkc*.c.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -34,25 +33,23 @@ struct zkc_regression {
     struct zkc_witness other;   /* last znode that was new, or got or lost a child */
 };
 
-/* Servers that give no session. */
+/* State of the probing while servers refuse the session. */
 struct zkc_refusal {
-    int64_t asked_ms; /* when one was last asked how far it has got; 0: never */
-    unsigned answers; /* to that, since the last connection */
+    int64_t asked_ms; /* time of the last zxid probe; 0: never */
+    unsigned answers; /* probe results since the last connection */
 };
 
-/* The ensemble has said this of the znode at path. */
+/* Records the Stat of a reply. */
 void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat);
-/* The session goes on with another server: is the history there the same? The answer comes to the I/O thread. */
+/* After a reconnect, checks that the recorded changes still exist. The reply arrives on the I/O thread. */
 void zkc_regression_check(struct zkc *z);
-/* A server gives no session to a client that has seen a later zxid than its own, and does not say why. It may lag
- * behind the others, and then one of those takes the client. If none has for a whole session timeout, one is asked
- * how far the ensemble has got, by a session that has seen nothing:
- *
- *      no answer            there is no quorum; nothing is known
- *      less than we know    a quorum has committed it now, so the history that we know has ended
- *      more than we know    and still no session, twice: the library has seen something later, which has never
- *                           reached us. A handle that has seen nothing takes the session over
- */
+/* A server refuses, without giving a reason, a client whose zxid is ahead of its own. It may only be lagging, and then
+ * another server accepts the client. If none has for a whole session timeout, a fresh session probes the ensemble's zxid:
+ * 
+ *      no reply             there is no quorum; nothing is known
+ *      lower than ours      a quorum has just committed it: a regression
+ *      higher than ours     if the session is still refused after two such probes, the library has seen a later zxid
+ *                           that never reached zkc. A new handle, which has seen none, takes the session over */
 void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms);
 
 #endif

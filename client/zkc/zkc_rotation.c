@@ -88,7 +88,7 @@ static struct zkc_target *find_next(struct zkc_rotation *l, int64_t now_ms)
     struct zkc_target *next = NULL;
     for (size_t i = 0; i < l->count; i++) {
         struct zkc_target *target = &l->targets[i];
-        if (!target->is_tried && target->rests_until_ms <= now_ms &&
+        if (!target->is_tried && target->backoff_until_ms <= now_ms &&
             (!next || target->failed < next->failed)) {
             next = target;
         }
@@ -101,7 +101,7 @@ static int64_t end_of_rest(const struct zkc_rotation *l)
 {
     int64_t end_ms = INT64_MAX;
     for (size_t i = 0; i < l->count; i++) {
-        int64_t until_ms = l->targets[i].rests_until_ms;
+        int64_t until_ms = l->targets[i].backoff_until_ms;
         end_ms = until_ms < end_ms ? until_ms : end_ms;
     }
     return end_ms;
@@ -111,7 +111,7 @@ void zkc_rotation_reset_backoff(struct zkc_rotation *l)
 {
     for (size_t i = 0; i < l->count; i++) {
         l->targets[i].refused = 0;
-        l->targets[i].rests_until_ms = 0;
+        l->targets[i].backoff_until_ms = 0;
     }
 }
 
@@ -161,7 +161,7 @@ void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms)
 static void begin_rest(struct zkc_target *target, int64_t now_ms)
 {
     int rest_ms = REST_MS << (target->refused < DOUBLINGS_MAX ? target->refused : DOUBLINGS_MAX);
-    target->rests_until_ms = now_ms + (rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX);
+    target->backoff_until_ms = now_ms + (rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX);
     target->refused++;
     target->is_tried = false;
 }
@@ -206,7 +206,7 @@ bool zkc_rotation_is_login_refused(const struct zkc_rotation *l)
 
 static const char *error_text(int error)
 {
-    return error == ZKC_ROTATION_REFUSES_SESSION ? "takes the connection and gives no session"
+    return error == ZKC_ROTATION_REFUSES_SESSION ? "closed the connection without a session"
            : error == ZKC_ROTATION_REFUSES_LOGIN ? "refuses the login"
                                                  : strerror(error);
 }

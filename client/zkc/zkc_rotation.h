@@ -3,15 +3,14 @@
 #define CLIENT_ZKC_ZKC_ROTATION_H
 
 /*
- * Which address of the ensemble is tried next, for how long, and what is wrong with those that were tried.
+ * Server rotation with backoff: selects the next address, sets the timeout of the attempt, and records why each failed.
  * Pure: time is an argument. Private to zkc*.c.
  *
- *      a round:  each address once, that which failed longest ago first
- *      a pause:  after a round that has failed, longer each time
- *      a rest:   of an address whose server refuses our login, up to half a minute; no round has it then
+ *      round           tries each address once, least recently failed first
+ *      round backoff   follows a failed round, and grows with each
+ *      login backoff   an address whose server rejects the login is skipped for up to 30 seconds
  *
- * An address that swallows packets takes half a second in the first round, and twice as long in each that
- * follows, so that a server that is slow, or far away, gets its time too.
+ * The connect timeout is 500 ms in the first round and doubles with each, so that a slow or distant server is reached too.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,8 +20,8 @@
 
 struct buf;
 
-/* Beside the numbers of errno(3): the server took the connection and closed it without a word, or does not believe that we
- * are who we say, or wants to know it; the latter when we are connected. */
+/* Errors in addition to errno values: the server closed the connection without replying; it rejected the login, or
+ * requires one (which shows only after connecting). */
 enum { ZKC_ROTATION_REFUSES_SESSION = -1, ZKC_ROTATION_REFUSES_LOGIN = -2 };
 
 struct zkc_target {
@@ -31,7 +30,7 @@ struct zkc_target {
     bool is_tried;    /* in this round */
     int error;        /* of the last failure */
     unsigned refused; /* logins in a row */
-    int64_t rests_until_ms;
+    int64_t backoff_until_ms;
 };
 
 struct zkc_rotation {
@@ -50,11 +49,11 @@ void zkc_rotation_fini(struct zkc_rotation *l);
 void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, size_t count);
 /* Makes this address the next one, if it is there still. */
 void zkc_rotation_prefer(struct zkc_rotation *l, const char *address);
-/* There is another login: no address rests. */
+/* Call when the credentials have changed: ends every login backoff. */
 void zkc_rotation_reset_backoff(struct zkc_rotation *l);
 /* The address to be tried now; NULL: none for *wait_ms, -1: none before there are addresses. */
 const char *zkc_rotation_next(struct zkc_rotation *l, int64_t now_ms, int *wait_ms);
-/* How long to wait still for the server that is being tried: first for its host, then for a session. */
+/* Time left for the current attempt: first for the TCP connect, then for the session handshake. */
 int zkc_rotation_left_ms(const struct zkc_rotation *l, int64_t now_ms, bool is_host_there);
 void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
 /* The attempt has failed, or the connection has ended. */

@@ -123,11 +123,10 @@ static void take_refusal(struct zkc *z)
         return;
     }
     if (z->brief_connections == TELL_FIRST || z->brief_connections % TELL_EACH == 0) {
-        log_warn(
-            "zkc",
-            "the server has ended %d connections at once, as it does if max_data=%d is more than "
-            "its jute.maxbuffer: reading everything again",
-            z->brief_connections, z->options->max_data);
+        log_warn("zkc",
+                 "server %s closed %d connections in a row right after the handshake; check that "
+                 "max_data=%d does not exceed its jute.maxbuffer. Rereading all znodes",
+                 z->server, z->brief_connections, z->options->max_data);
     }
     zkc_session_take_over(z);
 }
@@ -150,7 +149,8 @@ static void on_disconnected(struct zkc *z)
         take_over_if_large(z);
     }
     if (was_connected) {
-        log_warn("zkc", "connection lost");
+        log_warn("zkc", "connection lost; reconnecting session=0x%llx server=%s",
+                 (unsigned long long)z->session_id, z->server);
         z->callbacks.on_state(z->callbacks.owner, ZKC_DISCONNECTED);
     }
 }
@@ -172,7 +172,8 @@ static void on_expired(struct zkc *z, const char *why)
     pthread_cond_signal(&z->wake);
     pthread_mutex_unlock(&z->lock);
     if (why) {
-        log_warn("zkc", "%s, opening a new session", why);
+        log_warn("zkc", "%s, opening a new session old_session=0x%llx", why,
+                 (unsigned long long)z->session_id);
     }
     z->callbacks.on_state(z->callbacks.owner, ZKC_EXPIRED);
 }
@@ -305,7 +306,7 @@ void zkc_session_retry(struct zkc *z, int err)
     z->open_error = err;
     pthread_mutex_unlock(&z->lock);
     if (is_news) {
-        log_warn("zkc", "cannot open a session: %s", strerror(-err));
+        log_warn("zkc", "cannot open a session with %s: %s", z->options->hosts, strerror(-err));
     }
 }
 

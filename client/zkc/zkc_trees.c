@@ -7,7 +7,7 @@
 
 #include "common/buf.h"
 #include "common/xalloc.h"
-#include "client/libzookeeper/zkc_adaptor.h"
+#include "client/libzookeeper/private_calls.h"
 #include "client/zkc/zkc_call.h"
 #include "client/reply_headers.h"
 #include "client/libzookeeper/transport.h"
@@ -19,7 +19,7 @@ enum { THIN_WATCHES = -REMOVE_WATCHES };
 
 struct tree {
     struct hlink link; /* first */
-    bool is_there;     /* the server has said so; else it is asked */
+    bool is_confirmed; /* the server has said so; else it is asked */
     char path[];
 };
 
@@ -102,7 +102,7 @@ static bool is_child_locked(struct zkc *z, const char *path, size_t len)
         parent--;
     }
     const struct tree *t = parent > 0 ? find_locked(z, path, parent > 1 ? parent - 1 : 1) : NULL;
-    return t && t->is_there;
+    return t && t->is_confirmed;
 }
 
 bool zkc_trees_cover_locked(struct zkc *z, const char *path)
@@ -166,7 +166,7 @@ static void put_request(const struct zkc *z, struct buf *b, int type, const char
 static bool insert_locked(struct zkc *z, const void *requests, size_t len)
 {
     /* With a new connection the library begins with watches, which would come behind ours. */
-    flush_send_queue(z->zh, 0);
+    libzookeeper_flush(z->zh, 0);
     return transport_insert(z->io.socket, requests, len);
 }
 
@@ -176,7 +176,7 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
         return ZBADARGUMENTS; /* what watches there are is another matter by now */
     }
     const struct tree *tree = find_locked(z, call->path, strlen(call->path));
-    if (call->mode == THIN_WATCHES && !(tree && tree->is_there)) {
+    if (call->mode == THIN_WATCHES && !(tree && tree->is_confirmed)) {
         return ZBADARGUMENTS; /* nothing would stand in for them */
     }
     if (call->mode == ADD_WATCH && !tree) {
@@ -190,13 +190,12 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
 
 /* Registers a watch with the library alone. */
 static void register_watch(struct zkc *z, const char *path, watcher_fn watcher,
-                           void *(*choose_table)(zhandle_t *zh, int rc))
+                           enum libzookeeper_watch kind)
 {
     struct buf text = BUF_EMPTY;
     put_text(z, &text, path);
     buf_append(&text, "", 1);
-    struct watch_request request = { watcher, z, choose_table, (const char *)text.data };
-    activateWatcher(z->zh, &request, ZOK);
+    libzookeeper_register_watch(z->zh, kind, (const char *)text.data, watcher, z);
     buf_fini(&text);
 }
 
@@ -204,10 +203,10 @@ void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct
                         watcher_fn watcher)
 {
     if (read->op == ZKC_OP_GET_ACL) {
-        register_watch(z, read->path, watcher, data_result_checker);
+        register_watch(z, read->path, watcher, LIBZOOKEEPER_DATA_WATCH);
     }
     if (stat->numChildren == 0) {
-        register_watch(z, read->path, watcher, child_result_checker);
+        register_watch(z, read->path, watcher, LIBZOOKEEPER_CHILD_WATCH);
     }
 }
 
@@ -224,7 +223,7 @@ bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn
     set_length(&b, at);
     bool is_sent = insert_locked(z, b.data, buf_readable(&b));
     if (is_sent) {
-        register_watch(z, path, watcher, child_result_checker);
+        register_watch(z, path, watcher, LIBZOOKEEPER_CHILD_WATCH);
     }
     buf_fini(&b);
     return is_sent;
@@ -251,7 +250,7 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
     /* Delete events before the confirmation may be those of restored watches, two for one znode. Counting both would hide
      * another change (listing_delta.h). */
     const struct tree *t = find_locked(z, path, dir_len);
-    bool is_below = (t && (t->is_there || head->event_type != ZOO_DELETED_EVENT)) ||
+    bool is_below = (t && (t->is_confirmed || head->event_type != ZOO_DELETED_EVENT)) ||
                     is_child_locked(z, path, dir_len);
     pthread_mutex_unlock(&z->lock);
     if (is_below) {
@@ -265,7 +264,7 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
     }
 }
 
-void zkc_trees_note_answer(struct zkc *z, const struct reply_header_fields *head)
+void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head)
 {
     if (head->xid == 0) {
         /* The first one, in which something else stands there. */
@@ -280,7 +279,7 @@ void zkc_trees_note_answer(struct zkc *z, const struct reply_header_fields *head
     }
 }
 
-void zkc_trees_tell(struct zkc *z)
+void zkc_trees_dispatch_events(struct zkc *z)
 {
     struct list *events = &z->trees.events;
     for (struct list *l = list_pop_front(events); l; l = list_pop_front(events)) {
@@ -292,7 +291,7 @@ void zkc_trees_tell(struct zkc *z)
 
 /* ---- calls ----------------------------------------------------------------------------------------------- */
 
-struct errand {
+struct tree_request {
     struct zkc *z;
     unsigned refusals; /* before */
     char *path;        /* owned; of the tree that is to be watched; NULL: none is */
@@ -300,9 +299,9 @@ struct errand {
     void *arg;
 };
 
-static void on_carried_out(void *arg, const struct zkc_result *answer)
+static void on_request_done(void *arg, const struct zkc_result *answer)
 {
-    struct errand *e = arg;
+    struct tree_request *e = arg;
     struct zkc *z = e->z;
     bool is_answered = answer->rc == ZOK || answer->rc == ZNONODE || answer->rc == ZNOAUTH;
     bool is_refused = atomic_load(&z->trees.refusals) != e->refusals;
@@ -314,8 +313,8 @@ static void on_carried_out(void *arg, const struct zkc_result *answer)
         z->trees.is_unsupported = z->trees.is_unsupported || is_refused;
         struct tree *t = find_locked(z, e->path, strlen(e->path));
         if (t && result.rc == ZOK) {
-            t->is_there = true;
-        } else if (t && !t->is_there) {
+            t->is_confirmed = true;
+        } else if (t && !t->is_confirmed) {
             forget_locked(z, e->path);
         }
         pthread_mutex_unlock(&z->lock);
@@ -328,10 +327,10 @@ static void on_carried_out(void *arg, const struct zkc_result *answer)
 static void submit(struct zkc *z, int type, const char *path, struct buf *take_requests,
                    zkc_done_fn done, void *arg)
 {
-    struct errand *e = xcalloc(1, sizeof(*e));
-    *e = (struct errand){ z, atomic_load(&z->trees.refusals),
-                          type == ADD_WATCH ? xstrdup(path) : NULL, done, arg };
-    struct zkc_call *call = zkc_call_new(z, ZKC_OP_TREE, path, ZKC_PATIENT, on_carried_out, e);
+    struct tree_request *e = xcalloc(1, sizeof(*e));
+    *e = (struct tree_request){ z, atomic_load(&z->trees.refusals),
+                                type == ADD_WATCH ? xstrdup(path) : NULL, done, arg };
+    struct zkc_call *call = zkc_call_new(z, ZKC_OP_TREE, path, ZKC_PATIENT, on_request_done, e);
     pthread_mutex_lock(&z->lock);
     call->connection = z->connections;
     pthread_mutex_unlock(&z->lock);

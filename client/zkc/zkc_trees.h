@@ -3,18 +3,17 @@
 #define CLIENT_ZKC_ZKC_TREES_H
 
 /*
- * One watch for a directory, in place of one for each znode in it: a persistent recursive one, which
- * servers have since 3.6, and libzookeeper does not know. So its requests are put between those of the library
- * (transport.h), which throws their answers away; an exists behind them tells that they have been carried out. Private to
- * zkc*.c.
+ * Persistent recursive watches (ZooKeeper 3.6 and later): one watch for a directory instead of one per znode.
+ * libzookeeper does not support them, so the requests are inserted between the library's own (transport.h). The library
+ * discards their replies; an exists request sent after them signals completion. Private to zkc*.c.
  *
- *      what the library believes    what the server has
- *      one of each                  the same                     at first, and after each connection
- *      the same                     one of the tree, and of each zkc_watch_tree
- *      the same                     one of the tree              zkc_thin_watches; reads leave no more
+ *      state                            watches in the library   watches on the server
+ *      initially and after a reconnect  one per znode            one per znode
+ *      after zkc_watch_tree             one per znode            recursive, and one per znode
+ *      after zkc_thin_watches           one per znode            recursive only; reads add none
  *
- * An event of the tree's watch looks to the library like one of a child's, which it tells of and forgets.
- * After a lost connection it sets those again that it knows, and learns of what has changed meanwhile.
+ * The library treats an event of the recursive watch as that of the znode's one-shot watch: it delivers the event and
+ * drops the watch. After a reconnect it restores the watches in its table, which reports the changes missed meanwhile.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -35,25 +34,24 @@ struct zkc_trees {
     uint64_t connection;   /* by zkc's lock: which one that is */
     bool is_unsupported;   /* by zkc's lock: by the servers of this session. Old ones end the connection, too */
     atomic_uint refusals;  /* requests of this kind that a server has refused */
-    _Atomic int64_t heard_zxid; /* highest at the head of an answer; events come in front of that */
+    _Atomic int64_t heard_zxid; /* highest in a reply header; earlier events have arrived */
     struct list events;    /* the I/O thread's: struct event */
 };
 
 void zkc_trees_init(struct zkc_trees *t);
 void zkc_trees_fini(struct zkc_trees *t);
-/* Takes in what the library never tells: that a server has no such watches, and what happens to children. On the I/O
- * thread, as the next one. */
-void zkc_trees_note_answer(struct zkc *z, const struct reply_header_fields *head);
-/* Tells of the latter, when the library is not at work. */
-void zkc_trees_tell(struct zkc *z);
-/* Whether a read of the path need not leave a watch at the server: that of a tree tells of it. */
+/* Records what the library does not report: refused watch requests, and events for children. I/O thread only. */
+void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head);
+/* Delivers the recorded events. I/O thread only, outside calls into the library. */
+void zkc_trees_dispatch_events(struct zkc *z);
+/* Whether a recursive watch covers the path, so that a read need not set a watch on the server. */
 bool zkc_trees_cover_locked(struct zkc *z, const char *path);
-/* A read has shown the znode, which the watch of a tree tells of. Makes the library believe that there are more watches than
- * the read has asked it for: one of the data, and one of the names if there are none so far. On the I/O thread. */
+/* After a read of a znode that a recursive watch covers, registers further watches in the library only: a data watch,
+ * and a child watch if the znode has no children. I/O thread only. */
 void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat, watcher_fn watcher);
 /* Sets a child watch by setWatches, which unlike getChildren transfers no names. False: the request cannot be sent now. */
 bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher);
-/* Sends the requests that a ZKC_OP_TREE carries, and the exists behind them. As libzookeeper's calls return. */
+/* Sends the requests of a ZKC_OP_TREE call. Returns a ZooKeeper error code. */
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call);
 
 #endif

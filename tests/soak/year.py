@@ -30,7 +30,7 @@ from harness.waiting import TIMEOUT, wait_for
 SPARE = 7  # members that there may be in turn
 EXPECTED = (
     *EXPECTED_LOG,
-    r" WARN +zkc (connection lost|no server|session expired)",
+    r" WARN +zkc (connection lost|cannot connect|no server|session expired)",
     r" WARN +net election connection",
     r" WARN +zab server\.\d+ comes back with a log up to \S+, and has acknowledged \S+: its disk is an old one",
     r" WARN +store \S+ has no database, and this server is not to begin an empty one",

@@ -114,7 +114,7 @@ def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
         wait_for("it shows what is new", lambda: mount.read("new") == b"new")
         log = mount.process.log()
         assert holds_for(5, lambda: mount.process.log() == log), "it keeps reconnecting"
-        told = "the server has ended 3 connections at once, as it does if max_data=1048575 is more"
+        told = "closed 3 connections in a row right after the handshake; check that max_data=1048575"
         assert told in mount.process.log()
     finally:
         mount.close()

@@ -243,7 +243,7 @@ def test_name_that_nobody_knows_yet(server, new_names, start_mount, zk):
     zk.create("/f", b"v")
     mount = start_mount(f"zk:{server.port}", names, wait=False)
     starting = ThreadPoolExecutor(1).submit(mount.start)
-    log = r"no server gives a connection: zk:\d+: "
+    log = r"cannot connect to any server: zk:\d+: "
     wait_for("it says so", lambda: mount.process and log_has(mount, log))
     wait_for("it sleeps", lambda: is_asleep(mount.process))
     names.set(("zk", "127.0.0.1"))

@@ -17,7 +17,7 @@ from .test_files import fails_with
 from .timeouts import long_sessions
 
 pytestmark = [long_sessions, pytest.mark.watches]
-WENT_BACK = r"ERROR zkc the ensemble went back"
+WENT_BACK = r"ERROR zkc zxid regression"
 
 
 @pytest.fixture

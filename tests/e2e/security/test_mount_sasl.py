@@ -105,7 +105,7 @@ def test_server_that_wants_a_login(bench, new_server, jaas, kind):
     done = bench.run([ZKFS, server.hosts, point], check=False)
     told = done.stdout + done.stderr
     assert done.returncode == 32 and "auth_file= is missing" in told
-    assert told.count("serves nobody without an identity") == 1
+    assert told.count("requires authentication; mount with") == 1
 
 
 @pytest.mark.interop
@@ -159,7 +159,7 @@ def test_refused_login_is_seldom_tried_again(bench, new_server, jaas, login_of):
 
 def test_server_that_begins_to_want_a_login(bench, new_server, jaas):
     """Its answer is that for the watches; each connection costs it a session's packets."""
-    bench.expect_log(LOST, "serves nobody without an identity")
+    bench.expect_log(LOST, "requires authentication; mount with")
     server = server_of(new_server, "zkserver", jaas).start()
     mount = Mount(bench, server.hosts).start()
     mount.write("f", b"1")
@@ -170,14 +170,14 @@ def test_server_that_begins_to_want_a_login(bench, new_server, jaas):
     wait_for("connections", lambda: len(times_of(CONNECTED, mount)) >= 4)
     first, second, third = times_of(CONNECTED, mount)[1:4]
     assert second - first > 0.9 and third - second > 1.9
-    assert mount.process.log().count("serves nobody without an identity") == 1
+    assert mount.process.log().count("requires authentication; mount with") == 1
     mount.close()
 
 
 @pytest.mark.threads
 def test_new_password_and_an_ensemble_that_went_back(bench, new_server, jaas, login_of):
     """To find out how far the ensemble has got takes a login of its own."""
-    bench.expect_log(LOST, "the ensemble went back", "refusing the SASL login", " WARN +(net|core|server|log|store) ")
+    bench.expect_log(LOST, "zxid regression", "refusing the SASL login", " WARN +(net|core|server|log|store) ")
     server = server_of(new_server, "zkserver", jaas, sessionRequireClientSASLAuth="true").start()
     bob = server.client(**kazoo("bob", "bobsecret"))
     bob.create("/f")

@@ -96,7 +96,7 @@ def test_nobody_else_can_use_the_connection(bench, closed_mount, closed_server, 
 @pytest.mark.slow
 def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     """The server refuses the session, and tells how far it is on a connection of its own, by TLS, too."""
-    bench.expect_log(r"ERROR zkc the ensemble went back", r" WARN ")
+    bench.expect_log(r"ERROR zkc zxid regression", r" WARN ")
     client = closed_server.client()
     client.create("/f", b"0")
     for number in range(20):
@@ -113,7 +113,7 @@ def test_ensemble_that_went_back(bench, closed_mount, closed_server):
 
 @pytest.mark.threads
 def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount, closed_server, authority):
-    bench.expect_log(r"WARN +zkc .*: No such file or directory; going on with what was there before", BROKEN_LINE)
+    bench.expect_log(r"WARN +zkc .*: No such file or directory; keeping the previous ones", BROKEN_LINE)
     session = closed_mount.session_id()
     pem = authority.folder / "client.pem"
 
@@ -126,7 +126,7 @@ def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount,
 
     pem.unlink()
     connects_again()
-    kept = f"{pem}: No such file or directory; going on with what was there before"
+    kept = f"{pem}: No such file or directory; keeping the previous ones"
     assert kept in closed_mount.process.log()
     authority.make("client")
     lines = len(closed_mount.process.log().splitlines())

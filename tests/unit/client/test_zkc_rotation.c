@@ -170,7 +170,7 @@ static void test_it_says_what_is_wrong(void **state)
     zkc_rotation_describe(&f->line, &text);
     char *got = buf_take_str(&text);
     assert_string_equal(got, "zk:2181 (a): Connection refused; "
-                             "zk:2181 (b): takes the connection and gives no session");
+                             "zk:2181 (b): closed the connection without a session");
     free(got);
 }
 

@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What libzookeeper asks of those who run it. Debian's libzookeeper_mt answers with two threads for each handle and a
- * lock for each list; the Makefile leaves that part of it out, and links this one. Here one thread works the handle, or
- * somebody who has zkc's lock while that thread waits (zkc_io.h), so there is nothing to lock and nobody to wait for.
- * Synchronous calls fail with ZSYSTEMERROR.
+ * Replaces libzookeeper's threading module (mt_adaptor.c) in zkfs. That module starts two threads per handle and locks
+ * each list. In zkfs only one thread uses the handle at a time (client/zkc/zkc_io.h), so the thread and lock hooks are
+ * no-ops. Synchronous calls fail with ZSYSTEMERROR.
  */
-#include "client/libzookeeper/zkc_adaptor.h"
+#include "client/libzookeeper/private_calls.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <zookeeper/zookeeper.h>
 
-/* Called with what is to be locked, or begun, or ended; returns success. */
+/* Defines a hook that ignores its argument and succeeds. */
 #define NOTHING_TO_DO(name)                                                                        \
     int name(void *object);                                                                        \
     int name(void *object)                                                                         \
@@ -40,7 +39,7 @@ NOTHING_TO_DO(wait_sync_completion)
 NOTHING_TO_DO(notify_sync_completion)
 NOTHING_TO_DO(free_sync_completion)
 
-/* A synchronous call cannot begin without one. */
+/* Returning NULL makes every synchronous call fail. */
 void *alloc_sync_completion(void);
 void *alloc_sync_completion(void)
 {
@@ -57,11 +56,10 @@ int process_async(int outstanding_sync)
 int adaptor_send_queue(zhandle_t *zh, int timeout_ms);
 int adaptor_send_queue(zhandle_t *zh, int timeout_ms)
 {
-    return flush_send_queue(zh, timeout_ms);
+    return libzookeeper_flush(zh, timeout_ms);
 }
 
-/* How many calls use the handle, which the last one of them would free if it had been closed meanwhile. It is closed
- * when nobody does: the one that the library counts then is zookeeper_close itself. */
+/* The handle's reference count. zkfs closes a handle only while no other call uses it, so the count is always 1. */
 int32_t inc_ref_counter(zhandle_t *zh, int by);
 int32_t inc_ref_counter(zhandle_t *zh, int by)
 {
@@ -70,7 +68,7 @@ int32_t inc_ref_counter(zhandle_t *zh, int by)
     return 1;
 }
 
-/* The number of the next request. Those below zero have a meaning of their own. */
+/* The xid of the next request. Negative xids are reserved. */
 int32_t get_xid(void);
 int32_t get_xid(void)
 {

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CLIENT_LIBZOOKEEPER_PRIVATE_CALLS_H
+#define CLIENT_LIBZOOKEEPER_PRIVATE_CALLS_H
+
+/*
+ * Wrappers for the functions of libzookeeper that its public headers do not declare (docs/internals/libzookeeper.md).
+ */
+#include <zookeeper/zookeeper.h>
+
+/* Sends the queued requests; with timeout_ms 0, only until the socket is full. Returns a ZooKeeper error code. */
+int libzookeeper_flush(zhandle_t *zh, int timeout_ms);
+
+enum libzookeeper_watch { LIBZOOKEEPER_DATA_WATCH, LIBZOOKEEPER_CHILD_WATCH };
+
+/* Adds a watch to the library's table, as a successful read would, without sending a request. path includes the chroot. */
+void libzookeeper_register_watch(zhandle_t *zh, enum libzookeeper_watch kind, const char *path,
+                                 watcher_fn watcher, void *context);
+
+/* zookeeper_close for a handle with the library's own threads. Also runs the callbacks that those threads leave queued. */
+void libzookeeper_close_threaded(zhandle_t *zh);
+
+#endif
