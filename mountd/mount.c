@@ -23,6 +23,7 @@
 #include "mountd/daemonise.h"
 #include "mountd/embedded.h"
 #include "mountd/guard.h"
+#include "mountd/mountpoint.h"
 #include "mountd/options.h"
 
 #define MODULE "mount"
@@ -278,6 +279,14 @@ static void log_connect_error(struct mount *m, int err)
     free(trouble);
 }
 
+static void log_no_server(struct mount *m)
+{
+    char *trouble = fusefs_describe_trouble(m->fs);
+    log_warn(MODULE, "no server of %s has answered yet%s%s%s; mounting anyway, and retrying",
+             m->options->fs.hosts, *trouble ? " (" : "", trouble, *trouble ? ")" : "");
+    free(trouble);
+}
+
 /* Everything that forks comes first, while there is one thread. */
 static int prepare(struct mount *m)
 {
@@ -309,6 +318,10 @@ static void step_wait(struct mount *m)
     }
     if (m->options->mount_timeout_ms > 0) {
         err = fusefs_connect(m->fs, m->options->mount_timeout_ms);
+    }
+    if (err == -ETIMEDOUT && m->options->nofail) {
+        log_no_server(m);
+        err = 0;
     }
     if (err == 0) {
         enter(m, MOUNT_MOUNT); /* or a signal was faster */
@@ -370,9 +383,25 @@ static void stop_guard(struct mount *m)
     m->guard = NULL;
 }
 
+/* Immediately before the new mount, because programs must not find the bare directory while the ensemble is awaited. */
+static int clear_dead_mounts(const struct mount *m)
+{
+    int count = mountpoint_clear_dead(m->mountpoint);
+    if (count < 0) {
+        log_error(MODULE, "%s: cannot remove the dead mount: %s; run `umount -l %s` as root",
+                  m->mountpoint, strerror(-count), m->mountpoint);
+    } else if (count > 0) {
+        log_info(MODULE, "removed a dead mount from %s", m->mountpoint);
+    }
+    return count < 0 ? count : 0;
+}
+
 static void step_mount(struct mount *m)
 {
-    int err = fusefs_mount(m->fs, m->mountpoint);
+    int err = clear_dead_mounts(m);
+    if (err == 0) {
+        err = fusefs_mount(m->fs, m->mountpoint);
+    }
     if (err == 0) {
         arm_guard(m);
         err = fusefs_serve(m->fs, on_ready, m);

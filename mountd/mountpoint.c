@@ -6,10 +6,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/xalloc.h"
@@ -98,9 +101,81 @@ bool mountpoint_hides_files(const char *path)
     return names > 2;
 }
 
+/* ---- dead mounts ---------------------------------------------------------------------------- */
+
+static bool is_disconnected(int err)
+{
+    return err == -ENOTCONN || err == -ECONNABORTED;
+}
+
+/* Sends a request to the daemon, because the kernel answers a plain stat from its cache. 0 or -errno. */
+static int probe_daemon(int dir_fd, const char *path)
+{
+    struct statx stx;
+    int flags = AT_STATX_FORCE_SYNC | AT_EMPTY_PATH;
+    return statx(dir_fd, path, flags, STATX_TYPE, &stx) == 0 ? 0 : -errno;
+}
+
+static int unmount_by_fusermount(const char *path)
+{
+    char *program = find_program("fusermount3");
+    if (program == NULL) {
+        return -EPERM;
+    }
+    char *place = xstrdup(path);
+    char *const argv[] = { program, (char[]){ "-uzq" }, (char[]){ "--" }, place, NULL };
+    pid_t pid;
+    int status = 0;
+    int err = -posix_spawn(&pid, program, NULL, NULL, argv, environ);
+    if (err == 0 && (waitpid(pid, &status, 0) != pid || status != 0)) {
+        err = -EPERM;
+    }
+    free(place);
+    free(program);
+    return err;
+}
+
+/* Returns 1 if the topmost mount was dead and is gone, 0 if it is alive, or -errno. */
+static int clear_topmost(const char *path)
+{
+    int fd = open(path, O_PATH | O_CLOEXEC);
+    if (fd < 0) {
+        return -errno;
+    }
+    int result = 0;
+    if (is_disconnected(probe_daemon(fd, ""))) {
+        /* By descriptor, so that a mount that has replaced it meanwhile stays. */
+        char *link = xasprintf("/proc/self/fd/%d", fd);
+        int err = umount2(link, MNT_DETACH) == 0 ? 0 : -errno;
+        free(link);
+        if (err == -EPERM) {
+            err = unmount_by_fusermount(path);
+        }
+        result = err == 0 ? 1 : err;
+    }
+    close(fd);
+    return result;
+}
+
+int mountpoint_clear_dead(const char *path)
+{
+    int count = 0;
+    while (mountpoint_is_zkfs(path, NULL)) {
+        int result = clear_topmost(path);
+        if (result <= 0) {
+            /* The guard of the dead daemon may have unmounted it first. */
+            return result < 0 && mountpoint_is_zkfs(path, NULL) ? result : count;
+        }
+        count++;
+    }
+    return count;
+}
+
+/* ---- the place ------------------------------------------------------------------------------ */
+
 static int check_error(const char *path, int err, char **error)
 {
-    if (err == -ENOTCONN || err == -ECONNABORTED) {
+    if (is_disconnected(err)) {
         *error = xasprintf("%s: a dead mount is still here, its daemon has gone; remove it with "
                            "`fusermount3 -uz %s` or `umount -l %s`",
                            path, path, path);
@@ -112,7 +187,30 @@ static int check_error(const char *path, int err, char **error)
     return err;
 }
 
-int mountpoint_check(const char *path, char **resolved, char **error)
+/* realpath(3) without trailing slashes, for which it would enter the directory. */
+static char *resolve(const char *path)
+{
+    size_t len = strlen(path);
+    while (len > 1 && path[len - 1] == '/') {
+        len--;
+    }
+    char *trimmed = xstrndup(path, len);
+    char *absolute = realpath(trimmed, NULL);
+    free(trimmed);
+    return absolute;
+}
+
+static int check_mounted(const char *path, char **error)
+{
+    int err = probe_daemon(AT_FDCWD, path);
+    if (err == 0) {
+        *error = xasprintf("%s: already mounted; unmount it with `fusermount3 -u %s`", path, path);
+        return -EBUSY;
+    }
+    return is_disconnected(err) ? 0 : check_error(path, err, error);
+}
+
+static int check_directory(const char *path, char **error)
 {
     /* stat(2), unlike open and opendir, does not trigger an automount at the end of the path. */
     struct stat st;
@@ -123,26 +221,25 @@ int mountpoint_check(const char *path, char **resolved, char **error)
         *error = xasprintf("%s: not a directory", path);
         return -ENOTDIR;
     }
-    char *absolute = realpath(path, NULL);
-    if (absolute == NULL) {
-        return check_error(path, -errno, error);
-    }
-    if (mountpoint_is_zkfs(absolute, NULL)) {
-        /* The kernel may have answered the stat above itself, for a daemon that has gone. */
-        struct statx stx;
-        if (statx(AT_FDCWD, absolute, AT_STATX_FORCE_SYNC, STATX_TYPE, &stx) != 0) {
-            free(absolute);
-            return check_error(path, -errno, error);
-        }
-        *error = xasprintf("%s: already mounted; unmount it with `fusermount3 -u %s`", path, path);
-        free(absolute);
-        return -EBUSY;
-    }
     if (geteuid() != 0 && access(path, W_OK) != 0) { /* fusermount3's condition */
         *error = xasprintf(
             "%s: you may not write there; mount on a directory of your own, or as root", path);
-        free(absolute);
         return -EACCES;
+    }
+    return 0;
+}
+
+int mountpoint_check(const char *path, char **resolved, char **error)
+{
+    char *absolute = resolve(path);
+    if (absolute == NULL) {
+        return check_error(path, -errno, error);
+    }
+    int err = mountpoint_is_zkfs(absolute, NULL) ? check_mounted(path, error)
+                                                 : check_directory(path, error);
+    if (err != 0) {
+        free(absolute);
+        return err;
     }
     *resolved = absolute;
     return 0;

@@ -11,9 +11,12 @@
 struct fusefs_options;
 
 /* Checks that a mount can be made on path and gives its absolute name, without symbolic links, in
- * *resolved. Does not trigger an automount: systemd mounts below its own autofs. 0, or -errno with
- * *error set; the caller frees both. */
+ * *resolved. Does not trigger an automount: systemd mounts below its own autofs. A dead zkfs mount is
+ * accepted and left in place. 0, or -errno with *error set; the caller frees both. */
 int mountpoint_check(const char *path, char **resolved, char **error);
+
+/* Lazily unmounts the zkfs mounts on an absolute path whose daemons have exited. Returns their number, or -errno. */
+int mountpoint_clear_dead(const char *path);
 
 /* Whether something is in the directory, which a mount would hide. False for a mount point: an automount is not
  * triggered. */

@@ -15,6 +15,10 @@
 
 enum { TIME_MS_MAX = 24 * 3600 * 1000, POSITIONAL_MAX = 2 };
 
+/* Defaults of mount_timeout. With nofail it is just long enough for a healthy ensemble, so that a wrong chroot or identity is
+ * still reported to the caller. */
+enum { MOUNT_TIMEOUT_UNSET = -1, MOUNT_TIMEOUT_MS = 30000, MOUNT_TIMEOUT_NOFAIL_MS = 1000 };
+
 #define AT(field) offsetof(struct mountd_options, field)
 #define FLAG(templ, field, help)                                                                   \
     {                                                                                              \
@@ -53,7 +57,9 @@ static const struct option_row command_rows[] = {
 
 static const struct option_row o_rows[] = {
     VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
-          "how long to wait for the ensemble before giving up\n(30); 0: mount without waiting"),
+          "how long to wait for the ensemble before giving up\n(30; with nofail 1); 0: mount without waiting"),
+    FLAG("nofail", nofail, "mount even if no server answers, and keep trying"),
+    UNFLAG("fail", nofail),
     FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed (on)"),
     UNFLAG("no_auto_unmount", auto_unmount),
     VALUE("pid_file=", OPTION_STRING, pid_file, 0, "FILE", "write the daemon's process id to FILE"),
@@ -166,7 +172,7 @@ static int positionals_apply(struct mountd_options *o, const struct positionals 
 static void mountd_options_init(struct mountd_options *o)
 {
     *o = (struct mountd_options){
-        .mount_timeout_ms = 30000,
+        .mount_timeout_ms = MOUNT_TIMEOUT_UNSET,
         .auto_unmount = true,
         .log_level = LOG_INFO,
     };
@@ -192,6 +198,9 @@ static int parse(struct mountd_options *o, struct fuse_args *args, char **error)
     err = option_table_parse(o_rows, args, o, error);
     if (err != 0) {
         return err;
+    }
+    if (o->mount_timeout_ms == MOUNT_TIMEOUT_UNSET) {
+        o->mount_timeout_ms = o->nofail ? MOUNT_TIMEOUT_NOFAIL_MS : MOUNT_TIMEOUT_MS;
     }
     o->is_embedded = o->is_embedded || o->embedded_dir != NULL;
     if (!o->is_embedded && (o->ports.client != 0 || o->ports.admin != 0)) {

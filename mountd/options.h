@@ -28,6 +28,7 @@ struct mountd_options {
     bool is_embedded;     /* start a private server */
     char *embedded_dir;   /* owned; its data; NULL: the default place */
     int mount_timeout_ms; /* how long to wait for the ensemble before mounting; 0: not at all */
+    bool nofail;          /* mount even if that wait times out */
     bool auto_unmount;    /* unmount when the daemon is killed */
     char *pid_file;       /* owned or NULL */
     char *log_file;       /* owned; NULL: syslog once in the background */

@@ -151,7 +151,7 @@ static const struct option_row rows[] = {
     /* Words of fstab that speak to mount(8), systemd or nobody. A tree of plain files has no
      * use for suid and dev, which fusermount3 refuses to ordinary users. */
     IGNORED("suid"), IGNORED("dev"),
-    IGNORED("_netdev"), IGNORED("nofail"), IGNORED("fail"), IGNORED("noauto"), IGNORED("auto"),
+    IGNORED("_netdev"), IGNORED("noauto"), IGNORED("auto"),
     IGNORED("user"), IGNORED("nouser"), IGNORED("users"), IGNORED("owner"), IGNORED("group"),
     IGNORED("defaults"), IGNORED("silent"), IGNORED("loud"), IGNORED("nonempty"),
     IGNORED("comment="), IGNORED("user="), IGNORED("uhelper="), IGNORED("helper="),

@@ -66,6 +66,12 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
 
 /* ---- what has to be known for it --------------------------------------------------------------------------------------- */
 
+/* The root has attributes even without a server or a znode: the kernel checks its mode on the way to .zk/session. */
+static bool is_root(const struct inode *inode)
+{
+    return inode->ino == FUSE_ROOT_ID;
+}
+
 static bool needs_offset(const struct core *core, const struct inode *inode, const struct handle *h)
 {
     return core->options->page_cache && page_cache_needs_offset(inode, h);
@@ -94,7 +100,7 @@ static void on_fetched(void *arg, int rc)
 {
     struct getattr *g = arg;
     bool is_open = !list_is_empty(&g->inode->open.handles);
-    bool is_shown = (rc == ZNONODE && is_open) || rc == ZNOAUTH;
+    bool is_shown = (rc == ZNONODE && is_open) || rc == ZNOAUTH || is_root(g->inode);
     int err = g->inode->dead && !is_open ? ESTALE : is_shown ? 0 : errno_from_zk(rc);
     if (!err && needs_offset(g->r.core, g->inode, g->handle)) {
         const struct proc_query question = { .kind = PROC_QUERY_OFFSET,
@@ -154,7 +160,8 @@ void ops_getattr(struct request *r, const struct op *op)
     bool has_perms = op->has_file || inode->perms_known || inode_is_control(inode) ||
                      !core->session.is_connected;
     bool is_current = ops_is_current(core, inode) && !ops_is_lock_uncertain(h);
-    bool is_known = inode->dead || (is_current && has_perms);
+    bool is_known =
+        inode->dead || (is_current && has_perms) || (is_root(inode) && !core->session.is_connected);
     if (is_known && !needs_offset(core, inode, h)) {
         answer(r, inode, h, op->notifications, NULL);
         return;

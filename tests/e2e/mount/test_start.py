@@ -96,8 +96,34 @@ def test_mount_that_is_watched_before_there_is_a_server(bench, zk, tap, point):
     watcher.stop()
 
 
-def test_chroot_that_does_not_exist(bench, server, point):
-    done = bench.run([ZKFS, server.hosts + "/none", point], check=False)
+def test_nofail_mounts_without_a_server_and_reports_its_state(bench, zk, tap, point):
+    """With allow_other the kernel needs the root's mode on the way to the control files."""
+    zk.create("/f", b"v")
+    tap.cut()
+    bench.expect_log(*server_away)
+    done = bench.run([ZKFS, tap.hosts, point, "-o", "nofail,allow_other,timeout=600"])
+    assert "mounting anyway, and retrying" in done.stderr
+    assert "session 0x0\n" in (point / ".zk/session").read_text()
+    assert "zkfs_reconnects_total 0\n" in (point / ".zk/stats").read_text()
+    tap.mend()
+    wait_for("it is connected", lambda: "state connected" in (point / ".zk/session").read_text())
+    assert (point / "f").read_bytes() == b"v"
+
+
+def test_mount_at_once_shows_a_chroot_that_is_created_later(bench, zk, tap, point):
+    tap.cut()
+    bench.run([ZKFS, tap.hosts + "/later", point, "-o", "mount_timeout=0,allow_other"])
+    tap.mend()
+    wait_for("it is connected", lambda: "state connected" in (point / ".zk/session").read_text())
+    assert not (point / "f").exists()
+    zk.create("/later/f", b"v", makepath=True)
+    wait_for("the file", (point / "f").exists)
+    assert os.listdir(point) == ["f"]
+
+
+@pytest.mark.parametrize("options", ["fail", "nofail,mount_timeout=600"])
+def test_chroot_that_does_not_exist(bench, server, point, options):
+    done = bench.run([ZKFS, server.hosts + "/none", point, "-o", options], check=False)
     assert done.returncode == 32 and not mounted_types(point)
     assert "/none: the path does not exist in the ensemble" in done.stderr
 
@@ -123,19 +149,42 @@ def test_mounted_twice(bench, server, point):
     assert len(mounted_types(point)) == 1
 
 
-def test_dead_mount_is_explained_and_can_be_replaced(bench, server, zk, point):
+def test_dead_mount_is_replaced(bench, server, zk, point):
     zk.create("/f", b"v")
     bench.run([ZKFS, server.hosts, point, "-o", "no_auto_unmount"])
     assert (point / "f").read_bytes() == b"v"
     daemon = next(p for p in pids_of(bench, "zkfs"))
     os.kill(daemon, signal.SIGKILL)
     wait_for("it has gone", lambda: not pids_of(bench, "zkfs"))
-    done = bench.run([ZKFS, server.hosts, point], check=False)
-    assert done.returncode == 32
-    assert "a dead mount is still here" in done.stderr and "fusermount3 -uz" in done.stderr
-    bench.run(["fusermount3", "-uz", point])
-    bench.run([ZKFS, server.hosts, point])
+    assert bench.run([ZKFS, server.hosts + "/none", point], check=False).returncode == 32
+    assert mounted_types(point), "a start that fails does not expose the bare directory"
+    bench.run([ZKFS, server.hosts, f"{point}/"])
     assert (point / "f").read_bytes() == b"v"
+    assert len(mounted_types(point)) == 1
+
+
+def test_an_ordinary_user_replaces_a_dead_mount(bench):
+    home = bench.path("home")
+    home.mkdir()
+    home.chmod(0o777)
+    for folder in (bench.folder, bench.folder.parent):
+        folder.chmod(0o755)
+    bench.run(["cp", ZKFS, home])
+    script = f"""
+        set -e
+        cd {home}
+        mkdir mnt
+        ./zkfs 127.0.0.1:1 mnt -o mount_timeout=0,no_auto_unmount,pid_file=pid
+        kill -9 $(cat pid)
+        while stat -f mnt >/dev/null 2>&1; do sleep 0.02; done
+        ./zkfs 127.0.0.1:1 mnt -o mount_timeout=0
+        grep -c {home}/mnt /proc/self/mountinfo
+        head -n 1 mnt/.zk/session
+        fusermount3 -uz mnt
+    """
+    bench.expect_log(*server_away)
+    assert bench.run([*AS_NOBODY, bench.path("fuse"), script]).stdout == "1\nsession 0x0\n"
+    wait_for("all have ended", lambda: not bench.tagged_pids())
 
 
 def test_killed_daemon_is_unmounted_by_itself(bench, server, point):

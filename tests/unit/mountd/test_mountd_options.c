@@ -84,6 +84,16 @@ static void test_options_go_to_their_part(void **state)
     assert_string_equal(o.mountpoint, "/mnt");
     mountd_options_fini(&o);
 
+    accept(&o, "zkfs a /mnt -o nofail");
+    assert_true(o.nofail);
+    assert_int_equal(o.mount_timeout_ms, 1000);
+    mountd_options_fini(&o);
+
+    accept(&o, "zkfs a /mnt -o nofail,fail");
+    assert_false(o.nofail);
+    assert_int_equal(o.mount_timeout_ms, 30000);
+    mountd_options_fini(&o);
+
     accept(&o, "zkfs a /mnt -d");
     assert_true(o.fs.debug);
     assert_true(o.foreground);

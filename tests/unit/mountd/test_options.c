@@ -182,7 +182,7 @@ static void test_fstab_words_are_ignored(void **state)
     struct fusefs_options o;
     char *error;
     int err = parse(&o,
-                    ",defaults,_netdev,,nofail,noauto,auto,user,users,rw,suid,dev,exec,"
+                    ",defaults,_netdev,,noauto,auto,user,users,rw,suid,dev,exec,"
                     "x-systemd.automount,x-systemd.idle-timeout=60,X-mount.mkdir,comment=x,"
                     "nosuid,noatime,allow_other,default_permissions,",
                     &error);
