@@ -15,6 +15,7 @@
 #include "cli/client_parts.h"
 #include "cli/interrupt.h"
 #include "common/proto/opcode.h"
+#include "client/libzookeeper/private_calls.h"
 #include "client/libzookeeper/transport.h"
 
 enum { SIDE_LOOK_MS = 2000, SIDE_RETRY_MS = 2000, DELAY_MS = 3000, NEXT_MS = 2000 };
@@ -157,21 +158,11 @@ static void take_queue(struct client *c)
     }
 }
 
-/* Not in libzookeeper's public headers. The first two take and drop a reference to the handle. */
-void api_prolog(zhandle_t *zh);
-int api_epilog(zhandle_t *zh, int rc);
-void process_completions(zhandle_t *zh);
-
-/* libzookeeper's completion thread can exit before its I/O thread, whose last callbacks would then be leaked. The extra
- * reference keeps the handle until both have exited and those callbacks have run. */
 static void close_handle(struct client *c)
 {
     zhandle_t *zh = c->zh;
     c->zh = NULL;
-    api_prolog(zh);
-    zookeeper_close(zh);
-    process_completions(zh);
-    api_epilog(zh, ZOK);
+    libzookeeper_close_threaded(zh);
 }
 
 /* A session whose login was refused ends, or libzookeeper would try again for ever. */
@@ -207,7 +198,13 @@ void client_init(struct client *c, client_on_event on_event, void *arg)
         perror("zkcli: cannot create an event queue");
         exit(CLI_MISUSED);
     }
-    side_session_init(&c->side, on_side_event, c);
+    const struct sync_session_settings side = { .session_timeout_ms = 30000,
+                                                .reply_timeout_ms = SIDE_TIMEOUT_S * 1000,
+                                                .frame_bytes_max = 1 << 26,
+                                                .allows_read_only = true,
+                                                .on_event = on_side_event,
+                                                .arg = c };
+    sync_session_init(&c->side, &side);
     zoo_set_debug_level(0);
 }
 
@@ -223,7 +220,7 @@ static void forget_ephemerals(struct client *c)
 
 void client_close(struct client *c)
 {
-    side_session_close(&c->side);
+    sync_session_close(&c->side);
     if (c->zh) {
         close_handle(c);
     }
@@ -236,7 +233,7 @@ void client_close(struct client *c)
 void client_fini(struct client *c)
 {
     client_close(c);
-    side_session_fini(&c->side);
+    sync_session_fini(&c->side);
     thread_queue_fini(&c->arrivals);
     transport_set_plan(NULL);
     event_zxids_fini(&c->event_zxids);
@@ -251,8 +248,8 @@ void client_fini(struct client *c)
 void client_keep_auth(struct client *c, const char *scheme, const char *auth)
 {
     auth_list_add(&c->security.auths, scheme, auth);
-    if (side_session_is_open(&c->side)) {
-        side_session_auth(&c->side, scheme, auth);
+    if (sync_session_is_open(&c->side)) {
+        sync_session_auth(&c->side, scheme, auth);
     }
 }
 
@@ -451,7 +448,7 @@ bool client_has_persistent_watches(const struct client *c)
 static void care_for_side(struct client *c)
 {
     if (!client_has_persistent_watches(c) ||
-        (side_session_is_open(&c->side) && side_session_turn(&c->side))) {
+        (sync_session_is_open(&c->side) && sync_session_process_events(&c->side))) {
         return;
     }
     int64_t now_ms = clock_now_ms();
@@ -467,7 +464,7 @@ bool client_turn(struct client *c, int fd, int timeout_ms)
         timeout_ms = SIDE_LOOK_MS;
     }
     struct pollfd fds[] = { { .fd = thread_queue_fd(&c->arrivals), .events = POLLIN },
-                            { .fd = c->side.line.fd, .events = POLLIN },
+                            { .fd = c->side.fd, .events = POLLIN },
                             { .fd = fd, .events = POLLIN } };
     if (interrupt_poll(fds, 3, timeout_ms) < 0) {
         return false;

@@ -10,7 +10,7 @@
  *                   client_wait() <-- arrivals <-- completion thread
  *
  * Watch events come through the same queue, before any answer that shows their cause. What libzookeeper
- * cannot send goes through a second session (side_session.h).
+ * cannot send goes through the side session (client_extra.h).
  *
  * Main thread, but for the completions in client_answer.c. Paths are the user's: below the chroot, if the
  * connect string has one.
@@ -21,10 +21,10 @@
 
 #include "common/thread_queue.h"
 #include "cli/event_zxids.h"
-#include "cli/side_session.h"
 #include "cli/watch_list.h"
 #include "client/address.h"
 #include "client/security.h"
+#include "client/sync_session.h"
 
 /* A watch event, or a change of the session's state, in the Java client's words. path is NULL for the
  * latter, and zxid, that of the change, -1. Main thread, from client_turn and client_wait. */
@@ -51,7 +51,7 @@ struct client {
     char **ephemeral; /* paths of those that this session has made, as far as known; owned */
     size_t ephemeral_count;
     struct event_zxids event_zxids;
-    struct side_session side;
+    struct sync_session side;
     int64_t side_tried_ms; /* monotonic: when a lost side session was last tried to be opened */
     client_on_event on_event;
     void *arg; /* of on_event */

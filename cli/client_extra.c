@@ -6,6 +6,7 @@
 
 #include "common/xalloc.h"
 #include "cli/client_parts.h"
+#include "client/probe_connection.h"
 #include "common/proto/opcode.h"
 #include "common/proto/records.h"
 
@@ -18,7 +19,7 @@ static char *full_path(const struct client *c, const char *path)
 }
 
 static int ask_on_path(struct client *c, int32_t op, const char *path, int32_t type,
-                       struct wire *answer)
+                       struct sync_reply *reply)
 {
     char *full = full_path(c, path);
     struct buf body = BUF_EMPTY;
@@ -27,18 +28,18 @@ static int ask_on_path(struct client *c, int32_t op, const char *path, int32_t t
     } else {
         watch_request_encode(&body, &(struct watch_request){ slice_of_str(full), type });
     }
-    int rc = side_session_ask(&c->side, op, &body, answer);
+    int rc = sync_session_call(&c->side, op, &body, reply);
     buf_fini(&body);
     free(full);
-    return rc == SIDE_LOST ? ZCONNECTIONLOSS : rc;
+    return rc == SYNC_SESSION_LOST ? ZCONNECTIONLOSS : rc;
 }
 
 static int ask_for_watch(struct client *c, const char *path, enum watch_kind kind)
 {
-    struct wire answer;
+    struct sync_reply reply;
     return ask_on_path(c, OP_ADD_WATCH, path,
                        kind == WATCH_RECURSIVE ? ADD_WATCH_RECURSIVE : ADD_WATCH_PERSISTENT,
-                       &answer);
+                       &reply);
 }
 
 /* Both kinds, if both are there: servers since 3.9 keep them apart. False: the session is lost. */
@@ -73,7 +74,8 @@ static bool connect_side(struct client *c)
             const struct connection_plan plan = {
                 .tls = c->tls, .security = &c->security, .may_wait = true, .host = address->host
             };
-            return side_session_open(&c->side, address->text, &plan);
+            int fd = probe_connection_dial(address->text, SIDE_TIMEOUT_S);
+            return fd >= 0 && sync_session_open(&c->side, fd, &plan);
         }
     }
     return false;
@@ -87,7 +89,7 @@ bool client_open_side(struct client *c)
     for (size_t i = 0; i < c->security.auths.count; i++) {
         const struct auth *auth = &c->security.auths.entry[i];
         if (strcmp(auth->scheme, "sasl") != 0) {
-            side_session_auth(&c->side, auth->scheme, auth->credentials);
+            sync_session_auth(&c->side, auth->scheme, auth->credentials);
         }
     }
     for (size_t i = 0; i < c->watches.count; i++) {
@@ -102,13 +104,13 @@ bool client_open_side(struct client *c)
 static bool borrow_side(struct client *c)
 {
     return client_wait_connected(c, c->timeout_ms) &&
-           (side_session_is_open(&c->side) || client_open_side(c));
+           (sync_session_is_open(&c->side) || client_open_side(c));
 }
 
 static void give_back_side(struct client *c)
 {
     if (!client_has_persistent_watches(c)) {
-        side_session_close(&c->side);
+        sync_session_close(&c->side);
     }
 }
 
@@ -142,8 +144,8 @@ static int remove_persistent(struct client *c, const char *path, unsigned kinds)
     int32_t type = kinds == all                ? WATCHER_ANY
                    : kinds == WATCH_PERSISTENT ? WATCHER_PERSISTENT
                                                : WATCHER_RECURSIVE;
-    struct wire answer;
-    return side_session_is_open(&c->side) ? ask_on_path(c, OP_REMOVE_WATCHES, path, type, &answer)
+    struct sync_reply reply;
+    return sync_session_is_open(&c->side) ? ask_on_path(c, OP_REMOVE_WATCHES, path, type, &reply)
                                           : ZCONNECTIONLOSS;
 }
 
@@ -186,10 +188,10 @@ int client_count_descendants(struct client *c, const char *path, int32_t *count)
     if (!borrow_side(c)) {
         return ZCONNECTIONLOSS;
     }
-    struct wire answer;
-    int rc = ask_on_path(c, OP_GET_ALL_CHILDREN_NUMBER, path, 0, &answer);
+    struct sync_reply reply;
+    int rc = ask_on_path(c, OP_GET_ALL_CHILDREN_NUMBER, path, 0, &reply);
     if (rc == ZOK) {
-        *count = wire_int(&answer);
+        *count = wire_int(&reply.body);
     }
     give_back_side(c);
     return rc;
@@ -201,12 +203,12 @@ int client_who_am_i(struct client *c, void (*fn)(void *arg, const char *scheme, 
     if (!borrow_side(c)) {
         return ZCONNECTIONLOSS;
     }
-    struct wire answer;
-    int rc = side_session_ask(&c->side, OP_WHO_AM_I, NULL, &answer);
-    int32_t count = rc == ZOK ? wire_int(&answer) : 0;
-    for (int32_t i = 0; i < count && wire_ok(&answer); i++) {
-        struct slice scheme = wire_slice(&answer);
-        struct slice user = wire_slice(&answer);
+    struct sync_reply reply;
+    int rc = sync_session_call(&c->side, OP_WHO_AM_I, NULL, &reply);
+    int32_t count = rc == ZOK ? wire_int(&reply.body) : 0;
+    for (int32_t i = 0; i < count && wire_ok(&reply.body); i++) {
+        struct slice scheme = wire_slice(&reply.body);
+        struct slice user = wire_slice(&reply.body);
         char *own_scheme = xstrndup((const char *)scheme.data, slice_size(scheme));
         char *own_user = xstrndup((const char *)user.data, slice_size(user));
         fn(arg, own_scheme, own_user);
@@ -214,7 +216,7 @@ int client_who_am_i(struct client *c, void (*fn)(void *arg, const char *scheme, 
         free(own_user);
     }
     give_back_side(c);
-    return rc == SIDE_LOST ? ZCONNECTIONLOSS : rc;
+    return rc == SYNC_SESSION_LOST ? ZCONNECTIONLOSS : rc;
 }
 
 /* ---- ephemerals ------------------------------------------------------------------------------ */

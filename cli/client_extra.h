@@ -4,7 +4,8 @@
 
 /*
  * What the shell can ask for beyond libzookeeper's functions; each waits for its answer. They return ZOK
- * or what failed. Main thread.
+ * or what failed. Most use the side session: a second session (client/sync_session.h) with the same server and
+ * credentials, which stays open while it has persistent watches. Main thread.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -199,9 +199,9 @@ static int auth_lines_read(struct auth_list *l, const char *path, FILE *file, ch
     return err;
 }
 
-int auth_file_read(const char *path, struct auth_list *out, char **error)
+static int read_file(const char *path, bool is_checked, struct auth_list *out, char **error)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | (is_checked ? O_NONBLOCK : 0));
     FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
     if (file == NULL) {
         int err = -errno;
@@ -211,10 +211,20 @@ int auth_file_read(const char *path, struct auth_list *out, char **error)
         }
         return err;
     }
-    int err = auth_file_check(path, fd, error);
+    int err = is_checked ? auth_file_check(path, fd, error) : 0;
     if (err == 0) {
         err = auth_lines_read(out, path, file, error);
     }
     fclose(file);
     return err;
+}
+
+int auth_file_read(const char *path, struct auth_list *out, char **error)
+{
+    return read_file(path, true, out, error);
+}
+
+int auth_file_read_unchecked(const char *path, struct auth_list *out, char **error)
+{
+    return read_file(path, false, out, error);
 }

@@ -3,8 +3,8 @@
 #define CLIENT_AUTH_FILE_H
 
 /*
- * The file of -o auth_file=: the identities of the session, a line `scheme:credentials` each. So no password
- * is ever on a command line. What is not needed any more is overwritten.
+ * Reads an auth file: the identities of a session, one `scheme:credentials` per line, so that no password appears on a
+ * command line. Passwords are erased from memory when they are freed.
  */
 #include <stddef.h>
 
@@ -21,6 +21,8 @@ struct auth_list {
 /* Reads the file into an empty list. 0, or -errno with *error one line that the caller frees: the file must be a
  * regular one that others cannot read, nor its group change. After a failure the list is still empty. */
 int auth_file_read(const char *path, struct auth_list *out, char **error);
+/* The same without the check of type and mode, so a pipe is accepted too: for `zkserver verify --auth-file`. */
+int auth_file_read_unchecked(const char *path, struct auth_list *out, char **error);
 void auth_list_add(struct auth_list *l, const char *scheme, const char *credentials);
 void auth_list_copy(struct auth_list *to, const struct auth_list *from);
 /* Leaves an empty list. */

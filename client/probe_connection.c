@@ -23,8 +23,7 @@ static int parse_address(const char *address, struct addrinfo **out)
     return getaddrinfo(host, colon + 1, &hints, out);
 }
 
-/* A connected socket whose calls end in time, or -errno. */
-static int dial(const char *address, int wait_s)
+int probe_connection_dial(const char *address, int wait_s)
 {
     struct addrinfo *found;
     if (parse_address(address, &found) != 0) {
@@ -46,7 +45,7 @@ static int dial(const char *address, int wait_s)
 int probe_connection_open(struct probe_connection *l, const char *address, int wait_s,
                           const struct connection_plan *plan)
 {
-    int fd = dial(address, wait_s);
+    int fd = probe_connection_dial(address, wait_s);
     l->fd = fd < 0 ? -1 : fd;
     l->connection = fd < 0 ? NULL : connection_new(fd, plan);
     return fd < 0 ? fd : 0;
@@ -74,11 +73,6 @@ bool probe_connection_send(struct probe_connection *l, const void *data, size_t 
     }
     connection_flush(l->connection);
     return true;
-}
-
-ssize_t probe_connection_recv_some(struct probe_connection *l, void *data, size_t len, int flags)
-{
-    return connection_recv(l->connection, data, len, flags);
 }
 
 bool probe_connection_recv(struct probe_connection *l, void *data, size_t len)

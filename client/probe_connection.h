@@ -2,13 +2,9 @@
 #ifndef CLIENT_PROBE_CONNECTION_H
 #define CLIENT_PROBE_CONNECTION_H
 
-/*
- * A connection for questions beside the session, for a thread that may wait: each call ends in time. It is spoken to as the
- * plan says.
- */
+/* A blocking connection to a server, with a timeout on every call, for four-letter words. Any thread that may block. */
 #include <stdbool.h>
 #include <stddef.h>
-#include <sys/types.h>
 
 #include "client/connection.h"
 
@@ -17,14 +13,14 @@ struct probe_connection {
     struct connection *connection; /* owned */
 };
 
-/* address: in digits, as in struct address. wait_s: for each answer. 0 or -errno. */
+/* address: numeric, as in struct address. wait_s: the timeout of each call. Returns a connected socket, or -errno. */
+int probe_connection_dial(const char *address, int wait_s);
+/* Dials, and adds TLS and SASL as the plan says. 0 or -errno. */
 int probe_connection_open(struct probe_connection *l, const char *address, int wait_s,
                           const struct connection_plan *plan);
 void probe_connection_close(struct probe_connection *l);
 /* All of it, or false. It may leave only when an answer is waited for. */
 bool probe_connection_send(struct probe_connection *l, const void *data, size_t len);
 bool probe_connection_recv(struct probe_connection *l, void *data, size_t len);
-/* What has come, at most so much. Returns as recv does. */
-ssize_t probe_connection_recv_some(struct probe_connection *l, void *data, size_t len, int flags);
 
 #endif

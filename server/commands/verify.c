@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/byte_order_mark.h"
-#include "common/line_read.h"
 #include "common/progress.h"
 #include "common/xalloc.h"
 #include "server/commands/verify_walk.h"
@@ -21,7 +19,6 @@ enum { EXIT_EQUAL = 0, EXIT_DIFFERENT = 1, EXIT_TROUBLE = 2 };
 enum {
     LINES_MAX = 20,
     ROWS_MAX = 100, /* with more subtrees than that, only those that differ are shown */
-    CREDENTIALS_BYTES_MAX = 4096,
 };
 
 enum option_key { OPTION_DEPTH = 256, OPTION_ALL, OPTION_AUTH_FILE, OPTION_QUIET };
@@ -32,6 +29,7 @@ struct options {
     bool all;
     bool quiet;
     const char *auth_file; /* NULL: none */
+    struct auth_list auths; /* from auth_file */
     struct security security;
 };
 
@@ -201,47 +199,15 @@ static void print_report(const struct verify_walk *w, bool all)
 
 /* ---- the command ----------------------------------------------------------------------------- */
 
-static bool send_credentials(struct verify_session *session, const char *path)
-{
-    FILE *file = fopen(path, "re");
-    if (!file) {
-        session->error = xasprintf("%s: %s", path, strerror(errno));
-        return false;
-    }
-    char *line = NULL;
-    size_t cap = 0;
-    ssize_t len = 0;
-    bool ok = true;
-    for (bool is_first = true;
-         ok && (len = line_read(&line, &cap, CREDENTIALS_BYTES_MAX, file)) > 0; is_first = false) {
-        line[strcspn(line, "\r\n")] = '\0';
-        const char *at = line + (is_first ? byte_order_mark_len(line, strlen(line)) : 0);
-        at += strspn(at, " \t");
-        ok = !*at || *at == '#' || verify_session_auth(session, at);
-    }
-    fclose(file);
-    if (len < 0) {
-        session->error = xasprintf("%s: %s", path, strerror((int)-len));
-        ok = false;
-    }
-    if (line) {
-        explicit_bzero(line, cap);
-    }
-    free(line);
-    return ok;
-}
-
-/* Those of -o auth_file=. The connection has done the SASL login. */
-static bool send_identities(struct verify_session *session, const struct auth_list *auths)
+/* has_login: the connection has used the sasl entry already. */
+static bool send_identities(struct verify_session *session, const struct auth_list *auths,
+                            bool has_login)
 {
     bool ok = true;
     for (size_t i = 0; ok && i < auths->count; i++) {
         const struct auth *auth = &auths->entry[i];
-        if (strcmp(auth->scheme, "sasl") != 0) {
-            char *line = xasprintf("%s:%s", auth->scheme, auth->credentials);
-            ok = verify_session_auth(session, line);
-            explicit_bzero(line, strlen(line));
-            free(line);
+        if (!has_login || strcmp(auth->scheme, "sasl") != 0) {
+            ok = verify_session_auth(session, auth->scheme, auth->credentials);
         }
     }
     return ok;
@@ -257,10 +223,8 @@ static bool open_sessions(struct verify_session sessions[2], const struct option
                                               .host = options->addresses[i],
                                               .may_wait = true };
         ok = verify_session_init(&sessions[i], &plan) && ok;
-        ok = ok && send_identities(&sessions[i], &options->security.auths);
-        if (ok && options->auth_file) {
-            ok = send_credentials(&sessions[i], options->auth_file);
-        }
+        ok = ok && send_identities(&sessions[i], &options->security.auths, true) &&
+             send_identities(&sessions[i], &options->auths, false);
     }
     return ok;
 }
@@ -292,7 +256,9 @@ static int run(struct options *options)
     struct security *security = &options->security;
     struct tls_context *tls = NULL;
     char *error = NULL;
-    if (security_read_jaas(security, &error) == 0 && security_check(security, &error) == 0 &&
+    if ((!options->auth_file ||
+         auth_file_read_unchecked(options->auth_file, &options->auths, &error) == 0) &&
+        security_read_jaas(security, &error) == 0 && security_check(security, &error) == 0 &&
         security_begin(security, &error) == 0) {
         tls = security_load_tls(security, &error);
     }
@@ -321,5 +287,6 @@ int verify_main(int argc, char **argv)
     int status =
         argp_parse(&argp, argc, argv, 0, NULL, &options) == 0 ? run(&options) : EXIT_TROUBLE;
     security_fini(&options.security);
+    auth_list_fini(&options.auths);
     return fflush(stdout) == 0 && !ferror(stdout) ? status : EXIT_TROUBLE;
 }

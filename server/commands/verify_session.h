@@ -3,15 +3,13 @@
 #define SERVER_COMMANDS_VERIFY_SESSION_H
 
 /*
- * A session with a server, ours or Apache's, to read its tree: requests are pipelined, answers come
- * in their order (client-protocol 1 to 4). It watches nothing and writes nothing. One thread.
+ * Pipelined reads for `zkserver verify`, on a session of client/sync_session.h with zkserver or Apache's server. Replies
+ * arrive in the order of the requests, and each goes to its request's callback. One thread.
  */
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/buf.h"
-#include "common/proto/wire.h"
-#include "client/connection.h"
+#include "client/sync_session.h"
 
 /* Called once for each request, with what was answered. body is only for the call. */
 typedef void verify_on_answer(void *arg, int32_t err, struct wire *body);
@@ -20,17 +18,12 @@ struct verify_request;
 
 struct verify_session {
     const char *address; /* HOST:PORT, the caller's */
-    int fd;              /* -1: not open */
-    struct connection *connection; /* owned; TLS and SASL on fd */
-    struct buf in;
-    struct buf out;
+    struct sync_session session;
     struct verify_request *asked; /* ring of asked_cap; owned */
     size_t asked_cap;             /* a power of two, or 0 */
     size_t asked_first;
     size_t asked_count;
-    int32_t last_xid;
-    int64_t heard_ms; /* monotonic: when the oldest request began to wait for more */
-    int64_t sent_ms;  /* monotonic */
+    int64_t busy_since_ms; /* monotonic: when the ring last stopped being empty */
     char *error;      /* owned; what ended the session, NULL while it lives */
 };
 
@@ -40,8 +33,8 @@ bool verify_session_init(struct verify_session *s, const struct connection_plan 
 /* Ends the session at the server, if it lives, and frees. */
 void verify_session_fini(struct verify_session *s);
 
-/* Shows who is asking: line is SCHEME:AUTH. False: error says why. */
-bool verify_session_auth(struct verify_session *s, const char *line);
+/* Sends an addauth. False: error says why. */
+bool verify_session_auth(struct verify_session *s, const char *scheme, const char *credentials);
 
 /* Asks for op, a read or sync, on path; fn(arg) is called by a later verify_sessions_turn. */
 void verify_session_ask(struct verify_session *s, int32_t op, struct slice path,

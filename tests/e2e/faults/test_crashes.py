@@ -85,7 +85,8 @@ def test_endless_trust_store(zkcli):
     assert_refused(zkcli("-o tls,tls_ca=/dev/urandom ls /"), "/dev/urandom: is a device")
 
 
-@pytest.mark.parametrize("path, cause", [("/dev/zero", "File too large"), (".", "Is a directory")], ids=["endless", "directory"])
+@pytest.mark.parametrize("path, cause", [("/dev/zero", "over 65536 bytes"), (".", "cannot be read: Is a directory")],
+                         ids=["endless", "directory"])
 def test_verify_with_an_unreadable_auth_file(bench, server, path, cause):
     done = bench.run([ZKSERVER, "verify", "--auth-file", path, server.hosts, server.hosts], check=False)
     assert_refused(done, f"{path}: {cause}")
