@@ -12,7 +12,7 @@
  *      close-session ID        ok closed
  *
  * Numbers are hexadecimal. Apache's server and older releases have no socket. Here are its address and the
- * client; the server's end is server/runtime/server_control.c.
+ * client; the server's end is server/runtime/admin/control_port.c.
  */
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/runtime/server_parts.h"
+/* Owns the modules of the I/O layer and connects them: turns client frames and timers into events for the core, dispatches
+ * its actions, and runs each loop iteration. */
+#include "server/runtime/server.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -7,29 +9,80 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "common/security/certificate.h"
 #include "common/clock.h"
 #include "common/log.h"
+#include "common/security/certificate.h"
 #include "common/xalloc.h"
 #include "server/core/reads.h"
+#include "server/net/token_bucket.h"
+#include "server/runtime/admin/admin.h"
+#include "server/runtime/client_limits.h"
+#include "server/runtime/graceful_shutdown.h"
+#include "server/runtime/sasl_service.h"
 
 /* Without a leader for so long, or for a tick if that is longer, a server begins to serve reads. */
 enum { READ_ONLY_AFTER_MS = 2000 };
 
-void server_step(struct server *s, struct peer_event *ev)
+struct server {
+    struct runtime rt;
+    struct storage storage;
+    struct replication replication;
+    struct admin admin;
+    struct sasl_service sasl;
+    struct client_limits limits;
+    struct graceful_shutdown shutdown;
+    struct token_bucket connects;
+    struct loop_timer tick;
+    int64_t expiry_at_ms; /* of the next check for expired sessions */
+};
+
+/* ---- callbacks from lower modules to higher ones --------------------------------------------- */
+
+static void after_step(void *arg)
 {
-    ev->now_ms = clock_now_ms();
-    ev->wall_ms = clock_wall_ms();
-    peer_step(s->peer, ev);
-    server_zab_after_step(s);
+    struct server *s = arg;
+    replication_after_step(&s->replication);
 }
+
+static void on_snapshot(void *arg, int64_t zxid, int error)
+{
+    struct server *s = arg;
+    admin_on_snapshot(&s->admin, zxid, error);
+}
+
+static void on_restored(void *arg, int64_t zxid, const char *reason)
+{
+    struct server *s = arg;
+    admin_on_restored(&s->admin, zxid, reason);
+}
+
+static void on_received_saved(void *arg)
+{
+    struct server *s = arg;
+    replication_on_received_saved(&s->replication);
+}
+
+static bool is_transferring(void *arg)
+{
+    const struct server *s = arg;
+    return replication_is_transferring(&s->replication);
+}
+
+static void cancel_transfer(void *arg)
+{
+    struct server *s = arg;
+    replication_cancel_transfer(&s->replication);
+}
+
+static const struct storage_ops storage_ops = { on_snapshot, on_restored, on_received_saved,
+                                                is_transferring, cancel_transfer };
 
 /* ---- events: what the connections say ------------------------------------------------------------------ */
 
 static void on_open(void *arg, struct client_conn *conn)
 {
     struct server *s = arg;
-    struct client *c = peer_client_open(s->peer, conn, conn->peer.host);
+    struct client *c = peer_client_open(s->rt.peer, conn, conn->peer.host);
     client_conn_attach(conn, c, &c->out);
 }
 
@@ -39,7 +92,7 @@ static void on_certificate(void *arg, struct client_conn *conn, X509 *certificat
     struct server *s = arg;
     struct client *c = conn->user;
     struct buf text = BUF_EMPTY;
-    if (s->cfg->client_tls.verifies_hostname &&
+    if (s->rt.cfg->client_tls.verifies_hostname &&
         !certificate_names_host(certificate, conn->peer.host)) {
         client_conn_drop(conn, "TLS: a certificate that does not name its address, as "
                                "ssl.clientHostnameVerification demands");
@@ -47,7 +100,7 @@ static void on_certificate(void *arg, struct client_conn *conn, X509 *certificat
     }
     certificate_put_subject(certificate, &text);
     struct slice subject = { buf_head(&text), (int32_t)buf_readable(&text) };
-    if (s->cfg->x509_super_user && slice_eq_str(subject, s->cfg->x509_super_user)) {
+    if (s->rt.cfg->x509_super_user && slice_eq_str(subject, s->rt.cfg->x509_super_user)) {
         client_add_id(c, slice_of_str("super"), subject);
     }
     client_add_id(c, slice_of_str("x509"), subject);
@@ -56,7 +109,8 @@ static void on_certificate(void *arg, struct client_conn *conn, X509 *certificat
 
 static bool on_word(void *arg, struct client_conn *conn, const uint8_t *bytes, size_t len)
 {
-    return server_admin_on_word(arg, conn, bytes, len);
+    struct server *s = arg;
+    return admin_on_word(&s->admin, conn, bytes, len);
 }
 
 /* The proof is checked here, since the core has no cryptography; the core keeps the outcome. */
@@ -70,12 +124,12 @@ static void on_auth_packet(struct server *s, struct client *c, int32_t xid, stru
     ev.auth.xid = xid;
     ev.auth.ok = auth_packet_decode(w, &packet) &&
                  (auth_is_proved_by_tls(packet.scheme, client_ids(c)) ||
-                  auth_check(&s->auth, packet.scheme, packet.auth, &ids, &count));
+                  auth_check(&s->rt.auth, packet.scheme, packet.auth, &ids, &count));
     ev.auth.ids = (struct vec){ count, { ids.data, (int32_t)ids.len } };
     if (!ev.auth.ok) {
-        s->counters.auth_failed++;
+        s->rt.stats.auth_failed++;
     }
-    server_step(s, &ev);
+    runtime_step(&s->rt, &ev);
     buf_fini(&ids);
 }
 
@@ -93,25 +147,25 @@ static void on_frame(void *arg, struct client_conn *conn, const uint8_t *body, s
         return;
     }
     if (has_header && h.type == OP_SASL) {
-        server_sasl_on_token(s, c, h.xid, &w);
+        sasl_service_on_token(&s->sasl, c, h.xid, &w);
         return;
     }
-    if (is_connect && !token_bucket_take(&s->connects, s->loop.now_ms)) {
-        s->counters.connects_refused++;
+    if (is_connect && !token_bucket_take(&s->connects, s->rt.loop.now_ms)) {
+        s->rt.stats.connects_refused++;
         client_conn_close(conn);
         return;
     }
     struct peer_event ev = { .type = PEER_CLIENT_FRAME };
     ev.frame.client = c;
     ev.frame.bytes = (struct slice){ body, (int32_t)len };
-    server_step(s, &ev);
+    runtime_step(&s->rt, &ev);
     if (is_connect) {
-        s->counters.connect_requests++;
-        s->counters.revalidate_requests += c->state == CLIENT_READY;
+        s->rt.stats.connect_requests++;
+        s->rt.stats.revalidate_requests += c->state == CLIENT_READY;
         /* A silent client is closed a while after its session would have expired anyway. */
         client_conn_set_idle_timeout(conn, 2 * c->timeout_ms);
     }
-    server_limits_taken(s, conn);
+    client_limits_on_request(&s->limits, conn);
 }
 
 static void on_close(void *arg, struct client_conn *conn)
@@ -119,9 +173,9 @@ static void on_close(void *arg, struct client_conn *conn)
     struct server *s = arg;
     struct client *c = conn->user;
     list_remove(&c->paused);
-    server_sasl_on_close(c);
+    sasl_service_on_close(c);
     struct peer_event ev = { .type = PEER_CLIENT_CLOSED, .client = c };
-    server_step(s, &ev);
+    runtime_step(&s->rt, &ev);
 }
 
 /* Answers a request that is too large to be read, if it is one: it has to begin as a session's does. The watches that a
@@ -142,8 +196,8 @@ static enum client_conn_verdict on_oversized(void *arg, struct client_conn *conn
         return CLIENT_CONN_ADMITTED;
     }
     struct peer_event ev = { .type = PEER_CLIENT_OVERSIZED, .oversized = { c, h.xid } };
-    server_step(s, &ev);
-    s->counters.oversized++;
+    runtime_step(&s->rt, &ev);
+    s->rt.stats.oversized++;
     return CLIENT_CONN_ANSWERED;
 }
 
@@ -155,39 +209,27 @@ static const struct client_conn_ops conn_ops = { on_open,  on_certificate, on_wo
 static void on_tick(void *arg)
 {
     struct server *s = arg;
-    if (s->loop.now_ms >= s->expiry_at_ms) {
+    if (s->rt.loop.now_ms >= s->expiry_at_ms) {
         /* Twice a tick, so that a session is never late by more than half of one. */
-        s->expiry_at_ms = s->loop.now_ms + s->cfg->tick_time_ms / 2;
+        s->expiry_at_ms = s->rt.loop.now_ms + s->rt.cfg->tick_time_ms / 2;
     }
     struct peer_event ev = { .type = PEER_TICK };
-    server_step(s, &ev);
+    runtime_step(&s->rt, &ev);
 }
 
 /* For the sessions, or for what replication waits for. */
 static void set_tick(struct server *s)
 {
-    int64_t deadline_ms = peer_deadline_ms(s->peer);
+    int64_t deadline_ms = peer_deadline_ms(s->rt.peer);
     if (deadline_ms > s->expiry_at_ms) {
         deadline_ms = s->expiry_at_ms;
     }
-    if (deadline_ms <= s->loop.now_ms) {
-        deadline_ms = s->loop.now_ms + 1;
+    if (deadline_ms <= s->rt.loop.now_ms) {
+        deadline_ms = s->rt.loop.now_ms + 1;
     }
     if (s->tick.place == 0 || s->tick.deadline_ms != deadline_ms) {
-        loop_timer_set(&s->loop, &s->tick, deadline_ms);
+        loop_timer_set(&s->rt.loop, &s->tick, deadline_ms);
     }
-}
-
-void server_fail(struct server *s, int err)
-{
-    s->failure = err;
-    loop_stop(&s->loop);
-}
-
-static void on_store_queue(void *arg, uint32_t events)
-{
-    (void)events;
-    server_store_take_events(arg);
 }
 
 /* ---- actions: what the core wants done ------------------------------------------------------------------- */
@@ -198,18 +240,18 @@ static void on_action(void *arg, const struct peer_action *a)
     struct server *s = arg;
     switch (a->type) {
     case PEER_DO_ZAB:
-        if (!server_is_alone(s)) {
-            server_zab_on_action(s, a->zab.from, a->zab.action);
+        if (!runtime_is_standalone(&s->rt)) {
+            replication_on_action(&s->replication, a->zab.from, a->zab.action);
         }
         break;
     case PEER_DO_AUDIT_WRITE:
-        server_audit_write(s, a->write.client, a->write.request, a->write.result);
+        audit_log_write(&s->admin, a->write.client, a->write.request, a->write.result);
         break;
     case PEER_DO_AUDIT_SESSION_END:
-        server_audit_session_end(s, a->session_id);
+        audit_log_session_end(&s->admin, a->session_id);
         break;
     default:
-        outbox_take(&s->outbox, a);
+        outbox_take(&s->rt.outbox, a);
     }
 }
 
@@ -217,46 +259,35 @@ static void on_action(void *arg, const struct peer_action *a)
 static void carry_out_clients(struct server *s)
 {
     struct list *it;
-    while ((it = list_pop_front(&s->outbox.dirty)) != NULL) {
+    while ((it = list_pop_front(&s->rt.outbox.dirty)) != NULL) {
         struct client *c = list_entry(it, struct client, dirty);
         if (c->state == CLIENT_CLOSING) {
             client_conn_finish(c->conn);
         } else {
             client_conn_flush(c->conn);
-            server_limits_answered(c);
+            client_limits_on_reply(c);
         }
     }
-}
-
-/* Firing starts a turn, which is all it is for. */
-static void on_snapshot_slice(void *arg)
-{
-    (void)arg;
-}
-
-static void on_disk_retry(void *arg)
-{
-    server_disk_try_to_resume(arg);
 }
 
 /* The loop's hook, once a turn, after everything that happened in it. True: do not wait. */
 static bool on_turn(void *arg)
 {
     struct server *s = arg;
-    client_port_turn(&s->port);
-    server_leave_turn(s);
-    bool is_sending = server_zab_turn(s);
-    server_store_carry_out_log(s);
+    client_port_turn(&s->rt.port);
+    shutdown_turn(&s->shutdown);
+    bool is_sending = replication_turn(&s->replication);
+    storage_flush_log(&s->storage);
     carry_out_clients(s);
-    bool is_storing = server_store_turn(s);
-    bool is_asked = server_admin_turn(s);
-    server_audit_turn(s);
-    server_zab_flush(s);
-    server_limits_tell_quota(s);
-    server_limits_turn(s);
+    bool is_storing = storage_turn(&s->storage);
+    bool is_asked = admin_turn(&s->admin);
+    audit_log_turn(&s->admin);
+    replication_flush(&s->replication);
+    client_limits_log_quota(&s->limits);
+    client_limits_turn(&s->limits);
     set_tick(s);
-    return client_port_is_busy(&s->port) || is_sending || is_storing || is_asked ||
-           (!server_is_alone(s) && learner_port_is_busy(&s->replication.learners));
+    return client_port_is_busy(&s->rt.port) || is_sending || is_storing || is_asked ||
+           (!runtime_is_standalone(&s->rt) && learner_port_is_busy(&s->replication.learners));
 }
 
 /* ---- life --------------------------------------------------------------------------------------------------- */
@@ -273,14 +304,14 @@ static uint64_t random_seed(void)
 /* enforce.auth.schemes: names between commas. */
 static void take_enforced_schemes(struct server *s)
 {
-    const char *at = s->cfg->sasl_is_required   ? "sasl"
-                     : s->cfg->auth_is_enforced ? s->cfg->enforced_schemes
-                                                : NULL;
+    const char *at = s->rt.cfg->sasl_is_required   ? "sasl"
+                     : s->rt.cfg->auth_is_enforced ? s->rt.cfg->enforced_schemes
+                                                   : NULL;
     while (at && *at) {
         size_t len = strcspn(at, ", ");
         if (len > 0) {
-            put_slice(&s->enforced_schemes, (struct slice){ (const uint8_t *)at, (int32_t)len });
-            s->enforced_scheme_count++;
+            put_slice(&s->rt.enforced_schemes, (struct slice){ (const uint8_t *)at, (int32_t)len });
+            s->rt.enforced_scheme_count++;
         }
         at += len;
         at += strspn(at, ", ");
@@ -289,9 +320,9 @@ static void take_enforced_schemes(struct server *s)
 
 static void make_peer(struct server *s)
 {
-    const struct config *cfg = s->cfg;
+    const struct config *cfg = s->rt.cfg;
     const struct peer_config config = {
-        .ensemble = &s->membership.ensemble,
+        .ensemble = &s->rt.membership.ensemble,
         .init_limit_ticks = cfg->init_limit_ticks,
         .sync_limit_ticks = cfg->sync_limit_ticks,
         .commit_log_count = cfg->commit_log_count,
@@ -303,9 +334,9 @@ static void make_peer(struct server *s)
         .act = on_action,
         .act_arg = s,
         .is_audited = cfg->audit_enabled,
-        .sid = s->membership.ensemble.self_sid,
+        .sid = s->rt.membership.ensemble.self_sid,
         .start_ms = clock_wall_ms(),
-        .seed = s->seed,
+        .seed = s->rt.seed,
         .tick_time_ms = cfg->tick_time_ms,
         .min_session_timeout_ms = cfg->session_timeout_ms_min,
         .max_session_timeout_ms = cfg->session_timeout_ms_max,
@@ -320,10 +351,10 @@ static void make_peer(struct server *s)
         .client_watches_max = cfg->client_watches_max,
         .reaper = { cfg->container_check_interval_ms, cfg->container_max_per_minute,
                     cfg->container_never_used_ms },
-        .read_only_enabled = cfg->read_only_enabled && !server_is_alone(s),
+        .read_only_enabled = cfg->read_only_enabled && !runtime_is_standalone(&s->rt),
         .read_only_after_ms =
             cfg->tick_time_ms > READ_ONLY_AFTER_MS ? cfg->tick_time_ms : READ_ONLY_AFTER_MS,
-        .local_sessions = cfg->local_sessions && !server_is_alone(s),
+        .local_sessions = cfg->local_sessions && !runtime_is_standalone(&s->rt),
         .local_sessions_upgrade = cfg->local_sessions_upgrade,
         .leader_only_leads = !cfg->leader_serves,
         .acl_rules = { cfg->skip_acl, cfg->any_sasl_user },
@@ -331,15 +362,16 @@ static void make_peer(struct server *s)
         .acl_schemes = { config_has_client_tls(cfg) || cfg->admin_needs_client_auth,
                          !cfg->digest_auth_enabled, cfg->jaas_file != NULL },
         .with_digest = cfg->digest_enabled,
-        .enforced_schemes = { s->enforced_scheme_count,
-                              { s->enforced_schemes.data, (int32_t)s->enforced_schemes.len } },
+        .enforced_schemes = { s->rt.enforced_scheme_count,
+                              { s->rt.enforced_schemes.data,
+                                (int32_t)s->rt.enforced_schemes.len } },
     };
     int64_t now_ms = clock_now_ms();
-    outbox_init(&s->outbox);
-    s->peer = peer_new(&config, s->recovered.tree, now_ms);
-    for (size_t i = 0; i < s->recovered.session_count; i++) {
-        const struct saved_session *saved = &s->recovered.sessions[i];
-        peer_restore_session(s->peer, saved->session_id, saved->timeout_ms, now_ms);
+    outbox_init(&s->rt.outbox);
+    s->rt.peer = peer_new(&config, s->storage.recovered.tree, now_ms);
+    for (size_t i = 0; i < s->storage.recovered.session_count; i++) {
+        const struct saved_session *saved = &s->storage.recovered.sessions[i];
+        peer_restore_session(s->rt.peer, saved->session_id, saved->timeout_ms, now_ms);
     }
 }
 
@@ -348,21 +380,21 @@ static int begin(struct server *s)
 {
     struct epochs epochs = { 0 };
     struct history_tail tail = { .entries = BUF_EMPTY };
-    if (!server_is_alone(s)) {
-        int err = server_store_read_epochs_and_tail(s, &s->recovered, &epochs, &tail);
+    if (!runtime_is_standalone(&s->rt)) {
+        int err = storage_read_epochs_and_tail(&s->storage, &s->storage.recovered, &epochs, &tail);
         if (err < 0) {
             return err;
         }
         log_info("server", "server.%" PRId64 " of %zu, zxid=0x%" PRIx64 " epoch=%" PRId64,
-                 s->membership.ensemble.self_sid, s->membership.ensemble.active->server_count,
-                 (uint64_t)s->recovered.last_zxid, epochs.current);
+                 s->rt.membership.ensemble.self_sid, s->rt.membership.ensemble.active->server_count,
+                 (uint64_t)s->storage.recovered.last_zxid, epochs.current);
     }
-    const struct zab_start start = { .last_zxid = s->recovered.last_zxid,
+    const struct zab_start start = { .last_zxid = s->storage.recovered.last_zxid,
                                      .accepted_epoch = epochs.accepted,
                                      .current_epoch = epochs.current,
                                      .tail = &tail,
-                                     .log_from_zxid = s->recovered.snapshot_zxid };
-    int64_t killed = peer_start(s->peer, &start);
+                                     .log_from_zxid = s->storage.recovered.snapshot_zxid };
+    int64_t killed = peer_start(s->rt.peer, &start);
     buf_fini(&tail.entries);
     if (killed > 0) {
         log_info("server", "deleted %" PRId64 " ephemerals of sessions that are gone", killed);
@@ -372,7 +404,7 @@ static int begin(struct server *s)
 
 static int open_port(struct server *s)
 {
-    const struct config *cfg = s->cfg;
+    const struct config *cfg = s->rt.cfg;
     const struct client_address plain = membership_client_address(cfg, CLIENT_ENTRANCE_PLAIN);
     const struct client_address secure = membership_client_address(cfg, CLIENT_ENTRANCE_SECURE);
     const struct client_port_options options = {
@@ -381,12 +413,12 @@ static int open_port(struct server *s)
                 .is_wanted = plain.port >= 0,
                 .listen = { plain.host, plain.port, cfg->client_port_backlog },
                 .channel = { cfg->client_port_unification ? CHANNEL_EITHER : CHANNEL_PLAIN,
-                             &s->client_tls },
+                             &s->rt.client_tls },
             },
             [CLIENT_ENTRANCE_SECURE] = {
                 .is_wanted = secure.port >= 0,
                 .listen = { secure.host, secure.port, cfg->client_port_backlog },
-                .channel = { CHANNEL_TLS, &s->client_tls },
+                .channel = { CHANNEL_TLS, &s->rt.client_tls },
             },
         },
         .cnxns_per_address_max = cfg->client_cnxns_max,
@@ -394,112 +426,102 @@ static int open_port(struct server *s)
         .keepalive = cfg->client_keepalive,
         .frame_bytes_max = cfg->jute_maxbuffer,
         .sessionless_timeout_ms = cfg->sessionless_timeout_ms,
-        .seed = s->seed,
+        .seed = s->rt.seed,
     };
-    return client_port_open(&s->port, &s->loop, &options, &conn_ops, s);
-}
-
-int server_open_client_tls(struct server *s)
-{
-    const struct config *cfg = s->cfg;
-    return s->client_tls.context ? 0
-                                 : tls_source_open(&s->client_tls, &s->loop, "ssl",
-                                                   &cfg->client_tls, cfg->client_cert_reload);
+    return client_port_open(&s->rt.port, &s->rt.loop, &options, &conn_ops, s);
 }
 
 static int open_tls(struct server *s)
 {
-    const struct config *cfg = s->cfg;
-    int err = membership_has_client_tls(cfg) ? server_open_client_tls(s) : 0;
-    if (err == 0 && config_has_quorum_tls(cfg) && !server_is_alone(s)) {
-        err = tls_source_open(&s->quorum_tls, &s->loop, "ssl.quorum", &cfg->quorum_tls,
+    const struct config *cfg = s->rt.cfg;
+    int err = membership_has_client_tls(cfg) ? runtime_open_client_tls(&s->rt) : 0;
+    if (err == 0 && config_has_quorum_tls(cfg) && !runtime_is_standalone(&s->rt)) {
+        err = tls_source_open(&s->rt.quorum_tls, &s->rt.loop, "ssl.quorum", &cfg->quorum_tls,
                               cfg->quorum_cert_reload);
-        s->membership.members.accept =
+        s->rt.membership.members.accept =
             (struct channel_options){ cfg->quorum_port_unification ? CHANNEL_EITHER : CHANNEL_TLS,
-                                      &s->quorum_tls };
-        s->membership.members.dial =
+                                      &s->rt.quorum_tls };
+        s->rt.membership.members.dial =
             (struct channel_options){ cfg->ssl_quorum ? CHANNEL_TLS : CHANNEL_PLAIN,
-                                      &s->quorum_tls };
+                                      &s->rt.quorum_tls };
     }
     if (err < 0) {
-        tls_source_close(&s->client_tls);
+        tls_source_close(&s->rt.client_tls);
     }
     return err;
 }
 
 static void close_tls(struct server *s)
 {
-    tls_source_close(&s->client_tls);
-    tls_source_close(&s->quorum_tls);
+    tls_source_close(&s->rt.client_tls);
+    tls_source_close(&s->rt.quorum_tls);
 }
 
-static int start_loop(struct server *s)
+static void start_loop(struct server *s)
 {
     s->tick = (struct loop_timer){ .fn = on_tick, .arg = s };
-    s->snapshot_slice = (struct loop_timer){ .fn = on_snapshot_slice, .arg = s };
-    s->disk_retry = (struct loop_timer){ .fn = on_disk_retry, .arg = s };
-    s->sync_tick = (struct loop_timer){ .fn = server_store_on_sync_tick, .arg = s };
-    s->sync_limit.ticks = s->cfg->sync_limit_ticks;
-    s->store_events_io = (struct loop_io){
-        .fd = thread_queue_fd(&s->store_events), .events = EPOLLIN, .fn = on_store_queue, .arg = s
-    };
-    loop_set_prepare(&s->loop, on_turn, s);
-    loop_timer_set(&s->loop, &s->tick, clock_now_ms());
-    return loop_io_add(&s->loop, &s->store_events_io);
+    loop_set_prepare(&s->rt.loop, on_turn, s);
+    loop_timer_set(&s->rt.loop, &s->tick, clock_now_ms());
 }
 
 static void end_loop(struct server *s)
 {
-    server_leave_fini(s);
-    loop_timer_cancel(&s->loop, &s->tick);
-    loop_timer_cancel(&s->loop, &s->snapshot_slice);
-    loop_timer_cancel(&s->loop, &s->disk_retry);
-    loop_timer_cancel(&s->loop, &s->sync_tick);
-    loop_io_remove(&s->loop, &s->store_events_io);
+    shutdown_fini(&s->shutdown);
+    loop_timer_cancel(&s->rt.loop, &s->tick);
+}
+
+/* Each module gets pointers to those below it, and callbacks for those above. */
+static void connect_modules(struct server *s)
+{
+    struct runtime *rt = &s->rt;
+    rt->after_step = after_step;
+    rt->arg = s;
+    s->storage = (struct storage){ .rt = rt, .ops = &storage_ops, .arg = s };
+    s->replication = (struct replication){ .rt = rt, .storage = &s->storage };
+    admin_init(&s->admin, rt, &s->storage, &s->replication);
+    s->sasl = (struct sasl_service){ .rt = rt };
+    s->limits = (struct client_limits){ .rt = rt, .storage = &s->storage, .admin = &s->admin };
+    list_init(&s->limits.paused);
+    s->shutdown = (struct graceful_shutdown){ .rt = rt, .limits = &s->limits };
 }
 
 int server_new(const struct config *cfg, struct server **out)
 {
     struct server *s = xcalloc(1, sizeof(*s));
-    s->seed = random_seed();
-    s->cfg = cfg;
-    s->start_ms = clock_now_ms();
+    s->rt.seed = random_seed();
+    s->rt.cfg = cfg;
+    s->rt.start_ms = clock_now_ms();
     token_bucket_init(&s->connects, cfg->connect_tokens_max, cfg->connect_fill_ms,
-                      cfg->connect_fill_count, s->start_ms);
-    s->auth = (struct auth_options){ cfg->digest_auth_enabled, cfg->digest_alg, cfg->super_digest };
+                      cfg->connect_fill_count, s->rt.start_ms);
+    s->rt.auth =
+        (struct auth_options){ cfg->digest_auth_enabled, cfg->digest_alg, cfg->super_digest };
     take_enforced_schemes(s);
-    list_init(&s->paused);
-    list_init(&s->admin.backups);
+    connect_modules(s);
     int err = -EINVAL;
     if (!auth_has_digest_alg(cfg->digest_alg ? cfg->digest_alg : "")) {
         log_error("server", "DigestAuthenticationProvider.digestAlg: there is no such hash");
         goto err_free;
     }
-    err = membership_init(&s->membership, cfg);
+    err = membership_init(&s->rt.membership, cfg);
     if (err < 0) {
         goto err_free;
     }
-    err = server_store_recover(s);
+    err = storage_recover(&s->storage);
     if (err < 0) {
         goto err_membership;
     }
-    membership_forget_unlogged(&s->membership, s->recovered.last_zxid);
-    err = loop_init(&s->loop);
+    membership_forget_unlogged(&s->rt.membership, s->storage.recovered.last_zxid);
+    err = loop_init(&s->rt.loop);
     if (err < 0) {
         goto err_recovered;
     }
     make_peer(s);
-    err = server_store_start(s);
+    err = storage_start(&s->storage);
     if (err < 0) {
         goto err_peer;
     }
-    /* So that the next start has little to replay. */
-    s->outbox.snapshot_due = s->recovered.txn_count > 0;
-    err = start_loop(s);
-    if (err < 0) {
-        goto err_store;
-    }
-    err = server_admin_start(s);
+    start_loop(s);
+    err = admin_start(&s->admin);
     if (err < 0) {
         goto err_loop;
     }
@@ -507,11 +529,11 @@ int server_new(const struct config *cfg, struct server **out)
     if (err < 0) {
         goto err_admin;
     }
-    err = server_sasl_start(s);
+    err = sasl_service_start(&s->sasl);
     if (err < 0) {
         goto err_tls;
     }
-    err = server_zab_start(s);
+    err = replication_start(&s->replication);
     if (err < 0) {
         goto err_sasl;
     }
@@ -527,42 +549,56 @@ int server_new(const struct config *cfg, struct server **out)
     return 0;
 
 err_zab:
-    server_zab_stop(s);
+    replication_stop(&s->replication);
 err_sasl:
-    server_sasl_stop(s);
+    sasl_service_stop(&s->sasl);
 err_tls:
     close_tls(s);
 err_admin:
-    server_admin_stop(s);
+    admin_stop(&s->admin);
 err_loop:
     end_loop(s);
-err_store:
-    server_store_stop(s);
-    thread_queue_fini(&s->store_events);
+    storage_stop(&s->storage);
+    storage_close(&s->storage);
 err_peer:
-    peer_free(s->peer);
-    outbox_fini(&s->outbox);
-    loop_fini(&s->loop);
+    peer_free(s->rt.peer);
+    outbox_fini(&s->rt.outbox);
+    loop_fini(&s->rt.loop);
 err_recovered:
-    recovery_fini(&s->recovered);
+    recovery_fini(&s->storage.recovered);
 err_membership:
-    membership_fini(&s->membership);
+    membership_fini(&s->rt.membership);
 err_free:
-    buf_fini(&s->enforced_schemes);
+    buf_fini(&s->rt.enforced_schemes);
     free(s);
     return err;
 }
 
 int server_serve(struct server *s)
 {
-    int err = loop_run(&s->loop);
-    return s->failure ? s->failure : err;
+    int err = loop_run(&s->rt.loop);
+    return s->rt.failure ? s->rt.failure : err;
+}
+
+void server_yield(struct server *s)
+{
+    shutdown_request_yield(&s->shutdown);
+}
+
+void server_snapshot(struct server *s)
+{
+    storage_request_snapshot(&s->storage);
+}
+
+void server_stop(struct server *s)
+{
+    shutdown_request_stop(&s->shutdown);
 }
 
 int server_client_port(const struct server *s)
 {
-    int plain = client_port_number(&s->port, CLIENT_ENTRANCE_PLAIN);
-    return plain >= 0 ? plain : client_port_number(&s->port, CLIENT_ENTRANCE_SECURE);
+    int plain = client_port_number(&s->rt.port, CLIENT_ENTRANCE_PLAIN);
+    return plain >= 0 ? plain : client_port_number(&s->rt.port, CLIENT_ENTRANCE_SECURE);
 }
 
 void server_free(struct server *s)
@@ -570,19 +606,19 @@ void server_free(struct server *s)
     if (!s) {
         return;
     }
-    server_store_stop(s);
-    server_admin_stop(s);
-    client_port_close(&s->port);
-    server_zab_stop(s);
-    server_sasl_stop(s);
+    storage_stop(&s->storage);
+    admin_stop(&s->admin);
+    client_port_close(&s->rt.port);
+    replication_stop(&s->replication);
+    sasl_service_stop(&s->sasl);
     close_tls(s);
     end_loop(s);
-    thread_queue_fini(&s->store_events);
-    peer_free(s->peer);
-    outbox_fini(&s->outbox);
-    loop_fini(&s->loop);
-    recovery_fini(&s->recovered);
-    membership_fini(&s->membership);
-    buf_fini(&s->enforced_schemes);
+    storage_close(&s->storage);
+    peer_free(s->rt.peer);
+    outbox_fini(&s->rt.outbox);
+    loop_fini(&s->rt.loop);
+    recovery_fini(&s->storage.recovered);
+    membership_fini(&s->rt.membership);
+    buf_fini(&s->rt.enforced_schemes);
     free(s);
 }

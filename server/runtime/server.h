@@ -3,8 +3,7 @@
 #define SERVER_RUNTIME_SERVER_H
 
 /*
- * A whole server: the core and the shell around it. It owns every part and knows nothing of processes:
- * signals, the pid file and the command line are main.c's.
+ * A complete server: the pure core and its I/O layer. Signals, the pid file and the command line belong to main.c.
  *
  *      server_new -> server_serve (blocks) -> server_free
  *

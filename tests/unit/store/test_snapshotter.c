@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/peer_world.h"
 
-#include "server/runtime/snapshotter.h"
+#include "server/runtime/storage/snapshotter.h"
 #include "server/store/store_event.h"
 #include "server/tree/data_tree.h"
 #include "tests/lib/log_fixture.h"

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads one znode for the status page, with the access checks that apply to a client. */
+#include "server/runtime/admin/admin_internal.h"
+
+#include "common/xalloc.h"
+#include "server/admin/znode_view.h"
+#include "server/tree/path.h"
+
+/* Where a login is required, a request needs a password, and a client with only that must be admitted too. */
+static bool is_admitted(const struct admin *admin, struct vec ids)
+{
+    struct wire schemes;
+    wire_init(&schemes, admin->rt->enforced_schemes.data, admin->rt->enforced_schemes.len);
+    for (int32_t i = 0; i < admin->rt->enforced_scheme_count; i++) {
+        struct slice scheme = wire_slice(&schemes);
+        if (slice_eq_str(scheme, "digest") || slice_eq_str(scheme, "ip")) {
+            return ids.count > 0;
+        }
+    }
+    return admin->rt->enforced_scheme_count == 0;
+}
+
+static bool may_read(const struct admin *admin, struct vec ids, const struct znode *n)
+{
+    return acl_permits(admin->rt->peer->config.acl_rules, data_tree_acl(admin->rt->peer->tree, n),
+                       PERM_READ, ids);
+}
+
+/* The child behind which to go on may be gone by now: then from the beginning. */
+static struct znode *first_child_to_show(const struct data_tree *t, const struct znode_view *v,
+                                         const struct znode *n)
+{
+    if (!v->after) {
+        return n->first_child;
+    }
+    char *path = xasprintf("%s/%s", v->path[1] ? v->path : "", v->after);
+    struct znode *after = data_tree_find(t, slice_of_str(path));
+    free(path);
+    return after && after->parent == n ? after->next_sibling : n->first_child;
+}
+
+static void copy_children(const struct data_tree *t, struct znode_view *v, const struct znode *n)
+{
+    const struct znode *child = first_child_to_show(t, v, n);
+    for (; child && v->child_count < ZNODE_VIEW_CHILDREN; child = child->next_sibling) {
+        put_slice(&v->children, (struct slice){ (const uint8_t *)child->name, child->name_len });
+        put_int(&v->children, child->num_children);
+        v->child_count++;
+    }
+    v->has_more = child != NULL;
+}
+
+void admin_read_znode(const struct admin *admin, struct znode_view *v)
+{
+    const struct data_tree *t = admin->rt->peer->tree;
+    struct slice path = slice_of_str(v->path);
+    struct buf bytes = BUF_EMPTY;
+    struct vec ids = admin_identify(admin, v->user, v->password, &bytes);
+    v->is_editor = admin_is_editor(admin, ids);
+    const struct znode *n = path_is_valid(path) ? data_tree_find(t, path) : NULL;
+    bool is_serving = admin->rt->peer->is_serving || admin->rt->peer->is_read_only;
+    if (!is_admitted(admin, ids)) {
+        v->err = ZK_SESSION_CLOSED_REQUIRES_AUTH;
+    } else if (!is_serving || !n) {
+        v->err = ZK_NO_NODE;
+    } else if (!may_read(admin, ids, n)) {
+        v->err = ZK_NO_AUTH;
+    } else {
+        struct vec acl = data_tree_acl(t, n);
+        v->stat = data_tree_stat(t, n);
+        v->has_no_data = n->data_len < 0;
+        buf_append(&v->data, znode_data(n).data, slice_size(znode_data(n)));
+        buf_append(&v->acl, acl.raw.data, slice_size(acl.raw));
+        v->acl_count = acl.count;
+        copy_children(t, v, n);
+    }
+    buf_fini(&bytes);
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/runtime/client_limits.h"
+
+#include <inttypes.h>
+
+#include "common/log.h"
+#include "server/core/zxid.h"
+
+static const char module[] = "limits";
+
+/* What one client may have unanswered before it is not read any more; it goes on at half of that. */
+enum { PENDING_PER_CLIENT_MAX = 2000, HELD_BYTES_PER_CLIENT_MAX = 16 * 1024 * 1024 };
+
+/* ---- who is not read from -------------------------------------------------------------------- */
+
+/* globalOutstandingLimit, or more bytes than the disk takes. */
+static bool is_busy(const struct client_limits *s)
+{
+    return !s->storage->log || log_thread_is_full(s->storage->log) || audit_log_is_full(s->admin) ||
+           peer_outstanding(s->rt->peer) > s->rt->cfg->outstanding_max;
+}
+
+static void pause_client(struct client_limits *s, struct client *c)
+{
+    if (c->conn && list_is_empty(&c->paused)) {
+        client_conn_pause(c->conn, CLIENT_CONN_PAUSE_OUTSTANDING);
+        list_push_back(&s->paused, &c->paused);
+    }
+}
+
+void client_limits_drain(struct client_limits *s)
+{
+    s->is_draining = true;
+    for (size_t i = 0; i < s->rt->peer->clients.used; i++) {
+        for (struct hlink *l = s->rt->peer->clients.buckets[i]; l; l = l->next) {
+            pause_client(s, list_entry(l, struct client, by_id));
+        }
+    }
+}
+
+/* Looked at in every turn: what there was too much of may go down by a commit as well as by a sync. */
+void client_limits_turn(struct client_limits *s)
+{
+    if (is_busy(s) || s->is_draining) {
+        return;
+    }
+    struct list *it;
+    while ((it = list_pop_front(&s->paused)) != NULL) {
+        struct client *c = list_entry(it, struct client, paused);
+        client_conn_resume(c->conn, CLIENT_CONN_PAUSE_OUTSTANDING);
+    }
+}
+
+void client_limits_on_reply(const struct client *c)
+{
+    struct client_conn *conn = c->conn;
+    if ((conn->paused & CLIENT_CONN_PAUSE_PENDING) &&
+        c->pending_count <= PENDING_PER_CLIENT_MAX / 2 &&
+        c->held_bytes <= HELD_BYTES_PER_CLIENT_MAX / 2) {
+        client_conn_resume(conn, CLIENT_CONN_PAUSE_PENDING);
+    }
+}
+
+/* ---- what an operator should know, in few lines ---------------------------------------------- */
+
+/* A follower may be a moment behind, and the client finds another server. A leader is not: then this is no longer
+ * the data that the client has seen, and it will be turned away everywhere. */
+static void report_ahead(struct client_limits *s, const struct client_conn *conn)
+{
+    const struct peer *p = s->rt->peer;
+    struct limit_reports *told = &s->reports;
+    bool has_gone_back = p->is_leader || zxid_epoch(p->stats.zxid_ahead) > p->zab.current_epoch;
+    if (p->stats.clients_ahead != told->clients_ahead && has_gone_back &&
+        quiet_may_tell(&told->ahead, s->rt->loop.now_ms)) {
+        log_warn(module,
+                 "no session for %s, which has seen zxid 0x%" PRIx64
+                 ", and this server is at 0x%" PRIx64
+                 ": its data have gone back, by a restore or a new ensemble. Restart such clients; "
+                 "refused so far: %" PRId64,
+                 conn->peer.host, (uint64_t)p->stats.zxid_ahead, (uint64_t)p->tree->last_zxid,
+                 p->stats.clients_ahead);
+    }
+    told->clients_ahead = p->stats.clients_ahead;
+}
+
+static void report(struct client_limits *s, const struct client_conn *conn)
+{
+    const struct peer_stats *st = &s->rt->peer->stats;
+    struct limit_reports *told = &s->reports;
+    if (st->sessions_refused != told->sessions_refused &&
+        quiet_may_tell(&told->sessions, s->rt->loop.now_ms)) {
+        log_warn(module, "no session for %s, maxSessions is %d; refused so far: %" PRId64,
+                 conn->peer.host, s->rt->cfg->sessions_max, st->sessions_refused);
+    }
+    if (st->watches_refused != told->watches_refused &&
+        quiet_may_tell(&told->watches, s->rt->loop.now_ms)) {
+        log_warn(
+            module,
+            "no watch for %s, maxWatches is %d and maxClientWatches %d; refused so far: %" PRId64,
+            conn->peer.host, s->rt->cfg->watches_max, s->rt->cfg->client_watches_max,
+            st->watches_refused);
+    }
+    told->sessions_refused = st->sessions_refused;
+    told->watches_refused = st->watches_refused;
+    report_ahead(s, conn);
+}
+
+void client_limits_on_request(struct client_limits *s, struct client_conn *conn)
+{
+    struct client *c = conn->user;
+    if ((c->pending_count > 0 && is_busy(s)) || s->is_draining) {
+        pause_client(s, c);
+    }
+    if (c->pending_count > PENDING_PER_CLIENT_MAX || c->held_bytes > HELD_BYTES_PER_CLIENT_MAX) {
+        client_conn_pause(conn, CLIENT_CONN_PAUSE_PENDING);
+    }
+    report(s, conn);
+}
+
+void client_limits_log_quota(struct client_limits *s)
+{
+    struct buf *note = &s->rt->outbox.quota_note;
+    if (buf_readable(note) > 0 && quiet_may_tell(&s->reports.quota, s->rt->loop.now_ms)) {
+        log_warn(module, "quota exceeded: %.*s", (int)buf_readable(note),
+                 (const char *)buf_head(note));
+    }
+    buf_reset(note);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_RUNTIME_CLIENT_LIMITS_H
+#define SERVER_RUNTIME_CLIENT_LIMITS_H
+
+/*
+ * Backpressure: stops reading from clients while the server, or one client, has too much outstanding. Also logs, with a rate
+ * limit, the sessions, watches and quotas for which the core hit a limit. Loop thread.
+ */
+#include "server/runtime/admin/admin.h"
+#include "server/runtime/storage/storage.h"
+
+/* The owner sets the pointers, initializes paused, and zeroes the rest. */
+struct client_limits {
+    struct runtime *rt;
+    const struct storage *storage; /* for the log's backlog */
+    const struct admin *admin;     /* for the audit log's */
+    struct list paused;            /* struct client.paused */
+    bool is_draining;
+    /* The core's counters as last seen, and the rate limits. */
+    struct limit_reports {
+        int64_t sessions_refused;
+        int64_t watches_refused;
+        int64_t clients_ahead;
+        struct quiet ahead;
+        struct quiet sessions;
+        struct quiet watches;
+        struct quiet quota;
+    } reports;
+};
+
+/* The core has handled a frame from conn. */
+void client_limits_on_request(struct client_limits *s, struct client_conn *conn);
+/* Replies to c were sent. */
+void client_limits_on_reply(const struct client *c);
+/* Once per iteration: resumes paused clients if the server is no longer busy. */
+void client_limits_turn(struct client_limits *s);
+/* Once per iteration: logs an exceeded soft quota. */
+void client_limits_log_quota(struct client_limits *s);
+/* For shutdown: stops reading from all clients, permanently. */
+void client_limits_drain(struct client_limits *s);
+
+#endif
