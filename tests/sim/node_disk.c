@@ -106,7 +106,7 @@ void node_write_log_in_part(struct world *w, struct node *n)
     fake_fs_fail_at(n->fs, 0, 0);
 }
 
-/* server_store.c has a timer for it. */
+/* storage.c has a timer for it. */
 static void sync_tick_event(struct world *w, const struct event *ev)
 {
     struct node *n = &w->nodes[ev->node];

@@ -7,9 +7,9 @@
  *
  *      node.c           life and death, the clock, and a turn: step the core, then do what gathered
  *      node_ports.c     what arrives from other servers and users becomes an event; answers leave
- *      node_shell.c     what the core asks for in the middle of a step (server/runtime/server_zab.c in the product)
- *      node_disk.c      log thread, recovery, a disk that fails (server/runtime/server_store.c)
- *      node_bridge.c    the log to a learner that lacks much of it (server/runtime/log_sender.c)
+ *      node_shell.c     what the core asks for in the middle of a step (server/runtime/replication in the product)
+ *      node_disk.c      log thread, recovery, a disk that fails (server/runtime/storage)
+ *      node_bridge.c    the log to a learner that lacks much of it (server/runtime/replication/log_sender.c)
  *      node_snapshot.c  the tree to the disk: slice by slice, or at once when it came from a leader
  */
 #include "server/store/epoch_file.h"

@@ -283,7 +283,7 @@ static void test_a_soft_limit_refuses_nothing_and_is_told(void **state)
     teardown(&f);
 }
 
-/* server_limits.c stops reading from who has too much. */
+/* client_limits.c stops reading from who has too much. */
 static void test_a_write_on_its_way_counts_for_its_client(void **state)
 {
     (void)state;
