@@ -2,6 +2,7 @@
 #include "server/store/snapshot_source.h"
 
 #include <errno.h>
+#include <snappy-c.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zlib.h>
@@ -9,7 +10,6 @@
 #include "common/buf.h"
 #include "common/xalloc.h"
 #include "common/proto/wire.h"
-#include "server/store/snappy.h"
 
 enum {
     INPUT_BYTES = 256 * 1024,
@@ -138,6 +138,21 @@ static ssize_t read_gzip(struct snapshot_source *s, void *dst, size_t len)
 
 /* ---- snappy ---------------------------------------------------------------------------------- */
 
+bool snapshot_source_uncompress(const uint8_t *block, size_t len, size_t bytes_max, struct buf *out)
+{
+    const char *src = (const char *)block;
+    size_t size;
+    if (snappy_uncompressed_length(src, len, &size) != SNAPPY_OK || size > bytes_max) {
+        return false;
+    }
+    /* One spare byte, so that an empty block has a destination too. */
+    if (snappy_uncompress(src, len, (char *)buf_reserve(out, size + 1), &size) != SNAPPY_OK) {
+        return false;
+    }
+    out->len += size;
+    return true;
+}
+
 /* Unpacks the next block into output; 1, or 0 at the end of the file. */
 static int fill_snappy(struct snapshot_source *s)
 {
@@ -155,7 +170,8 @@ static int fill_snappy(struct snapshot_source *s)
     uint8_t *block = xmalloc((size_t)len);
     got = fs_read_full(s->fs, s->fd, block, (size_t)len, s->position + (int64_t)sizeof(head));
     int rc = got < 0 ? (int)got : -EBADMSG;
-    if (got == len && snappy_decode(block, (size_t)len, SNAPPY_BLOCK_MAX, &s->output)) {
+    if (got == len &&
+        snapshot_source_uncompress(block, (size_t)len, SNAPPY_BLOCK_MAX, &s->output)) {
         s->position += (int64_t)sizeof(head) + len;
         rc = 1;
     }

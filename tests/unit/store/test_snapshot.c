@@ -11,7 +11,7 @@
 #include <zlib.h>
 
 #include "common/xalloc.h"
-#include "server/store/snappy.h"
+#include "server/store/snapshot_source.h"
 #include "server/store/snapshot_tree.h"
 #include "server/store/snapshot_writer.h"
 #include "tests/lib/log_fixture.h"
@@ -438,7 +438,8 @@ static void test_snappy_blocks(void **state)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct buf out = BUF_EMPTY;
-        bool ok = snappy_decode((const uint8_t *)cases[i].src, cases[i].len, 1000, &out);
+        bool ok =
+            snapshot_source_uncompress((const uint8_t *)cases[i].src, cases[i].len, 1000, &out);
         assert_int_equal(ok, cases[i].text != NULL);
         if (ok) {
             char *text = buf_take_str(&out);
