@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 #include "common/xalloc.h"
 
 /* In zkCli's words where it has any. */

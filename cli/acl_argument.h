@@ -2,7 +2,7 @@
 #ifndef CLI_ACL_ARGUMENT_H
 #define CLI_ACL_ARGUMENT_H
 
-/* An ACL as one argument of a command, in the syntax of common/acl_reader.h. Pure. */
+/* An ACL as one argument of a command, in the syntax of common/proto/acl_reader.h. Pure. */
 #include <zookeeper/zookeeper.h>
 
 /* NULL on success, and the caller owns *acl: deallocate_ACL_vector. Else what is wrong with the first

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 #include "cli/client_extra.h"
 #include "cli/command_table.h"
 #include "cli/data_file.h"

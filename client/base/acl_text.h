@@ -2,7 +2,7 @@
 #ifndef CLIENT_BASE_ACL_TEXT_H
 #define CLIENT_BASE_ACL_TEXT_H
 
-/* Converts between libzookeeper's ACLs and text, whose syntax is in common/acl_reader.h. Pure. */
+/* Converts between libzookeeper's ACLs and text, whose syntax is in common/proto/acl_reader.h. Pure. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <zookeeper/zookeeper.h>

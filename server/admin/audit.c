@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "common/proto/acl_reader.h"
 #include "server/core/write_ops.h"
 
 /* One line to be. What is NULL is left out. */
@@ -70,10 +71,6 @@ static void print_client(const struct client *c, const char *ip, struct buf *out
 
 static void print_acl(struct vec acl, struct buf *out)
 {
-    static const struct {
-        int32_t bit;
-        char letter;
-    } perms[] = { { 4, 'c' }, { 8, 'd' }, { 1, 'r' }, { 2, 'w' }, { 16, 'a' } };
     struct wire w;
     wire_init_vec(&w, acl);
     for (int32_t i = 0; i < acl.count; i++) {
@@ -84,11 +81,8 @@ static void print_acl(struct vec acl, struct buf *out)
         buf_append_str(out, ":");
         print_bytes(entry.id, out);
         buf_append_str(out, ":");
-        for (size_t k = 0; k < sizeof(perms) / sizeof(perms[0]); k++) {
-            if (entry.perms & perms[k].bit) {
-                buf_append(out, &perms[k].letter, 1);
-            }
-        }
+        char perms[ACL_PERMS_BYTES];
+        buf_append_str(out, acl_perms_format(entry.perms, perms));
     }
 }
 

@@ -6,7 +6,7 @@
 
 #include <fuse_lowlevel.h>
 
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 #include "common/buf.h"
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"

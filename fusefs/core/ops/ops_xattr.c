@@ -7,7 +7,7 @@
 
 #include <fuse_lowlevel.h>
 
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 #include "common/buf.h"
 #include "common/log.h"
 #include "common/xalloc.h"

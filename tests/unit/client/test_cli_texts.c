@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 #include "common/buf.h"
 #include "cli/acl_argument.h"
 #include "cli/advice.h"

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 #include "common/buf.h"
 #include "client/base/acl_text.h"
 #include "tests/lib/alloc_fault.h"

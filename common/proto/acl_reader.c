@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "common/acl_reader.h"
+#include "common/proto/acl_reader.h"
 
 #include <stdbool.h>
 #include <string.h>
 
 #include "common/byte_order_mark.h"
+#include "common/proto/opcode.h"
 
 static const char perm_letters[] = "cdrwa";
-static const int32_t perm_bits[] = { 4, 8, 1, 2, 16 };
+static const int32_t perm_bits[] = { PERM_CREATE, PERM_DELETE, PERM_READ, PERM_WRITE, PERM_ADMIN };
 
 char *acl_perms_format(int32_t perms, char out[ACL_PERMS_BYTES])
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef COMMON_ACL_READER_H
-#define COMMON_ACL_READER_H
+#ifndef COMMON_PROTO_ACL_READER_H
+#define COMMON_PROTO_ACL_READER_H
 
 /*
  * Reads ACL text for the mount and zkcli: entries `scheme:id:perms`, separated by commas or line ends (LF, CRLF, CR).
@@ -9,7 +9,7 @@
  * The scheme ends at the first colon and the perms start after the last, so an id may contain colons (digest, IPv6). It may
  * also contain commas (x509): a comma separates entries only after two colons, and not before `TYPE=`.
  *
- * Pure; allocates nothing.
+ * acl_perms_format also serves the audit log. Pure; allocates nothing.
  */
 #include <stddef.h>
 #include <stdint.h>
