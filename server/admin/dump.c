@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "common/xalloc.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 /* Something that ends at a time. */
 struct expiring {

@@ -8,7 +8,7 @@
 #include "common/htable.h"
 #include "common/xalloc.h"
 #include "common/proto/zk_err.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 /* Seeds keep apart what has the same bytes. */
 enum { SEED_BYTES = 1, SEED_NULL, SEED_NAME, SEED_PATH };

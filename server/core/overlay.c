@@ -7,7 +7,7 @@
 #include "common/assert.h"
 #include "common/xalloc.h"
 #include "server/tree/mutant.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 void overlay_init(struct overlay *o, uint64_t hash_seed)
 {

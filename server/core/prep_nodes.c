@@ -7,7 +7,7 @@
 #include "common/assert.h"
 #include "server/core/write_ops.h"
 #include "server/tree/containers.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 #include "server/tree/quota.h"
 
 /* ---- the pending tree -------------------------------------------------------------------------------- */

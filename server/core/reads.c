@@ -6,7 +6,7 @@
 #include "server/core/watch_reads.h"
 #include "common/proto/opcode.h"
 #include "server/tree/ephemerals.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 bool opcode_is_write(int32_t type)
 {

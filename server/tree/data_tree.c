@@ -9,7 +9,7 @@
 #include "server/tree/containers.h"
 #include "server/tree/ephemerals.h"
 #include "server/tree/image.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 #include "server/tree/quota.h"
 
 /* Up to here a tree that is loaded takes memory as it comes. */

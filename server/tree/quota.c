@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "server/tree/image.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 #define QUOTA_ROOT  "/zookeeper/quota"
 #define LIMITS_NAME "zookeeper_limits"

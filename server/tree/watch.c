@@ -6,7 +6,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 enum { ONE_SHOT = WATCH_DATA | WATCH_CHILD };
 

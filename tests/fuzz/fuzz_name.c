@@ -8,7 +8,7 @@
 #include "common/assert.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 static void test_valid_paths(void **state)
 {
@@ -34,6 +34,26 @@ static void test_refused_paths(void **state)
     assert_false(path_is_valid((struct slice){ (const uint8_t *)"/a\0b", 4 }));
 }
 
+static void test_faults_of_a_name(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *name;
+        enum path_fault fault;
+    } cases[] = {
+        { "...", PATH_VALID },
+        { "", PATH_EMPTY_NAME },
+        { "..", PATH_RELATIVE_NAME },
+        { "\xf0\x9f\x98\x80", PATH_BAD_CHARACTER },
+        { "\x01\xff", PATH_NOT_UTF8 },
+        { "\xed\xa0\x80", PATH_NOT_UTF8 },
+        { "\xe0\x81\x81", PATH_NOT_UTF8 },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        assert_int_equal(path_find_name_fault(slice_of_str(cases[i].name)), cases[i].fault);
+    }
+}
+
 static void test_split_keeps_the_literal_parent(void **state)
 {
     (void)state;
@@ -52,6 +72,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_valid_paths),
         cmocka_unit_test(test_refused_paths),
+        cmocka_unit_test(test_faults_of_a_name),
         cmocka_unit_test(test_split_keeps_the_literal_parent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/proto/path.h"
+
+#include <string.h>
+
+/* Decodes the UTF-8 character at *at and moves past it; -1 if it is not well-formed. */
+static int32_t next_char(const uint8_t **at, const uint8_t *end)
+{
+    static const int32_t smallest[] = { 0, 0x80, 0x800, 0x10000 };
+    int32_t c = *(*at)++;
+    if (c < 0x80) {
+        return c;
+    }
+    int more = c < 0xe0 ? 1 : c < 0xf0 ? 2 : 3;
+    if (c < 0xc0 || c > 0xf4 || end - *at < more) {
+        return -1;
+    }
+    c &= 0x3f >> more;
+    for (int i = 0; i < more; i++) {
+        if ((**at & 0xc0) != 0x80) {
+            return -1;
+        }
+        c = c << 6 | (*(*at)++ & 0x3f);
+    }
+    return c < smallest[more] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? -1 : c;
+}
+
+/* ZooKeeper checks UTF-16 units, so it refuses everything beyond the Basic Multilingual Plane as surrogates. */
+static bool is_forbidden(int32_t c)
+{
+    return c < 0x20 || (c >= 0x7f && c <= 0x9f) || (c >= 0xd800 && c <= 0xf8ff) || c >= 0xfff0;
+}
+
+static enum path_fault find_reserved_name(const uint8_t *name, ptrdiff_t len)
+{
+    if (len == 0) {
+        return PATH_EMPTY_NAME;
+    }
+    return len <= 2 && name[0] == '.' && name[len - 1] == '.' ? PATH_RELATIVE_NAME : PATH_VALID;
+}
+
+enum path_fault path_find_name_fault(struct slice name)
+{
+    enum path_fault fault = find_reserved_name(name.data, name.len);
+    for (const uint8_t *at = name.data, *end = at + name.len; at < end;) {
+        int32_t c = next_char(&at, end);
+        if (c < 0) {
+            return PATH_NOT_UTF8;
+        }
+        fault = is_forbidden(c) ? PATH_BAD_CHARACTER : fault;
+    }
+    return fault;
+}
+
+/* The components of a path that starts with a slash and does not end with one. */
+static enum path_fault find_component_fault(struct slice path, int32_t *index)
+{
+    const uint8_t *end = path.data + path.len;
+    const uint8_t *name = path.data + 1;
+    const uint8_t *at = name;
+    for (int32_t i = 1;; i++) {
+        enum path_fault fault;
+        if (at < end && *at != '/') {
+            int32_t c = next_char(&at, end);
+            fault = c < 0 ? PATH_NOT_UTF8 : is_forbidden(c) ? PATH_BAD_CHARACTER : PATH_VALID;
+        } else {
+            fault = find_reserved_name(name, at - name);
+            if (at == end && fault == PATH_VALID) {
+                return PATH_VALID;
+            }
+            name = at < end ? ++at : end;
+        }
+        if (fault != PATH_VALID) {
+            *index = fault == PATH_RELATIVE_NAME ? i - 1 : i; /* Java points at the last dot */
+            return fault;
+        }
+    }
+}
+
+enum path_fault path_find_fault(struct slice path, int32_t *index)
+{
+    *index = 0;
+    if (path.len <= 0) {
+        return PATH_EMPTY;
+    }
+    if (path.data[0] != '/') {
+        return PATH_NOT_ABSOLUTE;
+    }
+    if (path.len == 1) {
+        return PATH_VALID;
+    }
+    return path.data[path.len - 1] == '/' ? PATH_TRAILING_SLASH : find_component_fault(path, index);
+}
+
+bool path_is_valid(struct slice path)
+{
+    int32_t index;
+    return path_find_fault(path, &index) == PATH_VALID;
+}
+
+bool path_split(struct slice path, struct slice *parent, struct slice *name)
+{
+    const uint8_t *slash = path.len > 0 ? memrchr(path.data, '/', (size_t)path.len) : NULL;
+    if (!slash) {
+        return false;
+    }
+    *parent = (struct slice){ path.data, (int32_t)(slash - path.data) };
+    *name = (struct slice){ slash + 1, path.len - parent->len - 1 };
+    return true;
+}
+
+struct slice path_normal(struct slice path)
+{
+    return path.len == 1 && path.data[0] == '/' ? SLICE_EMPTY : path;
+}
+
+struct slice path_for_client(struct slice path)
+{
+    return path.len == 0 ? slice_of_str("/") : path;
+}
+
+bool path_is_below(struct slice path, const char *dir)
+{
+    size_t len = strlen(dir);
+    return slice_size(path) > len && memcmp(path.data, dir, len) == 0 && path.data[len] == '/';
+}
