@@ -12,17 +12,13 @@
 #include "common/xalloc.h"
 #include "cli/command_table.h"
 #include "cli/print.h"
-#include "cli/quota_limits.h"
+#include "common/proto/quota_text.h"
 #include "cli/tree_walk.h"
-
-static const char quota_root[] = "/zookeeper/quota";
-static const char limits_name[] = "zookeeper_limits";
-static const char stats_name[] = "zookeeper_stats";
 
 /* The path under which a quota's two znodes are. The caller frees. */
 static char *quota_path(const char *path)
 {
-    return xasprintf("%s%s", quota_root, strcmp(path, "/") == 0 ? "" : path);
+    return xasprintf("%s%s", QUOTA_ROOT, strcmp(path, "/") == 0 ? "" : path);
 }
 
 static int read_limits(struct client *c, const char *dir, const char *name,
@@ -32,7 +28,7 @@ static int read_limits(struct client *c, const char *dir, const char *name,
     struct answer *a = client_get(c, path, false);
     int rc = client_wait(c, a, 0);
     if (rc == ZOK) {
-        *limits = quota_limits_parse(a->data, a->data_len > 0 ? (size_t)a->data_len : 0);
+        *limits = quota_text_parse(a->data, a->data_len > 0 ? (size_t)a->data_len : 0);
     }
     answer_free(a);
     free(path);
@@ -53,7 +49,7 @@ static int write_limits(struct client *c, const char *dir, const char *name,
                         const struct quota_limits *limits, bool is_new)
 {
     struct buf text = BUF_EMPTY;
-    quota_limits_print(limits, &text);
+    quota_text_print(limits, &text);
     char *data = buf_take_str(&text);
     char *path = tree_path_join(dir, name);
     int rc;
@@ -81,7 +77,7 @@ static json_t *limits_json(const struct quota_limits *l)
 static void print_limits(const char *what, const char *path, const struct quota_limits *limits)
 {
     struct buf text = BUF_EMPTY;
-    quota_limits_print(limits, &text);
+    quota_text_print(limits, &text);
     char *line = buf_take_str(&text);
     printf("Output %s for %s %s\n", what, path, line);
     free(line);
@@ -105,10 +101,10 @@ enum cli_status command_listquota(struct cli *cli, const struct command_args *ar
     struct quota_limits limits;
     struct quota_limits stats;
     char *dir = quota_path(path);
-    int rc = read_limits(&cli->client, dir, limits_name, &limits);
-    rc = rc == ZOK ? read_limits(&cli->client, dir, stats_name, &stats) : rc;
+    int rc = read_limits(&cli->client, dir, QUOTA_LIMITS_NAME, &limits);
+    rc = rc == ZOK ? read_limits(&cli->client, dir, QUOTA_STATS_NAME, &stats) : rc;
     if (!cli->has_json) {
-        fprintf(stderr, "absolute path is %s/%s\n", dir, limits_name);
+        fprintf(stderr, "absolute path is %s/%s\n", dir, QUOTA_LIMITS_NAME);
     }
     free(dir);
     if (rc != ZOK) {
@@ -138,8 +134,8 @@ static void look_for_limits(void *arg, const char *path)
     const char *slash = strrchr(path, '/');
     size_t len = (size_t)(slash - path);
     bool is_own = strlen(s->own) == len && strncmp(path, s->own, len) == 0;
-    if (!s->found && !is_own && strcmp(slash + 1, limits_name) == 0) {
-        s->found = xstrndup(path + strlen(quota_root), len - strlen(quota_root));
+    if (!s->found && !is_own && strcmp(slash + 1, QUOTA_LIMITS_NAME) == 0) {
+        s->found = xstrndup(path + strlen(QUOTA_ROOT), len - strlen(QUOTA_ROOT));
     }
 }
 
@@ -150,12 +146,12 @@ static int search_above(struct client *c, const char *dir, char **found)
     char *above = xstrdup(dir);
     struct quota_limits limits;
     for (char *slash = strrchr(above, '/');
-         rc == ZOK && !*found && slash - above >= (int)sizeof(quota_root);
+         rc == ZOK && !*found && slash - above >= (int)sizeof(QUOTA_ROOT);
          slash = strrchr(above, '/')) {
         *slash = '\0';
-        rc = read_limits(c, above, limits_name, &limits);
+        rc = read_limits(c, above, QUOTA_LIMITS_NAME, &limits);
         if (rc == ZOK) {
-            *found = xstrdup(above + strlen(quota_root));
+            *found = xstrdup(above + strlen(QUOTA_ROOT));
         }
         rc = rc == ZNONODE ? ZOK : rc;
     }
@@ -188,7 +184,7 @@ static int make_parents(struct client *c, const char *dir)
 {
     int rc = ZOK;
     char *path = xstrdup(dir);
-    for (char *slash = strchr(path + sizeof(quota_root), '/'); rc == ZOK && slash;
+    for (char *slash = strchr(path + sizeof(QUOTA_ROOT), '/'); rc == ZOK && slash;
          slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         rc = make(c, path, NULL);
@@ -230,15 +226,15 @@ static int set_limits(struct client *c, const char *dir, const struct quota_limi
 {
     struct quota_limits limits = QUOTA_NO_LIMITS;
     struct quota_limits stats = { 0 };
-    int rc = read_limits(c, dir, limits_name, &limits);
+    int rc = read_limits(c, dir, QUOTA_LIMITS_NAME, &limits);
     bool is_new = rc == ZNONODE;
     if (is_new) {
         rc = make_parents(c, dir);
     }
     merge(&limits, wanted);
-    rc = rc == ZOK ? write_limits(c, dir, limits_name, &limits, is_new) : rc;
-    rc = rc == ZOK && is_new ? write_limits(c, dir, stats_name, &stats, true) : rc;
-    rc = rc == ZOK ? read_limits(c, dir, stats_name, &stats) : rc;
+    rc = rc == ZOK ? write_limits(c, dir, QUOTA_LIMITS_NAME, &limits, is_new) : rc;
+    rc = rc == ZOK && is_new ? write_limits(c, dir, QUOTA_STATS_NAME, &stats, true) : rc;
+    rc = rc == ZOK ? read_limits(c, dir, QUOTA_STATS_NAME, &stats) : rc;
     if (rc == ZOK) {
         warn(&limits, &stats);
     }
@@ -274,9 +270,9 @@ enum cli_status command_setquota(struct cli *cli, const struct command_args *arg
     if (!read_wanted(args, &wanted) || !cli_check_path(path)) {
         return CLI_MISUSED;
     }
-    if (strcmp(path, "/") == 0 || strncmp(path, quota_root, strlen(quota_root)) == 0) {
+    if (strcmp(path, "/") == 0 || strncmp(path, QUOTA_ROOT, strlen(QUOTA_ROOT)) == 0) {
         fprintf(stderr, "cannot set a quota %s: %s\n", path[1] ? "under the path" : "for",
-                path[1] ? quota_root : "/");
+                path[1] ? QUOTA_ROOT : "/");
         return CLI_FAILED;
     }
     struct answer *a = client_exists(&cli->client, path, false);
@@ -301,13 +297,13 @@ enum cli_status command_setquota(struct cli *cli, const struct command_args *arg
 /* The quota's two znodes, and the parents that nothing else is below of. */
 static int remove_quota(struct client *c, char *dir)
 {
-    char *own[] = { tree_path_join(dir, limits_name), tree_path_join(dir, stats_name) };
+    char *own[] = { tree_path_join(dir, QUOTA_LIMITS_NAME), tree_path_join(dir, QUOTA_STATS_NAME) };
     struct answer *a = client_delete_all(c, own, 2);
     int rc = client_wait(c, a, 0);
     answer_free(a);
     free(own[0]);
     free(own[1]);
-    while (rc == ZOK && strcmp(dir, quota_root) != 0) {
+    while (rc == ZOK && strcmp(dir, QUOTA_ROOT) != 0) {
         a = client_delete(c, dir, -1);
         rc = client_wait(c, a, 0);
         answer_free(a);
@@ -319,7 +315,7 @@ static int remove_quota(struct client *c, char *dir)
 static int drop_limits(struct client *c, char *dir, const struct command_args *args)
 {
     struct quota_limits limits;
-    int rc = read_limits(c, dir, limits_name, &limits);
+    int rc = read_limits(c, dir, QUOTA_LIMITS_NAME, &limits);
     if (rc != ZOK || args->option_count == 0) {
         return rc == ZOK ? remove_quota(c, dir) : rc;
     }
@@ -327,7 +323,7 @@ static int drop_limits(struct client *c, char *dir, const struct command_args *a
     limits.bytes = command_args_has(args, "b") ? -1 : limits.bytes;
     limits.count_hard = command_args_has(args, "N") ? -1 : limits.count_hard;
     limits.bytes_hard = command_args_has(args, "B") ? -1 : limits.bytes_hard;
-    return write_limits(c, dir, limits_name, &limits, false);
+    return write_limits(c, dir, QUOTA_LIMITS_NAME, &limits, false);
 }
 
 enum cli_status command_delquota(struct cli *cli, const struct command_args *args)

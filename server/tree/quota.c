@@ -1,17 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/tree/quota.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "server/tree/image.h"
 #include "common/proto/path.h"
-
-#define QUOTA_ROOT  "/zookeeper/quota"
-#define LIMITS_NAME "zookeeper_limits"
-#define STATS_NAME  "zookeeper_stats"
+#include "common/proto/quota_text.h"
+#include "server/tree/image.h"
 
 /* The node /zookeeper/quota<path>/<name>. */
 static struct znode *find_quota_node(const struct data_tree *t, struct slice path, const char *name)
@@ -47,7 +41,7 @@ static bool is_quota_node(struct slice path, const char *name, struct slice *gov
 static bool find_governed(const struct data_tree *t, struct slice path, struct slice *governed)
 {
     while (path.len > 0) {
-        if (find_quota_node(t, path, LIMITS_NAME)) {
+        if (find_quota_node(t, path, QUOTA_LIMITS_NAME)) {
             *governed = path;
             return true;
         }
@@ -61,38 +55,22 @@ static bool find_governed(const struct data_tree *t, struct slice path, struct s
 
 static void write_usage(struct data_tree *t, struct znode *stats, struct quota_usage u)
 {
-    char text[64];
-    int len = snprintf(text, sizeof(text), "count=%" PRId64 ",bytes=%" PRId64, u.count, u.bytes);
-    data_tree_replace_data(t, stats, (struct slice){ (uint8_t *)text, len });
+    struct buf text = BUF_EMPTY;
+    quota_text_print(&(struct quota_limits){ .count = u.count, .bytes = u.bytes }, &text);
+    data_tree_replace_data(t, stats, (struct slice){ text.data, (int32_t)text.len });
+    buf_fini(&text);
 }
 
-enum { QUOTA_TEXT_MAX = 256 };
-
-/* The text of a limits or statistics node; what is longer is none. */
-static void read_text(const struct znode *n, char out[QUOTA_TEXT_MAX])
+static struct quota_limits read_fields(const struct znode *n)
 {
     struct slice data = znode_data(n);
-    size_t len = data.len < QUOTA_TEXT_MAX ? slice_size(data) : 0;
-    if (len > 0) {
-        memcpy(out, data.data, len);
-    }
-    out[len] = '\0';
-}
-
-/* The number behind key= in the text; -1 if it is not there, as ZooKeeper reads it. */
-static int64_t parse_field(const char *text, const char *key)
-{
-    const char *at = strstr(text, key);
-    char *end;
-    long long value = at ? strtoll(at + strlen(key), &end, 10) : -1;
-    return at && end == at + strlen(key) ? -1 : value;
+    return quota_text_parse((const char *)data.data, slice_size(data));
 }
 
 static struct quota_usage read_usage(const struct znode *stats)
 {
-    char text[QUOTA_TEXT_MAX];
-    read_text(stats, text);
-    return (struct quota_usage){ parse_field(text, "count="), parse_field(text, "bytes=") };
+    struct quota_limits fields = read_fields(stats);
+    return (struct quota_usage){ fields.count, fields.bytes };
 }
 
 static bool is_within(int64_t used, int64_t more, int64_t limit)
@@ -106,21 +84,18 @@ bool quota_allows(const struct data_tree *t, struct slice path, struct quota_usa
     if (t->quota_count == 0 || !find_governed(t, path, &governed)) {
         return true;
     }
-    const struct znode *stats = find_quota_node(t, governed, STATS_NAME);
+    const struct znode *stats = find_quota_node(t, governed, QUOTA_STATS_NAME);
     if (!stats) {
         return true;
     }
-    char limits[QUOTA_TEXT_MAX];
-    read_text(find_quota_node(t, governed, LIMITS_NAME), limits);
+    struct quota_limits limits = read_fields(find_quota_node(t, governed, QUOTA_LIMITS_NAME));
     struct quota_usage used = read_usage(stats);
-    return is_within(used.count, more.count, parse_field(limits, "countHardLimit=")) &&
-           is_within(used.bytes, more.bytes, parse_field(limits, "byteHardLimit="));
+    return is_within(used.count, more.count, limits.count_hard) &&
+           is_within(used.bytes, more.bytes, limits.bytes_hard);
 }
 
-static void check_soft_limit(const struct data_tree *t, const char *limits, const char *key,
-                             struct quota_excess e)
+static void check_soft_limit(const struct data_tree *t, struct quota_excess e)
 {
-    e.limit = parse_field(limits, key);
     if (e.limit >= 0 && e.used > e.limit) {
         t->observer.over_quota(t->observer.arg, &e);
     }
@@ -130,16 +105,15 @@ static void check_soft_limit(const struct data_tree *t, const char *limits, cons
 static void check_soft_limits(const struct data_tree *t, struct slice governed,
                               struct quota_usage used, struct quota_usage diff)
 {
-    char limits[QUOTA_TEXT_MAX];
     if (!t->observer.over_quota || (diff.count <= 0 && diff.bytes <= 0)) {
         return;
     }
-    read_text(find_quota_node(t, governed, LIMITS_NAME), limits);
+    struct quota_limits limits = read_fields(find_quota_node(t, governed, QUOTA_LIMITS_NAME));
     if (diff.count > 0) {
-        check_soft_limit(t, limits, "count=", (struct quota_excess){ governed, "count", used.count, 0 });
+        check_soft_limit(t, (struct quota_excess){ governed, "count", used.count, limits.count });
     }
     if (diff.bytes > 0) {
-        check_soft_limit(t, limits, "bytes=", (struct quota_excess){ governed, "bytes", used.bytes, 0 });
+        check_soft_limit(t, (struct quota_excess){ governed, "bytes", used.bytes, limits.bytes });
     }
 }
 
@@ -149,7 +123,7 @@ static void add_usage(struct data_tree *t, struct slice path, struct quota_usage
     if (t->quota_count == 0 || !find_governed(t, path, &governed)) {
         return;
     }
-    struct znode *stats = find_quota_node(t, governed, STATS_NAME);
+    struct znode *stats = find_quota_node(t, governed, QUOTA_STATS_NAME);
     if (stats) {
         struct quota_usage u = read_usage(stats);
         u = (struct quota_usage){ u.count + diff.count, u.bytes + diff.bytes };
@@ -160,7 +134,7 @@ static void add_usage(struct data_tree *t, struct slice path, struct quota_usage
 
 static void recount(struct data_tree *t, struct slice governed)
 {
-    struct znode *stats = find_quota_node(t, governed, STATS_NAME);
+    struct znode *stats = find_quota_node(t, governed, QUOTA_STATS_NAME);
     struct znode *top = data_tree_find(t, governed);
     if (!stats) {
         return;
@@ -185,9 +159,9 @@ static void recount(struct data_tree *t, struct slice governed)
 void quota_node_created(struct data_tree *t, struct slice path, const struct znode *n)
 {
     struct slice governed;
-    if (is_quota_node(path, LIMITS_NAME, &governed)) {
+    if (is_quota_node(path, QUOTA_LIMITS_NAME, &governed)) {
         t->quota_count++;
-    } else if (is_quota_node(path, STATS_NAME, &governed)) {
+    } else if (is_quota_node(path, QUOTA_STATS_NAME, &governed)) {
         recount(t, governed);
     }
     add_usage(t, path, (struct quota_usage){ 1, (int64_t)slice_size(znode_data(n)) });
@@ -196,7 +170,7 @@ void quota_node_created(struct data_tree *t, struct slice path, const struct zno
 void quota_node_deleted(struct data_tree *t, struct slice path, int32_t data_len)
 {
     struct slice governed;
-    if (is_quota_node(path, LIMITS_NAME, &governed)) {
+    if (is_quota_node(path, QUOTA_LIMITS_NAME, &governed)) {
         t->quota_count--;
     }
     add_usage(t, path, (struct quota_usage){ -1, data_len > 0 ? -(int64_t)data_len : 0 });
@@ -220,7 +194,7 @@ void quota_recount_all(struct data_tree *t)
         if (n != root && !path_is_below(p, QUOTA_ROOT)) {
             break;
         }
-        if (is_quota_node(p, LIMITS_NAME, &governed)) {
+        if (is_quota_node(p, QUOTA_LIMITS_NAME, &governed)) {
             t->quota_count++;
             if (n->num_children == 0) {
                 recount(t, governed);

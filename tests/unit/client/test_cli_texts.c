@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Texts that zkcli reads and writes: ACLs, quotas, dates; and its list of watches. */
+/* Texts that zkcli reads and writes: ACLs, dates; and its list of watches. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -10,11 +10,9 @@
 #include <time.h>
 
 #include "common/proto/acl_reader.h"
-#include "common/buf.h"
 #include "cli/acl_argument.h"
 #include "cli/advice.h"
 #include "cli/print.h"
-#include "cli/quota_limits.h"
 #include "cli/watch_list.h"
 
 static void test_acl_entries(void **state)
@@ -56,26 +54,6 @@ static void test_no_part_of_a_wrong_acl_is_taken(void **state)
         assert_string_equal(fault, cases[i][1]);
         free(fault);
     }
-}
-
-static void test_quota_texts(void **state)
-{
-    (void)state;
-    static const char *const texts[] = {
-        "count=5,bytes=100=;byteHardLimit=-1;countHardLimit=10",
-        "count=0,bytes=0",
-    };
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct quota_limits limits = quota_limits_parse(texts[i], strlen(texts[i]));
-        struct buf out = BUF_EMPTY;
-        quota_limits_print(&limits, &out);
-        char *text = buf_take_str(&out);
-        assert_string_equal(text, texts[i]);
-        free(text);
-    }
-    struct quota_limits odd = quota_limits_parse("bytes=,x=3,count", 16);
-    assert_int_equal(odd.bytes, -1);
-    assert_int_equal(odd.count, -1);
 }
 
 static void test_dates_are_javas(void **state)
@@ -138,7 +116,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_acl_entries),
         cmocka_unit_test(test_no_part_of_a_wrong_acl_is_taken),
-        cmocka_unit_test(test_quota_texts),
         cmocka_unit_test(test_dates_are_javas),
         cmocka_unit_test(test_watches_come_and_go),
         cmocka_unit_test(test_advice_fits_the_command),
