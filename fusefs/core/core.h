@@ -30,6 +30,7 @@
 #include <string.h>
 #include <sys/types.h>
 
+#include "common/htable.h"
 #include "common/list.h"
 #include "client/base/ensemble.h"
 #include "fusefs/core/compat/deferred_unlink.h"
@@ -104,6 +105,8 @@ struct core {
 
     /* file/ */
     const struct compat_hooks *compat;
+    struct htable files; /* struct handle by fh, until it is freed */
+    uint64_t last_fh;    /* of files and directories */
     struct deferred_creates creates;
     struct list appenders; /* struct handle, oldest first; see append_writeback.h */
     struct writeback_timer writeback;
@@ -123,6 +126,7 @@ struct core {
 
     /* ops/ */
     struct list dirs;              /* struct dir_handle that the kernel has open */
+    struct htable dirs_by_fh;      /* the same */
     pid_t users[CORE_USERS_MAX];   /* threads that look up files, hashed by thread id */
     pid_t walkers[CORE_USERS_MAX]; /* threads that have read a directory */
 };

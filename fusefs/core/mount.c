@@ -62,7 +62,9 @@ struct core *mount_new(const struct mount_setup *setup)
     deferred_creates_init(&core->creates);
     deferred_unlinks_init(&core->unlinks);
     list_init(&core->appenders);
+    htable_init(&core->files);
     list_init(&core->dirs);
+    htable_init(&core->dirs_by_fh);
     writeback_timer_init(&core->writeback);
     notifications_init(&core->notifications);
     renames_init(&core->renames);
@@ -75,6 +77,8 @@ void mount_free(struct core *core)
     deferred_unlinks_fini(&core->unlinks);
     unwatch_fini(&core->unwatch);
     cache_fini(&core->cache);
+    htable_fini(&core->files);
+    htable_fini(&core->dirs_by_fh);
     free(core);
 }
 

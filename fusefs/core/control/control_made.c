@@ -154,7 +154,7 @@ static struct handle *open_made(struct core *core, struct inode *made, struct fu
     h->ops = &made_ops;
     h->is_text = true;
     h->poll.seen = made->notify.poll_state = 0; /* what it shows never changes */
-    fi->fh = handle_to_fh(h);
+    fi->fh = h->fh;
     fi->direct_io = 1;
     fi->nonseekable = 1;
     fi->noflush = 1;
@@ -176,6 +176,7 @@ static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
 {
     core_unref(h->core, h->node);
     h->node = take_node;
+    dirty_note(&h->dirty);
     h->made.session_id = session_id;
     h->value = take_line;
 }

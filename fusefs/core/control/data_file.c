@@ -69,7 +69,7 @@ void data_file_create(struct request *r, const struct op *op, struct inode *dir)
         if (h->is_writable && (fi.flags & O_TRUNC)) {
             (void)handle_truncate(h, 0);
         }
-        fi.fh = handle_to_fh(h);
+        fi.fh = h->fh;
         fi.direct_io = 1;
     }
     reply_with_created(r, &e, op->has_file ? &fi : NULL);

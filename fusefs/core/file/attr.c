@@ -156,6 +156,7 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     inode->pages.size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->pages.size_mzxid;
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
+    dirty_note(&inode->dirty);
     inode->notify.was_shown = true;
     inode->is_helpers = false;
     if (inode->memfile) {

@@ -117,6 +117,7 @@ static void adopt_written(struct handle *h, size_t sent)
     if (h->writer.is_append && sent > 0) {
         memmove(h->writer.data, h->writer.data + sent, h->writer.len - sent);
         h->writer.len -= sent;
+        dirty_range_add(&h->writer.unsaved, 0, h->writer.len);
     }
 }
 
@@ -350,6 +351,7 @@ static void take_step(struct commit *c, struct commit_event *ev)
     }
     if (c->handle) {
         c->handle->commit.in_flight = true;
+        dirty_note(&c->handle->dirty);
     }
     if (c->is_flush) {
         /* While another one is under way, that may carry out what this one is for. */

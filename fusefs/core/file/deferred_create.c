@@ -491,8 +491,9 @@ static bool is_about_end(const struct op *op, int flags)
 bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op)
 {
     const struct memfile *s = inode->memfile;
-    bool cannot_write = op->has_file && (op->file.fh == HANDLE_HELPER_FH ||
-                                         !handle_from_fh(op->file.fh)->is_writable);
+    bool cannot_write =
+        op->has_file && (op->file.fh == HANDLE_HELPER_FH ||
+                         !handle_from_fh(s->create->core, op->file.fh)->is_writable);
     if (!s->is_new || s->has_own_length || cannot_write) {
         return false;
     }

@@ -33,6 +33,9 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     struct handle *h = xcalloc(1, sizeof(*h));
     h->core = core;
     h->refs = 1;
+    h->fh = ++core->last_fh;
+    htable_insert(&core->files, &h->by_fh, h->fh);
+    dirty_begin(&core->cache.table.dirty, DIRTY_FILE, &h->dirty);
     h->opener.thread = opener;
     h->writer.thread = opener;
     h->is_fresh = true;
@@ -48,6 +51,16 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     list_init(&h->writeback.link);
     list_push_back(&inode->open.handles, &h->link);
     inode->open.writers += h->is_writable;
+    return h;
+}
+
+struct handle *handle_from_fh(const struct core *core, uint64_t fh)
+{
+    struct hlink *l = htable_first(&core->files, fh);
+    struct handle *h = l ? list_entry(l, struct handle, by_fh) : NULL;
+    if (h) {
+        dirty_note(&h->dirty);
+    }
     return h;
 }
 
@@ -88,14 +101,21 @@ void handle_release_all(struct core *core)
 struct handle *handle_ref(struct handle *h)
 {
     h->refs++;
+    dirty_note(&h->dirty);
     return h;
 }
 
 void handle_unref(struct handle *h)
 {
-    if (!h || --h->refs > 0) {
+    if (!h) {
         return;
     }
+    dirty_note(&h->dirty);
+    if (--h->refs > 0) {
+        return;
+    }
+    dirty_end(&h->core->cache.table.dirty, DIRTY_FILE, &h->dirty, h->fh);
+    htable_remove(&h->core->files, &h->by_fh);
     action_free_poll(h->core, h->poll.waiter);
     value_unref(h->value);
     value_unref(h->cached.left);
@@ -142,6 +162,7 @@ bool handle_is_lost(const struct handle *h)
 
 void handle_reset(struct handle *h)
 {
+    dirty_note(&h->dirty);
     value_unref(h->value);
     h->value = NULL;
     h->writer.has_data = false;

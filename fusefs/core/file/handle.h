@@ -10,7 +10,9 @@
 
 #include <fuse_lowlevel.h>
 
+#include "common/htable.h"
 #include "common/list.h"
+#include "fusefs/core/base/dirty.h"
 #include "fusefs/core/compat/state.h"
 #include "fusefs/core/control/state.h"
 #include "fusefs/core/file/append_writeback.h"
@@ -38,7 +40,10 @@ struct handle_ops {
 };
 
 struct handle {
-    struct list link; /* in inode->open.handles until released */
+    struct list link;   /* in inode->open.handles until released */
+    struct hlink by_fh; /* in core->files */
+    uint64_t fh;        /* the kernel's number for it; never reused */
+    struct dirty_mark dirty;
     struct core *core;
     unsigned refs;       /* the kernel's, and those of operations that wait */
     struct inode *inode; /* referenced; what was opened */
@@ -62,16 +67,8 @@ struct handle {
     struct handle_made made;
 };
 
-/* Converts to and from fuse_file_info.fh. */
-static inline uint64_t handle_to_fh(struct handle *h)
-{
-    return (uint64_t)(uintptr_t)h;
-}
-
-static inline struct handle *handle_from_fh(uint64_t fh)
-{
-    return (struct handle *)(uintptr_t)fh;
-}
+/* Returns the handle of a fuse_file_info.fh, marked as dirty; NULL for HANDLE_HELPER_FH. */
+struct handle *handle_from_fh(const struct core *core, uint64_t fh);
 
 /* The fh of the event helper's opens, which have no handle. */
 #define HANDLE_HELPER_FH UINT64_MAX

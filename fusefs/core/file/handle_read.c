@@ -62,6 +62,7 @@ static void drop_committed(struct handle *h)
 
 void handle_advance(struct handle *h)
 {
+    dirty_note(&h->dirty);
     value_unref(h->value);
     h->value = h->node->value ? value_ref(h->node->value) : NULL;
 }
@@ -99,7 +100,9 @@ void handle_outdate_readers(const struct core *core, struct inode *inode)
 {
     core->compat->advance_cached_readers(inode);
     list_for_each (l, &inode->open.handles) {
-        list_entry(l, struct handle, link)->reader.pass.is_outdated = true;
+        struct handle *h = list_entry(l, struct handle, link);
+        h->reader.pass.is_outdated = true;
+        dirty_note(&h->dirty);
     }
 }
 

@@ -65,6 +65,13 @@ void handle_start_new(struct handle *h, struct value *made)
     }
     value_unref(h->value);
     h->value = value_ref(made);
+    dirty_note(&h->dirty);
+}
+
+static void note_bytes(struct handle *h, size_t from, size_t to)
+{
+    dirty_note(&h->dirty);
+    dirty_range_add(&h->writer.unsaved, from, to);
 }
 
 static int reserve(struct handle *h, size_t len)
@@ -99,6 +106,7 @@ int handle_make_private(struct handle *h)
         memcpy(h->writer.data, h->value->bytes, h->value->len);
     }
     h->writer.len = h->value->len;
+    note_bytes(h, 0, h->writer.len);
     h->writer.has_data = true;
     return 0;
 }
@@ -118,6 +126,7 @@ int handle_make_whole(struct handle *h)
     memmove(h->writer.data + old, h->writer.data, h->writer.len);
     memcpy(h->writer.data, h->value->bytes, old);
     h->writer.len += old;
+    note_bytes(h, 0, h->writer.len);
     h->writer.has_data = true;
     h->writer.is_append = false;
     h->writer.is_at_end = true;
@@ -129,6 +138,7 @@ static int extend(struct handle *h, size_t len)
     int err = reserve(h, len);
     if (!err && len > h->writer.len) {
         memset(h->writer.data + h->writer.len, 0, len - h->writer.len);
+        note_bytes(h, h->writer.len, len);
         h->writer.len = len;
     }
     return err;
@@ -143,6 +153,7 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
     if (len > 0) {
         memcpy(h->writer.data + at, bytes, len);
     }
+    note_bytes(h, at, at + len);
     h->writer.has_one_write = !h->writer.is_dirty && !h->commit.in_flight;
     h->writer.is_dirty = true;
     h->writer.is_flushed = false;
@@ -152,6 +163,7 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
 
 int handle_truncate(struct handle *h, size_t len)
 {
+    dirty_note(&h->dirty);
     h->is_fresh = false;
     if (len > 0 && extend(h, len)) {
         return ENOMEM;

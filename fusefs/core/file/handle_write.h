@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "common/list.h"
+#include "fusefs/core/base/dirty.h"
 
 struct handle;
 struct inode;
@@ -18,6 +19,7 @@ struct handle_writer {
     char *data; /* owned */
     size_t len;
     size_t cap;
+    struct dirty_range unsaved;
     bool has_data;       /* the buffer is in use */
     bool is_append;      /* it holds appended bytes only, not the whole content */
     bool is_at_end;      /* a truncated appender: the whole content, written at its end */

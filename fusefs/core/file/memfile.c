@@ -88,6 +88,7 @@ static int resize(struct core *core, struct inode *inode, size_t len)
     }
     if (len > s->len) {
         memset(s->data + s->len, 0, len - s->len);
+        dirty_range_add(&s->unsaved, s->len, len);
     }
     s->len = len;
     return 0;
@@ -101,6 +102,7 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
     int err = end > old && len > 0 ? resize(core, inode, end) : 0;
     if (!err && len > 0) {
         memcpy(inode->memfile->data + offset, bytes, len);
+        dirty_range_add(&inode->memfile->unsaved, offset, end);
         note_change(core, inode);
     }
     if (inode->memfile->is_new) {
@@ -115,6 +117,7 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
             struct handle *h = list_entry(l, struct handle, link);
             h->writer.is_flushed = h->is_fresh = false;
             h->writer.sticky_error = h->is_writable ? err : 0;
+            dirty_note(&h->dirty);
         }
     }
     return err;
@@ -167,6 +170,7 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
     inode->perms = PERMS_ALL;
     if (len > 0) {
         memcpy(s->data, bytes, len);
+        dirty_range_add(&s->unsaved, 0, len);
         s->len = len;
     }
     note_change(core, inode);
@@ -212,6 +216,7 @@ void memfile_set_acl(struct memfile *s, struct ACL_vector *take_acl)
     acl_free(&s->acl);
     s->acl = acl_take(take_acl);
     s->is_acl_inherited = false;
+    dirty_note(&s->inode->dirty);
 }
 
 void memfile_inherit_acl(struct memfile *s, struct ACL_vector *take_acl)

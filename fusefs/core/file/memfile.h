@@ -18,6 +18,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "common/list.h"
+#include "fusefs/core/base/dirty.h"
 #include "fusefs/core/tree/inode.h"
 
 struct core;
@@ -32,6 +33,7 @@ struct memfile {
     char *data; /* owned */
     size_t len;
     size_t cap;            /* counted in inode_table.memfile_bytes, with MEMFILE_OVERHEAD_BYTES */
+    struct dirty_range unsaved;
     uint64_t changes;      /* how often the bytes were changed */
     struct ACL_vector acl; /* owned; that its znode is to get; empty: nothing is said */
     /* that is the ACL of the znode which it was before a rename, and nobody has set one */

@@ -78,6 +78,7 @@ static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
     l->id = ++core->locks.last_id;
     l->core = core;
     l->refs = 1;
+    dirty_begin(&core->cache.table.dirty, DIRTY_LOCK, &l->dirty);
     l->inode = inode_ref(spec->handle->node);
     l->handle = spec->handle;
     l->owner = spec->owner;

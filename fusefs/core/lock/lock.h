@@ -16,6 +16,7 @@
 
 #include "common/list.h"
 #include "client/base/ensemble.h"
+#include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/step/request.h"
@@ -40,6 +41,7 @@ struct lock {
     struct request requester; /* of the process that is to be answered, if that is open */
     struct list link;         /* in lock_table.all */
     uint64_t id;
+    struct dirty_mark dirty;
     struct core *core;
     /* one until it is over, one for each ZooKeeper request, and one during a step of it */
     unsigned refs;

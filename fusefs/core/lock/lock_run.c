@@ -67,6 +67,7 @@ void lock_unref(struct lock *l)
         lock_send_remove_queue(l);
     }
     list_remove(&l->link);
+    dirty_end(&core->cache.table.dirty, DIRTY_LOCK, &l->dirty, l->id);
     core_unref(core, l->inode);
     lock_sm_free(&l->sm);
     free(l->queue);
@@ -81,6 +82,10 @@ static void step(struct lock *l, const struct lock_event *ev, struct lock_action
     enum lock_mode mode = l->sm.mode;
     l->refs++;
     lock_step(&l->sm, ev, actions);
+    dirty_note(&l->dirty);
+    if (l->handle) {
+        dirty_note(&l->handle->dirty);
+    }
     if (actions->is_lost) {
         lose(l);
     }

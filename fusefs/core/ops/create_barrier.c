@@ -134,7 +134,7 @@ static struct inode *find_synced(const struct core *core, const struct op *op)
     if (!inode->memfile->is_new) {
         return scratch_is_session(inode) ? NULL : inode;
     }
-    return op->kind == OP_FSYNC && handle_from_fh(op->file.fh)->is_writable ? inode : NULL;
+    return op->kind == OP_FSYNC && handle_from_fh(core, op->file.fh)->is_writable ? inode : NULL;
 }
 
 /* ---- waiting ----------------------------------------------------------------------------------------------------------- */
@@ -145,7 +145,7 @@ static void on_created(void *arg, int rc)
     if (rc != ZOK && is_sync(&deferred->op) && request_is_open(&deferred->r)) {
         /* A write that failed earlier is the cause. */
         int err = deferred->op.kind == OP_FSYNC
-                      ? handle_from_fh(deferred->op.file.fh)->writer.sticky_error
+                      ? handle_from_fh(deferred->r.core, deferred->op.file.fh)->writer.sticky_error
                       : 0;
         reply_err(&deferred->r, err ? err : errno_from_zk(rc));
     }

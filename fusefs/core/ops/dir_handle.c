@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "common/assert.h"
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "fusefs/core/compat/deferred_unlink.h"
@@ -61,7 +62,10 @@ struct dir_handle *dir_handle_new(struct core *core, struct inode *dir)
         free(d);
         return NULL;
     }
+    d->fh = ++core->last_fh;
     list_push_back(&core->dirs, &d->link);
+    htable_insert(&core->dirs_by_fh, &d->by_fh, d->fh);
+    dirty_begin(&core->cache.table.dirty, DIRTY_DIR, &d->dirty);
     d->dir = inode_ref(dir);
     d->unwatched_listing = watch_is_armed(dir->watch) || !dir->dir.unwatched_listing
                                ? NULL
@@ -77,13 +81,22 @@ bool dir_handle_renew(struct core *core, struct dir_handle *d)
     if (is_known) {
         listing_unref(d->names);
         d->names = names;
+        dirty_note(&d->dirty);
         d->at = SIZE_MAX; /* whatever is wanted next, what was known is not any more */
     }
     return is_known;
 }
 
+struct dir_handle *dir_handle_from_fh(const struct core *core, uint64_t fh)
+{
+    struct hlink *l = htable_first(&core->dirs_by_fh, fh);
+    zk_assert(l);
+    return list_entry(l, struct dir_handle, by_fh);
+}
+
 struct dir_handle *dir_handle_ref(struct dir_handle *d)
 {
+    dirty_note(&d->dirty);
     d->refs++;
     return d;
 }
@@ -106,6 +119,8 @@ void dir_handle_unref(struct core *core, struct dir_handle *d)
 void dir_handle_release(struct core *core, struct dir_handle *d)
 {
     list_remove(&d->link);
+    htable_remove(&core->dirs_by_fh, &d->by_fh);
+    dirty_end(&core->cache.table.dirty, DIRTY_DIR, &d->dirty, d->fh);
     dir_handle_unref(core, d);
 }
 

@@ -14,8 +14,11 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
+#include "common/htable.h"
 #include "common/list.h"
+#include "fusefs/core/base/dirty.h"
 
 struct core;
 struct inode;
@@ -24,6 +27,9 @@ struct unwatched_listing;
 
 struct dir_handle {
     struct list link;      /* in core->dirs until released */
+    struct hlink by_fh;    /* in core->dirs_by_fh, likewise */
+    uint64_t fh;           /* the kernel's number for it */
+    struct dirty_mark dirty;
     unsigned refs;         /* the kernel's, each request's, the burst's */
     struct inode *dir;     /* referenced */
     struct listing *names; /* counted; NULL: a control directory */
@@ -51,6 +57,8 @@ struct dir_waiter {
 
 /* Opens the directory. Returns a handle with one reference, or NULL without memory. */
 struct dir_handle *dir_handle_new(struct core *core, struct inode *dir);
+/* Returns the handle of a fuse_file_info.fh. */
+struct dir_handle *dir_handle_from_fh(const struct core *core, uint64_t fh);
 struct dir_handle *dir_handle_ref(struct dir_handle *d);
 void dir_handle_unref(struct core *core, struct dir_handle *d);
 

@@ -72,7 +72,7 @@ static void open_made(struct make *m, struct inode *node)
     if (is_emptied && h->is_writable && !m->is_new) {
         (void)handle_truncate(h, 0);
     }
-    m->fi.fh = handle_to_fh(h);
+    m->fi.fh = h->fh;
     m->fi.direct_io = 1;
     m->fi.keep_cache = 1;
     m->fi.noflush = !h->is_writable;

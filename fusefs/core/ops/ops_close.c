@@ -81,7 +81,7 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
 
 void ops_flush(struct request *r, const struct op *op)
 {
-    struct handle *h = handle_from_fh(op->file.fh);
+    struct handle *h = handle_from_fh(r->core, op->file.fh);
     if (op->file.fh == HANDLE_HELPER_FH) {
         reply_err(r, 0);
     } else if (h->ops && h->ops->flush) {
@@ -93,7 +93,7 @@ void ops_flush(struct request *r, const struct op *op)
 
 void ops_fsync(struct request *r, const struct op *op)
 {
-    struct handle *h = handle_from_fh(op->file.fh);
+    struct handle *h = handle_from_fh(r->core, op->file.fh);
     (h->ops && h->ops->flush ? h->ops->flush : commit_handle)(r, h);
 }
 
@@ -123,7 +123,7 @@ void ops_store_closed(struct core *core)
 void ops_release(struct request *r, const struct op *op)
 {
     if (op->file.fh != HANDLE_HELPER_FH) {
-        struct handle *h = handle_from_fh(op->file.fh);
+        struct handle *h = handle_from_fh(r->core, op->file.fh);
         store_rest(h);
         lock_drop_handle(h);
         handle_release(h);

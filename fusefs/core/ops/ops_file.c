@@ -198,9 +198,9 @@ static bool must_renew(struct handle *h, const struct op *op)
 
 /* Returns the handle that serves the read. Without a lock owner it fills pages, for a mapping or sendfile. All descriptors share
  * those, so they get the present version and not that of a pass. */
-static struct handle *reader_of(const struct op *op)
+static struct handle *reader_of(const struct request *r, const struct op *op)
 {
-    struct handle *h = handle_from_fh(op->file.fh);
+    struct handle *h = handle_from_fh(r->core, op->file.fh);
     if (op->file.lock_owner != 0 || h->core->options->page_cache) {
         return h;
     }
@@ -212,7 +212,7 @@ static struct handle *reader_of(const struct op *op)
 
 void ops_read(struct request *r, const struct op *op)
 {
-    struct handle *h = reader_of(op);
+    struct handle *h = reader_of(r, op);
     int err = !handle_is_lock_in_order(h) ? EIO : h->is_text ? 0 : precheck_read(r->core);
     if (err) {
         reply_err(r, err);
@@ -227,7 +227,7 @@ void ops_read(struct request *r, const struct op *op)
 
 void ops_write(struct request *r, const struct op *op)
 {
-    struct handle *h = handle_from_fh(op->file.fh);
+    struct handle *h = handle_from_fh(r->core, op->file.fh);
     if (h->ops && h->ops->write) {
         h->ops->write(r, h, op);
         return;
@@ -244,7 +244,7 @@ void ops_write(struct request *r, const struct op *op)
 
 void ops_poll(struct request *r, const struct op *op)
 {
-    struct handle *h = handle_from_fh(op->file.fh);
+    struct handle *h = handle_from_fh(r->core, op->file.fh);
     if (op->poll) {
         action_free_poll(r->core, h->poll.waiter);
         h->poll.waiter = op->poll;

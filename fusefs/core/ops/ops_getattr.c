@@ -150,7 +150,7 @@ void ops_getattr(struct request *r, const struct op *op)
     struct core *core = r->core;
     struct inode *inode = inode_find(&core->cache.table, op->ino);
     struct handle *h =
-        op->has_file && inode && !inode_is_dir(inode) ? handle_from_fh(op->file.fh) : NULL;
+        op->has_file && inode && !inode_is_dir(inode) ? handle_from_fh(core, op->file.fh) : NULL;
     int err = getattr_gate(core, inode, h);
     if (err) {
         reply_err(r, err);

@@ -56,9 +56,9 @@ static void refuse_range(struct request *r, const struct handle *h)
     reply_err(r, ENOLCK);
 }
 
-static struct lock_spec posix_spec(const struct op *op)
+static struct lock_spec posix_spec(const struct request *r, const struct op *op)
 {
-    return (struct lock_spec){ .handle = handle_from_fh(op->file.fh),
+    return (struct lock_spec){ .handle = handle_from_fh(r->core, op->file.fh),
                                .owner = op->file.lock_owner,
                                .pid = op->range.l_pid,
                                .mode = op->range.l_type == F_RDLCK ? LOCK_SHARED : LOCK_EXCLUSIVE,
@@ -67,7 +67,7 @@ static struct lock_spec posix_spec(const struct op *op)
 
 void ops_getlk(struct request *r, const struct op *op)
 {
-    const struct lock_spec spec = posix_spec(op);
+    const struct lock_spec spec = posix_spec(r, op);
     if (!is_whole_file(&op->range)) {
         refuse_range(r, spec.handle);
     } else if (!can_be_locked(spec.handle)) {
@@ -79,7 +79,7 @@ void ops_getlk(struct request *r, const struct op *op)
 
 void ops_setlk(struct request *r, const struct op *op)
 {
-    const struct lock_spec spec = posix_spec(op);
+    const struct lock_spec spec = posix_spec(r, op);
     bool is_whole = is_whole_file(&op->range);
     if (op->range.l_type == F_UNLCK && is_whole) {
         lock_release(r, &spec);
@@ -95,7 +95,7 @@ void ops_setlk(struct request *r, const struct op *op)
 
 void ops_flock(struct request *r, const struct op *op)
 {
-    const struct lock_spec spec = { .handle = handle_from_fh(op->file.fh),
+    const struct lock_spec spec = { .handle = handle_from_fh(r->core, op->file.fh),
                                     .owner = op->file.lock_owner,
                                     .is_flock = true,
                                     .pid = op->thread,

@@ -46,7 +46,7 @@ struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct f
     if ((fi->flags & O_TRUNC) && inode->memfile->len > 0) {
         (void)memfile_setattr(r->core, inode, &(struct stat){ .st_size = 0 }, FUSE_SET_ATTR_SIZE);
     }
-    fi->fh = handle_to_fh(h);
+    fi->fh = h->fh;
     fi->direct_io = 1;
     fi->noflush = !h->is_writable; /* by its last close it may have become a znode */
     return h;

@@ -33,15 +33,10 @@
 
 /* ---- opening them ------------------------------------------------------------------------------ */
 
-static struct dir_handle *dir_from_fh(uint64_t fh)
-{
-    return (struct dir_handle *)(uintptr_t)fh;
-}
-
 static void on_opendir_unheard(struct core *core, const struct action *m, int err)
 {
     (void)err;
-    dir_handle_release(core, dir_from_fh(m->file.fh));
+    dir_handle_release(core, dir_handle_from_fh(core, m->file.fh));
 }
 
 static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file_info fi)
@@ -51,7 +46,7 @@ static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file
         reply_err(r, ENOMEM);
         return;
     }
-    fi.fh = (uint64_t)(uintptr_t)d;
+    fi.fh = d->fh;
     reply_with(r, &(struct action){ .kind = ACTION_REPLY_OPEN,
                                     .file = fi,
                                     .report = REPORT_FAILURE,
@@ -106,7 +101,7 @@ void ops_opendir(struct request *r, const struct op *op)
 
 void ops_releasedir(struct request *r, const struct op *op)
 {
-    dir_handle_release(r->core, dir_from_fh(op->file.fh));
+    dir_handle_release(r->core, dir_handle_from_fh(r->core, op->file.fh));
     reply_err(r, 0);
 }
 
@@ -309,7 +304,7 @@ void ops_readdir(struct request *r, const struct op *op)
     if (!rd) {
         return;
     }
-    struct dir_handle *d = rd->d = dir_handle_ref(dir_from_fh(op->file.fh));
+    struct dir_handle *d = rd->d = dir_handle_ref(dir_handle_from_fh(r->core, op->file.fh));
     bool is_rewound = op->offset == 0 && d->was_read && !d->dir->dead;
     rd->size = op->size;
     rd->offset = op->offset;

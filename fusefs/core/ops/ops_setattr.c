@@ -267,7 +267,7 @@ static int find_handle(const struct core *core, const struct inode *inode, const
 {
     *out = NULL;
     if (op->has_file) {
-        *out = handle_from_fh(op->file.fh);
+        *out = handle_from_fh(core, op->file.fh);
     } else if (op->flags & FUSE_SET_ATTR_MTIME_NOW) {
         *out = handle_find_made(inode, op->thread);
     } else if ((op->flags & FUSE_SET_ATTR_SIZE) && core->options->page_cache) {

@@ -39,7 +39,7 @@ void reply_entry_sent(struct core *core, const struct fuse_entry_param *e, int e
 static void on_sent(struct core *core, const struct action *m, int err)
 {
     if (err && m->kind != ACTION_REPLY_ENTRY && m->file.fh != HANDLE_HELPER_FH) {
-        handle_abandon(handle_from_fh(m->file.fh));
+        handle_abandon(handle_from_fh(core, m->file.fh));
     }
     if (m->kind != ACTION_REPLY_OPEN) {
         reply_entry_sent(core, &m->entry, err);
@@ -77,7 +77,7 @@ void reply_with_handle(struct request *r, struct handle *h, const struct fuse_fi
     struct action m = {
         .kind = ACTION_REPLY_OPEN, .file = *fi, .report = REPORT_FAILURE, .done = on_sent
     };
-    m.file.fh = handle_to_fh(h);
+    m.file.fh = h->fh;
     reply_with(r, &m);
 }
 

@@ -664,6 +664,7 @@ void cache_forget(struct cache *c, struct inode *inode)
         times_keep_shown(inode, c->wall_ms);
     }
     drop_value(c, inode);
+    dirty_note(&inode->dirty);
     inode->stat_known = false;
     inode->notify.announce = false;
     inode->pages.mzxid = 0;

@@ -59,6 +59,7 @@ void inode_table_init(struct inode_table *t, uint64_t seed)
     list_init(&t->all);
     list_init(&t->lru);
     list_init(&t->dropped);
+    dirty_set_init(&t->dirty);
     t->seed = seed;
     t->next_ino = INODE_ROOT;
     t->root = inode_add(t, NULL, "/", INODE_DIR);
@@ -99,6 +100,7 @@ void inode_table_fini(struct inode_table *t)
     for (struct list *l = list_pop_front(&t->dropped); l; l = list_pop_front(&t->dropped)) {
         dropped_watch_free(list_entry(l, struct dropped_watch, link));
     }
+    dirty_set_clear_gone(&t->dirty);
     htable_fini(&t->by_ino);
     htable_fini(&t->by_path);
     times_fini(t);
@@ -111,6 +113,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     inode->ino = t->next_ino++;
     inode->path = xstrdup(path);
     inode->parent = parent;
+    dirty_begin(&t->dirty, DIRTY_INODE, &inode->dirty);
     list_init(&inode->sibling);
     list_init(&inode->children);
     list_init(&inode->lru);
@@ -186,6 +189,7 @@ void inode_set_kind(struct inode *inode, enum inode_kind kind)
             (unsigned)(kind == INODE_MEMFILE) - (unsigned)(inode->kind == INODE_MEMFILE);
     }
     inode->kind = kind;
+    dirty_note(&inode->dirty);
 }
 
 void inode_set_stat(struct inode_table *t, struct inode *inode, const struct Stat *stat)
@@ -196,6 +200,7 @@ void inode_set_stat(struct inode_table *t, struct inode *inode, const struct Sta
     inode->dir.has_null_data = inode->dir.has_null_data && stat->mzxid == inode->stat.mzxid;
     inode->dir.is_pinned = inode->dir.is_pinned && stat->numChildren == 0;
     inode->stat = *stat;
+    dirty_note(&inode->dirty);
     times_attach(t, inode);
 }
 
@@ -217,6 +222,7 @@ static void kill_one(struct inode_table *t, struct inode *inode)
     t->data_bytes -= (uint64_t)inode->stat.dataLength;
     take_from_path_table(t, inode);
     inode->dead = true;
+    dirty_note(&inode->dirty);
     if (list_is_empty(&inode->open.handles)) {
         free_memfile(t, inode); /* the kernel may remember the inode for long */
     }
@@ -281,10 +287,19 @@ static void set_path(struct inode_table *t, struct inode *inode, const char *pat
     put_in_path_table(t, inode);
 }
 
+/* The directory's listing may have changed along with it. */
+static void note_name_left(struct inode_table *t, const struct inode *inode)
+{
+    if (inode->parent->dir.listing) {
+        dirty_note_name(&t->dirty, inode->parent->ino, inode_name(inode));
+    }
+}
+
 void inode_move(struct inode_table *t, struct inode *inode, struct inode *dir, const char *path)
 {
     struct inode *old_parent = inode->parent;
     enum inode_kind kind = inode->kind;
+    note_name_left(t, inode);
     inode_set_kind(inode, INODE_UNKNOWN);
     list_remove(&inode->sibling);
     list_push_back(&dir->children, &inode->sibling);
@@ -318,6 +333,7 @@ void inode_exchange(struct inode_table *t, struct inode *a, struct inode *b)
 struct inode *inode_ref(struct inode *inode)
 {
     inode->refs++;
+    dirty_note(&inode->dirty);
     return inode;
 }
 
@@ -393,6 +409,7 @@ void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool 
 
 void inode_reap(struct inode_table *t, struct inode *inode)
 {
+    dirty_note(&inode->dirty);
     bool is_used = inode->refs > 0 || (inode->nlookup > 0 && !inode->is_helpers);
     if (!is_used && inode_is_dir(inode)) {
         disarm(t, inode);
@@ -403,6 +420,8 @@ void inode_reap(struct inode_table *t, struct inode *inode)
         bool has_data = watch_has_data(inode->watch);
         bool has_children = watch_has_children(inode->watch) || watch_has_stray(inode->watch);
         kill_one(t, inode);
+        note_name_left(t, inode);
+        dirty_end(&t->dirty, DIRTY_INODE, &inode->dirty, inode->ino);
         list_remove(&inode->sibling);
         list_remove(&inode->all);
         list_remove(&inode->lru);

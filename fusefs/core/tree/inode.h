@@ -25,6 +25,7 @@
 
 #include "common/htable.h"
 #include "common/list.h"
+#include "fusefs/core/base/dirty.h"
 #include "fusefs/core/compat/state.h"
 #include "fusefs/core/control/state.h"
 #include "fusefs/core/file/state.h"
@@ -81,6 +82,7 @@ struct inode {
     uint64_t nlookup; /* references that the kernel holds */
     bool is_helpers;  /* all are due to the event helper, so no program watches it */
     unsigned refs;    /* references of handles and pending operations */
+    struct dirty_mark dirty;
 
     /* The cached znode, see cache.h. */
     struct watch_state watch;
@@ -132,6 +134,7 @@ struct inode_table {
     struct inode *root;  /* always there, a directory */
     struct htable times; /* struct times, of znodes that have no inode */
     struct list dropped; /* struct dropped_watch; unwatch.c consumes them */
+    struct dirty_set dirty; /* of inodes, and of the objects that refer to them */
     /* Frees inode->memfile, which is not NULL, and sets it to NULL. */
     void (*free_memfile)(struct inode_table *t, struct inode *inode);
 };

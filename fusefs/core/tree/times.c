@@ -30,6 +30,7 @@ struct timespec times_from_ms(int64_t ms)
 
 static struct times *need(struct inode *inode)
 {
+    dirty_note(&inode->dirty);
     if (!inode->times) {
         inode->times = xcalloc(1, sizeof(*inode->times));
     }
