@@ -3,15 +3,14 @@
 #define CLIENT_CONNECTION_H
 
 /*
- * One connection with a server. The requests of a moment leave in one send, and one recv brings all answers that are
- * there:
+ * A buffered connection to a server, with optional TLS and SASL. Queued requests leave in one send, and one recv reads
+ * all available replies:
  *
- *      who asks -- connection_send --> out -- put --------------------> [ TLS ] --> socket
- *              <-- connection_recv --- in <-- take -- [ login: sasl_handshake.h ] -- [ TLS ] <--
+ *      caller -- connection_send --> out -- put --------------------------------> [ TLS ] --> socket
+ *             <-- connection_recv --- in <-- take -- [ SASL: sasl_handshake.h ] -- [ TLS ] <--
  *
- * put and take (connection.c) are the only functions that see the socket. Whoever has the connection may use it, one thread
- * at a time. The socket may block: then receiving does, until something comes. EPROTO: the server and we cannot
- * agree, and connection_error says why.
+ * Only put and take (connection.c) use the socket. One thread at a time. On a blocking socket, receiving blocks.
+ * EPROTO means that the TLS or SASL layer failed; connection_error has the cause.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,42 +21,41 @@ struct identity;
 struct security;
 struct tls_context;
 
-/* How to speak with the server. */
+/* Connection settings. */
 struct connection_plan {
     const struct security *security; /* borrowed while there is a connection */
-    struct tls_context *tls;         /* of what is said there; NULL: no TLS */
-    const char *host;                /* as the user writes it, "zk1:2281" */
-    bool may_wait;                   /* for Kerberos, if there is no ticket yet */
+    struct tls_context *tls;         /* built from security; NULL: no TLS */
+    const char *host;                /* the configured name, "zk1:2281" */
+    bool may_wait;                   /* may block on the KDC if there is no ticket yet */
     bool asks_identity;              /* send whoAmI after a login; needs ZooKeeper 3.7 */
 };
 
 struct connection *connection_new(int fd, const struct connection_plan *plan);
-/* Sends what has been gathered, as far as there is room. The socket stays open. */
+/* Flushes as much as the socket takes. The socket stays open. */
 void connection_free(struct connection *c);
 
-/* Both keep what the manual says of send and recv, except for one thing: a broken connection shows when it is read, never
- * when something is sent. */
+/* Like send and recv, except that a broken connection is reported by recv, never by send. */
 ssize_t connection_send(struct connection *c, const void *data, size_t len);
 ssize_t connection_recv(struct connection *c, void *data, size_t len, int flags);
-/* Puts a request of our own between two of the sender's. False: it is in the middle of one, or there is no room. */
+/* Inserts a request between two of the caller's. False: a request is half written, or the buffer is full. */
 bool connection_insert(struct connection *c, const void *frame, size_t len);
-/* Whether the reads that the sender sends from now on leave no watch at the server, though the sender believes so. */
+/* While hides is true, the watch flag of outgoing reads is cleared. */
 void connection_hide_watches(struct connection *c, bool hides);
-/* Sends what has been gathered. False: there is no room, and this, or the sender, is to try again after POLLOUT. */
+/* Sends the buffered requests. False: the socket is full; retry after POLLOUT. */
 bool connection_flush(struct connection *c);
-/* Whether something gathered waits for room, be the sender satisfied or not. */
+/* Whether buffered output waits for POLLOUT. */
 bool connection_wants_room(const struct connection *c);
-/* Whether there is something to be received that poll cannot see. */
+/* Whether there is buffered input, which poll cannot see. */
 bool connection_has_input(const struct connection *c);
-/* Whether all that came with the last recv has been taken, and the socket had no more. Asked once: false after that. */
+/* Whether the last recv emptied the socket and its data has been consumed. Resets the flag. */
 bool connection_was_drained(struct connection *c);
 /* The identity that the server reports, or the configured one if it was not asked. NULL: not logged in. */
 const struct identity *connection_identity(const struct connection *c);
-/* The server does not believe that we are who we say. */
+/* The server rejected the login. */
 bool connection_is_refused(const struct connection *c);
 /* The connection has failed because the server does not implement whoAmI. */
 bool connection_lacks_who_am_i(const struct connection *c);
-/* What is wrong, for the user; "": nothing, or nothing that errno does not say. */
+/* The error message for the user; "" if there is no error, or errno says it all. */
 const char *connection_error(const struct connection *c);
 
 #endif

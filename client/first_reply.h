@@ -3,11 +3,11 @@
 #define CLIENT_FIRST_REPLY_H
 
 /*
- * Where nobody is served without an identity, the first request of a connection is answered with that, and the connection
- * ends. That request may be one whose answer libzookeeper keeps to itself, as that for the watches is. So the answers are
- * looked at on their way, until the first one is there:
+ * Detects a server that requires authentication (enforce.auth.enabled). It fails the first request of an unauthenticated
+ * connection and closes it. libzookeeper hides the reply to some requests, such as setWatches, so this module inspects
+ * the reply stream up to the first ordinary reply:
  *
- *      connect response | answers to identities, any number | the first answer | ...
+ *      connect response | any number of auth replies | first reply | ...
  *
  * Pure.
  */
@@ -21,7 +21,7 @@ struct first_reply {
     bool is_there;
 };
 
-/* Takes the next answer of a connection. True, and only once: it serves nobody without an identity. */
+/* Feeds the next reply of a connection. Returns true, once, if the server requires authentication. */
 bool first_reply_take(struct first_reply *f, const struct reply_header_fields *head);
 
 #endif

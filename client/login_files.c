@@ -59,7 +59,7 @@ static bool read_all(struct login_files *f, struct security *s, char **error)
     return !fault;
 }
 
-bool login_files_read_again(struct login_files *f, struct security *s, char **error)
+bool login_files_reload(struct login_files *f, struct security *s, char **error)
 {
     if (!security_has_login(s) || !have_changed(f)) {
         return false;

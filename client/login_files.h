@@ -2,7 +2,10 @@
 #ifndef CLIENT_LOGIN_FILES_H
 #define CLIENT_LOGIN_FILES_H
 
-/* The files that a login comes from, for a session that goes on while its password changes. One thread. */
+/*
+ * Reloads the credentials (auth_file=, jaas=) when their files change, so that a session survives a password
+ * rotation. Not thread-safe.
+ */
 #include <stdbool.h>
 #include <sys/stat.h>
 
@@ -13,10 +16,9 @@ struct login_files {
     struct stat read[2];  /* as they were when they were read; zeros: they were not there */
 };
 
-/* They have been read into s just now. */
+/* Call right after the files were read into s. */
 void login_files_begin(struct login_files *f, const char *auth_file, const struct security *s);
-/* Takes the login from them if one has changed since. False: none has, or *error is one line that the caller frees; then s is
- * as it was. */
-bool login_files_read_again(struct login_files *f, struct security *s, char **error);
+/* Reloads s if a file has changed. False, with s unchanged: none has, or *error is a message that the caller frees. */
+bool login_files_reload(struct login_files *f, struct security *s, char **error);
 
 #endif

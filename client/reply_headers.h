@@ -3,11 +3,11 @@
 #define CLIENT_REPLY_HEADERS_H
 
 /*
- * What stands at the head of each answer, found in what a connection brings:
+ * Incremental parser that extracts each ReplyHeader from a connection's byte stream:
  *
- *      length | xid | zxid | error | the rest, which is passed over, or kept of an event | length | xid ...
+ *      length | xid | zxid | error | body, skipped unless it is a watch event | length | xid ...
  *
- * The first one of a connection tells of the session, and has other things there. Pure.
+ * The first frame is the ConnectResponse, which has other fields at these offsets. Pure.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,12 +19,12 @@ enum { REPLY_HEADER_BYTES = 20 };
 
 /* All zero: nothing has come yet. */
 struct reply_headers {
-    uint8_t head[REPLY_HEADER_BYTES]; /* of the answer at hand */
+    uint8_t head[REPLY_HEADER_BYTES]; /* of the current reply */
     size_t head_len;
     size_t left;      /* bytes of it, or of the one before, that are to come */
     bool is_event;    /* and these are kept */
     struct buf event; /* as far as it has come */
-    bool is_broken;   /* there was an answer that no server sends */
+    bool is_broken;   /* a frame was malformed */
 };
 
 struct reply_header_fields {
@@ -37,10 +37,9 @@ struct reply_header_fields {
     size_t path_len;
 };
 
-/* The next connection begins. */
+/* Resets the parser for a new connection. */
 void reply_headers_reset(struct reply_headers *h);
-/* Takes bytes up to the next head, or the end of an event, and moves *data and *len behind them. False: none of these is whole
- * yet. */
+/* Consumes input up to the end of the next header or event, and advances *data and *len. False: more input is needed. */
 bool reply_headers_take(struct reply_headers *h, const uint8_t **data, size_t *len,
                         struct reply_header_fields *out);
 

@@ -122,7 +122,7 @@ static char *get_ticket(const struct sasl_handshake *g)
     if (g->may_wait) {
         return ticket_get(g->security, g->host);
     }
-    return ticket_is_there(g->security, g->host) ? NULL : xstrdup("there is no ticket yet");
+    return ticket_is_valid(g->security, g->host) ? NULL : xstrdup("there is no ticket yet");
 }
 
 static void log_in(struct sasl_handshake *g)

@@ -3,13 +3,13 @@
 #define CLIENT_SASL_HANDSHAKE_H
 
 /*
- * Logs in before the session begins: who has asked for one gets the server's answer only when that is done, and knows nothing
- * of it.
+ * The client's SASL handshake. It holds back the server's ConnectResponse until the login has completed, so the reader
+ * (libzookeeper) sees a session that is already authenticated:
  *
- *      server --> ConnectResponse, held --> tokens (common/security/sasl_client.h) --> who are we? --> open: what was held, and all that follows
+ *      ConnectResponse, held --> tokens (common/security/sasl_client.h) --> whoAmI --> done: held data is released
  *
- * What a server answers to something else than a ConnectRequest, and then ends the connection, is passed on, too. Bytes in,
- * bytes out; private to connection.c.
+ * A reply to something other than a ConnectRequest, after which the server closes the connection, is passed through.
+ * No I/O: bytes in, bytes out. Private to connection.c.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,23 +29,23 @@ enum sasl_handshake_state {
 
 struct sasl_handshake {
     enum sasl_handshake_state state;
-    bool is_refused;                 /* why it is shut: the server does not believe that it is us */
+    bool is_refused;                 /* failed: the server rejected the login */
     const struct security *security; /* borrowed */
     char host[256];                  /* without a port */
     struct server_name server;       /* for Kerberos */
     bool may_wait;
     bool asks_identity;  /* set after sasl_handshake_init: send whoAmI after the login */
-    bool lacks_who_am_i; /* why it is shut: the server does not implement that request */
-    char *user; /* owned, and wiped: with the password behind it; NULL: Kerberos knows us */
+    bool lacks_who_am_i; /* failed: the server does not implement whoAmI */
+    char *user;          /* owned and wiped; followed by the password; NULL: Kerberos */
     size_t password_len;
     struct sasl_client *client; /* owned; NULL: the login has not begun */
     bool is_last;               /* no token is to follow */
     int32_t last_xid;
-    struct identity identity; /* who the server says that we are */
-    struct buf in;            /* what has come and is not worked off */
-    struct buf held; /* for the reader, once the handshake is open; the caller consumes it */
+    struct identity identity; /* as the server reports it */
+    struct buf in;            /* received, not yet parsed */
+    struct buf held; /* for the reader, once the handshake is done; the caller consumes it */
     struct buf out;  /* for the server; the caller consumes it */
-    char *error;     /* owned: why it is shut; NULL: it is not */
+    char *error;     /* owned: the cause of the failure, or NULL */
 };
 
 /* s is borrowed for the handshake's life. may_wait: Kerberos may be asked for a ticket. */

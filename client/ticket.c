@@ -116,7 +116,7 @@ char *ticket_get(const struct security *s, const char *host)
     return error;
 }
 
-bool ticket_is_there(const struct security *s, const char *host)
+bool ticket_is_valid(const struct security *s, const char *host)
 {
     struct server_name server;
     const struct kerberos_login login = login_at(s, host, &server);

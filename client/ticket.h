@@ -10,14 +10,13 @@
 
 struct security;
 
-/* Says where the process keeps its tickets, and completes the principal. Before there are threads. NULL, or what is wrong
- * with the key tab, which the caller frees. */
+/* Selects the credential cache and completes the principal. Call before starting threads. Returns NULL, or an error
+ * about the keytab, which the caller frees. */
 char *ticket_begin(struct security *s);
-/* Sees to it that there is a valid ticket for the server on that host; waits for the KDC. NULL, or why there is none, which
- * the caller frees. */
+/* Ensures a valid ticket for the server on that host; blocks on the KDC. Returns NULL, or an error that the caller frees. */
 char *ticket_get(const struct security *s, const char *host);
-/* Whether there is, without asking anybody. */
-bool ticket_is_there(const struct security *s, const char *host);
+/* Whether there is a valid ticket. Does not contact the KDC. */
+bool ticket_is_valid(const struct security *s, const char *host);
 /* Makes this thread's next login use that ticket. */
 void ticket_select(const struct security *s, const char *host);
 /* Discards it after the server has refused it. */

@@ -15,7 +15,7 @@
 #include "client/security.h"
 
 /* Encrypted bytes that may wait for the socket, and those of one recv. */
-enum { BACKLOG_BYTES = 1 << 16, WIRE_BYTES = SECRET_BYTES_MIN - TLS_RECORD_BYTES };
+enum { BACKLOG_BYTES = 1 << 16, WIRE_BYTES = TLS_LAYER_BYTES_MIN - TLS_RECORD_BYTES };
 
 struct tls_layer {
     int fd;

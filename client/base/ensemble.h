@@ -2,7 +2,9 @@
 #ifndef CLIENT_BASE_ENSEMBLE_H
 #define CLIENT_BASE_ENSEMBLE_H
 
-/* The words in which the core and client/zkc speak of the ensemble: its answers, the steps of a multi, the session's state. */
+/*
+ * Types shared by the mount's core and client/zkc: results, the steps of a multi, and the session state.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -255,7 +255,7 @@ static void configure_transport(struct zkc *z)
 static void renew_login(struct zkc *z)
 {
     char *error = NULL;
-    if (login_files_read_again(&z->dial.login_files, &z->dial.security, &error)) {
+    if (login_files_reload(&z->dial.login_files, &z->dial.security, &error)) {
         log_info("zkc", "credentials reloaded");
         zkc_rotation_reset_backoff(&z->dial.rotation);
     } else if (error) {
@@ -274,7 +274,7 @@ static bool has_ticket(const struct zkc *z)
         return true;
     }
     address_copy_host(rotation->targets[rotation->current].address.host, host, sizeof(host));
-    return ticket_is_there(security, host);
+    return ticket_is_valid(security, host);
 }
 
 /* Gives the library an address; false: there is none to be tried before *wait_ms have passed. */

@@ -2,14 +2,16 @@
 #ifndef COMMON_SECURITY_CERTIFICATE_STATUS_H
 #define COMMON_SECURITY_CERTIFICATE_STATUS_H
 
-/* Whether a certificate was revoked. What no authority vouches for counts as revoked. May take seconds. */
+/*
+ * Revocation check of a certificate by CRL or OCSP. Fails closed: an unknown status is rejected. Can block for seconds.
+ */
 #include <stdbool.h>
 
 #include "common/security/revocation_cache.h"
 
 enum { CERTIFICATE_REFUSAL_BYTES = 200 };
 
-/* By OCSP: responders go first, and lists tell what they do not. False: refusal says why, as an error of TLS. */
+/* by_ocsp: try OCSP first and fall back to CRLs. False: refusal has the TLS error message. */
 bool certificate_status_is_good(struct revocation_cache *a, bool by_ocsp, X509 *certificate,
                                 X509 *issuer, char refusal[CERTIFICATE_REFUSAL_BYTES]);
 

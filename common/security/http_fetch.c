@@ -139,7 +139,7 @@ static BIO *read_body(BIO *stream, size_t len, size_t bytes_max)
 }
 
 /* Over line, which is connected. *location is set by a redirect, and freed with OPENSSL_free. */
-static BIO *transfer(const struct authority_request *r, BIO *line, bool is_tls, const char *host,
+static BIO *transfer(const struct http_fetch_request *r, BIO *line, bool is_tls, const char *host,
                      const char *port, const char *path, char **location)
 {
     BIO *bio = is_tls ? add_tls(line, host) : line;
@@ -166,10 +166,10 @@ static BIO *transfer(const struct authority_request *r, BIO *line, bool is_tls, 
     return answer;
 }
 
-static BIO *ask_once(const struct authority_request *r, const char *url, int64_t deadline_ms,
+static BIO *ask_once(const struct http_fetch_request *r, const char *url, int64_t deadline_ms,
                      char **location)
 {
-    int64_t connect_ms = clock_now_ms() + AUTHORITY_CONNECT_MS;
+    int64_t connect_ms = clock_now_ms() + HTTP_FETCH_CONNECT_MS;
     struct line l = { -1, connect_ms < deadline_ms ? connect_ms : deadline_ms, r->is_stopping };
     char *host = NULL;
     char *port = NULL;
@@ -215,7 +215,7 @@ static char *resolve_location(const char *url, const char *location)
     return xasprintf("%.*s/%s", (int)(slash ? (size_t)(slash - url) : origin_len), url, location);
 }
 
-BIO *http_fetch(const struct authority_request *r)
+BIO *http_fetch(const struct http_fetch_request *r)
 {
     int64_t deadline_ms = clock_now_ms() + r->wait_ms;
     BIO *answer = NULL;

@@ -3,8 +3,7 @@
 #define COMMON_SECURITY_JAAS_H
 
 /*
- * Reads the login configuration of Java's programs, by which ZooKeeper's servers and clients know their
- * passwords and key tabs:
+ * Parses a JAAS configuration, in which ZooKeeper's servers and clients find their passwords and keytabs:
  *
  *      Server {
  *          org.apache.zookeeper.server.auth.DigestLoginModule required

@@ -3,8 +3,8 @@
 #define COMMON_SECURITY_JAAS_FILE_H
 
 /*
- * A section of a JAAS file (common/security/jaas.h), whose passwords are in no core dump: the section points into memory of
- * common/security/secure_memory.h. Any thread.
+ * Reads one section of a JAAS file (jaas.h) into secure memory (secure_memory.h), which keeps its passwords out of
+ * core dumps. Thread-safe.
  */
 #include "common/security/jaas.h"
 

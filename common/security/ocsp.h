@@ -2,10 +2,12 @@
 #ifndef COMMON_SECURITY_OCSP_H
 #define COMMON_SECURITY_OCSP_H
 
-/* The online certificate status protocol (OCSP, RFC 6960), with the responders that a certificate names. */
+/*
+ * OCSP client (RFC 6960): queries the responders that a certificate names.
+ */
 #include "common/security/revocation_cache.h"
 
-/* Asks for the certificate's status now. *why, static, tells what is the matter if that is not known. */
+/* Queries the certificate's status, without caching. If it is unknown, *why is the cause, a static string. */
 enum revocation_status ocsp_query(struct revocation_cache *a, X509 *certificate, X509 *issuer,
                                   const char **why);
 

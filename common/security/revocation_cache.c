@@ -14,12 +14,12 @@ enum { LIST_KEPT_MS = 30 * 1000, SILENCE_MS = 5 * 1000 };
 enum { LIST_BYTES_MAX = 32 * 1024 * 1024, LIST_WAIT_MS = 15 * 1000 };
 enum { ANSWER_BYTES_MAX = 100 * 1024, ANSWER_WAIT_MS = 3000 };
 
-static void forget(struct authority *one)
+static void forget(struct revocation_endpoint *one)
 {
     free(one->url);
     X509_free(one->issuer);
     X509_CRL_free(one->list);
-    *one = (struct authority){ .url = NULL };
+    *one = (struct revocation_endpoint){ .url = NULL };
 }
 
 void revocation_cache_init(struct revocation_cache *a, const atomic_bool *is_stopping)
@@ -30,23 +30,23 @@ void revocation_cache_init(struct revocation_cache *a, const atomic_bool *is_sto
 
 void revocation_cache_fini(struct revocation_cache *a)
 {
-    for (int i = 0; i < AUTHORITIES_MAX; i++) {
+    for (int i = 0; i < REVOCATION_ENDPOINTS_MAX; i++) {
         forget(&a->known[i]);
     }
     pthread_mutex_destroy(&a->lock);
 }
 
-static bool matches(const struct authority *one, const char *url, const X509 *issuer)
+static bool matches(const struct revocation_endpoint *one, const char *url, const X509 *issuer)
 {
     return one->url && strcmp(one->url, url) == 0 &&
            (one->issuer && issuer ? X509_cmp(one->issuer, issuer) == 0 : one->issuer == issuer);
 }
 
 /* Under the lock. A new entry evicts the one that was requested least recently. */
-static struct authority *find(struct revocation_cache *a, const char *url, X509 *issuer)
+static struct revocation_endpoint *find(struct revocation_cache *a, const char *url, X509 *issuer)
 {
-    struct authority *one = &a->known[0];
-    for (int i = 0; i < AUTHORITIES_MAX; i++) {
+    struct revocation_endpoint *one = &a->known[0];
+    for (int i = 0; i < REVOCATION_ENDPOINTS_MAX; i++) {
         if (matches(&a->known[i], url, issuer)) {
             return &a->known[i];
         }
@@ -60,12 +60,12 @@ static struct authority *find(struct revocation_cache *a, const char *url, X509 
     return one;
 }
 
-static bool was_asked_within(const struct authority *one, int ms)
+static bool was_asked_within(const struct revocation_endpoint *one, int ms)
 {
     return one->asked_ms > 0 && clock_now_ms() - one->asked_ms < ms;
 }
 
-static void note_asked(struct authority *one, bool has_answered)
+static void note_asked(struct revocation_endpoint *one, bool has_answered)
 {
     one->asked_ms = clock_now_ms();
     one->is_silent = !has_answered;
@@ -75,10 +75,10 @@ static void note_asked(struct authority *one, bool has_answered)
 /* A long list may take longer than a connection waits; then it is there for the next one. */
 X509_CRL *revocation_cache_fetch_crl(const struct revocation_cache *a, const char *url)
 {
-    const struct authority_request request = { .url = url,
-                                               .bytes_max = LIST_BYTES_MAX,
-                                               .wait_ms = LIST_WAIT_MS,
-                                               .is_stopping = a->is_stopping };
+    const struct http_fetch_request request = { .url = url,
+                                                .bytes_max = LIST_BYTES_MAX,
+                                                .wait_ms = LIST_WAIT_MS,
+                                                .is_stopping = a->is_stopping };
     BIO *body = http_fetch(&request);
     X509_CRL *list = body ? d2i_X509_CRL_bio(body, NULL) : NULL;
     if (body && !list && BIO_reset(body) == 1) {
@@ -94,7 +94,7 @@ X509_CRL *revocation_cache_find_crl(struct revocation_cache *a, const char *url,
                                     bool *is_due)
 {
     pthread_mutex_lock(&a->lock);
-    const struct authority *one = find(a, url, issuer);
+    const struct revocation_endpoint *one = find(a, url, issuer);
     *is_due = !was_asked_within(one, one->list ? LIST_KEPT_MS : SILENCE_MS);
     X509_CRL *list = one->list && X509_CRL_up_ref(one->list) ? one->list : NULL;
     pthread_mutex_unlock(&a->lock);
@@ -105,7 +105,7 @@ void revocation_cache_add_crl(struct revocation_cache *a, const char *url, X509 
                               X509_CRL *verified)
 {
     pthread_mutex_lock(&a->lock);
-    struct authority *one = find(a, url, issuer);
+    struct revocation_endpoint *one = find(a, url, issuer);
     note_asked(one, verified != NULL);
     if (verified && X509_CRL_up_ref(verified)) {
         X509_CRL_free(one->list);
@@ -117,19 +117,19 @@ void revocation_cache_add_crl(struct revocation_cache *a, const char *url, X509 
 BIO *revocation_cache_query(struct revocation_cache *a, const char *url, BIO *request)
 {
     pthread_mutex_lock(&a->lock);
-    const struct authority *one = find(a, url, NULL);
+    const struct revocation_endpoint *one = find(a, url, NULL);
     bool is_skipped = one->is_silent && was_asked_within(one, SILENCE_MS);
     pthread_mutex_unlock(&a->lock);
     if (is_skipped) {
         return NULL;
     }
-    const struct authority_request r = { .url = url,
-                                         .body = request,
-                                         .body_type = "application/ocsp-request",
-                                         .type = "application/ocsp-response",
-                                         .bytes_max = ANSWER_BYTES_MAX,
-                                         .wait_ms = ANSWER_WAIT_MS,
-                                         .is_stopping = a->is_stopping };
+    const struct http_fetch_request r = { .url = url,
+                                          .body = request,
+                                          .body_type = "application/ocsp-request",
+                                          .type = "application/ocsp-response",
+                                          .bytes_max = ANSWER_BYTES_MAX,
+                                          .wait_ms = ANSWER_WAIT_MS,
+                                          .is_stopping = a->is_stopping };
     BIO *answer = http_fetch(&r);
     pthread_mutex_lock(&a->lock);
     note_asked(find(a, url, NULL), answer != NULL);

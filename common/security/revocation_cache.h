@@ -13,15 +13,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { AUTHORITIES_MAX = 128 };
+enum { REVOCATION_ENDPOINTS_MAX = 128 };
 
 /* The clock skew that is tolerated for CRLs and OCSP responses, as in Java. */
 enum { REVOCATION_SKEW_S = 15 * 60 };
 
-/* What an authority says of a certificate. */
+/* The status of a certificate according to its CA. */
 enum revocation_status { REVOCATION_UNKNOWN, REVOCATION_NONE, REVOCATION_REVOKED };
 
-struct authority {
+struct revocation_endpoint {
     char *url;        /* owned; NULL: free */
     X509 *issuer;     /* owned; CAs may share a URL. NULL for an OCSP responder */
     X509_CRL *list;   /* owned; the last verified one, or NULL */
@@ -31,7 +31,7 @@ struct authority {
 
 struct revocation_cache {
     pthread_mutex_t lock; /* of known */
-    struct authority known[AUTHORITIES_MAX];
+    struct revocation_endpoint known[REVOCATION_ENDPOINTS_MAX];
     const atomic_bool *is_stopping; /* borrowed; cancels requests */
 };
 

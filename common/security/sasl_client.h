@@ -3,11 +3,11 @@
 #define COMMON_SECURITY_SASL_CLIENT_H
 
 /*
- * A login at a server, by libsasl2: tokens in, tokens out. The client begins.
+ * The client side of a SASL exchange, on libsasl2. No I/O: tokens in, tokens out. The client sends first.
  *
- *      new --take(nothing)--> GOES_ON --take(token)--> ... --> DONE, or FAILED
+ *      begin --take(empty)--> GOES_ON --take(token)--> ... --> DONE or FAILED
  *
- * DIGEST-MD5 with a user and a password, GSSAPI with the ticket of this thread (kerberos_ticket_select).
+ * Mechanisms: DIGEST-MD5 with a user and password, or GSSAPI with this thread's ticket (kerberos_ticket_select).
  */
 #include <stdbool.h>
 
@@ -28,8 +28,8 @@ struct sasl_client *sasl_client_begin(const struct sasl_client_options *options)
 /* NULL is fine. */
 void sasl_client_free(struct sasl_client *c);
 
-/* Takes what the server has said, first of all nothing, and appends the answer. *has_answer: an answer may be empty, which
- * is not the same as none. */
+/* Consumes the server's token, empty at first, and appends the response. *has_answer distinguishes an empty response
+ * from none. */
 enum sasl_outcome sasl_client_take(struct sasl_client *c, const uint8_t *token, size_t len,
                                    struct buf *answer, bool *has_answer);
 /* Why it has failed. */

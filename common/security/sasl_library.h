@@ -3,8 +3,8 @@
 #define COMMON_SECURITY_SASL_LIBRARY_H
 
 /*
- * What both sides of a SASL login need of libsasl2: it keeps quiet, and wipes what it gives back, so that no core dump has
- * a password.
+ * Process-wide setup of libsasl2, for clients and servers: disables its logging, and wipes the memory that it frees so
+ * that passwords stay out of core dumps.
  */
 #include <sasl/sasl.h>
 
@@ -15,14 +15,13 @@ enum sasl_outcome {
     SASL_LOGIN_FAILED,
 };
 
-/* A callback of any type, as libsasl2 has it: by way of the one type that stands for all. */
+/* Casts a callback to the generic type that libsasl2 uses. */
 #define SASL_PROC(fn) ((int (*)(void))(void (*)(void))(fn))
 
 /* Before anything else of libsasl2. It stays until the process ends: some of its modules leave memory behind when they are
  * unloaded. 0, or the code that sasl_errstring knows. */
 int sasl_library_start(void);
-/* For SASL_CB_LOG: says nothing. Errors are asked for where they happen; the rest is noise, and may have more in it than a
- * log should. */
+/* For SASL_CB_LOG: discards the message, which may contain secrets. Callers fetch errors where they occur. */
 int sasl_library_ignore_log(void *context, int level, const char *message);
 
 #endif

@@ -2,11 +2,13 @@
 #ifndef COMMON_SECURITY_SECURE_MEMORY_H
 #define COMMON_SECURITY_SECURE_MEMORY_H
 
-/* Memory for passwords: the kernel leaves it out of core dumps, and it is wiped in the end. Whole pages. Any thread. */
+/*
+ * Secure memory for passwords: whole pages that are excluded from core dumps and wiped when freed. Thread-safe.
+ */
 #include <stddef.h>
 #include <sys/types.h>
 
-/* Zeros. NULL: errno says why there is none. */
+/* Returns zeroed memory, or NULL with errno set. */
 void *secure_memory_new(size_t size);
 /* size: as above. NULL is fine. */
 void secure_memory_free(void *memory, size_t size);

@@ -3,14 +3,15 @@
 #define FUSEFS_RUNTIME_RUNTIME_H
 
 /*
- * The shell around the core (fusefs/core/mount.h): it makes events of what happens, takes the core's step under the only lock,
- * and carries the actions out without it. It decides nothing about files. Private to this folder and fusefs.c.
+ * The I/O layer around the mount's pure core (fusefs/core/mount.h). It turns input into events, runs one step of the core
+ * under the only lock, and executes the resulting actions after releasing it. It makes no file system decisions.
+ * Private to this directory and fusefs.c.
  *
- *      thread          its events                                            file
- *      FUSE workers    operations of the kernel; they never wait             kernel.c
- *      zkc I/O         answers, watches, the session's state                 ensemble.c
- *      zkc keeper      times that have come, deadlines, signals              ensemble.c
- *      notifier        kernel notifications, events through the helper       notifier.c
+ *      thread          events                                                file
+ *      FUSE workers    FUSE requests; they never block on the ensemble       kernel.c
+ *      zkc I/O         replies, watch events, session state                  ensemble.c
+ *      zkc timer       timers, request timeouts, signals                     ensemble.c
+ *      notifier        kernel notifications, inotify events via the helper   notifier.c
  */
 #include <limits.h>
 #include <pthread.h>
@@ -33,7 +34,7 @@ struct event_helper;
 struct report;
 struct zkc;
 
-/* Of the event helper, which was started again: whatever ends it may end the next one, too. */
+/* Counts restarts of the event helper, to limit their rate. */
 struct revivals {
     int64_t since_ms; /* monotonic */
     int count;        /* since then */
@@ -68,7 +69,7 @@ struct fusefs {
     pthread_t notifier;
     bool notifier_runs;
     struct event_helper *helper;
-    atomic_int helper_pid;    /* 0: none; its requests are told by it from everybody else's */
+    atomic_int helper_pid;    /* 0: none; identifies its FUSE requests */
     struct revivals revivals; /* the notifier's */
 
     int stop_fd;             /* eventfd, readable when serving is to end */
@@ -81,9 +82,9 @@ void runtime_step(struct fusefs *fs, struct mount_event *ev);
 
 /* kernel.c: fills in libfuse's operations, each of which is a step. The session's userdata has to be the struct fusefs. */
 void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
-/* kernel.c: has a signal to the caller of the request, which cannot be answered meanwhile, become MOUNT_ON_SIGNAL of this id. */
+/* kernel.c: makes FUSE_INTERRUPT of the request a MOUNT_ON_SIGNAL with this id. Do not reply to it during the call. */
 void kernel_listen(fuse_req_t req, uint64_t id);
-/* kernel.c: carries out an action that answers the kernel or tells it something. 0 or -errno. */
+/* kernel.c: executes a FUSE reply or notification. 0 or -errno. */
 int kernel_carry_out(struct fusefs *fs, const struct action *m);
 
 /* ensemble.c: returns zkc's callbacks, each of which is a step. */
@@ -93,7 +94,7 @@ void ensemble_send(struct fusefs *fs);
 
 /* notifier.c: starts the thread; 0 or -errno. */
 int notifier_start(struct fusefs *fs);
-/* notifier.c: ends it, behind the notification at hand. */
+/* notifier.c: stops it after the current notification. */
 void notifier_stop(struct fusefs *fs);
 /* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */
 int notifier_raise(struct fusefs *fs, const struct action *m);

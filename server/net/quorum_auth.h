@@ -3,15 +3,15 @@
 #define SERVER_NET_QUORUM_AUTH_H
 
 /*
- * SASL between two servers, in the midst of one of their connections and before anything that counts:
+ * Quorum authentication: a SASL exchange between two servers at the start of an election or quorum connection.
  *
- *      who has dialled   magic, status 0, token  -->
- *                                                <--  magic, status 0, token      who has accepted
- *                        ...
- *                                                <--  magic, status 1, last token: let in; or status -1
+ *      connecting server   magic, status 0, token  -->
+ *                                                  <--  magic, status 0, token      accepting server
+ *                          ...
+ *                                                  <--  magic, status 1 (success) and last token; or status -1
  *
- * Who has accepted looks at the first bytes: without the magic the other side does not log in. Whether that is enough,
- * zoo.cfg says. Part of its connection, which gives it what comes in, and sends what it puts out. Loop thread only.
+ * If the first bytes lack the magic, the peer does not authenticate, and zoo.cfg decides whether it is accepted. No I/O:
+ * the connection feeds it input and sends its output. Event loop thread only.
  */
 #include <stdbool.h>
 
@@ -25,27 +25,27 @@ enum { QUORUM_AUTH_MS_MAX = 5000 };
 
 struct ticket_renewer;
 
-/* What zoo.cfg says of it, for all connections. */
+/* The settings from zoo.cfg, shared by all connections. */
 struct quorum_auth_config {
     struct loop *loop; /* borrowed, as all of these */
     struct sasl_thread *accepting;
     struct sasl_thread *connecting;      /* one of its own: it waits for the KDC */
-    const struct sasl_identity *server;  /* who may log in here */
-    const struct sasl_identity *learner; /* who we are there; NULL: nobody, we do not log in */
-    bool is_required;                    /* who does not log in here, or fails, is not heard */
-    struct quiet *told;                  /* of those who fail here; theirs is a try a moment */
-    struct quiet *told_ours;             /* of our own failures */
+    const struct sasl_identity *server;  /* the accepted credentials */
+    const struct sasl_identity *learner; /* this server's credentials; NULL: it does not log in */
+    bool is_required;                    /* reject peers that do not authenticate */
+    struct quiet *told;                  /* rate limit for logging peers' failures */
+    struct quiet *told_ours;             /* the same for failed outgoing logins */
     struct ticket_renewer *renewer; /* owned by the server; NULL: the learner has no Kerberos */
 };
 
 enum quorum_auth_state { QUORUM_AUTH_DONE, QUORUM_AUTH_IN_PROGRESS, QUORUM_AUTH_REFUSED };
 
-/* Zeros are one that is over. */
+/* A zeroed struct is in the state DONE. */
 struct quorum_auth {
     enum quorum_auth_state state;
     const struct quorum_auth_config *all;
     const struct quorum_config *const *config; /* in force: its hosts may log in by Kerberos */
-    bool is_ours;                              /* we have dialled */
+    bool is_ours;                              /* this server connected */
     struct sasl_talk *talk;
     struct loop_timer timer;
     struct buf *out;   /* borrowed; of the connection */
@@ -54,14 +54,14 @@ struct quorum_auth {
     void *arg;
 };
 
-/* The state may be OVER at once: all is NULL, or we do not log in. Otherwise fn is called from the loop, and not from a
- * function here, when the state has changed or there is more in out. config: borrowed with what it points to. */
+/* The state is DONE at once if all is NULL or no login is configured. Otherwise the event loop calls fn, never from
+ * within these functions, when the state changes or out has more data. config is borrowed. */
 void quorum_auth_accept(struct quorum_auth *l, const struct quorum_auth_config *all,
                         const struct quorum_config *const *config, struct buf *out,
                         void (*fn)(void *arg), void *arg);
 void quorum_auth_connect(struct quorum_auth *l, const struct quorum_auth_config *all,
                          const char *host, struct buf *out, void (*fn)(void *arg), void *arg);
-/* Takes what belongs to it from the bytes that have come in. */
+/* Consumes the bytes of the exchange from the input. */
 void quorum_auth_take(struct quorum_auth *l, struct buf *in);
 /* Nothing more will come in. */
 void quorum_auth_take_end(struct quorum_auth *l);

@@ -3,12 +3,12 @@
 #define SERVER_NET_TLS_TERMINATOR_H
 
 /*
- * A port that speaks TLS for somebody who does not: each connection is relayed to one end of a socket pair,
- * whose other end its owner serves as if the client were there.
+ * A TLS terminator for a service that has no TLS of its own. It relays each accepted connection to one end of a socket
+ * pair, and the owner serves the other end as if it were the client's socket.
  *
  *      client <--TLS or plain--> [ struct tls_terminator ] <--plain--> owner
  *
- * It has a loop and a thread of its own, so that what is encrypted for one client keeps no other port waiting.
+ * It runs its own thread and event loop, so encryption does not delay the other ports.
  */
 #include <sys/socket.h>
 
@@ -24,8 +24,8 @@ struct tls_terminator_options {
     const struct tls_options *tls;
     bool reloads;        /* its files are read again when they change */
     int connections_max; /* more are closed at once */
-    /* Gets a connection once its handshake is over: fd, which is the callee's, who speaks, and the certificate that he has
-     * shown, borrowed; NULL: none. On the front's thread. */
+    /* Called on the terminator's thread after each handshake. The callee owns fd. certificate is the client's,
+     * borrowed; NULL: none. */
     void (*take)(void *arg, int fd, const struct sockaddr_storage *client, const X509 *certificate);
     void *arg;
 };

@@ -63,11 +63,11 @@ static void test_a_new_password_counts(void **state)
     write_file(f, "sasl:bob:old\n");
     assert_int_equal(auth_file_read(f->path, &f->security.auths, &error), 0);
     login_files_begin(&f->files, f->path, &f->security);
-    assert_false(login_files_read_again(&f->files, &f->security, &error));
+    assert_false(login_files_reload(&f->files, &f->security, &error));
     write_file(f, "digest:a:b\nsasl:bob:new\n");
-    assert_true(login_files_read_again(&f->files, &f->security, &error));
+    assert_true(login_files_reload(&f->files, &f->security, &error));
     assert_string_equal(login(f), "bob:new");
-    assert_false(login_files_read_again(&f->files, &f->security, &error));
+    assert_false(login_files_reload(&f->files, &f->security, &error));
     assert_null(error);
 }
 
@@ -82,12 +82,12 @@ static void test_a_file_of_no_use_changes_nothing(void **state)
     static const char *const reasons[] = { "there is no login", "sasl:USER:PASSWORD", "line 1" };
     for (int i = 0; i < 3; i++) {
         write_file(f, texts[i]);
-        assert_false(login_files_read_again(&f->files, &f->security, &error));
+        assert_false(login_files_reload(&f->files, &f->security, &error));
         assert_non_null(error);
         assert_non_null(strstr(error, reasons[i]));
         free(error);
         error = NULL;
-        assert_false(login_files_read_again(&f->files, &f->security, &error));
+        assert_false(login_files_reload(&f->files, &f->security, &error));
         assert_null(error);
         assert_string_equal(login(f), "bob:old");
     }
@@ -109,7 +109,7 @@ static void test_the_file_of_java(void **state)
     text = xasprintf(section, "new");
     write_file(f, text);
     free(text);
-    assert_true(login_files_read_again(&f->files, &f->security, &error));
+    assert_true(login_files_reload(&f->files, &f->security, &error));
     assert_string_equal(login(f), "bob:new");
 }
 
@@ -121,7 +121,7 @@ static void test_an_empty_jaas_section_keeps_the_old_login(void **state)
     f->security.jaas = xstrdup(f->path);
     login_files_begin(&f->files, NULL, &f->security);
     write_file(f, "Client { };");
-    assert_false(login_files_read_again(&f->files, &f->security, &error));
+    assert_false(login_files_reload(&f->files, &f->security, &error));
     assert_non_null(strstr(error, "Client: the section has no login module"));
     assert_string_equal(login(f), "bob:old");
     free(error);
