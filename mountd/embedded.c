@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -24,6 +23,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/log_file.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "mountd/find_program.h"
 
@@ -272,7 +272,7 @@ static int spawn(struct embedded *e, const char *program)
         return err;
     }
     e->pid = pid;
-    e->pid_fd = pidfd_open(pid, 0);
+    e->pid_fd = sys_pidfd_open(pid);
     return e->pid_fd >= 0 ? 0 : -errno;
 }
 

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "common/clock.h"
 #include "common/hosts.h"
 #include "common/log.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "fusefs/fusefs.h"
 #include "mountd/daemonise.h"
@@ -342,7 +342,7 @@ static void make_read_only(const struct mount *m)
         return;
     }
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY };
-    if (mount_setattr(AT_FDCWD, m->mountpoint, 0, &attr, sizeof(attr)) != 0) {
+    if (sys_mount_setattr(AT_FDCWD, m->mountpoint, 0, &attr) != 0) {
         log_warn(MODULE, "%s: not shown as read-only: %s", m->mountpoint, strerror(errno));
     }
 }

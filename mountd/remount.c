@@ -6,10 +6,10 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "fusefs/fusefs.h"
 #include "mountd/mountpoint.h"
@@ -18,12 +18,12 @@
 /* `mount -i -o remount,ro` makes the whole file system read-only, not this mount alone. 0 or -errno. */
 static int make_file_system_writable(const char *mountpoint)
 {
-    int fd = fspick(AT_FDCWD, mountpoint, FSPICK_CLOEXEC);
+    int fd = sys_fspick(AT_FDCWD, mountpoint, FSPICK_CLOEXEC);
     if (fd < 0) {
         return -errno;
     }
-    bool is_done = fsconfig(fd, FSCONFIG_SET_FLAG, "rw", NULL, 0) == 0 &&
-                   fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0) == 0;
+    bool is_done = sys_fsconfig(fd, FSCONFIG_SET_FLAG, "rw") == 0 &&
+                   sys_fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL) == 0;
     int err = is_done ? 0 : -errno;
     close(fd);
     return err;
@@ -47,7 +47,7 @@ static int change(const struct fusefs_options *o, const char *mountpoint)
     *(has_word(o->mount_options, "noexec") ? &attr.attr_set : &attr.attr_clr) |= MOUNT_ATTR_NOEXEC;
     *(o->ro ? &attr.attr_set : &attr.attr_clr) |= MOUNT_ATTR_RDONLY;
     int err = o->ro ? 0 : make_file_system_writable(mountpoint);
-    if (err == 0 && mount_setattr(AT_FDCWD, mountpoint, 0, &attr, sizeof(attr)) != 0) {
+    if (err == 0 && sys_mount_setattr(AT_FDCWD, mountpoint, 0, &attr) != 0) {
         err = -errno;
     }
     /* The daemon refuses changes too if it was started with -o ro. */

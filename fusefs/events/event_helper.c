@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -20,6 +19,7 @@
 #include "common/clock.h"
 #include "common/helper_process.h"
 #include "common/log.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "fusefs/events/mount_ref.h"
 
@@ -234,7 +234,7 @@ static int spawn(struct event_helper *h)
     close(pair[1]);
     if (err == 0) {
         h->pid = pid;
-        h->pid_fd = pidfd_open(pid, 0);
+        h->pid_fd = sys_pidfd_open(pid);
         if (h->socket_fd < 0) {
             h->socket_fd = pair[0];
             return 0;

@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 
 enum { READ_CHUNK = 16 * 1024 };
@@ -101,12 +101,12 @@ static int attach_clone(struct mount_ref *ref, const char *mountpoint)
     if (ref->mountinfo_fd < 0) {
         return -errno;
     }
-    ref->clone_fd = open_tree(AT_FDCWD, mountpoint, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    ref->clone_fd = sys_open_tree(AT_FDCWD, mountpoint, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (ref->clone_fd < 0) {
         return -errno;
     }
     struct mount_attr writable = { .attr_clr = MOUNT_ATTR_RDONLY };
-    if (mount_setattr(ref->clone_fd, "", AT_EMPTY_PATH, &writable, sizeof(writable)) != 0) {
+    if (sys_mount_setattr(ref->clone_fd, "", AT_EMPTY_PATH, &writable) != 0) {
         return -errno; /* the visible mount was read-only already, and the copy is like it */
     }
     /* Missing from the table: unmounted in this moment, or outside our chroot where we cannot
@@ -233,11 +233,11 @@ int mount_ref_shrink(const struct mount_ref *ref)
     if (ref->clone_fd < 0) {
         return ref->path != NULL ? -EPERM : -ENOTCONN;
     }
-    int fd = fspick(ref->clone_fd, "", FSPICK_EMPTY_PATH | FSPICK_CLOEXEC);
+    int fd = sys_fspick(ref->clone_fd, "", FSPICK_EMPTY_PATH | FSPICK_CLOEXEC);
     if (fd < 0) {
         return -errno;
     }
-    int err = fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0) == 0 ? 0 : -errno;
+    int err = sys_fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL) == 0 ? 0 : -errno;
     close(fd);
     return err;
 }

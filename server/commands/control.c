@@ -11,13 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/clock.h"
 #include "common/log_file.h"
 #include "common/owner.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "server/commands/control_socket.h"
 #include "server/commands/instance.h"
@@ -230,10 +230,10 @@ static bool ends_within(int pid_fd, int wait_ms)
 /* 0 or -errno. */
 static int end_process(pid_t pid)
 {
-    int fd = pidfd_open(pid, 0);
-    int err = fd < 0 || pidfd_send_signal(fd, SIGTERM, NULL, 0) < 0 ? -errno : 0;
+    int fd = sys_pidfd_open(pid);
+    int err = fd < 0 || sys_pidfd_send_signal(fd, SIGTERM) < 0 ? -errno : 0;
     if (err == 0 && !ends_within(fd, STOP_WAIT_MS)) {
-        pidfd_send_signal(fd, SIGKILL, NULL, 0);
+        sys_pidfd_send_signal(fd, SIGKILL);
         err = ends_within(fd, KILL_WAIT_MS) ? 0 : -EBUSY;
     }
     if (fd >= 0) {

@@ -186,3 +186,11 @@ def test_programs_tell_the_version(bench):
     version = bench.run([REPO / "scripts/version"]).stdout.strip()
     for program in (ZKSERVER, ZKCLI, ZKFS):
         assert version in bench.run([program, "--version"]).stdout
+
+
+def test_programs_need_no_system_call_wrapper_of_glibc_2_36(bench):
+    """Ubuntu 22.04 and RHEL 9 lack them: common/syscalls.h."""
+    for program in (ZKSERVER, ZKCLI, ZKFS):
+        symbols = bench.run(["objdump", "-T", program]).stdout
+        assert "GLIBC_2." in symbols
+        assert not re.findall(r".*GLIBC_2\.3[56].*", symbols)

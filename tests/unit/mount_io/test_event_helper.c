@@ -20,13 +20,13 @@
 #include <sched.h>
 #include <sys/inotify.h>
 #include <sys/mount.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "fusefs/events/event_helper.h"
 #include "tests/lib/timeout.h"
@@ -345,7 +345,7 @@ static void test_signals_of_the_terminal_do_not_reach_it(void **state)
 static void test_a_dead_helper_is_reported(void **state)
 {
     struct fixture *f = *state;
-    int pid_fd = pidfd_open(event_helper_pid(f->helper), 0);
+    int pid_fd = sys_pidfd_open(event_helper_pid(f->helper));
     assert_int_equal(kill(event_helper_pid(f->helper), SIGKILL), 0);
     wait_for_end(pid_fd);
     assert_int_equal(event_helper_raise(f->helper, EVENT_FILE_CHANGED, "file"), -EPIPE);
@@ -374,7 +374,7 @@ static void test_it_dies_with_its_parent(void **state)
     assert_int_equal(read(report[0], &pid, sizeof(pid)), sizeof(pid));
     close(report[0]);
     assert_true(pid > 0);
-    int pid_fd = pidfd_open(pid, 0);
+    int pid_fd = sys_pidfd_open(pid);
     assert_true(pid_fd >= 0);
     assert_int_equal(kill(daemon, SIGKILL), 0);
     assert_int_equal(waitpid(daemon, NULL, 0), daemon);

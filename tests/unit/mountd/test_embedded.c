@@ -19,7 +19,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -28,6 +27,7 @@
 
 #include "common/buf.h"
 #include "common/log.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "mountd/embedded.h"
 #include "tests/lib/timeout.h"
@@ -246,7 +246,7 @@ static void test_an_end_of_its_own_is_noticed(void **state)
     struct embedded *e = start(f);
     struct pollfd fd = { .fd = embedded_pid_fd(e), .events = POLLIN };
     assert_int_equal(poll(&fd, 1, 0), 0);
-    assert_int_equal(pidfd_send_signal(embedded_pid_fd(e), SIGKILL, NULL, 0), 0);
+    assert_int_equal(sys_pidfd_send_signal(embedded_pid_fd(e), SIGKILL), 0);
     assert_int_equal(poll(&fd, 1, TEST_TIMEOUT_MS), 1);
     char *how = embedded_describe_end(e);
     assert_string_equal(how, "was ended by signal 9");
