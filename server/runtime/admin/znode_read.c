@@ -4,7 +4,7 @@
 
 #include "common/xalloc.h"
 #include "server/admin/znode_view.h"
-#include "server/tree/path.h"
+#include "common/proto/path.h"
 
 /* Where a login is required, a request needs a password, and a client with only that must be admitted too. */
 static bool is_admitted(const struct admin *admin, struct vec ids)
