@@ -18,8 +18,8 @@ static const char usage[] =
     "usage: zkcli [-server HOST:PORT[,HOST:PORT...][/CHROOT]] [-timeout MS] [-r]\n"
     "             [-waitforconnection] [--json] [-e] [-o tls[,tls_ca=FILE...]]\n"
     "             [-client-configuration FILE] [COMMAND [ARGUMENT...]]\n"
-    "Without a command, commands are read from standard input; -e ends\n"
-    "with the first one that fails. `zkcli help` lists them.\n";
+    "Without a command, commands are read from standard input; -e exits\n"
+    "at the first one that fails. `zkcli help` lists them.\n";
 
 static const char more[] = "`man zkcli` has examples. The documentation is in "
                            "/usr/share/doc/zkcli, and in docs/ of the sources.\n";

@@ -41,7 +41,7 @@ enum { TIME_MS_MAX = 24 * 3600 * 1000, POSITIONAL_MAX = 2 };
 static const struct option_row command_rows[] = {
     FLAG("--help", help, "print this text"), FLAG("-h", help, NULL),
     FLAG("--version", version, "print the version"), FLAG("-V", version, NULL),
-    FLAG("--print-config", print_config, "print the effective options and end"),
+    FLAG("--print-config", print_config, "print the effective options and exit"),
     FLAG("-f", foreground, "stay in the foreground, log to stderr"),
     FLAG("-d", fs.debug, "log each request; implies -f"),
     FLAG("--embedded", is_embedded, NULL),
@@ -207,11 +207,11 @@ static int parse(struct mountd_options *o, struct fuse_args *args, char **error)
         o->fs.source = NULL;
     }
     if (err == 0 && o->is_embedded && o->fs.security.has_tls) {
-        *error = xstrdup("the embedded server speaks no TLS: leave out the option tls");
+        *error = xstrdup("the embedded server does not support TLS: leave out the option tls");
         err = -EINVAL;
     }
     if (err == 0 && o->is_embedded && security_has_login(&o->fs.security)) {
-        *error = xstrdup("the embedded server has no users who could log in: leave SASL out");
+        *error = xstrdup("the embedded server does not support SASL: leave out the login options");
         err = -EINVAL;
     }
     positionals_free(&p);
@@ -244,7 +244,7 @@ void mountd_options_help(void)
                    "\n"
                    "options:\n");
     option_table_help(command_rows, &text);
-    buf_append_str(&text, "\n-o options (defaults in brackets):\n");
+    buf_append_str(&text, "\n-o options (defaults in parentheses):\n");
     option_table_help(o_rows, &text);
     fusefs_options_help(&text);
     buf_append_str(&text,

@@ -49,45 +49,47 @@ enum {
 /* clang-format off */
 static const struct option_row rows[] = {
     VALUE("session_timeout=", OPTION_TIME, session_timeout_ms, 100, TIME_MS_MAX, "SECONDS",
-          "session timeout asked of the ensemble (10)"),
+          "requested session timeout (10)"),
     VALUE("timeout=", OPTION_TIME, timeout_ms, 0, TIME_MS_MAX, "SECONDS",
           "how long a request waits for the ensemble before it\n"
           "fails with ETIMEDOUT (0: the session timeout)"),
     CHOICE("offline=", offline, "stale|error",
-           "when no server answers for longer than the session:\n"
-           "cached files stay readable (stale), or all fails"),
-    FLAG("ro", ro, "refuse every change through this mount"),
+           "after a session timeout without a server: serve\n"
+"cached files (stale), or fail every operation"),
+    FLAG("ro", ro, "mount read-only"),
     UNFLAG("rw", ro, NULL),
-    FLAG("ro_ok", ro_ok, "accept a server that lost its quorum, read-only"),
-    VALUE("uid=", OPTION_INT, uid, 0, INT_MAX, "UID", "owner shown for every file (who mounts)"),
-    VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "group shown for every file (who mounts)"),
+    FLAG("ro_ok", ro_ok, "accept a read-only server that has no quorum"),
+    VALUE("uid=", OPTION_INT, uid, 0, INT_MAX, "UID", "owner of every file (the mounting user)"),
+    VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "group of every file (the mounting user's)"),
     VALUE("umask=", OPTION_OCTAL, umask, 0, 0777, "MODE",
-          "bits missing from 0666 and 0777 (022)"),
+          "permission bits to clear from 0666 and 0777 (022)"),
     VALUE("max_data=", OPTION_INT, max_data, 1024, 1 << 30, "BYTES",
           "jute.maxbuffer of the ensemble (1048575); a larger\nwrite fails with EFBIG"),
     VALUE("child_watches=", OPTION_INT, child_watches, 0, 10000000, "COUNT",
-          "children of a directory in use that are known, at most;\n"
-          "of a larger one only the names are (10000)"),
+          "maximum children to watch per directory; in a\n"
+"larger one only the names are cached (10000)"),
     VALUE("tree_watch=", OPTION_INT, tree_watch, 0, 10000000, "COUNT",
-          "files from which on a directory has one watch at the servers\n"
-          "in place of one for each of them (100); 0: never"),
+          "use one recursive watch for a directory with at\n"
+"least COUNT files (100); 0: never"),
     CHOICE("announce=", announce, "written|moved_to",
-           "how inotify tells of a file that was changed elsewhere:\n"
-           "as written in place, or as replaced by a rename"),
+           "how inotify reports a remote change: as a write\n"
+"in place, or as a rename over the file"),
     VALUE("idle_time=", OPTION_TIME, idle_time_ms, 0, TIME_MS_MAX, "SECONDS",
-          "when more than 10000 znodes are known, forget those that\n"
-          "nobody has used for so long, and their watches (300);\n0: never"),
+          "above 10000 cached znodes, evict those unused for\n"
+"this long and remove their watches (300); 0: never"),
     VALUE("recheck_time=", OPTION_TIME, recheck_time_ms, 0, TIME_MS_MAX, "SECONDS",
-          "how often the next 100 known znodes are looked at, for what\n"
-          "the ensemble tells nobody, such as a new ACL (60); 0: never"),
+          "interval for revalidating the next 100 cached\n"
+"znodes, for changes that trigger no watch, such\n"
+"as a new ACL (60); 0: never"),
     VALUE("scratch=", OPTION_STRING, scratch, 0, 0, "PATTERN[:PATTERN ...]",
           "names of files that are kept in memory until they are\n"
           "renamed, or off (those of common editors and tools)"),
     VALUE("scratch_max=", OPTION_INT, scratch_max, 0, INT_MAX, "BYTES",
-          "memory for them (67108864); beyond it ENOSPC"),
+          "memory limit for scratch files (67108864); a write\n"
+"beyond it fails with ENOSPC"),
     VALUE("replacers=", OPTION_STRING, replacers, 0, 0, "PROGRAM[:PROGRAM ...]",
-          "programs that replace a file by deleting it first: its\n"
-          "znode stays, or off (" REPLACERS ")"),
+          "programs whose unlink and create of a file keep\n"
+"its znode, or off (" REPLACERS ")"),
     CHOICE("control=", control, "hidden|visible|off",
            "the control directory: reachable by name (hidden),\nlisted too, or absent"),
     VALUE("control_name=", OPTION_STRING, control_name, 0, 0, "NAME",
@@ -99,45 +101,45 @@ static const struct option_row rows[] = {
           "list a directory's own data as a file of this name"),
     VALUE("lock_dir=", OPTION_STRING, lock_dir, 0, 0, "PATH",
           "keep the queues of file locks below this znode; all\n"
-          "mounts must agree (beside each file)"),
+"mounts must agree (next to each file)"),
     VALUE("auth_file=", OPTION_STRING, auth_file, 0, 0, "FILE",
-          "identities of the session, a line `scheme:credentials`\n"
-          "each; the file must not be readable by others"),
-    FLAG("tls", security.has_tls, "speak TLS with the servers (then HOSTS have their\n"
-         "secureClientPort)"),
+          "credentials, one `scheme:credentials` per line;\n"
+"the file must not be readable by others"),
+    FLAG("tls", security.has_tls, "connect with TLS; the ports in HOSTS must be the\n"
+"servers' secureClientPort"),
     VALUE("tls_ca=", OPTION_STRING, security.files.trust_store.location, 0, 0, "FILE",
-          "certificates of the authorities that may sign the\n"
-          "servers', PEM or PKCS12 (those of the system)"),
+          "trusted CA certificates, PEM or PKCS12 (the\n"
+"system's)"),
     VALUE("tls_cert=", OPTION_STRING, security.files.key_store.location, 0, 0, "FILE",
-          "the certificate to show, with its private key, PEM or\nPKCS12"),
+          "client certificate and private key, PEM or PKCS12"),
     VALUE("tls_key=", OPTION_STRING, security.files.key_store.key_location, 0, 0, "FILE",
           "the private key, PEM, if tls_cert has none"),
     VALUE("tls_password_file=", OPTION_STRING, security.password_file, 0, 0, "FILE",
           "the password of these files"),
-    FLAG("tls_any_name", security.any_name, "accept certificates that do not name the server"),
+    FLAG("tls_any_name", security.any_name, "skip host name verification"),
     VALUE("jaas=", OPTION_STRING, security.jaas, 0, 0, "FILE",
-          "log in as the section Client of this file says, which\nJava's clients have"),
-    FLAG("kerberos", security.has_kerberos, "log in by Kerberos, with the ticket of kinit"),
+          "log in with the Client section of a JAAS file"),
+    FLAG("kerberos", security.has_kerberos, "log in with Kerberos, using the ticket from kinit"),
     VALUE("kerberos_keytab=", OPTION_STRING, security.keytab, 0, 0, "FILE",
-          "get the ticket by this key tab"),
+          "get the ticket with this keytab"),
     VALUE("kerberos_principal=", OPTION_STRING, security.principal, 0, 0, "NAME",
-          "which of those in the key tab (the first)"),
+          "principal in the keytab (the first)"),
     VALUE("kerberos_ccache=", OPTION_STRING, security.ticket_cache, 0, 0, "FILE",
-          "where kinit has left the ticket"),
+          "credential cache that holds the ticket"),
     VALUE("kerberos_service=", OPTION_STRING, security.service, 0, 0, "NAME",
-          "what the servers' principals begin with (zookeeper)"),
+          "service name of the servers' principals (zookeeper)"),
     VALUE("acl=", OPTION_LINES, acl, 0, 0, "SCHEME:ID:PERMS",
-          "an entry of the ACL that new znodes get, may be given\n"
-          "again (world:anyone:cdrwa); auth::cdrwa stands for the\n"
+          "an ACL entry for new znodes; may be repeated\n"
+"(world:anyone:cdrwa); auth::cdrwa stands for the\n"
           "identities of auth_file"),
-    FLAG("direct_io", direct_io, "read by direct I/O on every kernel, and refuse shared\n"
-         "mappings"),
+    FLAG("direct_io", direct_io, "use direct I/O on every kernel, and refuse shared\n"
+"mappings"),
     FLAG("page_cache", page_cache, "read unchanged files through the page cache: faster, but\n"
-         "not exact during a change (default before Linux 6.6)"),
+         "not atomic during a change (default before Linux 6.6)"),
     FLAG("strict", strict, "refuse chmod, chown and explicit times (EPERM), which\n"
          "cannot be stored"),
-    FLAG("allow_other", allow_other, "let other users enter the mount, as far as the mode\n"
-         "bits allow: implies default_permissions"),
+    FLAG("allow_other", allow_other, "let other users access the mount, subject to the\n"
+"mode bits; implies default_permissions"),
     FLAG("default_permissions", default_permissions, "let the kernel check the mode bits"),
     FLAG("debug", debug, "log each request; stay in the foreground"),
 

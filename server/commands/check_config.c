@@ -19,9 +19,9 @@
 #include "server/commands/tool_config.h"
 #include "server/commands/tools.h"
 
-static const char program_doc[] = "Says all that a server would say of ZOO.CFG, each with its "
-                                  "line. Exit status: 0 it can be used, "
-                                  "2 it cannot.";
+static const char program_doc[] =
+    "Prints the errors and warnings that a server would report for ZOO.CFG, with line numbers. "
+    "Exit status: 0 usable, 2 not usable.";
 
 /* myid and the server.N lines must agree; what is wrong goes to the log, which is standard error. */
 static bool has_place(const struct config *cfg, bool *is_alone)

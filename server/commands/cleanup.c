@@ -27,16 +27,18 @@ struct options {
 };
 
 static const struct argp_option option_table[] = {
-    { "count", 'n', "N", 0, "snapshots to keep, 3 at least", 0 },
+    { "count", 'n', "N", 0, "number of snapshots to keep, at least 3", 0 },
     { "spare-dir", 's', "DIR", 0,
-      "on another disk; holds a stopped server's new snapshot until there is room for it", 0 },
+      "a directory on another disk that holds a stopped server's new snapshot until there is room "
+      "for it",
+      0 },
     { 0 },
 };
 
 static const char program_doc[] =
     "Removes the snapshots and logs of the server of ZOO.CFG that are not needed for its N newest "
     "snapshots. If the disk is still almost full, keeps fewer, and replaces the log by a new "
-    "snapshot. The server may run meanwhile; a zkserver does this by itself (autopurge.*).";
+    "snapshot. The server may be running; zkserver also purges automatically (autopurge.*).";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {

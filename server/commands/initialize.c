@@ -24,17 +24,17 @@ struct options {
 };
 
 static const struct argp_option option_table[] = {
-    { "myid", 'm', "N", 0, "number of this server in its ensemble, 1 or more", 0 },
-    { "force", 'f', NULL, 0, "also if there are data; they are kept beside", 0 },
+    { "myid", 'm', "N", 0, "server id in the ensemble, 1 or more", 0 },
+    { "force", 'f', NULL, 0, "initialize even if there is data; the old data is moved aside", 0 },
     { "join", 'j', NULL, 0,
-      "of an ensemble that has data: this server does not vote before it has copied them", 0 },
+      "join an ensemble that has data: this server does not vote until it has synchronized", 0 },
     { "configfile", 'F', "ZOO.CFG", 0, "another way to name the configuration", 0 },
     { 0 },
 };
 
 static const char program_doc[] =
-    "Makes the data directories of ZOO.CFG for a new database. A server without them makes them by "
-    "itself, unless datadir.autocreate=false.";
+    "Creates the data directories of ZOO.CFG for a new database. A server also creates them at "
+    "startup, unless datadir.autocreate=false.";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {

@@ -13,7 +13,7 @@
 
 static const char program_doc[] =
     "Prints the zxid of the last txn that the server of ZOO.CFG has on its disk. Of several "
-    "servers the one with the largest has the newest data. The server may run.";
+    "servers the one with the highest zxid has the newest data. The server may be running.";
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): as argp wants it */
 static error_t parse_option(int key, char *arg, struct argp_state *state)

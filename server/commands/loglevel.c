@@ -17,8 +17,8 @@ struct options {
 };
 
 static const char program_doc[] =
-    "Changes what the server that runs on ZOO.CFG writes into its log: error, warn, info, debug or "
-    "trace, each with all before it. It lasts until the server ends.";
+    "Sets the log level of the running server of ZOO.CFG: error, warn, info, debug or trace; each "
+    "includes those before it. The change lasts until the server exits.";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {

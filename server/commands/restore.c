@@ -23,16 +23,16 @@ struct options {
 
 static const struct argp_option option_table[] = {
     { "epoch", 'e', "N", 0,
-      "the epoch that begins now, if clients have seen a later one than the data directory tells",
-      0 },
+      "the new epoch; needed if clients have seen a later one than the data directory records", 0 },
     { 0 },
 };
 
 static const char program_doc[] =
-    "Puts the tree of SNAPSHOT in place of what the server of ZOO.CFG has. The server must not "
-    "run; what it had is kept beside. The sessions of that time are over, with their ephemeral "
-    "znodes, and a new epoch begins, so that clients that have seen more are let in and told so.\v"
-    "The members of an ensemble take the newest tree among them: stop all, restore all from the "
+    "Replaces the data of the server of ZOO.CFG with SNAPSHOT. The server must be stopped; its old "
+    "data is moved aside. The snapshot's sessions and ephemeral znodes are dropped, and a new "
+    "epoch begins, so that clients that have seen later zxids can connect and learn that their "
+    "sessions have expired.\v"
+    "An ensemble adopts the newest data among its members: stop all, restore all from the "
     "same snapshot, then start them.";
 
 static error_t take_epoch(struct options *options, const char *arg, struct argp_state *state)

@@ -26,9 +26,9 @@ static const char usage[] =
     "  or:  zkserver snapshot summary SNAPSHOT [ZNODE [DEPTH]]\n"
     "  or:  zkserver snapshot compare -l LEFT -r RIGHT -b BYTES -n NODES [-d] [-i]\n"
     "Writes a snapshot of the server of ZOO.CFG, running or stopped, and prints the file's path;\n"
-    "or looks into snapshot files.\n"
+    "or inspects snapshot files.\n"
     "\n"
-    "dump, summary and compare have a --help of their own.\n";
+    "dump, summary and compare have their own --help.\n";
 
 int tool_snapshot(int argc, char **argv)
 {

@@ -33,18 +33,18 @@ struct row {
 };
 
 static const struct argp_option option_table[] = {
-    { "left", 'l', "SNAPSHOT", 0, "the one snapshot file", 0 },
-    { "right", 'r', "SNAPSHOT", 0, "the other one", 0 },
+    { "left", 'l', "SNAPSHOT", 0, "the left snapshot file", 0 },
+    { "right", 'r', "SNAPSHOT", 0, "the right snapshot file", 0 },
     { "bytes", 'b', "N", 0, "print subtrees whose data differ in size by more than N bytes", 0 },
     { "nodes", 'n', "N", 0, "... or whose numbers of znodes differ by more than N", 0 },
-    { "debug", 'd', NULL, 0, "also print what is compared, and what is not worth a line", 0 },
+    { "debug", 'd', NULL, 0, "also print each comparison and the znodes below the thresholds", 0 },
     { "interactive", 'i', NULL, 0, "ask which level or znode to print next", 0 },
     { 0 },
 };
 
 static const char program_doc[] =
-    "Tells where the trees of two snapshot files have grown or shrunk, level by level.\v"
-    "The first four options are needed.";
+    "Reports where the trees of two snapshot files have grown or shrunk, level by level.\v"
+    "-l, -r, -b and -n are required.";
 
 static int64_t parse_threshold(struct argp_state *state, const char *arg)
 {

@@ -44,8 +44,8 @@ static const char program_doc[] =
     "Reads one file of the transaction log.\v"
     "dump     prints each txn.\n"
     "recover  writes LOG.fixed, with new checksums where they are wrong.\n"
-    "chop     writes LOG.choppedN, with the txns up to zxid N. If a damaged record comes before "
-    "the one behind N, LOG itself ends in front of it from then on, and the damaged file is "
+    "chop     writes LOG.choppedN, with the txns up to zxid N. If a damaged record precedes the "
+    "txn after N, LOG itself is truncated before that record, and the original is kept as "
     "LOG.damaged.\n\n"
     "Otherwise LOG is never changed, and may belong to a running server. Exit status: 0 done, 1 "
     "failed, 2 wrong usage.";

@@ -35,20 +35,20 @@ struct options {
 
 static const struct argp_option option_table[] = {
     { "depth", OPTION_DEPTH, "N", 0,
-      "one line for each subtree N names deep (default 1); 0: one for the whole tree", 0 },
+      "one line for each subtree at depth N (default 1); 0: one for the whole tree", 0 },
     { "all", OPTION_ALL, NULL, 0, "name every znode that differs, and every subtree", 0 },
     { "auth-file", OPTION_AUTH_FILE, "FILE", 0,
-      "credentials, SCHEME:AUTH a line, for znodes that not everybody may read", 0 },
+      "credentials for znodes with a restrictive ACL, one SCHEME:AUTH per line", 0 },
     { NULL, 'o', "OPTIONS", 0,
       "TLS and login options for both servers, as for zkcli: tls,tls_ca=FILE,kerberos ...", 0 },
-    { "quiet", OPTION_QUIET, NULL, 0, "print nothing, only end with the status", 0 },
+    { "quiet", OPTION_QUIET, NULL, 0, "print nothing; only set the exit status", 0 },
     { 0 },
 };
 
 static const char program_doc[] =
     "Compares the trees of two servers, zkserver's or Apache's: paths, data, ACLs and Stat of "
     "every znode, ephemerals included. The trees may change meanwhile.\v"
-    "Exit status: 0 equal, 1 different, 2 not compared, or not all of it.";
+    "Exit status: 0 equal, 1 different, 2 comparison failed or incomplete.";
 
 /* Prints and frees an error. True: there is none. */
 static bool report(char *error)

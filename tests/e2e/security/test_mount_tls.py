@@ -228,7 +228,7 @@ def test_server_that_is_not_believed(bench, closed_server, authority):
 def test_embedded_server_has_none(bench, authority):
     options = f"embedded={bench.path('data')},tls,tls_ca={authority.pem}"
     done = bench.run([ZKFS, "-f", bench.path("certificates"), "-o", options], check=False)
-    assert done.returncode != 0 and "the embedded server speaks no TLS" in done.stdout + done.stderr
+    assert done.returncode != 0 and "the embedded server does not support TLS" in done.stdout + done.stderr
 
 
 def test_files_that_do_not_do(authority, refusal):
