@@ -283,7 +283,7 @@ enum cli_status cli_run_words(struct cli *cli, char *const *word, size_t count)
     enum cli_status status = run_command(cli, command, &args);
     command_args_free(&args);
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        fputs("standard output cannot be written\n", stderr);
+        fputs("zkcli: cannot write to standard output\n", stderr);
         clearerr(stdout);
         return CLI_FAILED;
     }

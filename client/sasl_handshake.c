@@ -122,7 +122,8 @@ static char *get_ticket(const struct sasl_handshake *g)
     if (g->may_wait) {
         return ticket_get(g->security, g->host);
     }
-    return ticket_is_valid(g->security, g->host) ? NULL : xstrdup("there is no ticket yet");
+    return ticket_is_valid(g->security, g->host) ? NULL
+                                                 : xstrdup("there is no Kerberos ticket yet");
 }
 
 static void log_in(struct sasl_handshake *g)
@@ -158,7 +159,7 @@ static void on_session(struct sasl_handshake *g, struct wire *w)
 {
     struct connect_response response;
     if (!connect_response_decode(w, &response)) {
-        shut(g, "this is no ZooKeeper server");
+        shut(g, "malformed reply during the SASL login; the peer is not a ZooKeeper server");
     } else if (response.timeout_ms <= 0) {
         g->state = SASL_HANDSHAKE_DONE; /* the session has ended, and the reader is to know it */
     } else {
@@ -176,7 +177,7 @@ static void on_token(struct sasl_handshake *g, const struct reply_header *header
     if (g->is_last) {
         finish_login(g);
     } else if (g->user && slice_size(answer) == 0) {
-        refuse(g, ": the server wants a ticket of Kerberos, not a password");
+        refuse(g, ": the server requires a Kerberos ticket, not a password");
     } else {
         go_on(g, answer);
     }
@@ -209,7 +210,7 @@ static void on_frame(struct sasl_handshake *g, struct wire *w)
     if (g->state == SASL_HANDSHAKE_CONNECT) {
         on_session(g, w);
     } else if (!reply_header_decode(w, &header)) {
-        shut(g, "this is no ZooKeeper server");
+        shut(g, "malformed reply during the SASL login; the peer is not a ZooKeeper server");
     } else if (header.xid != g->last_xid) {
         return; /* a ping's, at most */
     } else if (g->state == SASL_HANDSHAKE_TOKENS) {
@@ -236,7 +237,7 @@ static bool take_frame(struct sasl_handshake *g)
         return false;
     }
     if (len < 0 || len > FRAME_BYTES_MAX) {
-        shut(g, "this is no ZooKeeper server");
+        shut(g, "malformed reply during the SASL login; the peer is not a ZooKeeper server");
         return false;
     }
     if (wire_left(&w) < (size_t)len) {
@@ -271,6 +272,6 @@ void sasl_handshake_end(struct sasl_handshake *g)
         pass(g, buf_readable(&g->in));
     } else if (g->state == SASL_HANDSHAKE_TOKENS) {
         discard_ticket(g); /* ZooKeeper 3.5 refuses a login by closing the connection */
-        shut(g, "the connection has ended in the middle of the login");
+        shut(g, "the server closed the connection during the SASL login");
     }
 }

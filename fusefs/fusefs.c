@@ -108,7 +108,7 @@ static int start_threads(struct fusefs *fs)
     int err = notifier_start(fs);
     err = err ? err : zkc_start(fs->zkc);
     if (err) {
-        log_error("fusefs", "cannot start a thread: %s", strerror(-err));
+        log_error("fusefs", "cannot start the notifier thread or the session: %s", strerror(-err));
     }
     return err;
 }
@@ -205,7 +205,8 @@ static void *wait_ready(void *arg)
     runtime_step(fs, &mounted);
     if (mounted.state.is_connected && show_root(fs->mountpoint) != 0) {
         if (!atomic_load(&fs->stopping)) {
-            log_error("fusefs", "the mount does not answer: %s", strerror(errno));
+            log_error("fusefs", "cannot access the new mount at %s: %s", fs->mountpoint,
+                      strerror(errno));
             ready->error = -errno;
             fusefs_stop(fs);
         }
@@ -213,8 +214,8 @@ static void *wait_ready(void *arg)
     }
     int err = event_helper_attach(fs->helper, fs->mountpoint);
     if (err) {
-        log_warn("fusefs", "no inotify events: the helper cannot reach the mount: %s",
-                 strerror(-err));
+        log_warn("fusefs", "no inotify events: the event helper cannot reach the mount at %s: %s",
+                 fs->mountpoint, strerror(-err));
     }
     if (ready->on_ready) {
         ready->on_ready(ready->arg);

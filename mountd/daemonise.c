@@ -98,10 +98,10 @@ static int status_of_dead(pid_t daemon)
     int status = 0;
     waitpid(daemon, &status, 0);
     if (WIFSIGNALED(status)) {
-        log_error(MODULE, "the daemon was ended by signal %d before the mount was ready",
+        log_error(MODULE, "the daemon was killed by signal %d before the mount was ready",
                   WTERMSIG(status));
     } else {
-        log_error(MODULE, "the daemon ended before the mount was ready");
+        log_error(MODULE, "the daemon exited before the mount was ready");
     }
     return EXIT_MOUNT_FAILED;
 }
@@ -228,7 +228,8 @@ static void stderr_to_log(const struct daemonise *d)
     if (d->log_file != NULL) {
         fd = open(d->log_file, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
         if (fd < 0) {
-            log_warn(MODULE, "log file %s: %s; using syslog", d->log_file, strerror(errno));
+            log_warn(MODULE, "cannot open log file %s: %s; using syslog", d->log_file,
+                     strerror(errno));
         }
     }
     if (fd < 0) {
@@ -258,7 +259,7 @@ void daemonise_report(struct daemonise *d, int exit_code)
     }
     uint8_t code = (uint8_t)exit_code;
     if (write(d->report_fd, &code, 1) != 1) {
-        log_warn(MODULE, "whoever started the mount did not wait for it");
+        log_warn(MODULE, "cannot report readiness: the process that started the mount has exited");
     }
     close(d->report_fd);
     d->report_fd = -1;

@@ -351,7 +351,8 @@ static void kill_and_reap(struct embedded *e)
     if (e->pid > 0) {
         kill(e->pid, SIGTERM);
         if (!ends_within(e, STOP_WAIT_MS)) {
-            log_warn(MODULE, "the server does not end, killing it pid=%d", (int)e->pid);
+            log_warn(MODULE, "the embedded server has not exited in time; sending SIGKILL pid=%d",
+                     (int)e->pid);
             kill(e->pid, SIGKILL);
         }
         waitpid(e->pid, NULL, 0);
@@ -387,7 +388,7 @@ static int start_server(struct embedded *e, const char *program,
     } else if (err == -ETIMEDOUT) {
         *error = xasprintf("the embedded server does not answer on %s; see %s", e->address, e->log);
     } else if (err != 0) {
-        *error = xasprintf("the embedded server in %s: %s", e->dir, strerror(-err));
+        *error = xasprintf("cannot start the embedded server in %s: %s", e->dir, strerror(-err));
     }
     return err;
 }

@@ -55,7 +55,7 @@ static int serve(struct mountd_options *o, const char *mountpoint)
         log_set_level(o->log_level == LOG_INFO ? LOG_WARN : o->log_level);
     }
     if (err != 0) {
-        return complain(EXIT_SYSTEM, xasprintf("cannot start: %s", strerror(-err)));
+        return complain(EXIT_SYSTEM, xasprintf("cannot start the daemon: %s", strerror(-err)));
     }
     int exit_code = mount_run(o, mountpoint, &d);
     daemonise_fini(&d);

@@ -272,7 +272,7 @@ static void log_connect_error(struct mount *m, int err)
                   hosts);
         break;
     default:
-        log_error(MODULE, "%s: %s", hosts, strerror(-err));
+        log_error(MODULE, "cannot connect to %s: %s", hosts, strerror(-err));
         break;
     }
     free(trouble);
@@ -295,7 +295,7 @@ static int prepare(struct mount *m)
         err = watcher_start(m);
     }
     if (err != 0) {
-        log_error(MODULE, "cannot start: %s", strerror(-err));
+        log_error(MODULE, "cannot start the file system for %s: %s", m->mountpoint, strerror(-err));
     }
     return err;
 }
@@ -346,7 +346,7 @@ static void on_ready(void *arg)
     if (m->options->pid_file != NULL) {
         int err = pid_file_write(m->options->pid_file);
         if (err != 0) {
-            log_warn(MODULE, "pid file %s: %s", m->options->pid_file, strerror(-err));
+            log_warn(MODULE, "cannot write pid file %s: %s", m->options->pid_file, strerror(-err));
         }
     }
     daemonise_report(m->daemon, EXIT_OK);
@@ -359,8 +359,9 @@ static void arm_guard(struct mount *m)
 {
     int err = m->guard != NULL ? guard_arm(m->guard, m->mountpoint) : 0;
     if (err != 0) {
-        log_warn(MODULE, "%s: not unmounted if the daemon is killed: %s", m->mountpoint,
-                 strerror(-err));
+        log_warn(MODULE,
+                 "cannot set up auto_unmount for %s: %s; the mount stays if the daemon is killed",
+                 m->mountpoint, strerror(-err));
     }
 }
 
@@ -385,7 +386,8 @@ static void step_mount(struct mount *m)
         break;
     case MOUNT_READY:
         if (err != 0) {
-            log_error(MODULE, "serving %s ended: %s", m->mountpoint, strerror(-err));
+            log_error(MODULE, "serving FUSE requests for %s failed: %s", m->mountpoint,
+                      strerror(-err));
             m->exit_code = EXIT_MOUNT_FAILED;
         }
         enter(m, MOUNT_DRAIN);

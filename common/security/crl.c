@@ -109,12 +109,12 @@ static enum revocation_status look_at(struct revocation_cache *a, const char *ur
                                       X509 *certificate, X509 *issuer, const char **why)
 {
     if (!is_readable(url)) {
-        *why = "its revocation list is not at a URL with http or https";
+        *why = "its CRL distribution point is not an http or https URL";
         return REVOCATION_UNKNOWN;
     }
     X509_CRL *list = current_list(a, url, certificate, issuer);
     if (!list) {
-        *why = "its revocation list cannot be had";
+        *why = "no valid CRL could be fetched";
         return REVOCATION_UNKNOWN;
     }
     int error = verify(certificate, issuer, list);
@@ -163,7 +163,7 @@ enum revocation_status crl_look_up(struct revocation_cache *a, X509 *certificate
     enum revocation_status status = REVOCATION_UNKNOWN;
     CRL_DIST_POINTS *points = points_of(certificate);
     size_t count = find_urls(points, urls);
-    *why = "it names no revocation list";
+    *why = "it has no CRL distribution point";
     for (size_t i = 0; i < count && status == REVOCATION_UNKNOWN; i++) {
         status = look_at(a, urls[i], certificate, issuer, why);
     }

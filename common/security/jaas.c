@@ -148,7 +148,7 @@ static bool fail(struct parser *p, const char *expected)
 {
     bool is_unclosed = p->token == TOKEN_UNCLOSED;
     *p->error = xasprintf("%s:%d: %s%s", p->file, p->token_line, is_unclosed ? "" : "expected ",
-                          is_unclosed ? "quotes that are not closed in this line" : expected);
+                          is_unclosed ? "unterminated quotes in this line" : expected);
     return false;
 }
 
@@ -193,7 +193,7 @@ static bool is_text(const struct piece *piece, const char *text)
 
 static bool take_flag(struct parser *p)
 {
-    static const char expected[] = "required, requisite, sufficient or optional behind the module";
+    static const char expected[] = "required, requisite, sufficient or optional after the module";
     static const char *const flags[] = { "required", "requisite", "sufficient", "optional" };
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
         if (p->token == TOKEN_WORD && p->len == strlen(flags[i]) &&
@@ -239,9 +239,9 @@ static bool take_option(struct parser *p, struct found *found)
     struct piece name;
     struct piece value;
     int line = p->token_line;
-    if (!take_text(p, &name, "an option, or ; behind the last one") ||
+    if (!take_text(p, &name, "an option, or ; after the last one") ||
         !take_mark(p, '=',
-                   "= behind the name of an option; a name with other signs needs quotes") ||
+                   "= after the name of an option; a name with other characters needs quotes") ||
         !take_text(p, &value, "the value of an option: a word, or any text in double quotes")) {
         return false;
     }
@@ -249,10 +249,9 @@ static bool take_option(struct parser *p, struct found *found)
         return true;
     }
     if (!expand(&value)) {
-        *p->error =
-            xasprintf("%s:%d: %.*s: write the value itself in place of ${...}, which stands "
-                      "for a property of Java",
-                      p->file, line, (int)name.len, name.start);
+        *p->error = xasprintf("%s:%d: %.*s: write the value itself in place of ${...}, which "
+                              "refers to a Java system property",
+                              p->file, line, (int)name.len, name.start);
         return false;
     }
     /* In powers of two. */
@@ -269,7 +268,7 @@ static bool take_option(struct parser *p, struct found *found)
 static bool take_module(struct parser *p, struct found *found)
 {
     struct piece module;
-    if (!take_text(p, &module, "the class of a login module, or } behind the last one") ||
+    if (!take_text(p, &module, "the class of a login module, or } after the last one") ||
         !take_flag(p)) {
         return false;
     }
@@ -290,7 +289,7 @@ static bool take_section(struct parser *p, const char *wanted, struct found *fou
     struct piece name;
     int line = p->token_line;
     if (!take_text(p, &name, "the name of a section") ||
-        !take_mark(p, '{', "{ behind the name of a section")) {
+        !take_mark(p, '{', "{ after the name of a section")) {
         return false;
     }
     bool is_wanted = is_text(&name, wanted);
@@ -305,7 +304,7 @@ static bool take_section(struct parser *p, const char *wanted, struct found *fou
         }
     }
     next_token(p);
-    return take_mark(p, ';', "; behind the } of a section");
+    return take_mark(p, ';', "; after the } of a section");
 }
 
 /* Something that is read already stands behind each piece. */

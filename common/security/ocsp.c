@@ -40,7 +40,7 @@ static enum revocation_status judge(OCSP_BASICRESP *answer, OCSP_CERTID *id, X50
     int status = V_OCSP_CERTSTATUS_UNKNOWN;
     ASN1_GENERALIZEDTIME *since = NULL;
     ASN1_GENERALIZEDTIME *until = NULL;
-    *why = "its OCSP responder's answer is not signed by its authority";
+    *why = "the OCSP response is not signed by its CA";
     if (!is_signed(answer, issuer)) {
         return REVOCATION_UNKNOWN;
     }
@@ -50,7 +50,7 @@ static enum revocation_status judge(OCSP_BASICRESP *answer, OCSP_CERTID *id, X50
     }
     /* Without nextUpdate, a response is valid only at the time of its thisUpdate (RFC 6960, 4.2.2.1). */
     if (OCSP_check_validity(since, until ? until : since, REVOCATION_SKEW_S, -1) != 1) {
-        *why = "its OCSP responder's answer is not of this time";
+        *why = "the OCSP response is expired or not yet valid";
         return REVOCATION_UNKNOWN;
     }
     return status == V_OCSP_CERTSTATUS_GOOD      ? REVOCATION_NONE

@@ -34,7 +34,8 @@ static void rescue_file(void *arg, const char *path, const char *bytes, size_t l
 {
     struct rescue *r = arg;
     if (r->count++ == 0 && !mkdtemp(r->folder)) {
-        log_error("scratch", "no folder for what could not be stored: %s", strerror(errno));
+        log_error("scratch", "cannot create directory %s for unstored files: %s", r->folder,
+                  strerror(errno));
     }
     char *to = xasprintf("%s/%d-%.200s", r->folder, r->count, name_base(path));
     int fd = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -43,11 +44,12 @@ static void rescue_file(void *arg, const char *path, const char *bytes, size_t l
         close(fd);
     }
     if (err) {
-        log_error("scratch", "lost, since it could not be stored path=%s bytes=%zu: %s", path, len,
-                  strerror(err));
+        log_error("scratch",
+                  "data lost: cannot store path=%s bytes=%zu in ZooKeeper, nor save it as %s: %s",
+                  path, len, to, strerror(err));
     } else {
-        log_error("scratch", "could not be stored in ZooKeeper path=%s, and is kept in %s", path,
-                  to);
+        log_error("scratch", "cannot store path=%s in ZooKeeper before unmounting; saved as %s",
+                  path, to);
     }
     free(to);
 }

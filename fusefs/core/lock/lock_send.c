@@ -160,8 +160,8 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     struct lock_event ev = answer_to(LOCK_ACTION_DELETE, result);
     if (result->rc == ZNOAUTH) {
         action_log(l->core, LOG_WARN, "lock",
-                   "cannot delete the entries, which end with the session queue=%s: %s", l->queue,
-                   zerror(result->rc));
+                   "cannot delete the lock znodes; they stay until the session ends queue=%s: %s",
+                   l->queue, zerror(result->rc));
     }
     take_answer(arg, &ev);
 }

@@ -59,7 +59,7 @@ def test_results_errors_and_exit_status_for_scripts(bench, zkcli, zkserver):
     # In a script for zkCli.sh nothing is added to its words.
     assert zkcli(stdin="ls /", hosts=nobody)[2] == "KeeperErrorCode = ConnectionLoss for /\n"
     full = bench.run(f"{ZKCLI} -server {zkserver.hosts} ls / >/dev/full", shell=True, check=False)
-    assert (full.returncode, full.stderr) == (FAILED, "standard output cannot be written\n")
+    assert (full.returncode, full.stderr) == (FAILED, "zkcli: cannot write to standard output\n")
     # One of several servers is enough, whichever is tried first.
     for _ in range(4):
         assert zkcli("ls", "/", hosts=f"{nobody},{nobody},{zkserver.hosts}")[0] == OK

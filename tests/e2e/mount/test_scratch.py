@@ -542,7 +542,7 @@ def test_what_cannot_be_stored_is_kept_elsewhere(bench, mount, zk):
     assert mount.read("locked/notes.tmp") == b"value"
     assert "path=/locked/notes.tmp: Permission denied" in mount.process.log()
     assert mount.unmount() == 0
-    place = re.search("path=/locked/notes.tmp, and is kept in (.*)", mount.process.log())[1]
+    place = re.search("path=/locked/notes.tmp in ZooKeeper before unmounting; saved as (.*)", mount.process.log())[1]
     assert Path(place).read_bytes() == b"value" and zk.get_children("/locked") == []
     shutil.rmtree(Path(place).parent)
 

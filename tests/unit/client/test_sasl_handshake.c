@@ -154,8 +154,8 @@ static void test_a_server_that_waits_for_a_ticket(void **state)
     answer(begin(), 0, slice_of_str(""));
     assert_true(handshake.is_refused);
     assert_string_equal(handshake.error,
-                        "the login of bob is refused: the server wants a ticket of "
-                        "Kerberos, not a password");
+                        "the login of bob is refused: the server requires a Kerberos "
+                        "ticket, not a password");
 }
 
 static void test_what_is_no_protocol_shuts_it(void **state)

@@ -195,7 +195,7 @@ static void test_the_outcome_is_the_exit_status(void **state)
     run = run_daemon(daemon_crashes, NULL);
     assert_int_equal(exit_status(run.starter), EXIT_MOUNT_FAILED);
     output = read_to_end(run.output);
-    assert_non_null(strstr(output, "ended by signal 9 before the mount was ready"));
+    assert_non_null(strstr(output, "killed by signal 9 before the mount was ready"));
     free(output);
     close(run.said);
 }

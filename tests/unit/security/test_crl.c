@@ -138,10 +138,10 @@ static void test_lists_that_say_nothing(void **state)
     certificates_fini(&strangers);
 
     x = make_certificate(f, NULL);
-    expect(f, x, REVOCATION_UNKNOWN, "it names no revocation list");
+    expect(f, x, REVOCATION_UNKNOWN, "it has no CRL distribution point");
     X509_free(x);
     x = make_certificate(f, "ldap://127.0.0.1/list");
-    expect(f, x, REVOCATION_UNKNOWN, "its revocation list is not at a URL with http or https");
+    expect(f, x, REVOCATION_UNKNOWN, "its CRL distribution point is not an http or https URL");
     X509_free(x);
 }
 
@@ -150,7 +150,7 @@ static void test_an_authority_that_is_away(void **state)
 {
     struct fixture *f = *state;
     X509 *x = make_certificate(f, f->url);
-    expect(f, x, REVOCATION_UNKNOWN, "its revocation list cannot be had");
+    expect(f, x, REVOCATION_UNKNOWN, "no valid CRL could be fetched");
     put_list(f, make_list(&f->made, HOUR_S, NULL), 24 * HOUR_S * 1000LL);
     expect(f, x, REVOCATION_NONE, NULL);
     assert_true(f->authorities.known[0].is_silent);

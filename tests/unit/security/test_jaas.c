@@ -131,27 +131,28 @@ static void test_errors_name_file_line_and_cause_but_no_password(void **state)
         const char *error;
     } cases[] = {
         { "S {\n m required\n user_bob=\"s3cret\"\n};",
-          "jaas.conf:4: expected an option, or ; behind the last one" },
-        { "S {\n m required user_bob s3cret; };", "jaas.conf:2: expected = behind the name of an "
-                                                  "option; a name with other signs needs quotes" },
+          "jaas.conf:4: expected an option, or ; after the last one" },
+        { "S {\n m required user_bob s3cret; };",
+          "jaas.conf:2: expected = after the name of an "
+          "option; a name with other characters needs quotes" },
         { "S {\n m required user_bob=\"s3cret\n; };",
-          "jaas.conf:2: quotes that are not closed in this line" },
+          "jaas.conf:2: unterminated quotes in this line" },
         { "S {\n m required user_bob=4s3cret; };",
           "jaas.conf:2: expected the value of an option: a word, or any text in double quotes" },
         { "S { m needed; };",
-          "jaas.conf:1: expected required, requisite, sufficient or optional behind the module" },
-        { "/*\n*/ S { m required; }\n", "jaas.conf:3: expected ; behind the } of a section" },
+          "jaas.conf:1: expected required, requisite, sufficient or optional after the module" },
+        { "/*\n*/ S { m required; }\n", "jaas.conf:3: expected ; after the } of a section" },
         { "# mine\nS { };", "jaas.conf:1: expected the name of a section" },
-        { "S\n", "jaas.conf:2: expected { behind the name of a section" },
+        { "S\n", "jaas.conf:2: expected { after the name of a section" },
         { "S { ; };",
-          "jaas.conf:1: expected the class of a login module, or } behind the last one" },
+          "jaas.conf:1: expected the class of a login module, or } after the last one" },
         { "S { };\nS { };", "jaas.conf:2: there is a section S already" },
         { "S { m required\n k=\xe2\x80\x9cs3cret\xe2\x80\x9d; };",
           "jaas.conf:2: expected \", not a typographic quote" },
         { "\xff\xfeS", "jaas.conf: is saved as UTF-16; save it as UTF-8" },
         { "S { m required\n k=\"${a}s3cret\"; };",
-          "jaas.conf:2: k: write the value itself in place of ${...}, which stands for a property "
-          "of Java" },
+          "jaas.conf:2: k: write the value itself in place of ${...}, which refers to a Java "
+          "system property" },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct parsed p = parse(cases[i].text, "S");
