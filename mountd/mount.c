@@ -343,7 +343,7 @@ static void make_read_only(const struct mount *m)
     }
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY };
     if (sys_mount_setattr(AT_FDCWD, m->mountpoint, 0, &attr) != 0) {
-        log_warn(MODULE, "%s: not shown as read-only: %s", m->mountpoint, strerror(errno));
+        log_warn(MODULE, "cannot set the read-only flag on %s: %s", m->mountpoint, strerror(errno));
     }
 }
 
