@@ -297,8 +297,10 @@ static void look_for_lost_data(const struct config *cfg)
 {
     char *found = lost_dir_find(cfg->data_dir);
     if (found) {
-        log_warn("main", "dataDir=%s does not exist, and %s has data: this server begins empty",
-                 cfg->data_dir, found);
+        log_warn(
+            "main",
+            "dataDir=%s does not exist, and %s has data: this server starts with an empty database",
+            cfg->data_dir, found);
     }
     free(found);
 }

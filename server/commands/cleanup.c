@@ -95,7 +95,7 @@ struct cleanup {
 static bool check(const struct cleanup *c, int err)
 {
     if (err != 0) {
-        fprintf(stderr, "%s: %s\n", c->snapshot_dir, strerror(-err));
+        fprintf(stderr, "cannot purge %s: %s\n", c->snapshot_dir, strerror(-err));
     }
     return err == 0;
 }

@@ -116,7 +116,7 @@ _Noreturn static void become_server(const struct control *c, int log_fd, int rea
     if (null_fd >= 0 && dup2(null_fd, STDIN_FILENO) >= 0 && dup2(log_fd, STDOUT_FILENO) >= 0 &&
         dup2(log_fd, STDERR_FILENO) >= 0 && fcntl(ready_fd, F_SETFD, 0) == 0) {
         execv(c->program, argv);
-        fprintf(stderr, "%s: %s\n", c->program, strerror(errno));
+        fprintf(stderr, "cannot execute %s: %s\n", c->program, strerror(errno));
     }
     _exit(127);
 }
@@ -249,7 +249,7 @@ static void tell_of_others(const struct control *c)
     pid_t pid = process_find(c->cfg);
     if (pid > 0) {
         fprintf(stderr,
-                "But process %d uses %s. Whoever has started it must stop it: `systemctl stop "
+                "But process %d uses %s. Stop it as it was started: `systemctl stop "
                 "zkserver` if it is a service, else `kill %d`\n",
                 (int)pid, c->cfg->data_dir, (int)pid);
     } else if (process_answers(c->cfg) && probe_find(c->cfg, &target)) {
@@ -350,8 +350,8 @@ static void tell_why_silent(const struct control *c)
     pid_t pid = process_find(c->cfg);
     if (pid > 0) {
         fprintf(stderr,
-                "Process %d runs, but does not serve: it has no quorum yet, or reads its data. Its "
-                "log says which\n",
+                "Process %d runs, but does not serve: it has no quorum yet, or is loading its "
+                "data. See its log\n",
                 (int)pid);
     } else {
         fprintf(stderr, "Start it with `zkserver start %s`\n", c->config_path);

@@ -17,9 +17,9 @@
 #include "server/store/volume.h"
 #include "server/commands/new_file.h"
 
-static bool complain(const char *path, int err)
+static bool complain(const char *operation, const char *path, int err)
 {
-    fprintf(stderr, "%s: %s\n", path, strerror(err));
+    fprintf(stderr, "cannot %s %s: %s\n", operation, path, strerror(err));
     return false;
 }
 
@@ -62,7 +62,7 @@ static bool lock(struct data_dir *dir)
     } else if (dir->lock_fd == -ENOENT) {
         fprintf(stderr, "%s is a dangling symbolic link; mount or create its target\n", dir->path);
     } else {
-        complain(dir->path, -dir->lock_fd);
+        complain("lock", dir->path, -dir->lock_fd);
     }
     return false;
 }
@@ -142,7 +142,7 @@ static char *make_aside(const struct data_dir *dir, const char *kind, time_t now
         }
     }
     if (err != 0) {
-        complain(path, -err);
+        complain("create", path, -err);
         free(path);
         path = NULL;
     }
@@ -201,7 +201,7 @@ static bool exchange_dir(struct data_dir *dir)
 {
     int err = put_in_place(dir);
     if (err != 0) {
-        return complain(dir->path, -err);
+        return complain("replace", dir->path, -err);
     }
     if (dir->lock_fd >= 0) {
         printf("What was in %s is in %s now\n", dir->path, dir->new_path);

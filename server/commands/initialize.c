@@ -160,7 +160,7 @@ static bool initialize(const struct config *cfg, const struct options *options)
     err =
         !ok || err != 0 ? err : write_marker(cfg->log_dir, options->joins ? "join" : "initialize");
     if (err != 0) {
-        fprintf(stderr, "%s: %s\n", cfg->data_dir, strerror(-err));
+        fprintf(stderr, "cannot initialize %s: %s\n", cfg->data_dir, strerror(-err));
     }
     data_dirs_release(&dirs);
     return ok && err == 0;

@@ -59,9 +59,10 @@ int tool_last_zxid(int argc, char **argv)
     if (err == 0) {
         printf("0x%" PRIx64 "\n", (uint64_t)zxid);
     } else {
-        fprintf(stderr, "%s: %s\n", log_dir,
-                err == -EBADMSG || err == -ENODATA ? "damaged; a server that starts says where"
-                                                   : strerror(-err));
+        fprintf(stderr, "cannot read the log in %s: %s\n", log_dir,
+                err == -EBADMSG || err == -ENODATA
+                    ? "it is corrupt; the server logs the position at startup"
+                    : strerror(-err));
     }
     free(log_dir);
     free(snapshot_dir);

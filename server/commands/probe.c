@@ -109,7 +109,8 @@ static int ask_by_tls(int fd, const struct tls_options *options, const char *wor
     tls_context_unref(context);
     signal(SIGPIPE, on_pipe);
     if (status != 0) {
-        fprintf(stderr, "no answer by TLS: the server's log says why\n");
+        fprintf(stderr, "cannot send %.4s to the server over TLS: %s; see the server's log\n", word,
+                strerror(-status));
     }
     return status;
 }

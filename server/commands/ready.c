@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/commands/ready.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/log.h"
@@ -13,7 +15,8 @@ void ready_announce(int fd, int client_port)
     int len = snprintf(line, sizeof(line), "ready port=%d\n", client_port);
     if (fd >= 0) {
         if (write(fd, line, (size_t)len) != len) {
-            log_warn("main", "cannot say on descriptor %d that the server is ready", fd);
+            log_warn("main", "cannot write the readiness line to descriptor %d: %s", fd,
+                     strerror(errno));
         }
         close(fd);
     }

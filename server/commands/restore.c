@@ -73,7 +73,7 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
 
 static bool complain(const char *path, const char *what)
 {
-    fprintf(stderr, "%s: %s\n", path, what);
+    fprintf(stderr, "cannot restore: %s: %s\n", path, what);
     return false;
 }
 

@@ -67,6 +67,6 @@ int snapshot_command_end(void)
     if (fflush(stdout) == 0 && !ferror(stdout)) {
         return 0;
     }
-    fprintf(stderr, "standard output: %s\n", strerror(errno));
+    fprintf(stderr, "cannot write to standard output: %s\n", strerror(errno));
     return 1;
 }

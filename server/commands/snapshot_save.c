@@ -103,7 +103,7 @@ static char *save_by_signal(const struct config *cfg, pid_t pid, const char *dir
     }
     path = await_snapshot(pid, dir, zxid);
     if (!path) {
-        fprintf(stderr, "process %d has written none; its log says why\n", (int)pid);
+        fprintf(stderr, "process %d has not written a snapshot; see its log\n", (int)pid);
     }
     return path;
 }

@@ -383,7 +383,7 @@ static int write_new_file(struct run *r)
     int err = new_file_open(r->log.fs, path, &r->out);
     int status = 0;
     if (err != 0) {
-        status = complain(path, err == -EEXIST ? "is there already" : strerror(-err));
+        status = complain(path, err == -EEXIST ? "already exists" : strerror(-err));
     } else if ((status = take_file(r)) != 0) {
         new_file_abort(&r->out);
     } else if ((err = new_file_commit(&r->out)) != 0) {

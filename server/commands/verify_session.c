@@ -143,7 +143,7 @@ static bool dispatch(struct verify_session *s, struct sync_reply *reply)
         return true;
     }
     if (s->asked_count == 0 || s->asked[s->asked_first].xid != reply->header.xid) {
-        return fail(s, "answers what was not asked");
+        return fail(s, "unexpected reply xid");
     }
     struct verify_request request = ring_pop(s);
     request.fn(request.arg, reply->header.err, &reply->body);
@@ -168,7 +168,7 @@ static bool keep_alive(struct verify_session *s)
     }
     int64_t cutoff_ms = clock_now_ms() - SILENCE_MS;
     return s->busy_since_ms > cutoff_ms || s->session.received_ms > cutoff_ms ||
-           fail(s, "does not answer any more");
+           fail(s, "timeout waiting for a reply");
 }
 
 bool verify_sessions_turn(struct verify_session sessions[2], int timeout_ms)

@@ -38,8 +38,10 @@ static int open_clients(const struct config *cfg, struct sasl_identity *out)
     };
     int status = sasl_identity_open(&options, out);
     if (status == 0 && is_required(cfg)) {
-        log_error("sasl", "%s has no section %s, and clients must log in by SASL", options.path,
-                  options.section);
+        log_error(
+            "sasl",
+            "%s has no section %s, which is needed because clients must authenticate with SASL",
+            options.path, options.section);
         return -EINVAL;
     }
     return status < 0 ? status : 0;

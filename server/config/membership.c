@@ -49,7 +49,7 @@ static int read_self(const struct config *cfg, const struct quorum_server **self
         return err;
     }
     if (err < 0) {
-        log_error(module, "%s/myid: %s", cfg->data_dir,
+        log_error(module, "cannot read %s/myid: %s", cfg->data_dir,
                   err == -EBADMSG ? "not a number; it must hold the N of this server's server.N "
                                     "line and nothing else; "
                                     "`od -c` shows what it has"
@@ -83,7 +83,7 @@ static int check_sid(const struct config *cfg, int64_t sid)
 {
     if (cfg->extended_types && sid > QUORUM_TTL_SID_MAX) {
         log_error(module,
-                  "server.%" PRId64 ": with extendedTypesEnabled the number of a server ends at %d",
+                  "server.%" PRId64 ": with extendedTypesEnabled a server id must be at most %d",
                   sid, QUORUM_TTL_SID_MAX);
         return -EINVAL;
     }
@@ -98,8 +98,8 @@ static void tell_of_two_ports(const struct config *cfg, const struct quorum_serv
     int in_line = self->clients[kind].port;
     int alone = config_client_address(cfg, kind).port;
     if (in_line > 0 && alone > 0 && in_line != alone) {
-        log_warn(module, "%s=%d does not count: the line of server.%" PRId64 " says ;%d", key,
-                 alone, self->sid, in_line);
+        log_warn(module, "ignoring %s=%d: the server.%" PRId64 " line sets port %d", key, alone,
+                 self->sid, in_line);
     }
 }
 
@@ -133,8 +133,8 @@ static int recall_members(struct membership *m, bool is_reconfig_enabled)
     const char *name;
     int err = member_record_load(&fsops_posix, m->record_dir, &m->ensemble, &name);
     if (err < 0) {
-        log_error(module, "%s/%s, which says who the members are: %s", m->record_dir, name,
-                  err == -EBADMSG ? "cannot be parsed; `zkserver force-members` replaces it"
+        log_error(module, "cannot load the membership record %s/%s: %s", m->record_dir, name,
+                  err == -EBADMSG ? "syntax error; `zkserver force-members` replaces it"
                                   : strerror(-err));
         return err;
     }
@@ -177,7 +177,8 @@ int membership_init(struct membership *m, const struct config *cfg)
     }
     if (cfg->peer_is_observer && !self->is_observer) {
         log_warn(module,
-                 "peerType=observer, but server.%" PRId64 "'s line says that it votes; it does",
+                 "ignoring peerType=observer: the server.%" PRId64
+                 " line makes this server a voter",
                  self->sid);
     }
     tell_of_two_ports(cfg, self, CLIENT_ENTRANCE_PLAIN);
@@ -225,10 +226,8 @@ void membership_forget_unlogged(struct membership *m, int64_t zxid)
     if (m->is_alone) {
         int err = member_record_remove(&fsops_posix, m->record_dir);
         if (err < 0) {
-            log_warn(
-                module,
-                "cannot remove %s/members, which names the ensemble that this server was in: %s",
-                m->record_dir, strerror(-err));
+            log_warn(module, "cannot remove the obsolete membership record %s/members: %s",
+                     m->record_dir, strerror(-err));
         }
         return;
     }

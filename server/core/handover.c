@@ -417,7 +417,7 @@ void handover_on_packet(struct zab *z, const struct quorum_packet *packet)
     z->handover.is_roll = false;
     if (!wire_ok(&w) || l->state != LEARNER_ACTIVE || z->handover.round > ELECTION_ROUND_MAX ||
         !ensemble_is_voter(&z->ensemble, z->handover.successor)) {
-        zab_look(z, "the leader hands over to nobody");
+        zab_look(z, "the leadership transfer names no valid successor");
         return;
     }
     take_sessions(&w, z);
@@ -491,7 +491,7 @@ void handover_progress(struct zab *z)
         if (has_settled(z)) {
             move(z);
         } else if (z->now_ms >= z->handover.deadline_ms) {
-            zab_look(z, "the log does not settle for the next leader");
+            zab_look(z, "the log was not synced in time for the leadership transfer");
         }
         break;
     case HANDOVER_MOVING:

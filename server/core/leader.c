@@ -86,7 +86,7 @@ void leader_look_if_deserted(struct zab *z)
     if (z->leader.phase < LEADER_BROADCAST &&
         !leader_has_quorum_of(z, z->ensemble.active, is_connected, NULL) &&
         !ensemble_has_quorum(&z->ensemble, may_follow, z)) {
-        zab_look(z, "those who were to follow look for a leader again");
+        zab_look(z, "the expected followers started a new election");
     }
 }
 

@@ -191,7 +191,7 @@ static void on_broadcast_packet(struct zab *z, const struct quorum_packet *packe
         z->handover.is_leaving = false;
         break;
     default:
-        zab_look(z, "a packet that a leader does not send");
+        zab_look(z, "unexpected packet type from the leader");
         break;
     }
 }
@@ -231,7 +231,7 @@ void learner_on_tick(struct zab *z)
         election_avoid(&z->election, l->leader_sid, z->now_ms + zab_ticks_ms(z, ticks));
         zab_look(z, "the elected leader cannot be reached");
     } else if (z->now_ms >= l->deadline_ms) {
-        zab_look(z, "the leader is silent");
+        zab_look(z, "timeout, no packet from the leader");
     } else if (l->state == LEARNER_CONNECTING && l->link == 0 && z->now_ms >= l->redial_at_ms) {
         learner_dial(z);
     }

@@ -39,7 +39,7 @@ bool learner_take_proposal(struct zab *z, const struct quorum_packet *packet)
     struct txn txn;
     if (!txn_decode(packet->data.data, slice_size(packet->data), &txn) ||
         txn.hdr.zxid != packet->zxid) {
-        zab_look(z, "the leader proposes what is no txn");
+        zab_look(z, "malformed txn in a proposal from the leader");
         return false;
     }
     int64_t seen = z->ensemble.last_seen->version;
@@ -56,7 +56,7 @@ bool learner_take_proposal(struct zab *z, const struct quorum_packet *packet)
 void learner_take_commit(struct zab *z, int64_t zxid)
 {
     if (zxid > z->history.logged_zxid) {
-        zab_look(z, "a commit of something never proposed");
+        zab_look(z, "the leader committed a zxid that it did not propose");
         return;
     }
     if (MUTANT(S3) && z->learner.state == LEARNER_ACKED) {
@@ -75,7 +75,7 @@ void learner_take_activation(struct zab *z, const struct quorum_packet *packet)
     struct quorum_packet inner = *packet;
     inner.data = (struct slice){ w.at, (int32_t)wire_left(&w) };
     if (!wire_ok(&w)) {
-        zab_look(z, "an activation that cannot be read");
+        zab_look(z, "malformed reconfiguration commit from the leader");
         return;
     }
     if (packet->type == ZAB_INFORMANDACTIVATE && !learner_take_proposal(z, &inner)) {
@@ -149,7 +149,7 @@ void learner_answer_syncs(struct zab *z)
             return;
         }
         if (waits_for_earlier(z, h)) {
-            zab_look(z, "the leader has answered a sync, and not a write in front of it");
+            zab_look(z, "the leader has answered a sync, but not an earlier write");
             return;
         }
         struct zab_action *a = zab_add(z, ZAB_DO_DELIVER_SYNC);

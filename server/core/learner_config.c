@@ -24,7 +24,7 @@ static bool activate_config(struct zab *z, struct quorum_config *c, int64_t lead
     bool stays = is_found_where_it_was(old, z->ensemble.active, l->leader_sid);
     quorum_config_unref(old);
     if (leader == NOBODY && !stays) {
-        zab_look(z, "the leader is not where it was, or has no vote any more");
+        zab_look(z, "the leader's address changed, or it is no longer a voter");
         return false;
     }
     leader = leader == NOBODY ? l->leader_sid : leader;

@@ -270,7 +270,7 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
     }
     if (is_learner(z) && learner_is_pausing(z) && ev->notification.sid == z->learner.leader_sid &&
         ev->notification.message->state == STATE_LOOKING) {
-        zab_look(z, "the elected leader looks for one itself");
+        zab_look(z, "the elected leader started a new election");
     }
     if (z->is_draining) {
         return;
@@ -351,7 +351,7 @@ static void on_diverged(struct zab *z)
 {
     if (is_learner(z)) {
         z->wants_snap = true;
-        zab_look(z, "the tree is not the leader's, by its digest; asking for a snapshot");
+        zab_look(z, "digest mismatch with the leader; requesting a snapshot");
     }
 }
 

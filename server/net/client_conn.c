@@ -227,8 +227,9 @@ static void check_output(struct client_conn *conn)
     bool is_slow = waiting > limits->out_pause_bytes;
     if (waiting > limits->out_bytes_max ||
         (is_slow && conn->env->out_bytes > limits->out_total_max)) {
-        client_conn_drop(conn, "it does not read its replies, %zu bytes wait, %zu of all clients",
-                         waiting, conn->env->out_bytes);
+        client_conn_drop(
+            conn, "it does not read its replies; %zu bytes are queued for it, %zu for all clients",
+            waiting, conn->env->out_bytes);
     } else if (is_slow) {
         client_conn_pause(conn, CLIENT_CONN_PAUSE_OUTPUT);
     } else if ((conn->paused & CLIENT_CONN_PAUSE_OUTPUT) &&
@@ -401,8 +402,8 @@ static void tell_failure(struct client_conn *conn)
     const char *error = channel_error(&conn->channel);
     env->stats.tls_failed += error != NULL;
     if (error && quiet_may_tell(&env->tls_failures, env->loop->now_ms)) {
-        log_warn("net", "closing the connection from %s: %s; so far: %" PRId64, conn->peer.host,
-                 error, env->stats.tls_failed);
+        log_warn("net", "closing the connection from %s: %s; TLS failures so far: %" PRId64,
+                 conn->peer.host, error, env->stats.tls_failed);
     }
 }
 
@@ -505,7 +506,7 @@ static void check_idle(struct client_conn *conn)
     if (deadline_ms > now_ms) {
         loop_timer_set(conn->env->loop, &conn->timer, deadline_ms);
     } else {
-        client_conn_drop(conn, "nothing came from it for %d ms", conn->idle_timeout_ms);
+        client_conn_drop(conn, "idle timeout, no data for %d ms", conn->idle_timeout_ms);
     }
 }
 

@@ -30,14 +30,15 @@ static void lose(struct election_conn *conn, const char *why)
 
 static void on_timeout(void *arg)
 {
-    lose(arg, "no handshake in time");
+    lose(arg, "handshake timeout");
 }
 
-static struct election_conn *conn_new(struct loop *loop, const struct election_conn_ops *ops,
-                                      void *arg)
+static struct election_conn *conn_new(struct loop *loop, int fd,
+                                      const struct election_conn_ops *ops, void *arg)
 {
     struct election_conn *conn = xcalloc(1, sizeof(*conn));
     conn->loop = loop;
+    conn->peer = member_socket_peer(fd);
     conn->timer = (struct loop_timer){ .fn = on_timeout, .arg = conn };
     conn->ops = ops;
     conn->arg = arg;
@@ -50,7 +51,7 @@ struct election_conn *election_conn_accept(struct loop *loop, int fd,
                                            int handshake_timeout_ms,
                                            const struct election_conn_ops *ops, void *arg)
 {
-    struct election_conn *conn = conn_new(loop, ops, arg);
+    struct election_conn *conn = conn_new(loop, fd, ops, arg);
     if (channel_accept(&conn->channel, loop, fd, &members->accept, on_event, conn) < 0) {
         free(conn);
         return NULL;
@@ -118,7 +119,7 @@ struct election_conn *election_conn_dialled(struct loop *loop, int fd, int64_t s
                                             const char *host, struct slice handshake,
                                             const struct election_conn_ops *ops, void *arg)
 {
-    struct election_conn *conn = conn_new(loop, ops, arg);
+    struct election_conn *conn = conn_new(loop, fd, ops, arg);
     if (channel_dialled(&conn->channel, loop, fd, &members->dial, host, on_event, conn) < 0) {
         free(conn);
         return NULL;
@@ -127,7 +128,8 @@ struct election_conn *election_conn_dialled(struct loop *loop, int fd, int64_t s
     conn->sid = sid;
     buf_append(&conn->out, handshake.data, slice_size(handshake));
     flush(conn); /* in one segment: Apache reads the address with one call */
-    quorum_auth_connect(&conn->login, members->logins, host, &conn->out, on_login, conn);
+    quorum_auth_connect(&conn->login, conn->peer.text, members->logins, host, &conn->out, on_login,
+                        conn);
     return conn;
 }
 
@@ -223,7 +225,7 @@ static void take_handshake(struct election_conn *conn)
     ssize_t taken =
         parse_handshake(buf_head(&conn->in), buf_readable(&conn->in), &sid, &addresses);
     if (taken < 0) {
-        lose(conn, "not a handshake of an election port");
+        lose(conn, "malformed election handshake");
     } else if (taken > 0) {
         conn->addresses = slice_is_null(addresses)
                               ? NULL
@@ -232,8 +234,8 @@ static void take_handshake(struct election_conn *conn)
         loop_timer_cancel(conn->loop, &conn->timer);
         conn->sid = sid;
         conn->state = ELECTION_CONN_LOGIN;
-        quorum_auth_accept(&conn->login, conn->members->logins, &conn->members->config, &conn->out,
-                           on_login, conn);
+        quorum_auth_accept(&conn->login, conn->peer.text, conn->members->logins,
+                           &conn->members->config, &conn->out, on_login, conn);
     }
 }
 
@@ -266,7 +268,7 @@ static void take_messages(struct election_conn *conn)
             return;
         }
         if (status == FRAME_BAD || len == 0) {
-            lose(conn, "a message of impossible length");
+            lose(conn, "invalid message length");
             return;
         }
         conn->ops->on_message(conn->arg, conn, buf_head(&conn->in) + FRAME_HEADER_BYTES,

@@ -22,6 +22,7 @@
 #include "common/proto/wire.h"
 #include "server/net/channel.h"
 #include "server/net/loop.h"
+#include "server/net/member_socket.h"
 #include "server/net/members.h"
 
 enum {
@@ -40,6 +41,7 @@ struct election_conn {
     struct list link; /* the owner's */
     struct loop *loop;
     struct channel channel;
+    struct member_peer peer;
     struct loop_timer timer; /* set during the handshake */
     struct quorum_auth login;
     const struct members *members; /* borrowed */

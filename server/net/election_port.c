@@ -315,7 +315,8 @@ static void refuse(struct election_port *port, struct election_conn *conn, int64
         peer->trouble = why;
     }
     if (quiet_may_tell(&port->refused, clock_now_ms())) {
-        log_warn("net", "refusing an election connection: server.%" PRId64 " %s", sid, why);
+        log_warn("net", "refusing an election connection with %s: server.%" PRId64 " %s",
+                 conn->peer.text, sid, why);
     }
     retire(port, conn);
 }
@@ -327,7 +328,7 @@ static bool admits(const struct election_port *port, const struct election_peer 
     return !peer->member || members_admit(port->members, peer->member, &conn->channel);
 }
 
-static const char wrong_name[] = "shows a certificate that does not name its host";
+static const char wrong_name[] = "presents a certificate that does not name its host";
 
 /* Nothing of ours has been sent yet. */
 static void on_secured(void *arg, struct election_conn *conn)
@@ -352,8 +353,8 @@ static void on_handshake(void *arg, struct election_conn *conn, int64_t sid,
     if (!peer) {
         refuse(port, conn, sid,
                sid == port->members->self_sid
-                   ? "is this server itself, two have the same myid"
-                   : "is none of the members, and there are too many such");
+                   ? "has this server's id; two servers have the same myid"
+                   : "is not a member, and too many non-members are connected");
     } else if (!admits(port, peer, conn)) {
         refuse(port, conn, sid, wrong_name);
     } else if (sid > port->members->self_sid) {
@@ -391,8 +392,13 @@ static void on_lost(void *arg, struct election_conn *conn, const char *why)
     bool is_stranger =
         conn->state == ELECTION_CONN_HANDSHAKE || conn->state == ELECTION_CONN_LOGIN;
     if (election_conn_refusal(conn) && quiet_may_tell(&port->refused, clock_now_ms())) {
-        log_warn("net", "election connection %s: %s", is_stranger ? "of a stranger" : "of ours",
-                 why);
+        if (is_stranger) {
+            log_warn("net", "election connection from unidentified peer %s failed: %s",
+                     conn->peer.text, why);
+        } else {
+            log_warn("net", "election connection with server.%" PRId64 " at %s failed: %s",
+                     conn->sid, conn->peer.text, why);
+        }
     }
     if (is_stranger) {
         port->stranger_count--;

@@ -56,7 +56,7 @@ static void retire(struct learner_port *port, struct quorum_conn *conn)
 static void complain(struct learner_port *port, const struct quorum_conn *conn, const char *why)
 {
     if (quiet_may_tell(&port->refused, port->loop->now_ms)) {
-        log_warn("net", "dropping quorum link %" PRId64 ": %s", conn->id, why);
+        log_warn("net", "dropping quorum link with %s: %s", conn->peer.text, why);
     }
 }
 
@@ -97,9 +97,8 @@ static void watch_restless(struct learner_port *port, const struct quorum_conn *
         log_warn("net",
                  "server.%" PRId64
                  " has connected %d times within a minute, from %s and now from %s, and was sent "
-                 "packets of up to %zu bytes: its log says what keeps it from staying, unless two "
-                 "servers have "
-                 "this number in their myid",
+                 "packets of up to %zu bytes: check its log for the cause, and that no two servers "
+                 "have this myid",
                  r->sid, r->count, r->from.host, from.host, r->largest_sent);
         r->count = 0;
         r->since_ms = now_ms;
@@ -116,7 +115,7 @@ static const char *introduce(struct learner_port *port, struct quorum_conn *conn
     wire_init(&w, packet->data.data, slice_size(packet->data));
     if ((packet->type != ZAB_FOLLOWERINFO && packet->type != ZAB_OBSERVERINFO) ||
         !learner_info_decode(&w, &info) || info.sid < 0) {
-        return "it does not say which server it is";
+        return "its first packet has no server id";
     }
     port->stranger_count--;
     conn->sid = info.sid;
@@ -124,7 +123,7 @@ static const char *introduce(struct learner_port *port, struct quorum_conn *conn
     watch_restless(port, conn);
     return is_admitted(port, conn) ? NULL
                                    : "its certificate does not name the host of the server that it "
-                                     "says to be";
+                                     "claims to be";
 }
 
 static void on_packet(void *arg, struct quorum_conn *conn, const struct quorum_packet *packet)
@@ -151,8 +150,8 @@ static void on_lost(void *arg, struct quorum_conn *conn, const char *why)
     bool is_of_member = conn->refused > 0 && !is_stranger(conn);
     if (is_of_member && quiet_may_tell(&port->refused, port->loop->now_ms)) {
         log_error("net",
-                  "server.%" PRId64 " sends a packet of %zu bytes, and this server takes %zu: its "
-                  "jute.maxbuffer must be as large as that of the others",
+                  "server.%" PRId64 " sent a packet of %zu bytes, but the limit here is %zu: set "
+                                    "the same jute.maxbuffer on all servers",
                   conn->sid, conn->refused, conn->limits->packet_bytes_max);
     } else if (quorum_conn_refusal(conn)) {
         complain(arg, conn, why);
@@ -223,7 +222,7 @@ void learner_port_flush(struct learner_port *port)
         struct quorum_conn *conn = list_entry(it, struct quorum_conn, pending);
         const char *why;
         if (!quorum_conn_flush(conn, &why)) {
-            log_warn("net", "dropping quorum link %" PRId64 ": %s", conn->id, why);
+            log_warn("net", "dropping quorum link with %s: %s", conn->peer.text, why);
             retire(port, conn);
         }
     }

@@ -21,7 +21,7 @@ static int open_wanted(const struct listener_options *options)
     struct addrinfo *found = NULL;
     int error = host_look_up(host, options->port, AI_PASSIVE, &found);
     if (error != 0) {
-        log_error("net", "%s: %s", host, gai_strerror(error));
+        log_error("net", "cannot resolve the listen address %s: %s", host, gai_strerror(error));
         return -EADDRNOTAVAIL;
     }
     int fd = -EADDRNOTAVAIL;
@@ -53,7 +53,7 @@ static void on_rested(void *arg)
 static void take_rest(struct listener *l, int error)
 {
     if (quiet_may_tell(&l->accept_errors, l->loop->now_ms)) {
-        log_warn("net", "cannot accept a connection: %s", strerror(error));
+        log_warn("net", "cannot accept a connection on port %d: %s", l->port, strerror(error));
     }
     loop_io_change(l->loop, &l->io, 0);
     loop_timer_set(l->loop, &l->rest, l->loop->now_ms + REST_MS);
@@ -121,7 +121,8 @@ int listener_open(struct listener *l, struct loop *loop, const struct listener_o
     if (status < 0) {
         log_error("net", "cannot listen on %s, port %d: %s%s",
                   options->address ? options->address : "all addresses", options->port,
-                  strerror(-status), status == -EADDRINUSE ? "; `ss -ltnp` shows by whom" : "");
+                  strerror(-status),
+                  status == -EADDRINUSE ? "; `ss -ltnp` shows which process uses it" : "");
     }
     return status;
 }

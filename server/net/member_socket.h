@@ -7,4 +7,11 @@
  * after a network came back. None of them is worth refusing a connection for. */
 void member_socket_tune(int fd);
 
+/* The remote host:port, for log messages. It is unavailable after a reset, so get it when the connection begins. */
+struct member_peer {
+    char text[80];
+};
+
+struct member_peer member_socket_peer(int fd);
+
 #endif

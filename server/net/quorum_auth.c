@@ -103,7 +103,7 @@ static void take_accepted(struct quorum_auth *l)
 {
     const struct sasl_talk *talk = l->talk;
     bool is_done = talk->outcome == SASL_LOGIN_DONE;
-    const char *why = is_done ? "no member is at the host of its principal" : talk->error;
+    const char *why = is_done ? "its principal's host is not a member" : talk->error;
     if (talk->outcome == SASL_LOGIN_GOES_ON) {
         put_packet(l->out, STATUS_GOES_ON, answer_of(talk));
     } else if (is_done &&
@@ -112,9 +112,9 @@ static void take_accepted(struct quorum_auth *l)
         finish(l);
     } else {
         if (quiet_may_tell(l->all->told, l->all->loop->now_ms)) {
-            log_warn("sasl", "a server has failed to log in%s: %s%s%s",
-                     l->all->is_required ? "" : ", and is let in all the same", why,
-                     is_done ? ": " : "", is_done ? talk->name : "");
+            log_warn("sasl", "quorum authentication of %s failed%s: %s%s%s", l->peer,
+                     l->all->is_required ? "" : ", but is not required", why, is_done ? ": " : "",
+                     is_done ? talk->name : "");
         }
         put_packet(l->out, STATUS_ERROR, SLICE_EMPTY);
         tolerate_or_refuse(l, "it has failed to log in by SASL");
@@ -127,7 +127,7 @@ static void take_connected(struct quorum_auth *l)
     const struct sasl_talk *talk = l->talk;
     if (talk->outcome == SASL_LOGIN_FAILED) {
         if (quiet_may_tell(l->all->told_ours, l->all->loop->now_ms)) {
-            log_warn("sasl", "cannot log in at another server: %s", talk->error);
+            log_warn("sasl", "quorum authentication to %s failed: %s", l->peer, talk->error);
         }
         refuse(l, "our SASL login has failed");
     } else if (talk->has_answer) {
@@ -185,7 +185,7 @@ void quorum_auth_take(struct quorum_auth *l, struct buf *in)
     }
     if (!may_be_packet(in)) {
         if (has_begun(l)) {
-            refuse(l, "what came is no part of a SASL login");
+            refuse(l, "malformed SASL packet");
         } else {
             tolerate_or_refuse(l, no_login);
         }
@@ -200,7 +200,7 @@ void quorum_auth_take(struct quorum_auth *l, struct buf *in)
         return;
     }
     if (len > TOKEN_BYTES_MAX) {
-        refuse(l, "a token that is too long");
+        refuse(l, "SASL token too long");
         return;
     }
     size_t size = len > 0 ? (size_t)len : 0;
@@ -229,7 +229,8 @@ static void init(struct quorum_auth *l, const struct quorum_auth_config *all, bo
     loop_timer_set(all->loop, &l->timer, clock_now_ms() + QUORUM_AUTH_MS_MAX);
 }
 
-void quorum_auth_accept(struct quorum_auth *l, const struct quorum_auth_config *all,
+void quorum_auth_accept(struct quorum_auth *l, const char *peer,
+                        const struct quorum_auth_config *all,
                         const struct quorum_config *const *config, struct buf *out,
                         void (*fn)(void *arg), void *arg)
 {
@@ -238,17 +239,20 @@ void quorum_auth_accept(struct quorum_auth *l, const struct quorum_auth_config *
         return;
     }
     init(l, all, false, out, fn, arg);
+    l->peer = peer;
     l->config = config;
 }
 
-void quorum_auth_connect(struct quorum_auth *l, const struct quorum_auth_config *all,
-                         const char *host, struct buf *out, void (*fn)(void *arg), void *arg)
+void quorum_auth_connect(struct quorum_auth *l, const char *peer,
+                         const struct quorum_auth_config *all, const char *host, struct buf *out,
+                         void (*fn)(void *arg), void *arg)
 {
     if (!all || !all->learner) {
         *l = (struct quorum_auth){ .state = QUORUM_AUTH_DONE };
         return;
     }
     init(l, all, true, out, fn, arg);
+    l->peer = peer;
     l->talk = sasl_talk_new_to(all->connecting, all->learner, host, on_outcome, l);
     say(l, SLICE_EMPTY);
 }

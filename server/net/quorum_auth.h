@@ -46,6 +46,7 @@ struct quorum_auth {
     const struct quorum_auth_config *all;
     const struct quorum_config *const *config; /* in force: its hosts may log in by Kerberos */
     bool is_ours;                              /* this server connected */
+    const char *peer;                          /* borrowed; its address, for log messages */
     struct sasl_talk *talk;
     struct loop_timer timer;
     struct buf *out;   /* borrowed; of the connection */
@@ -56,11 +57,13 @@ struct quorum_auth {
 
 /* The state is DONE at once if all is NULL or no login is configured. Otherwise the event loop calls fn, never from
  * within these functions, when the state changes or out has more data. config is borrowed. */
-void quorum_auth_accept(struct quorum_auth *l, const struct quorum_auth_config *all,
+void quorum_auth_accept(struct quorum_auth *l, const char *peer,
+                        const struct quorum_auth_config *all,
                         const struct quorum_config *const *config, struct buf *out,
                         void (*fn)(void *arg), void *arg);
-void quorum_auth_connect(struct quorum_auth *l, const struct quorum_auth_config *all,
-                         const char *host, struct buf *out, void (*fn)(void *arg), void *arg);
+void quorum_auth_connect(struct quorum_auth *l, const char *peer,
+                         const struct quorum_auth_config *all, const char *host, struct buf *out,
+                         void (*fn)(void *arg), void *arg);
 /* Consumes the bytes of the exchange from the input. */
 void quorum_auth_take(struct quorum_auth *l, struct buf *in);
 /* Nothing more will come in. */

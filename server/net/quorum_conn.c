@@ -16,13 +16,14 @@ enum { READ_BYTES = 128 * 1024, KEPT_BYTES_MAX = 1024 * 1024 };
 static void on_event(void *arg, uint32_t events);
 static void on_login(void *arg);
 
-static struct quorum_conn *conn_new(struct loop *loop, int64_t id,
+static struct quorum_conn *conn_new(struct loop *loop, int fd, int64_t id,
                                     const struct quorum_conn_limits *limits,
                                     const struct quorum_conn_ops *ops, void *arg)
 {
     struct quorum_conn *conn = xcalloc(1, sizeof(*conn));
     conn->id = id;
     conn->loop = loop;
+    conn->peer = member_socket_peer(fd);
     conn->limits = limits;
     conn->ops = ops;
     conn->arg = arg;
@@ -42,12 +43,13 @@ struct quorum_conn *quorum_conn_accept(struct loop *loop, int fd, int64_t id,
                                        const struct quorum_conn_limits *limits,
                                        const struct quorum_conn_ops *ops, void *arg)
 {
-    struct quorum_conn *conn = conn_new(loop, id, limits, ops, arg);
+    struct quorum_conn *conn = conn_new(loop, fd, id, limits, ops, arg);
     if (channel_accept(&conn->channel, loop, fd, &members->accept, on_event, conn) < 0) {
         free(conn);
         return NULL;
     }
-    quorum_auth_accept(&conn->login, members->logins, &members->config, &conn->out, on_login, conn);
+    quorum_auth_accept(&conn->login, conn->peer.text, members->logins, &members->config, &conn->out,
+                       on_login, conn);
     conn->is_open = is_ready(conn);
     return conn;
 }
@@ -57,12 +59,13 @@ struct quorum_conn *quorum_conn_dialled(struct loop *loop, int fd, int64_t id,
                                         const struct quorum_conn_limits *limits,
                                         const struct quorum_conn_ops *ops, void *arg)
 {
-    struct quorum_conn *conn = conn_new(loop, id, limits, ops, arg);
+    struct quorum_conn *conn = conn_new(loop, fd, id, limits, ops, arg);
     if (channel_dialled(&conn->channel, loop, fd, &members->dial, host, on_event, conn) < 0) {
         free(conn);
         return NULL;
     }
-    quorum_auth_connect(&conn->login, members->logins, host, &conn->out, on_login, conn);
+    quorum_auth_connect(&conn->login, conn->peer.text, members->logins, host, &conn->out, on_login,
+                        conn);
     conn->is_open = is_ready(conn);
     return conn;
 }
@@ -125,7 +128,7 @@ bool quorum_conn_flush(struct quorum_conn *conn, const char **why)
         conn->streamed = 0;
     }
     if (waiting > max + conn->streamed) {
-        *why = "it does not read what it is sent";
+        *why = "send queue full, the peer does not read";
         return false;
     }
     channel_want(&conn->channel, buf_readable(&conn->out) > 0 ? EPOLLIN | EPOLLOUT : EPOLLIN);
@@ -196,7 +199,7 @@ static void take_input(struct quorum_conn *conn)
                 ? conn->ops->on_raw(conn->arg, conn, buf_head(&conn->in), buf_readable(&conn->in))
                 : take_packet(conn);
         if (taken < 0 && !conn->is_closed) {
-            conn->ops->on_lost(conn->arg, conn, "bytes that are no packet");
+            conn->ops->on_lost(conn->arg, conn, "malformed packet");
         }
         if (taken <= 0) {
             return;

@@ -22,6 +22,7 @@
 #include "common/list.h"
 #include "common/proto/records.h"
 #include "server/net/channel.h"
+#include "server/net/member_socket.h"
 #include "server/net/members.h"
 
 struct quorum_conn;
@@ -53,6 +54,7 @@ struct quorum_conn {
     int64_t sid;         /* the owner's: the server that was dialled */
     struct loop *loop;
     struct channel channel;
+    struct member_peer peer;
     struct quorum_auth login;
     const struct quorum_conn_limits *limits; /* borrowed */
     const struct quorum_conn_ops *ops;       /* borrowed */

@@ -119,7 +119,7 @@ static char *look_for_key(const struct sasl_identity *i)
     krb5_keytab keytab = NULL;
     krb5_keytab_entry entry;
     if (krb5_init_context(&context) != 0) {
-        return xstrdup("Kerberos cannot be used");
+        return xstrdup("needs Kerberos, but libkrb5 failed to initialize; check krb5.conf");
     }
     krb5_error_code err = krb5_parse_name(context, i->principal, &principal);
     if (!err) {
@@ -151,7 +151,7 @@ int sasl_identity_open(const struct sasl_identity_options *o, struct sasl_identi
     char *error = NULL;
     int status = jaas_file_read(o->path, o->section, &i.file, &error);
     if (status < 0) {
-        log_error("sasl", "%s", error);
+        log_error("sasl", "cannot load the JAAS file: %s", error);
         free(error);
         return -EINVAL;
     }

@@ -121,7 +121,7 @@ int sasl_login_start_library(void)
         rc = sasl_server_init(callbacks, NULL);
     }
     if (rc != SASL_OK) {
-        log_error("sasl", "libsasl2 does not start: %s", sasl_errstring(rc, NULL, NULL));
+        log_error("sasl", "cannot initialize libsasl2: %s", sasl_errstring(rc, NULL, NULL));
         return -EINVAL;
     }
     return 0;

@@ -40,8 +40,8 @@ static void warn_of_lists(const struct tls_source *s)
         o->checks_revocation && !o->asks_responders && own ? crl_find_unreadable(own) : NULL;
     if (url) {
         log_warn("net",
-                 "%s: the revocation list of our certificate is at %.200s, and only http and https "
-                 "can be read: whoever has such a certificate will be refused",
+                 "%s: cannot fetch this server's CRL from %.200s: only http and https are "
+                 "supported; peers with such a certificate will be refused",
                  s->name, url);
         free(url);
     }
@@ -127,7 +127,7 @@ int tls_source_open(struct tls_source *s, struct loop *loop, const char *name,
     stamp_all(options, s->stamps);
     s->context = tls_context_load(options, &error);
     if (!s->context) {
-        log_error("net", "%s: %s", name, error);
+        log_error("net", "%s: cannot load the TLS configuration: %s", name, error);
         free(error);
         return -EINVAL;
     }
@@ -135,7 +135,7 @@ int tls_source_open(struct tls_source *s, struct loop *loop, const char *name,
     if (options->checks_revocation || options->asks_responders) {
         int err = revocation_start(loop, options->asks_responders, &s->revocation);
         if (err < 0) {
-            log_error("net", "%s: certificates cannot be checked: %s", name, strerror(-err));
+            log_error("net", "%s: cannot start the revocation threads: %s", name, strerror(-err));
             tls_source_close(s);
             return err;
         }

@@ -217,7 +217,13 @@ static void on_accept(void *arg, int fd, const struct sockaddr_storage *address)
     if (f->relay_count >= f->options.connections_max ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) < 0) {
         if (quiet_may_tell(&f->refusals, f->loop.now_ms)) {
-            log_warn("net", "%s: too many connections: %d", f->options.name, f->relay_count);
+            const char *cause = f->relay_count >= f->options.connections_max
+                                    ? "too many connections"
+                                    : strerror(errno);
+            struct peer_address from;
+            peer_address_of(address, &from);
+            log_warn("net", "%s: refusing the connection from %s: %s; open connections: %d",
+                     f->options.name, from.host, cause, f->relay_count);
         }
         close(fd);
         return;
@@ -252,7 +258,8 @@ static void *run(void *arg)
     struct tls_terminator *f = arg;
     int err = loop_run(&f->loop);
     if (err < 0) {
-        log_error("net", "%s: it serves no more: %s", f->options.name, strerror(-err));
+        log_error("net", "%s: the TLS event loop failed, and the port is no longer served: %s",
+                  f->options.name, strerror(-err));
     }
     return NULL;
 }

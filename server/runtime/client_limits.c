@@ -73,9 +73,9 @@ static void report_ahead(struct client_limits *s, const struct client_conn *conn
     if (p->stats.clients_ahead != told->clients_ahead && has_gone_back &&
         quiet_may_tell(&told->ahead, s->rt->loop.now_ms)) {
         log_warn(module,
-                 "no session for %s, which has seen zxid 0x%" PRIx64
-                 ", and this server is at 0x%" PRIx64
-                 ": its data have gone back, by a restore or a new ensemble. Restart such clients; "
+                 "refusing session from %s: client zxid 0x%" PRIx64
+                 " is ahead of server zxid 0x%" PRIx64
+                 ". The ensemble was restored or rebuilt; restart the client; "
                  "refused so far: %" PRId64,
                  conn->peer.host, (uint64_t)p->stats.zxid_ahead, (uint64_t)p->tree->last_zxid,
                  p->stats.clients_ahead);
@@ -89,16 +89,16 @@ static void report(struct client_limits *s, const struct client_conn *conn)
     struct limit_reports *told = &s->reports;
     if (st->sessions_refused != told->sessions_refused &&
         quiet_may_tell(&told->sessions, s->rt->loop.now_ms)) {
-        log_warn(module, "no session for %s, maxSessions is %d; refused so far: %" PRId64,
+        log_warn(module, "refusing session from %s: maxSessions is %d; refused so far: %" PRId64,
                  conn->peer.host, s->rt->cfg->sessions_max, st->sessions_refused);
     }
     if (st->watches_refused != told->watches_refused &&
         quiet_may_tell(&told->watches, s->rt->loop.now_ms)) {
-        log_warn(
-            module,
-            "no watch for %s, maxWatches is %d and maxClientWatches %d; refused so far: %" PRId64,
-            conn->peer.host, s->rt->cfg->watches_max, s->rt->cfg->client_watches_max,
-            st->watches_refused);
+        log_warn(module,
+                 "refusing watch from %s: maxWatches is %d and maxClientWatches %d; refused so "
+                 "far: %" PRId64,
+                 conn->peer.host, s->rt->cfg->watches_max, s->rt->cfg->client_watches_max,
+                 st->watches_refused);
     }
     told->sessions_refused = st->sessions_refused;
     told->watches_refused = st->watches_refused;

@@ -82,7 +82,8 @@ static void refuse(struct sasl_service *s, struct client *c, int32_t xid, const 
 {
     s->rt->stats.auth_failed++;
     if (s->rt->cfg->sasl_may_fail && !is_required(s)) {
-        client_conn_complain(c->conn, "no SASL login, but a session, for", reason);
+        client_conn_complain(c->conn, "continuing unauthenticated after the failed SASL login of",
+                             reason);
         answer(s, c, xid, ZK_OK, SLICE_NULL, VEC_NULL);
         return;
     }
@@ -159,11 +160,11 @@ void sasl_service_on_token(struct sasl_service *s, struct client *c, int32_t xid
     struct slice token = wire_slice(w);
     struct client_login *l = c->login;
     if (!s->known.clients.service) {
-        refuse(s, c, xid, "this server has none (java.security.auth.login.config)");
+        refuse(s, c, xid, "SASL is not configured (java.security.auth.login.config)");
     } else if (!wire_ok(w) || slice_size(token) > TOKEN_BYTES_MAX) {
-        refuse(s, c, xid, "a token that cannot be read");
+        refuse(s, c, xid, "malformed or oversized token");
     } else if (l && !l->talk) {
-        refuse(s, c, xid, "it has had one on this connection");
+        refuse(s, c, xid, "this connection has already attempted a login");
     } else {
         l = l ? l : begin_login(s, c);
         l->xid = xid;

@@ -94,8 +94,8 @@ static void on_certificate(void *arg, struct client_conn *conn, X509 *certificat
     struct buf text = BUF_EMPTY;
     if (s->rt.cfg->client_tls.verifies_hostname &&
         !certificate_names_host(certificate, conn->peer.host)) {
-        client_conn_drop(conn, "TLS: a certificate that does not name its address, as "
-                               "ssl.clientHostnameVerification demands");
+        client_conn_drop(conn, "TLS: the client certificate does not name its address "
+                               "(ssl.clientHostnameVerification)");
         return;
     }
     certificate_put_subject(certificate, &text);
@@ -499,7 +499,9 @@ int server_new(const struct config *cfg, struct server **out)
     connect_modules(s);
     int err = -EINVAL;
     if (!auth_has_digest_alg(cfg->digest_alg ? cfg->digest_alg : "")) {
-        log_error("server", "DigestAuthenticationProvider.digestAlg: there is no such hash");
+        log_error("server",
+                  "cannot use DigestAuthenticationProvider.digestAlg=%s: unknown hash algorithm",
+                  cfg->digest_alg ? cfg->digest_alg : "");
         goto err_free;
     }
     err = membership_init(&s->rt.membership, cfg);

@@ -25,6 +25,7 @@ struct log_item {
 struct log_thread {
     struct worker worker;
     struct txnlog *log; /* the thread's */
+    char *dir;          /* for log messages */
     struct thread_queue *events;
     int64_t fsync_warning_us;
     int64_t backlog_bytes_max;
@@ -39,8 +40,8 @@ struct log_thread {
 static void post_failure(struct log_thread *t, int rc)
 {
     t->failed = rc;
-    log_error(module, "cannot write the transaction log: %s; nothing is accepted any more",
-              strerror(-rc));
+    log_error(module, "cannot write the transaction log in %s: %s; no more writes are accepted",
+              t->dir, strerror(-rc));
     store_event_post(t->events, &(struct store_event){
                                     .type = STORE_LOG_FAILED,
                                     .zxid = t->synced_zxid,
@@ -82,8 +83,9 @@ static void commit(struct log_thread *t)
     }
     if (duration_us > t->fsync_warning_us) {
         log_warn(module,
-                 "a sync of the transaction log took %" PRId64 " ms; clients wait that long",
-                 duration_us / 1000);
+                 "a sync of the transaction log took %" PRId64
+                 " ms in %s; writes are delayed that long",
+                 duration_us / 1000, t->dir);
     }
     post_synced(t, txnlog_written_bytes(t->log) - written, duration_us);
 }
@@ -144,6 +146,7 @@ int log_thread_start(const struct log_thread_config *config, struct log_thread *
 {
     struct log_thread *t = xcalloc(1, sizeof(*t));
     t->log = txnlog_new(config->fs, config->dir, &config->log, config->last_zxid);
+    t->dir = xstrdup(config->dir);
     t->events = config->events;
     t->fsync_warning_us = config->fsync_warning_us;
     t->backlog_bytes_max = config->backlog_bytes_max;
@@ -151,6 +154,7 @@ int log_thread_start(const struct log_thread_config *config, struct log_thread *
     int rc = worker_start(&t->worker, "zk-log", handle, t);
     if (rc != 0) {
         txnlog_free(t->log);
+        free(t->dir);
         free(t);
         return rc;
     }
@@ -198,6 +202,7 @@ int log_thread_stop(struct log_thread *t)
     /* Everything is committed: this gives back the preallocated tail. */
     int rc = t->failed != 0 ? t->failed : txnlog_roll(t->log);
     txnlog_free(t->log);
+    free(t->dir);
     free(t);
     return rc;
 }

@@ -240,15 +240,15 @@ static int load_snapshot(struct run *r)
         if (rc != -EBADMSG) {
             return refuse_io(r, "read", file->name, rc);
         }
-        log_warn(module, "%s/%s is not a whole snapshot (%s), trying an older one",
-                 out->snapshot_dir, file->name, r->info.reason);
+        log_warn(module, "cannot load snapshot %s/%s (%s), trying an older one", out->snapshot_dir,
+                 file->name, r->info.reason);
         session_map_fini(&r->sessions);
         session_map_init(&r->sessions);
     }
     if (r->snapshots.count == 0) {
         return -ENOENT;
     }
-    return refuse(r, -EBADMSG, "%s: none of the %zu snapshots is whole; restore one from a copy",
+    return refuse(r, -EBADMSG, "%s: none of the %zu snapshots is valid; restore one from a copy",
                   out->snapshot_dir, r->snapshots.count);
 }
 
@@ -309,7 +309,7 @@ static int check_digests(struct run *r)
         return 0;
     }
     char *what = xasprintf("digest mismatch after zxid=0x%" PRIx64 ": tree %" PRIu64 ", %s %" PRIu64
-                           "; snapshot and log in %s are not of one history.",
+                           "; snapshot and log in %s belong to different histories.",
                            (uint64_t)parting->zxid, parting->tree, parting->source,
                            parting->expected, r->out->log_dir);
     if (!r->opts->ignores_digests) {
@@ -367,7 +367,7 @@ static int repair_tail(struct run *r)
         return 0;
     }
     if (tail->reason != NULL) {
-        log_warn(module, "%s; cutting it off", tail->reason);
+        log_warn(module, "%s; truncating the log there", tail->reason);
     }
     int rc = txnlog_repair(r->fs, r->out->log_dir, txnlog_reader_files(r->reader), tail);
     return rc != 0 ? refuse_io(r, "repair the end of the log in", r->out->log_dir, rc) : 0;
@@ -470,7 +470,8 @@ static int start_without_snapshot(struct run *r)
             "snapshot.trust.empty=true",
             r->out->snapshot_dir);
     }
-    log_warn(module, "no snapshot: the log alone is trusted (snapshot.trust.empty)");
+    log_warn(module, "no snapshot in %s: recovering from the log alone (snapshot.trust.empty)",
+             r->out->snapshot_dir);
     return 0;
 }
 

@@ -62,8 +62,8 @@ struct snap_thread {
 
 static void post_failure(struct snap_thread *t, int rc)
 {
-    log_error(module, "cannot write snapshot zxid=0x%" PRIx64 ": %s", (uint64_t)t->zxid,
-              strerror(-rc));
+    log_error(module, "cannot write snapshot zxid=0x%" PRIx64 " in %s: %s", (uint64_t)t->zxid,
+              t->snapshot_dir, strerror(-rc));
     store_event_post(t->events, &(struct store_event){
                                     .type = STORE_SNAP_FAILED,
                                     .zxid = t->zxid,
@@ -110,7 +110,8 @@ static void purge(struct snap_thread *t, size_t retain_count)
     rc = rc != 0 ? rc : replaced_purge(t->fs, t->snapshot_dir, t->log_dir);
     if (rc != 0) {
         /* Costs room, not safety; the next purge tries again. */
-        log_warn(module, "cannot purge old snapshots and logs: %s", strerror(-rc));
+        log_warn(module, "cannot purge old snapshots and logs in %s: %s", t->snapshot_dir,
+                 strerror(-rc));
     }
     if (result.snapshots + result.logs > 0) {
         log_info(module, "purged snapshots=%zu logs=%zu", result.snapshots, result.logs);
@@ -122,7 +123,8 @@ static void free_space(struct snap_thread *t)
     struct purge_result result;
     int rc = purge_for_space(t->fs, t->snapshot_dir, t->log_dir, &result);
     if (rc != 0) {
-        log_warn(module, "cannot purge old snapshots and logs: %s", strerror(-rc));
+        log_warn(module, "cannot purge old snapshots and logs in %s: %s", t->snapshot_dir,
+                 strerror(-rc));
     }
     if (result.snapshots > 0) {
         log_warn(module,

@@ -66,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct buf in = BUF_EMPTY;
     struct buf out = BUF_EMPTY;
     struct quorum_auth l;
-    quorum_auth_accept(&l, &all, NULL, &out, on_change, &l);
+    quorum_auth_accept(&l, "peer", &all, NULL, &out, on_change, &l);
     size_t cut = len > 0 && data[0] < len ? data[0] : len;
     buf_append(&in, data, cut);
     take_all(&l, &in);

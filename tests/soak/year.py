@@ -32,7 +32,7 @@ EXPECTED = (
     *EXPECTED_LOG,
     r" WARN +zkc (connection lost|cannot connect|no server|session expired)",
     r" WARN +net election connection",
-    r" WARN +zab server\.\d+ comes back with a log up to \S+, and has acknowledged \S+: its disk is an old one",
+    r" WARN +zab server\.\d+ rejoined with a log up to \S+, but had acknowledged \S+: its data directory",
     r" WARN +store \S+ has no database, and this server is not to begin an empty one",
 )
 

@@ -93,7 +93,7 @@ static int open_listener(struct admin *admin, const struct wanted_port *w, struc
     if (err == -EKEYREJECTED) {
         return -EINVAL;
     }
-    log_warn("admin", "no %s: cannot listen on %s port %d: %s", w->name,
+    log_warn("admin", "%s is disabled: cannot listen on %s port %d: %s", w->name,
              w->host ? w->host : "all addresses,", w->port, strerror(-err));
     return 0;
 }

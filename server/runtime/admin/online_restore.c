@@ -36,7 +36,8 @@ void admin_on_restored(struct admin *admin, int64_t zxid, const char *reason)
         return;
     }
     if (reason) {
-        log_warn("admin", "cannot restore a snapshot: %s", reason);
+        log_warn("admin", "cannot restore a snapshot into %s: %s",
+                 admin->storage->recovered.snapshot_dir, reason);
         end(admin, ROLLBACK_FAILED, reason);
         return;
     }

@@ -3,10 +3,9 @@
 #define SERVER_RUNTIME_REPLICATION_IMAGE_SENDER_H
 
 /*
- * What goes out behind a SNAP packet: sessions, a point-in-time image of the tree, and the
- * signature (quorum-protocol 5), a slice in each turn of the loop, as fast as the learner takes it.
- * Packets that are sent meanwhile wait on the link. One image at a time, as the tree has it. Loop
- * thread.
+ * Streams a snapshot to a learner after a SNAP packet: sessions, a point-in-time image of the tree, and the signature
+ * (quorum-protocol 5). Sends one slice per loop iteration, as fast as the learner reads; other packets for that link are queued
+ * meanwhile. The tree has one image at a time, so one learner is served at a time. Loop thread.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -95,12 +96,13 @@ static void run_read(struct store_job *job)
 }
 
 /* Nothing that stands behind may leave without what stands in front. */
-static void give_up(struct stream *s)
+static void give_up(struct stream *s, const struct quorum_conn *conn)
 {
     struct log_sender *sender = s->sender;
     int64_t link = s->link;
-    log_warn(module, "cannot read the log up to zxid=0x%" PRIx64 " for a learner",
-             (uint64_t)s->until_zxid);
+    log_warn(module,
+             "cannot read the log in %s up to zxid=0x%" PRIx64 " for server.%" PRId64 ": %s",
+             sender->dirs.log_dir, (uint64_t)s->until_zxid, conn->sid, strerror(-s->rc));
     learner_port_drop(sender->port, link);
     free_stream(s);
     sender->ops->on_unreadable(sender->arg, link);
@@ -115,7 +117,7 @@ static void slice_read(struct store_job *job)
     if (!conn) {
         free_stream(s);
     } else if (s->rc < 0) {
-        give_up(s);
+        give_up(s, conn);
     } else {
         quorum_conn_stream(conn, &s->slice);
         learner_port_flush_later(s->sender->port, conn);

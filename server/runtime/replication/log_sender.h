@@ -3,11 +3,11 @@
 #define SERVER_RUNTIME_REPLICATION_LOG_SENDER_H
 
 /*
- * What a learner lacks of the log on disk (core/zab.h: LOG_FIND, LOG_SEND), read by the job thread,
- * one slice at a time, as fast as the learner takes it. Packets that are sent meanwhile wait on the
- * link. Several learners may be served at once. Loop thread.
+ * DIFF synchronization from the on-disk log (core/zab.h: LOG_FIND, LOG_SEND). The job thread reads the txns that a learner lacks,
+ * one slice at a time, as fast as the learner reads; other packets for that link are queued meanwhile. Several learners can be
+ * served at once. Loop thread.
  *
- *      begin --> turn: asks for a slice --> job thread reads --> it leaves on the link --> turn
+ *      begin --> turn: requests a slice --> job thread reads it --> it is sent on the link --> turn
  */
 #include <stdint.h>
 

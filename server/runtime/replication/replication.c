@@ -33,7 +33,7 @@ static void on_vote(void *arg, int64_t sid, const uint8_t *body, size_t len)
         struct zab_event ev = { .type = ZAB_ON_NOTIFICATION, .notification = { sid, &message } };
         runtime_step_zab(r->rt, &ev);
     } else if (quiet_may_tell(&r->unreadable, clock_now_ms())) {
-        log_warn(module, "server.%" PRId64 " sent a notification that cannot be read", sid);
+        log_warn(module, "ignoring a vote from server.%" PRId64 ": malformed notification", sid);
     }
 }
 
@@ -99,6 +99,12 @@ static void report_progress(void *arg, int64_t link)
     runtime_step_zab(r->rt, &ev);
 }
 
+static void reject_snapshot(const struct replication *r, const char *cause)
+{
+    log_warn(module, "cannot load snapshot zxid=0x%" PRIx64 " from leader server.%" PRId64 ": %s",
+             (uint64_t)r->receiving_zxid, r->rt->peer->zab.learner.leader_sid, cause);
+}
+
 static ssize_t on_raw(void *arg, int64_t id, const uint8_t *bytes, size_t len)
 {
     struct replication *r = arg;
@@ -107,13 +113,13 @@ static ssize_t on_raw(void *arg, int64_t id, const uint8_t *bytes, size_t len)
     }
     ssize_t taken = snapshot_receiver_feed(r->receiver, bytes, len);
     if (taken < 0) {
-        log_warn(module, "the leader's snapshot cannot be read");
+        reject_snapshot(r, "malformed data");
         return -1;
     }
     if (snapshot_receiver_is_done(r->receiver)) {
         quorum_conn_receive_raw(learner_port_find(&r->learners, id), false);
         if (!install_received(r)) {
-            log_warn(module, "the leader's snapshot has no root");
+            reject_snapshot(r, "no root znode");
             return -1;
         }
     } else {
@@ -214,7 +220,7 @@ static void report_missing(void *arg)
     char *names = buf_take_str(&missing);
     log_warn(module, "no leader for %" PRId64 " s, %s%s",
              (now_ms - r->stats.looking_since_ms) / 1000,
-             is_any ? "no connection with " : "but a connection with each voter", names);
+             is_any ? "no connection with " : "although all voters are connected", names);
     free(names);
 }
 
@@ -296,8 +302,9 @@ static void report_serving(struct replication *r, const struct zab *z, const str
 static void report_regression(const struct zab_action *a)
 {
     log_warn(module,
-             "server.%" PRId64 " comes back with a log up to 0x%" PRIx64
-             ", and has acknowledged 0x%" PRIx64 ": its disk is an old one, or loses writes",
+             "server.%" PRId64 " rejoined with a log up to 0x%" PRIx64
+             ", but had acknowledged 0x%" PRIx64
+             ": its data directory is stale, or its disk loses writes",
              a->sid, (uint64_t)a->zxid, (uint64_t)a->until_zxid);
 }
 
@@ -322,13 +329,12 @@ static void set_ports(struct replication *r, const struct ensemble *e)
 }
 
 /* A zoo.cfg that cannot be written costs nothing until the next start, so the server goes on. */
-static void complain(int err, const char *what)
+static void report_config_error(const struct replication *r, int err, const char *what)
 {
     if (err < 0) {
         log_error(module,
-                  "cannot write %s beside zoo.cfg, a restart would bring an older configuration "
-                  "back: %s",
-                  what, strerror(-err));
+                  "cannot write %s next to %s: %s; a restart would load an older configuration",
+                  what, r->rt->cfg->path, strerror(-err));
     }
 }
 
@@ -336,12 +342,13 @@ static void save_seen_config(struct replication *r, const struct ensemble *e)
 {
     bool is_pending = ensemble_is_pending(e);
     if (r->rt->cfg->path && r->rt->cfg->reconfig_enabled) {
-        complain(config_dynamic_save_next(r->rt->cfg->path, is_pending ? e->last_seen : NULL),
-                 "the proposed configuration");
+        report_config_error(
+            r, config_dynamic_save_next(r->rt->cfg->path, is_pending ? e->last_seen : NULL),
+            "the proposed configuration");
     }
     int err = membership_follow(&r->rt->membership, e);
     if (err < 0) {
-        storage_fail(r->storage, err, "save who the members are");
+        storage_fail(r->storage, err, "save the membership record");
     }
     set_ports(r, e);
 }
@@ -404,7 +411,8 @@ static void take_config(struct replication *r, const struct ensemble *e)
              : self->is_observer ? "as an observer"
                                  : "as a voter");
     if (r->rt->cfg->path && r->rt->cfg->reconfig_enabled) {
-        complain(config_dynamic_save_active(r->rt->cfg->path, c, self), "the configuration");
+        report_config_error(r, config_dynamic_save_active(r->rt->cfg->path, c, self),
+                            "the configuration");
     }
     save_seen_config(r, e);
     if (self) {

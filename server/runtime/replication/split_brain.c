@@ -24,10 +24,11 @@ static void warn_of_other_file(struct split_brain_watch *w, const struct zab *z,
         buf_append_str(&text, ", and the ensemble has");
         quorum_config_print_sids(active, &text);
         char *members = buf_take_str(&text);
-        log_warn(module,
-                 "server.%" PRId64 " counts by its own zoo.cfg, which names%s: if they lose one "
-                 "another, each side may have a leader; change one member at a time",
-                 sid, members);
+        log_warn(
+            module,
+            "risk of split brain: the zoo.cfg of server.%" PRId64
+            " names%s; after a partition each side may elect a leader; change one member at a time",
+            sid, members);
         free(members);
     }
     quorum_config_unref(other);
@@ -86,7 +87,7 @@ static void notice_second_leader(struct split_brain_watch *w, const struct zab *
     }
     if (second_leader_hear(&w->second)) {
         log_error(module,
-                  "there are two leaders: server.%" PRId64 " has server.%" PRId64
+                  "split brain, there are two leaders: server.%" PRId64 " follows server.%" PRId64
                   " in epoch %" PRId64 ", and this server leads in epoch %" PRId64
                   "; what one side acknowledges will be lost. Stop the servers of one side, and "
                   "give all the same server.N lines",

@@ -143,29 +143,30 @@ static void read_state(struct disk_job *d)
 {
     int rc = storage_read_state(d->storage, &d->state);
     d->has_state = rc == 0;
-    failed(d, rc, "read the data directory again");
+    failed(d, rc, "reload the database");
 }
 
-/* As a rule nobody will ask for it, and the server is wanted. */
-static void keep(int rc)
+/* The copy is rarely needed, so a failure does not stop the server. */
+static void check_kept(const struct recovery *r, int rc)
 {
     if (rc < 0) {
-        log_warn(module, "cannot keep what the leader replaces: %s", strerror(-rc));
+        log_warn(module, "cannot keep a copy of the history that the leader replaces in %s: %s",
+                 r->log_dir, strerror(-rc));
     }
 }
 
 static void truncate_log(struct disk_job *d)
 {
     const struct recovery *r = &d->storage->recovered;
-    keep(
-        replaced_copy_txns(&fsops_posix, r->log_dir, d->zxid, storage_entry_bytes_max(d->storage)));
+    check_kept(r, replaced_copy_txns(&fsops_posix, r->log_dir, d->zxid,
+                                     storage_entry_bytes_max(d->storage)));
     int rc = rebuild_truncate(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid,
                               storage_entry_bytes_max(d->storage));
     d->is_not_truncated = rc == -ENOENT;
     if (d->is_not_truncated) {
         return;
     }
-    failed(d, rc, "cut the log as the leader wants it");
+    failed(d, rc, "truncate the transaction log");
     if (rc == 0 && d->is_tree_beyond) {
         read_state(d);
     }
@@ -213,7 +214,7 @@ static void put_aside(struct disk_job *d, int64_t zxid)
         failed(d, rebuild_from_snapshot(&fsops_posix, r->snapshot_dir, r->log_dir, zxid),
                "begin a new log");
     } else {
-        log_warn(module, "the files from before the restore stay in %s: %s", r->log_dir,
+        log_warn(module, "cannot move the files from before the restore out of %s: %s", r->log_dir,
                  strerror(-err));
     }
 }
@@ -267,7 +268,7 @@ static void run_disk_work(struct store_job *job)
         }
         break;
     case DISK_RESTART_LOG:
-        keep(replaced_move_files(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid));
+        check_kept(r, replaced_move_files(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid));
         failed(d, rebuild_from_snapshot(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid),
                "remove the old log");
         break;
@@ -355,8 +356,7 @@ static void go_on(struct storage *s, struct disk_job *d)
     }
     int rc = storage_start_threads(s, last_zxid);
     if (rc < 0) {
-        log_error(module, "cannot start the threads of log and snapshots, stopping: %s",
-                  strerror(-rc));
+        log_error(module, "cannot start the log and snapshot threads, stopping: %s", strerror(-rc));
         runtime_fail(s->rt, rc);
         return;
     }

@@ -3,13 +3,13 @@
 #define SERVER_RUNTIME_STORAGE_SNAPSHOTTER_H
 
 /*
- * Snapshots while the server runs: a slice of the tree's point-in-time image is encoded in each
- * turn of the loop and handed to the snapshot thread, which writes, seals and purges.
+ * Takes a snapshot while the server runs. Each loop iteration encodes a slice of the tree's point-in-time image and passes it to
+ * the snapshot thread, which writes the file and then purges old ones.
  *
  *      begin --> turn, turn, ... --> finish --> snapshot thread --> on disk --> purge
  *
- * Clients hardly notice it: a slice takes well under a millisecond, and a pause follows. While the disk falls
- * behind no slice is taken. Loop thread.
+ * To keep latency low, a slice takes well under a millisecond and is followed by a pause. No slice is encoded while the disk has
+ * a backlog. Loop thread.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -34,7 +34,7 @@ size_t storage_entry_bytes_max(const struct storage *s)
 static const char *advise_on_recovery(int err)
 {
     return err == -EACCES  ? "; the directory must belong to the user who runs the server"
-           : err == -EBUSY ? "; stop that one, or give this one a dataDir of its own"
+           : err == -EBUSY ? "; stop that server, or use another dataDir"
                            : "";
 }
 
@@ -60,8 +60,8 @@ static int recover(const struct storage *s, bool is_locked, struct recovery *out
         return err;
     }
     if (out->digest_mismatches > 0) {
-        log_warn(module, "%" PRId64 " txns left a tree whose digest is not the logged one",
-                 out->digest_mismatches);
+        log_warn(module, "digest mismatch after %" PRId64 " txns while replaying the log in %s",
+                 out->digest_mismatches, out->log_dir);
     }
     return 0;
 }
@@ -107,7 +107,8 @@ static int read_epochs(const struct recovery *r, struct epochs *epochs)
     int err = epochs_read(&fsops_posix, r->snapshot_dir, r->abstains ? 0 : r->last_zxid, epochs);
     if (err < 0) {
         log_error(module, "cannot use acceptedEpoch and currentEpoch in %s: %s", r->snapshot_dir,
-                  err == -EBADMSG ? "they do not fit together, or not to the log" : strerror(-err));
+                  err == -EBADMSG ? "they are inconsistent with each other or with the log"
+                                  : strerror(-err));
     }
     return err;
 }
@@ -123,7 +124,9 @@ int storage_read_epochs_and_tail(const struct storage *s, const struct recovery 
                            (size_t)s->rt->cfg->commit_log_count, storage_entry_bytes_max(s), tail);
     if (err < 0) {
         /* Costs a snapshot where a few txns would do. */
-        log_warn(module, "cannot read the end of the log: %s", strerror(-err));
+        log_warn(module,
+                 "cannot read the end of the log in %s: %s; lagging followers will need a snapshot",
+                 r->log_dir, strerror(-err));
     }
     return 0;
 }
@@ -215,14 +218,18 @@ static int next_pause_ms(const struct storage *s)
 
 void storage_fail(struct storage *s, int err, const char *what)
 {
+    const char *data_dir = s->recovered.snapshot_dir;
+    const char *log_dir = s->recovered.log_dir;
     if (runtime_is_standalone(s->rt)) {
-        log_error(module, "cannot %s, stopping: %s", what, strerror(-err));
+        log_error(module, "cannot %s, stopping: %s; datadir=%s logdir=%s", what, strerror(-err),
+                  data_dir, log_dir);
         runtime_fail(s->rt, err);
     } else if (!s->is_disk_bad) {
         s->disk_pause_ms = next_pause_ms(s);
         log_error(module,
-                  "cannot %s, leaving the quorum until the disk works: %s; trying it in %d s", what,
-                  strerror(-err), s->disk_pause_ms / 1000);
+                  "cannot %s, leaving the quorum until the disk works: %s; retrying in %d s; "
+                  "datadir=%s logdir=%s",
+                  what, strerror(-err), s->disk_pause_ms / 1000, data_dir, log_dir);
         s->is_disk_bad = true;
         s->is_failure_pending = true;
     }
@@ -292,8 +299,8 @@ static void on_snap_failed(struct storage *s, const struct store_event *done)
     if (!snapshotter_ended(&s->snapshotter, done->serial, false)) {
         return;
     }
-    log_warn(module, "cannot write snapshot zxid=0x%" PRIx64 ", the older ones stay: %s",
-             done->zxid, strerror(-done->error));
+    log_warn(module, "cannot write snapshot zxid=0x%" PRIx64 " in %s, keeping the older ones: %s",
+             done->zxid, s->recovered.snapshot_dir, strerror(-done->error));
     s->ops->on_snapshot(s->arg, done->zxid, done->error);
     if (s->is_saving_received) {
         storage_fail(s, done->error, "save the leader's snapshot");

@@ -123,7 +123,7 @@ def test_servers(bench, expect):
         expect(0, unknown, ZKSERVER, "stop", other, then=f"at port {port}. Stop it as it was started: with its own zoo.cfg, or,")
         same = write_config(bench, "same", dataDir=bench.path("running"))
         env = {"ZOOPIDFILE": str(bench.path("pid"))}
-        expect(1, "is in use by another server", ZKSERVER, "start", same, then="stop that one", env=env)
+        expect(1, "is in use by another server", ZKSERVER, "start", same, then="stop that server", env=env)
         expect(0, unknown, ZKSERVER, "stop", same, then="`kill ", env=env)
     finally:
         bench.run([ZKSERVER, "stop", running])

@@ -39,7 +39,7 @@ def at_work(bench, request):
 
 def expect_other_file(bench, kinds):
     if APACHE in kinds:
-        bench.expect_log(r" WARN +zab server.\d counts by its own zoo.cfg")
+        bench.expect_log(r" WARN +zab risk of split brain")
 
 
 def ours(ensemble):
@@ -180,7 +180,7 @@ def test_apaches_with_a_new_file_do_not_elect_a_second_leader(bench, at_work):
     ensemble.servers[2].stop()
     ensemble.start_some((3, 4, 5), FIVE)
     assert ensemble.leader() is leader
-    assert re.search(r"server.\d counts by its own zoo.cfg, which names 1 2 3 4 5, and the ensemble has 1 2 3:",
+    assert re.search(r"split brain: the zoo.cfg of server.\d names 1 2 3 4 5, and the ensemble has 1 2 3;",
                      leader.process.log())
     ensemble.roll((1, 2), FIVE)
     all_is_there(ensemble, writer, in_c)
@@ -190,7 +190,7 @@ def test_apaches_with_a_new_file_do_not_elect_a_second_leader(bench, at_work):
 @pytest.mark.apache
 def test_two_leaders_are_told_of(bench, new_network):
     """The network has failed while Apache's servers got a new file: nothing helps, but the log says so."""
-    bench.expect_log(r" ERROR zab there are two leaders")
+    bench.expect_log(r" ERROR zab split brain, there are two leaders")
     network = new_network(["s1", "s2", "s3", "s4", "s5"])
     kinds = (OURS, OURS, APACHE, APACHE, APACHE)
     expect_other_file(bench, kinds)
@@ -201,7 +201,7 @@ def test_two_leaders_are_told_of(bench, new_network):
     network.split(["s1", "s2"], ["s3", "s4", "s5"])
     ensemble.start_some((3, 4, 5), FIVE)
     network.heal()
-    told = r"there are two leaders: server.3 has server.\d in epoch 2, and this server leads in epoch 1;"
+    told = r"there are two leaders: server.3 follows server.\d in epoch 2, and this server leads in epoch 1;"
     wait_for("the log tells", lambda: re.search(told, leader.process.log()))
     ensemble.close()
 
@@ -228,7 +228,7 @@ def lines_of(server):
 @pytest.mark.parametrize("story", ["a txn too large for it", "two with one myid"])
 def test_a_member_that_can_never_join(bench, story):
     """It pauses between its tries, and both sides say what is wrong, with names and numbers."""
-    bench.expect_log(r" ERROR net server.\d sends a packet of \d+ bytes")
+    bench.expect_log(r" ERROR net server.\d sent a packet of \d+ bytes")
     bench.expect_log(r" WARN +net server.\d has connected \d+ times within a minute")
     ensemble = Filed(bench, [OURS] * 4, jute__maxbuffer="3000000").start_some((1, 2), THREE)
     one, leader, three, twin = ensemble.servers
@@ -237,7 +237,7 @@ def test_a_member_that_can_never_join(bench, story):
         ensemble.client([one, leader]).create("/large", bytes(1000000))
         ensemble.write_file(three, THREE)
         three.start(wait=False)
-        wait_for("it says why", lambda: "server.2 sends a packet of 1000" in three.process.log())
+        wait_for("it says why", lambda: "server.2 sent a packet of 1000" in three.process.log())
     else:
         ensemble.start_some((3,), THREE)
         (twin.data / "myid").write_text("3\n")

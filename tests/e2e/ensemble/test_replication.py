@@ -323,7 +323,7 @@ def test_S14_a_tree_that_differs_from_the_leaders_is_replaced(three, bench):
     wait_for("it asks for a snapshot", lambda: "received a snapshot" in follower.process.log())
     wait_for("it serves", follower.is_serving)
     client.create("/c")
-    assert "asking for a snapshot" in follower.process.log()
+    assert "digest mismatch with the leader" in follower.process.log()
     assert three.assert_equal_trees()["/a"]
     assert int(mntr(follower)["zk_digest_mismatches_count"]) >= 1
     assert follower.process.log().count("received a snapshot") == 1

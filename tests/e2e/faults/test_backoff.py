@@ -34,7 +34,7 @@ def test_a_member_without_room_for_the_tree(small_disk, new_ensemble, bench):
     wait_for("the third attempt fails", lambda: late.process.log().count(why) >= 3)
     assert time.monotonic() - begin >= 1 + 2
     log = late.process.log()
-    assert re.findall(rf"{why}; trying it in (\d+) s", log)[:3] == ["1", "2", "4"]
+    assert re.findall(rf"{why}; retrying in (\d+) s", log)[:3] == ["1", "2", "4"]
     assert all(between.count("\n") < 12 for between in log.split(why)[1:3])
     for number in range(8):
         client.delete(f"/large{number}")
@@ -59,10 +59,10 @@ def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
     told = [len(s.process.log().splitlines()) - before for s, before in zip(ensemble.servers, told)]
     assert max(told) <= 8 * (time.monotonic() - begin) / 15, told
     # Both sides dial, and of what comes again and again the log has the first.
-    ours_fails = "election connection of ours: TLS: certificate verify failed"
-    theirs_fails = "election connection of a stranger: TLS: tlsv1 alert unknown ca"
+    ours_fails = r"election connection with server.\d at \S+ failed: TLS: certificate verify failed"
+    theirs_fails = r"election connection from unidentified peer 127\S+ failed: TLS: tlsv1 alert unknown ca"
     for server in ensemble.servers:
-        assert ours_fails in server.process.log() or theirs_fails in server.process.log()
+        assert re.search(f"{ours_fails}|{theirs_fails}", server.process.log())
 
 
 @pytest.mark.threads

@@ -19,7 +19,7 @@ from harness.waiting import TIMEOUT, wait_for
 
 MB = 1 << 20
 # Strangers are refused, with few lines.
-COMPLAINTS = (r" WARN +net ", r" WARN +zab server.* sent a notification that cannot be read")
+COMPLAINTS = (r" WARN +net ", r" WARN +zab ignoring a vote from server.*: malformed notification")
 
 
 class Witness(threading.Thread):

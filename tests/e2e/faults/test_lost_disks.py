@@ -148,7 +148,7 @@ def test_an_emptied_member_does_not_vote(new_ensemble, bench, kind):
 
 
 def test_the_leader_names_a_member_whose_disk_went_back(new_ensemble, bench):
-    bench.expect_log(r" WARN +zab server\.\d+ comes back with a log up to \S+, and has acknowledged \S+: its disk is an old")
+    bench.expect_log(r" WARN +zab server\.\d+ rejoined with a log up to \S+, but had acknowledged \S+: its data directory")
     ensemble = new_ensemble().start()
     leader = ensemble.leader()
     member = next(server for server in ensemble.servers if server is not leader)
@@ -162,7 +162,7 @@ def test_the_leader_names_a_member_whose_disk_went_back(new_ensemble, bench):
     old.rename(member.data)
     member.start()
     assert "/paid" in ensemble.assert_equal_trees()
-    assert f"server.{member.sid} comes back" in leader.process.log()
+    assert f"server.{member.sid} rejoined with" in leader.process.log()
     assert "zk_members_gone_back_count\t1\n" in leader.four_letter("mntr")
 
 

@@ -20,7 +20,7 @@ SEEDS = range(int(os.environ.get("FAULT_SEEDS", 1)))
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.apache
 def test_faults_in_mixed_ensembles(small_disk, new_scene, bench, seed):
-    bench.expect_log(r"No space left on device", r" WARN .*cutting it off")
+    bench.expect_log(r"No space left on device", r" WARN .*truncating the log there")
     dice = random.Random(seed // 2)
     faults = dice.sample(FAULTS, len(FAULTS))[seed % 2 :: 2]
     kinds = some_mix(dice, 5 if seed % 4 == 1 else 3)

@@ -226,7 +226,7 @@ def test_full_disk(small_disk, new_scene, bench, role):
 
 def test_torn_end_of_a_log(new_scene, bench):
     """A part of the last write of a follower has not reached its disk."""
-    bench.expect_log(r" WARN .*cutting it off")
+    bench.expect_log(r" WARN .*truncating the log there")
     three = new_scene().start()
     follower = three.ensemble.followers()[0]
     follower.kill9()
@@ -234,5 +234,5 @@ def test_torn_end_of_a_log(new_scene, bench):
     three.writes_go_on()
     follower.start(wait=False)
     three.heal()
-    assert "cutting it off" in follower.process.log()
+    assert "truncating the log there" in follower.process.log()
     three.finish()

@@ -29,7 +29,7 @@ SHORT_LIMITS = {"initLimit": 20, "syncLimit": 5}
 NEVER = int(10 * TIMEOUT * 1000 / TICK["tickTime"])
 
 # The causes of an election that mean that initLimit or syncLimit has expired.
-LIMIT_EXPIRED = re.compile(r"within initLimit|leader is silent|leader cannot be reached|log does not settle")
+LIMIT_EXPIRED = re.compile(r"within initLimit|no packet from the leader|leader cannot be reached|not synced in time")
 
 
 class Ensemble:

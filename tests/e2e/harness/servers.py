@@ -63,7 +63,7 @@ Host = namedtuple("Host", "address prefix")
 LOOPBACK = Host("127.0.0.1", ())
 
 # Apache's server writes snapshots in their places, so that its end may leave a part of one to whoever opens them next.
-CUT_SNAPSHOT = r" WARN +store \S+ is not a whole snapshot \(ends too early\), trying an older"
+CUT_SNAPSHOT = r" WARN +store cannot load snapshot \S+ \(ends too early\), trying an older"
 
 
 class Server:

@@ -56,7 +56,7 @@ def test_an_ensemble(bench, new_ensemble, kinds):
 
 def test_who_does_not_know_the_password_stays_outside(bench, new_ensemble):
     """Neither his votes count, nor does he get the tree."""
-    bench.expect_log("sasl a server has failed to log in", "sasl cannot log in at another server",
+    bench.expect_log(r"sasl quorum authentication (of|to) \S+ failed",
                      "net dropping quorum link", "net election connection", "net refusing an election")
     ensemble = new_ensemble()
     for server in ensemble.servers:
@@ -131,7 +131,7 @@ def test_by_kerberos(bench, new_ensemble, realm, kinds):
 
 
 def test_members_find_one_another_once_the_kdc_is_back(bench, new_ensemble, realm):
-    bench.expect_log("sasl cannot log in at another server: no Kerberos ticket", "net election connection",
+    bench.expect_log(r"sasl quorum authentication to \S+ failed: no Kerberos ticket", "net election connection",
                      "sasl cannot renew the Kerberos ticket")
     ensemble = new_ensemble(hosts=[Host("localhost", ())] * 3)
     configure_kerberos(bench, realm, ensemble)

@@ -76,7 +76,7 @@ def test_lists_at_https(authority, new_server, bench):
 
 def test_lists_at_ldap(authority, new_server, bench):
     """Cannot be read, which the server says before anybody is refused for it."""
-    warning = "the revocation list of our certificate is at ldap://127.0.0.1/cn=list, and only http"
+    warning = "cannot fetch this server's CRL from ldap://127.0.0.1/cn=list: only http"
     bench.expect_log(warning, "TLS: ")
     authority.url = "ldap://127.0.0.1"
     authority.make("server", extensions=["crlDistributionPoints=URI:ldap://127.0.0.1/cn=list"])

@@ -99,7 +99,7 @@ def test_a_password_is_one_users(bench, new_server, jaas):
 
 @pytest.mark.own_server(allowSaslFailedClients="true")
 def test_who_fails_may_stay(bench, server):
-    bench.expect_log("net no SASL login, but a session, for 127.0.0.1:")
+    bench.expect_log("net continuing unauthenticated after the failed SASL login of 127.0.0.1:")
     assert failures(server) == dict.fromkeys(("password", "user", "second"), (0, None, True))
 
 
@@ -221,14 +221,14 @@ def test_a_server_without_sasl_says_so_once(bench, new_server, jaas):
     said = java_shell(bench, server, jaas, "ls", "/")
     assert "KeeperErrorCode = AuthFailed" in said
     assert server.process.log().count(REFUSED) == 3
-    assert "this server has none (java.security.auth.login.config)" in server.process.log()
+    assert "SASL is not configured (java.security.auth.login.config)" in server.process.log()
 
 
 @pytest.mark.parametrize("text, environment, said", [
     ("Server {", {}, r"jaas.conf:2: expected the class of a login module"),
     (section("Server", DIGEST, username="bob"), {}, 'section Server has no user_NAME="PASSWORD"'),
     (section("Server", "a.B", user_bob="b"), {}, "section Server needs the module"),
-    (section("Client", DIGEST, user_bob="b"), {}, "has no section Server, and clients must log in"),
+    (section("Client", DIGEST, user_bob="b"), {}, "has no section Server, which is needed because"),
     (section("Server", DIGEST, user_bob="b"), {"SASL_PATH": "/nonexistent"},
      "libsasl2 has no DIGEST-MD5; install libsasl2-modules"),
 ])

@@ -69,7 +69,7 @@ def test_member_warns_while_renewal_fails(bench, realm, ensemble):
 def test_keytab_rotation_between_members(bench, realm, ensemble, keeps_old_keys):
     """No restart is needed. While the keytab has the old key too, no login is refused."""
     if not keeps_old_keys:
-        bench.expect_log("sasl a server has failed to log in", "net election connection", "net dropping quorum link",
+        bench.expect_log("sasl quorum authentication of ", "net election connection", "net dropping quorum link",
                          "it refuses our SASL login")
     keytab = configure_kerberos(bench, realm, ensemble)
     ensemble.start_led_by_the_last()

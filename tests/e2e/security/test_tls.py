@@ -151,7 +151,7 @@ def test_what_java_accepts(authority, new_server, server_kind, bench):
 @pytest.mark.threads
 def test_commands_reach_a_server_that_speaks_tls_only(authority, new_server, bench):
     """Also if certificates must name the address that they come from, as the server's own does."""
-    bench.expect_log("certificate that does not name its address")
+    bench.expect_log("certificate does not name its address")
     secure = free_port()
     server = new_server("zkserver", **{
         "clientPort": None,

@@ -368,7 +368,7 @@ def test_zkserver_shows_how_the_others_are(new_ensemble, leader):
 
 def test_zkserver_port(new_server, bench):
     """A port that is in use is a warning; a URL of one's own, and what is no GET."""
-    bench.expect_log(r" WARN .*no AdminServer: cannot listen on 127.0.0.1 port")
+    bench.expect_log(r" WARN .*AdminServer is disabled: cannot listen on 127.0.0.1 port")
     first, second = new_server("zkserver"), new_server("zkserver")
     port = AdminPort(first, admin__commandURL="/zk/cmd")
     first.start()

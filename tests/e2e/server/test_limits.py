@@ -158,7 +158,7 @@ def test_requests_in_process_have_limits(new_server, bench):
 
 def test_tables_have_limits_and_quotas_are_told(new_server, bench):
     """Ours only. Each limit has an error or a closed connection, one line, and a figure."""
-    said = ["no session for 127.0.0.1, maxSessions is 2", "no watch for 127.0.0.1, maxWatches is 0",
+    said = ["refusing session from 127.0.0.1: maxSessions is 2", "refusing watch from 127.0.0.1: maxWatches is 0",
             "quota exceeded: /app has count=2, its soft limit is 1"]
     bench.expect_log(*said)
     server = new_server("zkserver", maxSessions=2, maxClientWatches=1).start()

@@ -132,7 +132,7 @@ def test_a_disk_that_does_not_take_it(ours, send, backup, bench):
     zk.create("/b")
     blocker = ours.data / "version-2/acceptedEpoch"
     blocker.mkdir()
-    bench.expect_log("cannot restore a snapshot: Is a directory")
+    bench.expect_log(r"cannot restore a snapshot into \S+: Is a directory")
     status, answer = send(path)
     assert status == 500 and answer["error"].endswith("the tree is what it was: Is a directory")
     wait_for("the session", lambda: zk.connected)

@@ -208,12 +208,12 @@ def test_restored_members_that_elect_first_replace_the_data_of_the_third(new_ens
 
 def test_an_ensemble_built_anew_tells_why_clients_stay_out(new_server, bench):
     """Behind the same addresses, and they go on with the sessions of the old one."""
-    bench.expect_log("its data have gone back")
+    bench.expect_log("The ensemble was restored or rebuilt")
     server = new_server("zkserver").start()
     put(server, "/new")
     for _ in range(3):
         assert server.tcp().connect(last_zxid=0x5000) is None
-    line = f"no session for 127.0.0.1, which has seen zxid 0x5000, and this server is at {server.zxid():#x}"
+    line = f"refusing session from 127.0.0.1: client zxid 0x5000 is ahead of server zxid {server.zxid():#x}"
     wait_for("it is said", lambda: line in server.process.log())
     assert server.process.log().count(line) == 1
     assert "zk_clients_ahead_refused\t3\n" in server.four_letter("mntr")
@@ -364,7 +364,7 @@ def test_check_config_finds_two_client_ports(ours, tool):
     ours.write_config()
     tool("initialize", "--myid=1")
     status, text = tool("check-config")
-    assert status == 0 and "clientPort=2181 does not count: the line of server.1 says ;2182" in text
+    assert status == 0 and "ignoring clientPort=2181: the server.1 line sets port 2182" in text
     tool("initialize", "--force", "--myid=2")
     assert tool("check-config") == (0, f"{ours.config}: can be used\n")
 
@@ -442,7 +442,7 @@ def test_a_misspelt_data_directory(ours, tool):
     ours.write_config()
     ours.bench.expect_log(re.escape(warning))
     ours.start()
-    assert f"{warning}: this server begins empty" in ours.process.log()
+    assert f"{warning}: this server starts with an empty database" in ours.process.log()
 
 
 @pytest.mark.apache

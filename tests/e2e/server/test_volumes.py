@@ -213,7 +213,7 @@ def test_cleanup_without_room_for_a_snapshot(new_server, tmpfs, bench):
     newest = max(server.data.glob("version-2/snapshot.*"))
     content = newest.read_bytes()
     newest.write_bytes(b"")
-    bench.expect_log("not a whole snapshot", "is damaged")
+    bench.expect_log("cannot load snapshot", "is damaged")
     assert "is damaged" in tool(server, "start-foreground", status=1)
     newest.write_bytes(content)
     assert value(server.start()) == b"000039"

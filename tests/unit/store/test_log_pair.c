@@ -242,7 +242,7 @@ static void test_wrong_digest_keeps_a_member_from_voting(void **state)
     txnlog_free(log);
     buf_fini(&entry);
     assert_int_equal(start(f, &member, ""), -1);
-    assert_int_equal(start(f, &two_disks, "not of one history"), -EBADMSG);
+    assert_int_equal(start(f, &two_disks, "different histories"), -EBADMSG);
     assert_true(fake_fs_has(f, LOGS "/log.1"));
 }
 

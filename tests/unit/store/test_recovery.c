@@ -518,7 +518,7 @@ static void test_L9_no_valid_snapshot_is_refused(void **state)
     fixture_flip(f, "/d/version-2/snapshot.0", 100);
     struct recovery_options opts = default_options;
     opts.trust_empty_snapshot = true;
-    assert_refused_with(f, &opts, -EBADMSG, "none of the 2 snapshots is whole");
+    assert_refused_with(f, &opts, -EBADMSG, "none of the 2 snapshots is valid");
 }
 
 static void test_L9_missing_log_after_the_snapshot_is_refused(void **state)
