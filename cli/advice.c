@@ -11,11 +11,11 @@ static const struct {
     const char *command; /* NULL: any */
     const char *text;
 } advices[] = {
-    { ZNONODE, "create", "the znode above it must be there first: create that one" },
+    { ZNONODE, "create", "create the parent znode first" },
     { ZNOTEMPTY, NULL, "`deleteall` also deletes what is below it" },
     { ZBADVERSION, NULL, "it has another version: `stat` shows it as dataVersion, or aclVersion" },
     { ZNOAUTH, NULL,
-      "`getAcl` shows who may; in the shell, `addauth digest USER:PASSWORD` says who you are" },
+      "`getAcl` shows the ACL; in the shell, authenticate with `addauth digest USER:PASSWORD`" },
     { ZINVALIDACL, NULL,
       "an ACL is SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa; `auth` needs an addauth "
       "first" },
@@ -23,7 +23,7 @@ static const struct {
       "the servers do not know this scheme, or refuse these credentials; for a password it is "
       "`addauth digest USER:PASSWORD`" },
     { ZSESSIONCLOSEDREQUIRESASLAUTH, NULL,
-      "the servers serve nobody without an identity: start with `-o auth_file=FILE` or `-o "
+      "the servers require authentication: start with `-o auth_file=FILE` or `-o "
       "kerberos`" },
     { -125, NULL,
       "`listquota` shows the limit, of this znode or one above it; `setquota` changes it" },
@@ -39,7 +39,7 @@ static const struct {
       "every server needs localSessionsUpgradingEnabled=true in its zoo.cfg" },
     { ZNOTREADONLY, NULL, "this server has lost its quorum; try again when more than half are up" },
     { ZCONNECTIONLOSS, NULL,
-      "the connection broke, and what was to be written may have been: look before you try again" },
+      "the connection was lost, and the write may have been applied: check before you retry" },
 };
 
 const char *advice_find(int rc, const char *command)

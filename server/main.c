@@ -55,23 +55,23 @@ static const struct command {
     const char *help;
 } commands[] = {
     { "start", control_start, NULL, "start in the background and wait until it serves" },
-    { "start-foreground", NULL, NULL, "be the server; log to standard error" },
-    { "stop", control_stop, NULL, "stop the one in the background" },
+    { "start-foreground", NULL, NULL, "run the server in the foreground; log to standard error" },
+    { "stop", control_stop, NULL, "stop the background server" },
     { "restart", control_restart, NULL, "stop, then start" },
-    { "yield", control_yield, NULL, "let a follower lead in its place" },
-    { "status", control_status, NULL, "ask for its mode" },
+    { "yield", control_yield, NULL, "transfer leadership to a follower" },
+    { "status", control_status, NULL, "print the server's mode" },
     { "print-cmd", control_print_command, NULL, "print the command that start runs" },
     { "version", NULL, tool_version, "print the version" },
-    { "check-config", NULL, tool_check_config, "say what is wrong with a configuration" },
-    { "initialize", NULL, tool_initialize, "make the data directories of a new server" },
+    { "check-config", NULL, tool_check_config, "validate a configuration" },
+    { "initialize", NULL, tool_initialize, "create the data directories of a new server" },
     { "force-members", NULL, tool_force_members, "replace the member list without a quorum" },
-    { "last-zxid", NULL, tool_last_zxid, "print how far a server's data go" },
-    { "loglevel", NULL, tool_loglevel, "change how much a running server logs" },
-    { "close-session", NULL, tool_close_session, "end one client session" },
-    { "snapshot", NULL, tool_snapshot, "write a snapshot now; look into snapshot files" },
-    { "restore", NULL, tool_restore, "put a snapshot in place of a server's data" },
+    { "last-zxid", NULL, tool_last_zxid, "print the last zxid in a server's data" },
+    { "loglevel", NULL, tool_loglevel, "change the log level of a running server" },
+    { "close-session", NULL, tool_close_session, "close one client session" },
+    { "snapshot", NULL, tool_snapshot, "write a snapshot now; inspect snapshot files" },
+    { "restore", NULL, tool_restore, "replace a server's data with a snapshot" },
     { "cleanup", NULL, tool_cleanup, "remove old snapshots and logs" },
-    { "txnlog", NULL, tool_txnlog, "dump, repair or shorten a transaction log file" },
+    { "txnlog", NULL, tool_txnlog, "dump, repair or truncate a transaction log file" },
     { "verify", NULL, verify_main, "compare the trees of two servers" },
 };
 enum { COMMAND_COUNT = sizeof(commands) / sizeof(commands[0]) };
@@ -95,7 +95,7 @@ static const struct argp_option option_table[] = {
     { "print-config", OPTION_PRINT_CONFIG, NULL, 0,
       "print the whole effective configuration and exit", 0 },
     { "ready-fd", OPTION_READY_FD, "N", 0,
-      "write `ready port=PORT' and a newline to descriptor N when it listens to clients", 0 },
+      "write `ready port=PORT' and a newline to descriptor N once the client port is open", 0 },
     { 0 },
 };
 
@@ -116,7 +116,7 @@ static char *complete_help(int key, const char *text, void *input)
         buf_printf(&help, "  %-17s %s\n", commands[i].name, commands[i].help);
     }
     buf_append_str(&help,
-                   "\nThose from version on have a --help of their own.\n"
+                   "\nversion and the commands listed after it have their own --help.\n"
                    "`man zkserver` has examples, `man zoo.cfg` the configuration. The "
                    "documentation is in /usr/share/doc/zkserver, and in docs/ of the sources.");
     return buf_take_str(&help);

@@ -56,7 +56,7 @@ static bool take_protocol(void *arg, const char *name)
     bool is_1_2 = strcasecmp(name, "TLSv1.2") == 0;
     bool is_1_3 = strcasecmp(name, "TLSv1.3") == 0;
     if (!is_any && !is_1_2 && !is_1_3 && !is_old(name)) {
-        *p->error = xasprintf("protocol %s: only TLSv1.2 and TLSv1.3 are spoken", name);
+        *p->error = xasprintf("protocol %s: only TLSv1.2 and TLSv1.3 are supported", name);
         return false;
     }
     p->v1_2 |= is_any || is_1_2;
@@ -72,7 +72,7 @@ static bool set_protocols(SSL_CTX *ctx, const struct tls_options *o, char **erro
         return false;
     }
     if (!p.v1_2 && !p.v1_3) {
-        *error = xasprintf("protocol %s: only TLSv1.2 and TLSv1.3 are spoken", list ? list : "");
+        *error = xasprintf("protocol %s: only TLSv1.2 and TLSv1.3 are supported", list ? list : "");
         return false;
     }
     SSL_CTX_set_min_proto_version(ctx, p.v1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
@@ -122,7 +122,7 @@ static bool set_suites(SSL_CTX *ctx, const struct tls_options *o, char **error)
     if (!ok) {
         *error = xasprintf("cipher suites %s: OpenSSL has none of them", o->ciphersuites);
     } else if (*unknown) {
-        log_warn("tls", "without the cipher suites that OpenSSL does not have: %s", unknown);
+        log_warn("tls", "ignoring cipher suites that OpenSSL does not support: %s", unknown);
     }
     if (ok &&
         ((*v1_2 && !SSL_CTX_set_cipher_list(ctx, v1_2)) || !SSL_CTX_set_ciphersuites(ctx, v1_3))) {
@@ -180,7 +180,7 @@ static bool set_trust(SSL_CTX *ctx, const struct tls_options *o, char **error)
     if (o->client_auth == TLS_CLIENT_AUTH_NONE) {
         return true;
     }
-    *error = xstrdup("trustStore.location is not set: nobody's certificate could be confirmed");
+    *error = xstrdup("trustStore.location is not set: peer certificates cannot be verified");
     return false;
 }
 

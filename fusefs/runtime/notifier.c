@@ -73,8 +73,8 @@ static bool may_revive_helper(struct fusefs *fs)
     r->count++;
     if (r->count == REVIVALS_MAX + 1) {
         log_error("notify",
-                  "the event helper has ended %d times within %d s: no inotify events for changes "
-                  "made elsewhere until it is tried again after that time",
+                  "the event helper exited %d times within %d s; no inotify events for remote "
+                  "changes until it is restarted after that interval",
                   r->count, WINDOW_MS / 1000);
     }
     return r->count <= REVIVALS_MAX;
@@ -84,7 +84,8 @@ static bool may_revive_helper(struct fusefs *fs)
  * may, whose requests must not be taken for events: so we forget it before. */
 static int revive_helper(struct fusefs *fs)
 {
-    log_warn("notify", "the event helper has ended, starting another one");
+    log_warn("notify", "the event helper exited; restarting it pid=%d",
+             atomic_load(&fs->helper_pid));
     atomic_store(&fs->helper_pid, 0);
     int err = event_helper_restart(fs->helper);
     if (err == 0) {

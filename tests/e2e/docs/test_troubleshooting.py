@@ -162,7 +162,7 @@ def test_the_shell(bench, new_server, expect):
     refused("there is no host of that name", "ls", "/", status=3, hosts="no.invalid", then="HOST:PORT")
     timed = "KeeperErrorCode = Unimplemented for ..."
     refused(timed, "create", "-t", "1000", "/t", "x", then="extendedTypesEnabled=true")
-    refused("Node does not exist: ...", "create", "/a/b", "x", then="create that one")
+    refused("Node does not exist: ...", "create", "/a/b", "x", then="create the parent znode first")
     bench.run([ZKCLI, "-server", server.hosts, "create", "/a", "x"])
     refused("Node already exists: ...", "create", "/a", "x", then="/a")
     refused("version No is not valid : ...", "set", "-v", "7", "/a", "x", then="`stat`")

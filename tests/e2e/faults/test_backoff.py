@@ -67,7 +67,7 @@ def test_a_member_whose_certificate_nobody_trusts(new_ensemble, bench):
 
 @pytest.mark.threads
 def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
-    bench.expect_log(r" (WARN|ERROR) +notify the event helper has ended")
+    bench.expect_log(r" (WARN|ERROR) +notify the event helper exited")
     server = new_server("zkserver").start()
     client = server.client()
     client.create("/watched", b"0")
@@ -80,13 +80,13 @@ def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 if Path(f"/proc/{pid}/comm").read_text() == "zkfs-events\n":
                     os.kill(int(pid), signal.SIGKILL)
-        return "the event helper has ended 4 times within 10 s" in mount.process.log()
+        return "the event helper exited 4 times within 10 s" in mount.process.log()
 
     begin = time.monotonic()
     wait_for("the mount stops restarting the helper", change_and_kill)
     for _ in range(20):
         change_and_kill()
-    restarts = mount.process.log().count("has ended, starting another one")
+    restarts = mount.process.log().count("exited; restarting it")
     assert restarts <= 3 * (1 + (time.monotonic() - begin) // 10)
     time.sleep(10)
     seen = len(watch.events)

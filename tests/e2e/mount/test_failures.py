@@ -329,7 +329,7 @@ def helper_of(mount):
 @pytest.mark.threads
 def test_killed_event_helper_is_replaced_and_nothing_missed(bench, new_mount, zk):
     """Three times: of what dies more often within ten seconds faults/test_backoff.py tells."""
-    bench.expect_log(r" WARN +notify the event helper has ended")
+    bench.expect_log(r" WARN +notify the event helper exited")
     zk.create("/d", None)
     zk.create("/d/f", b"0")
     mount = new_mount()
@@ -477,7 +477,7 @@ def write_as(number, path, value):
 
 def test_no_stranger_is_taken_for_the_helper(bench, new_mount, zk):
     """Whoever gets the process id of a dead helper has his writes stored as everybody has."""
-    bench.expect_log(r" WARN +notify the event helper has ended")
+    bench.expect_log(r" WARN +notify the event helper exited")
     zk.create("/f", b"0")
     mount = new_mount()
     for attempt in range(10):

@@ -132,7 +132,7 @@ def test_clients(authority, new_server, bench):
 def test_what_java_accepts(authority, new_server, server_kind, bench):
     """An authority that is meant for servers' certificates has signed a client's; and a list has a suite that OpenSSL
     lacks."""
-    without = "tls without the cipher suites that OpenSSL does not have: TLS_ECDH_ECDSA_WITH_AES_128_CBC_SHA"
+    without = "tls ignoring cipher suites that OpenSSL does not support: TLS_ECDH_ECDSA_WITH_AES_128_CBC_SHA"
     bench.expect_log(without)
     secure = free_port()
     pem = authority.make_below(["keyUsage=keyCertSign", "extendedKeyUsage=serverAuth"])

@@ -421,9 +421,9 @@ static void test_what_cannot_be_used_is_refused_with_a_reason(void **state)
     expect_refusal(&bad, "trustStore.location is not set");
     bad.trust_store.location = o.trust_store.location;
     bad.protocol = (char *)"SSLv3";
-    expect_refusal(&bad, "protocol SSLv3: only TLSv1.2 and TLSv1.3 are spoken");
+    expect_refusal(&bad, "protocol SSLv3: only TLSv1.2 and TLSv1.3 are supported");
     bad.protocol = (char *)"TLSv2";
-    expect_refusal(&bad, "protocol TLSv2: only TLSv1.2 and TLSv1.3 are spoken");
+    expect_refusal(&bad, "protocol TLSv2: only TLSv1.2 and TLSv1.3 are supported");
     bad.protocol = NULL;
     bad.ciphersuites = (char *)"TLS_NONE_WITH_NULL";
     expect_refusal(&bad, "cipher suites TLS_NONE_WITH_NULL: OpenSSL has none of them");
