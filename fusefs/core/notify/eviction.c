@@ -29,22 +29,20 @@ void eviction_stop(struct core *core)
     core->eviction = (struct eviction){ .due_ms = INT64_MAX };
 }
 
-/* Lets go of some of what is held, but for files that could still be read without a server. True: that was the last. */
+/* Releases some of what the previous round has held. True: that was the last. */
 static bool release_some(struct core *core, struct eviction *i)
 {
-    for (size_t end = i->next + SLICE; i->next < i->count && i->next < end; i->next++) {
-        struct inode *inode = i->held[i->next];
-        if (inode->nlookup == 0 && inode->value && !inode->dead && i->kept < EVICTION_KNOWN_MAX) {
-            i->held[i->kept++] = inode;
-        } else {
-            core_unref(core, inode);
-        }
+    for (size_t end = i->next + SLICE; i->next < i->old_count && i->next < end; i->next++) {
+        core_unref(core, i->held[i->next]);
     }
-    if (i->next < i->count) {
+    if (i->next < i->old_count) {
         return false;
     }
-    i->count = i->kept;
-    i->next = i->kept = 0;
+    i->count -= i->old_count;
+    if (i->count > 0) {
+        memmove(i->held, i->held + i->old_count, i->count * sizeof(struct inode *));
+    }
+    i->next = i->old_count = 0;
     return true;
 }
 
@@ -62,6 +60,20 @@ static bool hold(struct eviction *i, struct inode *inode)
     }
     i->held[i->count++] = inode_ref(inode);
     return true;
+}
+
+/* Holds the most recently used files that can be read without a server. A file that was never looked up has only been read
+ * ahead. */
+static void hold_recent(struct core *core, struct eviction *i)
+{
+    struct list *lru = &core->cache.table.lru;
+    size_t end = i->count + EVICTION_KNOWN_MAX;
+    for (struct list *l = lru->prev; l != lru && i->count < end; l = l->prev) {
+        struct inode *inode = list_entry(l, struct inode, lru);
+        if (inode->notify.was_shown && !inode->dead && !hold(i, inode)) {
+            break;
+        }
+    }
 }
 
 /* Holds some of the znodes that the kernel knows. True: those were the last. */
@@ -97,6 +109,10 @@ void eviction_run(struct core *core)
     }
     if (i->phase == EVICTION_RESTING && core->session.is_connected) {
         i->phase = EVICTION_RELEASING;
+        i->old_count = i->count;
+        if (i->old_count > 0) { /* else nothing is evicted in this round */
+            hold_recent(core, i);
+        }
     } else if (i->phase == EVICTION_RESTING) {
         eviction_start(core); /* what is known is all that there is to read now */
     } else if (i->phase == EVICTION_RELEASING && release_some(core, i)) {

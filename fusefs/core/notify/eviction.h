@@ -12,8 +12,8 @@
  *                            ^                          |
  *                            +------ looked up again ---+
  *
- * Nothing is evicted up to EVICTION_KNOWN_MAX znodes. Beyond that, up to as many files with cached values stay, for offline
- * reads. ACTION_SHRINK needs privileges: in an ordinary user's mount, dentries stay until the kernel drops them.
+ * Nothing is evicted up to EVICTION_KNOWN_MAX znodes. Beyond that, as many files with cached values stay for offline reads,
+ * the most recently used ones. ACTION_SHRINK needs privileges: in an ordinary user's mount, dentries stay until the kernel drops them.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -30,8 +30,8 @@ struct eviction {
     struct inode **held; /* owned; each referenced */
     size_t count;
     size_t cap;
-    size_t next; /* EVICTION_RELEASING: index of the first one that has not been looked at */
-    size_t kept; /* ... and how many before it stay */
+    size_t old_count; /* EVICTION_RELEASING: the first so many are of the previous round */
+    size_t next;      /* ... and this many of those have been released */
     /* referenced; EVICTION_HOLDING: where the walk through all inodes goes on; NULL: at the first */
     struct inode *last;
 };

@@ -237,6 +237,33 @@ def test_walk_through_a_large_tree_leaves_few_watches(server, zk, new_mount):
 
 
 @pytest.mark.own_server()
+@pytest.mark.slow
+def test_eviction_keeps_the_files_that_were_read_last(server, zk, new_mount):
+    folders, kept = 11, 10_000
+    for folder in range(folders):
+        zk.create(f"/{folder}", None)
+        created = [zk.create_async(f"/{folder}/f{n}", b"x") for n in range(1000)]
+        assert all(one.get(timeout=TIMEOUT) for one in created)
+    zk.create("/app/config", b"v", makepath=True)
+    mount = new_mount(options=["idle_time=0.3,log_level=debug"])
+
+    def wait_for_rounds(count):
+        before = mount.process.log().count("znodes held")
+        wait_for("eviction", lambda: mount.process.log().count("znodes held") >= before + count)
+
+    mount.bench.run(["grep", "-rq", "nothing", *(mount / str(n) for n in range(folders))], check=False)
+    assert metric(mount, 'zkfs_fuse_requests_total{op="open"}') >= folders * 1000
+    with open(mount / "app/config", "rb") as file:
+        assert file.read() == b"v"
+        wait_for_rounds(2)
+    wait_for_rounds(3)
+    wait_for("the rest is evicted", lambda: metric(mount, "zkfs_inodes") < kept + 100)
+    requests = metric(mount, 'zkfs_zookeeper_requests_total{op="get"}')
+    assert mount.read("app/config") == b"v"
+    assert metric(mount, 'zkfs_zookeeper_requests_total{op="get"}') == requests
+
+
+@pytest.mark.own_server()
 def test_names_that_are_gone_before_they_are_looked_at_leave_no_watches(server, zk, new_mount):
     """As the items of a queue are that others work on."""
     zk.create("/queue", None)
