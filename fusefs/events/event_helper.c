@@ -53,6 +53,7 @@ struct event_helper {
     int socket_fd;
     pthread_mutex_t lock; /* one call at a time */
     uint32_t sequence;    /* by lock; of the last call */
+    dev_t device;         /* of the file system that was attached first; 0: none yet */
 };
 
 /* ---- the helper process ---------------------------------------------------------------------- */
@@ -189,12 +190,12 @@ static void child_loop(void)
             { .fd = HELPER_PROCESS_FD, .events = POLLIN },
             { .fd = mount_ref_watch_fd(&ref), .events = POLLPRI },
         };
-        if (poll(fds, 2, -1) < 0 && errno != EINTR) {
+        if (poll(fds, 2, mount_ref_check_delay_ms(&ref)) < 0 && errno != EINTR) {
             return;
         }
         /* Our clone would keep a file system alive that nobody can reach any more. */
-        if (fds[1].revents != 0 && !mount_ref_is_visible(&ref)) {
-            mount_ref_detach(&ref);
+        if (fds[1].revents != 0 || mount_ref_check_delay_ms(&ref) == 0) {
+            mount_ref_check(&ref);
         }
         if (fds[0].revents != 0 && !child_serve(&ref)) {
             return;
@@ -256,7 +257,8 @@ static void reap(struct event_helper *h)
      * /dev/fuse is closed. If neither happens we leave it: init reaps it after us. */
     struct pollfd fd = { .fd = h->pid_fd, .events = POLLIN };
     if (h->pid_fd >= 0 && poll(&fd, 1, REAP_TIMEOUT_MS) == 0) {
-        log_warn(MODULE, "helper does not end pid=%d", (int)h->pid);
+        log_warn(MODULE, "cannot reap the event helper pid=%d: it has not exited after SIGKILL",
+                 (int)h->pid);
     } else {
         waitpid(h->pid, NULL, 0);
     }
@@ -365,7 +367,17 @@ static int call(struct event_helper *h, enum command command, enum event_kind ki
 
 int event_helper_attach(struct event_helper *h, const char *mountpoint)
 {
-    return call(h, COMMAND_ATTACH, 0, mountpoint, "");
+    dev_t device = 0;
+    int err = mount_ref_device_at(mountpoint, &device);
+    if (err != 0) {
+        return err;
+    }
+    /* The daemon may outlive its mount point. A restarted helper must not create and delete files in what is there now. */
+    pthread_mutex_lock(&h->lock);
+    h->device = h->device != 0 ? h->device : device;
+    bool is_same = h->device == device;
+    pthread_mutex_unlock(&h->lock);
+    return is_same ? call(h, COMMAND_ATTACH, 0, mountpoint, "") : -EXDEV;
 }
 
 void event_helper_detach(struct event_helper *h)

@@ -30,7 +30,8 @@ struct event_helper;
 int event_helper_start(struct event_helper **out);
 
 /* Tells the helper where the mount is. The mount must be answering, since this walks into it;
- * call from a thread that serves no request. 0 or -errno. */
+ * call from a thread that serves no request. 0; -EXDEV if another file system is there than at the
+ * first call; or -errno. */
 int event_helper_attach(struct event_helper *h, const char *mountpoint);
 
 /* Lets go of the mount, from any thread, without waiting; raising then gives -ENOTCONN. The

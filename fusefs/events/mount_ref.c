@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/events/mount_ref.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,10 +16,14 @@
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/clock.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
 
 enum { READ_CHUNK = 16 * 1024 };
+
+/* Another namespace is polled, because an open mountinfo would keep it and its mounts alive. */
+enum { COPY_CHECK_MS = 250 };
 
 void mount_ref_init(struct mount_ref *ref)
 {
@@ -134,15 +139,23 @@ static int path_open(const char *path, dev_t *dev)
     return fd;
 }
 
-static int attach_path(struct mount_ref *ref, const char *mountpoint)
+int mount_ref_device_at(const char *path, dev_t *dev)
 {
-    int fd = path_open(mountpoint, &ref->path_dev);
+    int fd = path_open(path, dev);
     if (fd < 0) {
         return fd;
     }
     close(fd);
-    ref->path = xstrdup(mountpoint);
     return 0;
+}
+
+static int attach_path(struct mount_ref *ref, const char *mountpoint)
+{
+    int err = mount_ref_device_at(mountpoint, &ref->path_dev);
+    if (err == 0) {
+        ref->path = xstrdup(mountpoint);
+    }
+    return err;
 }
 
 int mount_ref_attach(struct mount_ref *ref, const char *mountpoint)
@@ -160,9 +173,76 @@ int mount_ref_watch_fd(const struct mount_ref *ref)
     return ref->mountinfo_fd;
 }
 
-bool mount_ref_is_visible(const struct mount_ref *ref)
+static bool has_mount(pid_t pid, const char *device)
 {
-    return ref->device == NULL || mountinfo_find(ref->mountinfo_fd, 0, ref->device, NULL);
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/mountinfo", (int)pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool is_found = fd >= 0 && mountinfo_find(fd, 0, device, NULL);
+    close_fd(&fd);
+    return is_found;
+}
+
+/* Whether the process is in a mount namespace that is not in seen, an array of inode numbers, which it is added to. */
+static bool is_in_new_namespace(pid_t pid, struct buf *seen)
+{
+    char path[64];
+    struct stat st;
+    snprintf(path, sizeof(path), "/proc/%d/ns/mnt", (int)pid);
+    if (stat(path, &st) != 0) {
+        return true;
+    }
+    for (size_t at = 0; at < seen->len; at += sizeof(st.st_ino)) {
+        if (memcmp(seen->data + at, &st.st_ino, sizeof(st.st_ino)) == 0) {
+            return false;
+        }
+    }
+    buf_append(seen, &st.st_ino, sizeof(st.st_ino));
+    return true;
+}
+
+/* Returns a process that has the device mounted, or 0. */
+static pid_t find_copy(const char *device)
+{
+    DIR *proc = opendir("/proc");
+    if (proc == NULL) {
+        return 0;
+    }
+    struct buf seen = BUF_EMPTY;
+    pid_t found = 0;
+    for (const struct dirent *e; found == 0 && (e = readdir(proc)) != NULL;) {
+        pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+        if (pid > 0 && is_in_new_namespace(pid, &seen) && has_mount(pid, device)) {
+            found = pid;
+        }
+    }
+    buf_fini(&seen);
+    closedir(proc);
+    return found;
+}
+
+int mount_ref_check_delay_ms(const struct mount_ref *ref)
+{
+    if (ref->copy_pid == 0) {
+        return -1;
+    }
+    int64_t left_ms = ref->check_ms - clock_now_ms();
+    return left_ms > 0 ? (int)left_ms : 0;
+}
+
+void mount_ref_check(struct mount_ref *ref)
+{
+    if (ref->device == NULL || mountinfo_find(ref->mountinfo_fd, 0, ref->device, NULL)) {
+        ref->copy_pid = 0;
+        return;
+    }
+    if (ref->copy_pid == 0 || !has_mount(ref->copy_pid, ref->device)) {
+        ref->copy_pid = find_copy(ref->device);
+    }
+    ref->check_ms = clock_now_ms() + COPY_CHECK_MS;
+    if (ref->copy_pid == 0) {
+        mount_ref_detach(ref);
+    }
 }
 
 /* A descriptor of the root that the caller closes. */

@@ -405,6 +405,25 @@ def test_file_bound_into_another_mount_namespace_keeps_updating(bench, new_mount
     inside.wait()
 
 
+def test_container_gets_events_after_the_host_has_unmounted(bench, new_mount, zk):
+    """The daemon serves the container's copy, and exits after it."""
+    zk.create("/app/config", b"0", makepath=True)
+    mount = new_mount()
+    target = bench.path("inside")
+    target.mkdir()
+    script = f"mount --bind {mount.path}/app {target} && exec inotifywait -m -e close_write {target}"
+    inside = bench.spawn(["unshare", "-m", "--propagation", "private", "sh", "-c", script], "inside")
+    inside.killed_by_test = mount.process.killed_by_test = True
+    wait_for("it watches", lambda: "established" in inside.log())
+    bench.run(["umount", "-l", mount.path])
+    mount.path.rmdir()  # detaches the copies in other tests' namespaces
+    for count in (1, 2):
+        zk.set("/app/config", b"%d" % count)
+        wait_for("the event", lambda: inside.log().count("CLOSE_WRITE") == count)
+    inside.terminate()
+    assert mount.process.wait() == 0
+
+
 def watches(pid):
     try:
         return watches_of(pid)

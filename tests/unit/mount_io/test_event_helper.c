@@ -417,6 +417,8 @@ static void test_unprivileged(void **state)
     assert_int_equal(unlink(link), 0);
     assert_int_equal(symlink("/proc", link), 0);
     assert_int_equal(event_helper_raise(h, EVENT_FILE_CHANGED, "inner"), -EXDEV);
+    assert_int_equal(event_helper_restart(h), 0);
+    assert_int_equal(event_helper_attach(h, link), -EXDEV);
     event_helper_stop(h);
     free(inner);
     free(sub);
