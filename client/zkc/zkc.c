@@ -48,6 +48,20 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
     return z;
 }
 
+void zkc_resume(struct zkc *z, const clientid_t *session)
+{
+    z->client_id = *session;
+    z->session_id = session->client_id;
+    z->takes_over = session->client_id != 0;
+}
+
+void zkc_get_session(struct zkc *z, clientid_t *out)
+{
+    pthread_mutex_lock(&z->lock);
+    *out = z->client_id;
+    pthread_mutex_unlock(&z->lock);
+}
+
 int zkc_start(struct zkc *z)
 {
     zoo_set_debug_level(log_is_enabled(LOG_TRACE) ? ZOO_LOG_LEVEL_DEBUG : ZOO_LOG_LEVEL_INFO);

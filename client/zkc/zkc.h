@@ -73,6 +73,10 @@ struct zkc_info {
 
 /* Options are borrowed for the whole life. Starts nothing yet. */
 struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callbacks *callbacks);
+/* Has zkc_start continue the session of another process, without its watches. If it has expired, a new one follows. */
+void zkc_resume(struct zkc *z, const clientid_t *session);
+/* Returns the id and password of the last connected or resumed session; the id is 0 if there was none. */
+void zkc_get_session(struct zkc *z, clientid_t *out);
 /* Opens the session and starts the keeper thread; does not wait for the connection. 0 or -errno. */
 int zkc_start(struct zkc *z);
 /* Waits until every call has been answered, at most that long, and not at all without a connection. */

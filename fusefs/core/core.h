@@ -20,6 +20,7 @@
  *      reply/     checks and replies that the next two share
  *      control/   the control directory, .zk
  *      ops/       the FUSE operations
+ *      takeover/  saves and restores the state for a successor
  *
  * tests/lint-arrows reads this table, and the layer comments in struct core. Control passes upwards only through callbacks,
  * such as file/compat_hooks.h. A layer's state.h declares its parts of struct inode and struct handle.
@@ -49,6 +50,7 @@
 #include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/step/request.h"
+#include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
@@ -88,6 +90,7 @@ struct core {
     unsigned tree_watch_round; /* connections so far, see tree_watch.c */
     /* ZooKeeper requests that were issued, or deferred by a timer, and whose reply has not been handled. */
     size_t pending_requests;
+    size_t pending_changes; /* the writes among them */
 
     struct stats stats;
 
@@ -129,6 +132,9 @@ struct core {
     struct htable dirs_by_fh;      /* the same */
     pid_t users[CORE_USERS_MAX];   /* threads that look up files, hashed by thread id */
     pid_t walkers[CORE_USERS_MAX]; /* threads that have read a directory */
+
+    /* takeover/ */
+    struct takeover takeover;
 };
 
 /* Drops a reference, which may free the inode. inode may be NULL. */

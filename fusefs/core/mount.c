@@ -34,6 +34,7 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/options/options.h"
 
@@ -105,6 +106,8 @@ static void on_op(struct core *core, const struct op *op)
     ops_count(core, op);
     if (is_too_long(op->name) || is_too_long(op->new_name)) {
         reply_err(&r, ENAMETOOLONG);
+    } else if (op->is_begun) {
+        takeover_repeat(&r, op);
     } else {
         ops_run(&r, op);
     }
@@ -150,11 +153,19 @@ static void on_closed(struct core *core)
     eviction_stop(core);
 }
 
+static void on_unlinks_done(void *arg)
+{
+    (void)arg; /* mount_is_changing shows it */
+}
+
 static void take_event(struct core *core, const struct mount_event *ev)
 {
     switch (ev->kind) {
     case MOUNT_ON_START:
         on_start(core);
+        break;
+    case MOUNT_ON_RESTORE:
+        ev->saved->is_restored = takeover_restore(core, ev->saved->log, ev->saved->len);
         break;
     case MOUNT_ON_MOUNTED:
         if (!core->session.is_connected) {
@@ -186,6 +197,9 @@ static void take_event(struct core *core, const struct mount_event *ev)
     case MOUNT_ON_NOTIFY:
         eviction_run(core);
         notify_deliver_next(core);
+        break;
+    case MOUNT_ON_LEAVE:
+        deferred_unlink_flush(core, "/", on_unlinks_done, NULL);
         break;
     case MOUNT_ON_DETACHED:
         ops_store_closed(core);
@@ -237,6 +251,16 @@ void mount_step(struct core *core, const struct mount_event *event, struct mount
 }
 
 /* ---- questions --------------------------------------------------------------------------------------------------------- */
+
+void mount_save(struct core *core, struct record_log *log, bool is_whole)
+{
+    takeover_save(core, log, is_whole);
+}
+
+bool mount_is_changing(const struct core *core)
+{
+    return core->pending_changes > 0 || !list_is_empty(&core->unlinks.waiters);
+}
 
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),

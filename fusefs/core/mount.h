@@ -41,6 +41,7 @@ struct ACL_vector;
 struct core;
 struct fusefs_options;
 struct identity;
+struct record_log;
 struct request;
 
 /* ---- FUSE operations ----------------------------------------------------------------------------------------------------- */
@@ -104,6 +105,8 @@ struct op {
     struct stat attr;             /* OP_SETATTR */
     struct flock range;           /* OP_GETLK, OP_SETLK */
     struct fuse_pollhandle *poll; /* OP_POLL: the core takes ownership; may be NULL */
+    uint64_t poll_id;             /* OP_POLL: the kernel's number for that */
+    bool is_begun;                /* a predecessor has had ACTION_BEGUN for it */
 };
 
 /* ---- ZooKeeper requests and timers --------------------------------------------------------------------------------------- */
@@ -149,6 +152,7 @@ struct zk_request {
     struct request *requester;
     zkc_done_fn done;
     bool is_pending_request; /* counted in core.pending_requests */
+    bool is_change;          /* counted in core.pending_changes */
     zkc_after_fn wake;
     void *arg;
     char path[];
@@ -214,7 +218,7 @@ enum action_kind {
     ACTION_REPLY_LOCK,   /* range */
     /* Kernel notifications that do not block: */
     ACTION_INVAL_ATTR, /* invalidate the attributes of ino */
-    ACTION_WAKE_POLL,  /* wake poll, and free it */
+    ACTION_WAKE_POLL,  /* wake poll, and free it; without one, the poll_id number */
     ACTION_FREE_POLL,  /* only free poll */
     /* Those that may block, for the notifier thread only: */
     ACTION_INVAL_PAGES,  /* invalidate the attributes and pages of ino */
@@ -227,6 +231,7 @@ enum action_kind {
     ACTION_PROC_QUERY, /* fill in the result of query */
     ACTION_PRINT, /* print the struct report in more: make text its lines and number their length */
     ACTION_LOG,   /* write text to the log: number is the enum log_level, module the module */
+    ACTION_BEGUN, /* save that the pending request begun has had effects */
     ACTION_DRAINED, /* after MOUNT_ON_STOP: nothing is left to be stored */
     ACTION_NOTHING, /* a barrier: reports that the preceding actions are complete */
 };
@@ -257,6 +262,7 @@ struct action {
         struct fuse_pollhandle *poll;
         struct proc_query query;
         const char *module;
+        fuse_req_t begun;
     };
     void (*done)(struct core *core, const struct action *m, int err); /* private to the core */
     void *arg;
@@ -281,6 +287,7 @@ struct mount_actions {
 
 enum mount_event_kind {
     MOUNT_ON_START,     /* the first one */
+    MOUNT_ON_RESTORE,   /* saved: the next one, if the mount is taken over */
     MOUNT_ON_MOUNTED,   /* the kernel has the file system */
     MOUNT_ON_OP,        /* op */
     MOUNT_ON_SIGNAL,    /* id: FUSE_INTERRUPT for an operation that is or was pending */
@@ -290,6 +297,7 @@ enum mount_event_kind {
     MOUNT_ON_SESSION,   /* session: its state has changed */
     MOUNT_ON_DONE,      /* action, err: it has completed with 0 or -errno */
     MOUNT_ON_NOTIFY,    /* the notifier thread is idle */
+    MOUNT_ON_LEAVE,     /* a successor will take over: finish what is not saved */
     MOUNT_ON_DETACHED,  /* the kernel has unmounted, and discarded its queued requests */
     MOUNT_ON_STOP,      /* shutdown begins: store what is only in memory */
     MOUNT_ON_CLOSED,    /* session and notifier have ended: reply to all pending requests */
@@ -305,6 +313,13 @@ struct mount_time {
     /* Sequence counters, indexed by node id modulo MOUNT_NOTIFICATION_COUNTS, that advance before and after each
      * ACTION_INVAL_ATTR and ACTION_INVAL_PAGES. The kernel discards attributes that it requested before an invalidation. */
     const atomic_uint *notifications;
+};
+
+/* What mount_save has written in the predecessor. */
+struct mount_saved {
+    const uint8_t *log;
+    size_t len;
+    bool is_restored; /* set by the step; false: the log is damaged, and the mount must not serve */
 };
 
 struct mount_event {
@@ -324,6 +339,7 @@ struct mount_event {
     enum zkc_event session;
     const struct action *action;
     int err;
+    struct mount_saved *saved;
 };
 
 /* ---- the function -------------------------------------------------------------------------------------------------------- */
@@ -346,6 +362,13 @@ void mount_step(struct core *core, const struct mount_event *event, struct mount
 
 /* Frees what the actions own, once they have been executed. */
 void mount_actions_fini(struct mount_actions *actions);
+
+/* Appends to the log what the steps since the last call have changed, or else the whole state. A successor can continue from
+ * here, provided that the actions of those steps are executed only afterwards. */
+void mount_save(struct core *core, struct record_log *log, bool is_whole);
+
+/* Whether a ZooKeeper write is in flight. */
+bool mount_is_changing(const struct core *core);
 
 /* Calls fn for each file that is still only in memory, so that the caller can rescue it. */
 void mount_each_unstored(const struct core *core,

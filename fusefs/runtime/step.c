@@ -53,6 +53,7 @@ static int carry_out(struct fusefs *fs, struct action *m)
     case ACTION_DRAINED:
         note_settled(fs);
         return 0;
+    case ACTION_BEGUN:
     case ACTION_NOTHING:
         return 0;
     default:

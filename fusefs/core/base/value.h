@@ -14,6 +14,7 @@ struct value {
     int refs;
     int64_t mzxid;   /* zxid of the change that wrote these bytes */
     int32_t version; /* data version, for the conditional write */
+    uint64_t saved_id; /* its number in the takeover state; 0: none */
     size_t len;
     char bytes[]; /* len of them */
 };

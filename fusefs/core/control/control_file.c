@@ -183,6 +183,22 @@ static void lock_write(struct request *r, struct handle *h, const struct op *op)
 /* An empty file to lock the directory by; fcntl's exclusive lock wants it open for write. */
 static const struct handle_ops lock_ops = { .write = lock_write };
 
+const struct handle_ops *control_file_ops(enum inode_kind kind)
+{
+    switch (kind) {
+    case INODE_CONTROL_ACL:
+        return &acl_ops;
+    case INODE_CONTROL_LOCK:
+        return &lock_ops;
+    case INODE_CONTROL_STAT:
+    case INODE_CONTROL_SESSION:
+    case INODE_CONTROL_STATS:
+        return &text_ops;
+    default:
+        return NULL;
+    }
+}
+
 /* ---- open -------------------------------------------------------------------------------------------------------------- */
 
 struct text_open {

@@ -7,11 +7,16 @@
  * gets the text of the moment at which it starts, again if it starts over at offset 0. What is written to acl
  * is set at close, all of it or nothing; close returns how that went.
  */
-struct inode;
+#include "fusefs/core/tree/inode.h"
+
+struct handle_ops;
 struct op;
 struct request;
 
 /* Opens any file of the control directory but data, and answers the request. */
 void control_open(struct request *r, const struct op *op, struct inode *inode);
+
+/* Returns the operations of such a file; NULL for every other kind. */
+const struct handle_ops *control_file_ops(enum inode_kind kind);
 
 #endif

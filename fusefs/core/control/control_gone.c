@@ -22,6 +22,7 @@
 
 struct gone {
     struct core *core;
+    struct inode *node; /* referenced, so that a successor finishes the delete */
     char *path;    /* owned */
     int64_t czxid; /* 0: not known */
     int64_t session_id;
@@ -29,6 +30,8 @@ struct gone {
 
 static void gone_free(struct gone *g)
 {
+    g->node->local.leaving_session_id = 0;
+    core_unref(g->core, g->node);
     free(g->path);
     free(g);
 }
@@ -54,7 +57,8 @@ static void on_deleted(void *arg, const struct zkc_result *result)
         learn_gone(g);
     } else if (rc == ZNOAUTH) {
         action_log(g->core, LOG_WARN, "control",
-                   "ephemeral stays until the session ends, its directory denies deletion path=%s",
+                   "cannot delete an ephemeral znode path=%s: its parent's ACL denies it; it "
+                   "stays until the session ends",
                    g->path);
     } else if (rc != ZNONODE && rc != ZCLOSING) {
         gone_check(g); /* a lost connection, or another version by now */
@@ -85,8 +89,9 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
 {
     if (!node->dead) {
         struct gone *g = xmalloc(sizeof(*g));
-        *g = (struct gone){ core, xstrdup(node->path), node->stat_known ? node->stat.czxid : 0,
-                            session_id };
+        *g = (struct gone){ core, inode_ref(node), xstrdup(node->path),
+                            node->stat_known ? node->stat.czxid : 0, session_id };
+        node->local.leaving_session_id = session_id;
         gone_check(g);
     }
 }

@@ -13,6 +13,7 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_deferred.h"
+#include "fusefs/core/control/control_resume.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -142,16 +143,16 @@ static void made_abandon(struct handle *h)
     control_made_release(h);
 }
 
-static const struct handle_ops made_ops = { .read = made_read,
-                                            .write = made_write,
-                                            .flush = made_flush,
-                                            .release = control_made_release,
-                                            .abandon = made_abandon };
+const struct handle_ops control_made_ops = { .read = made_read,
+                                             .write = made_write,
+                                             .flush = made_flush,
+                                             .release = control_made_release,
+                                             .abandon = made_abandon };
 
 static struct handle *open_made(struct core *core, struct inode *made, struct fuse_file_info *fi)
 {
     struct handle *h = handle_new(core, made, inode_owner(made), fi->flags, 0);
-    h->ops = &made_ops;
+    h->ops = &control_made_ops;
     h->is_text = true;
     h->poll.seen = made->notify.poll_state = 0; /* what it shows never changes */
     fi->fh = h->fh;

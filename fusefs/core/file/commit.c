@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/commit.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -159,6 +160,9 @@ static void learn_settled(struct commit *c, const struct commit_event *ev,
         c->value = value_new(ev->bytes, (size_t)ev->len, 0, 0);
         out->rc = c->value ? ZOK : ZKC_NO_MEMORY;
     }
+    if (c->handle) {
+        c->handle->commit.sent = (struct commit_sent){ .value = NULL };
+    }
     node->local.writing--;
     if (out->rc == ZOK) {
         learn_written(c, ev->stat);
@@ -272,9 +276,19 @@ static void on_looked(void *arg, const struct zkc_result *result)
     take_answer(arg, COMMIT_ACTION_READ_BACK, result);
 }
 
+static void note_sent(const struct commit *c)
+{
+    const struct in_doubt_write *set = &c->sm.change;
+    c->handle->commit.sent = (struct commit_sent){ c->value,     c->guard,   c->sent,
+                                                   set->version, set->mzxid, c->sm.only_adds };
+}
+
 static void send_set(struct commit *c)
 {
     const struct in_doubt_write *set = &c->sm.change;
+    if (c->handle) {
+        note_sent(c);
+    }
     if (!c->guard) {
         zk_request_set(c->core, c->path, set->bytes, set->len, MUTANT(VERSION) ? -1 : set->version,
                        c->requester, on_set, c);
@@ -335,7 +349,7 @@ static void look_around(const struct commit *c, struct commit_event *ev)
     if (h) {
         ev->is_busy = h->commit.in_flight;
         ev->is_clean = c->sm.only_adds ? handle_appended_lines(h) == 0 : !h->writer.is_dirty;
-        ev->is_forbidden = !handle_is_lock_in_order(h);
+        ev->is_forbidden = !handle_is_lock_in_order(h) || h->writer.sticky_error == EIO;
         ev->is_appending = c->node->open.is_appending;
     }
 }
@@ -474,6 +488,40 @@ static void on_released(void *arg, int rc)
     if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
     }
+}
+
+static void on_resumed(void *arg, int rc)
+{
+    struct handle *h = arg;
+    h->node->local.closing--;
+    if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
+        h->writer.sticky_error = EIO;
+    }
+    if (rc != ZOK && list_is_empty(&h->link) && list_is_empty(&h->commit.waiters)) {
+        commit_log_lost(h->core, h->node, errno_of_inode(rc));
+    }
+}
+
+void commit_resume(struct handle *h, struct value *take_value, const char *guard)
+{
+    const struct commit_sent *sent = &h->commit.sent;
+    struct commit *c = commit_of(h, NULL, on_resumed, h);
+    c->value = take_value;
+    c->sent = sent->len;
+    c->path = xstrdup(h->node->path);
+    c->guard = guard ? xstrdup(guard) : NULL;
+    c->sm.only_adds = sent->only_adds;
+    c->sm.has_turn = h->writer.is_append;
+    c->sm.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
+                                            .version = sent->version,
+                                            .mzxid = sent->mzxid,
+                                            .bytes = c->value->bytes,
+                                            .len = (int)c->value->len };
+    note_sent(c);
+    h->node->open.is_appending = h->node->open.is_appending || c->sm.has_turn;
+    h->node->local.writing++;
+    h->node->local.closing++;
+    take_step(c, &(struct commit_event){ .answered = COMMIT_ACTION_SEND, .rc = ZCONNECTIONLOSS });
 }
 
 void commit_release(struct handle *h)

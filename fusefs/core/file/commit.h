@@ -20,7 +20,18 @@ struct inode;
 struct request;
 struct value;
 
+/* The setData of a handle, from its sending until its outcome is known. */
+struct commit_sent {
+    struct value *value; /* borrowed; NULL: there is none */
+    const char *guard;   /* borrowed; the lock's znode that it depends on, or NULL */
+    size_t len;          /* how much of the handle's buffer it stores */
+    int32_t version;     /* see in_doubt_write, also for the next */
+    int64_t mzxid;
+    bool only_adds; /* see commit_sm */
+};
+
 struct handle_commit {
+    struct commit_sent sent;
     bool in_flight;
     struct list waiters; /* struct commit, queued after that one */
 };
@@ -50,6 +61,9 @@ void commit_before(struct handle *h, struct request *requester, done_fn done, vo
 /* Stores the whole lines that were appended through the handle. If that fails they stay in it. */
 void commit_lines(struct handle *h);
 
+/* Resolves the setData that a predecessor has left in h->commit.sent, as after a connection loss. If its outcome stays unknown,
+ * it is never sent again, and the handle fails with EIO. */
+void commit_resume(struct handle *h, struct value *take_value, const char *guard);
 /* Logs a failure that no caller is left to receive. */
 void commit_log_lost(struct core *core, const struct inode *inode, int err);
 

@@ -193,7 +193,8 @@ static void on_acl_stored(void *arg, int err)
 {
     struct deferred_create *b = arg;
     if (err) {
-        action_log(b->core, LOG_ERROR, "scratch", "its ACL could not be set path=%s: %s", b->path,
+        action_log(b->core, LOG_ERROR, "scratch",
+                   "cannot set the ACL of a stored scratch file path=%s: %s", b->path,
                    strerror(err));
     }
     fetch_node(b->core, b->inode, on_shown, b);
@@ -205,7 +206,7 @@ static void on_newer_stored(void *arg, int rc)
     struct deferred_create *b = arg;
     if (rc != ZOK) {
         action_log(b->core, LOG_ERROR, "scratch",
-                   "what was written last could not be stored path=%s: %s", b->path,
+                   "cannot store the latest write to a scratch file path=%s: %s", b->path,
                    strerror(errno_from_zk(rc)));
     }
     if (b->owes_acl) {
@@ -248,8 +249,9 @@ static void note_refused(struct core *core, struct memfile *s, int rc)
         return;
     }
     if (s->retry_ms == 0) {
-        action_log(core, LOG_WARN, "scratch", "in memory only, and cannot be stored path=%s: %s",
-                   inode->path, strerror(errno_from_zk(rc)));
+        action_log(core, LOG_WARN, "scratch",
+                   "cannot store a scratch file; it stays in memory only path=%s: %s", inode->path,
+                   strerror(errno_from_zk(rc)));
     }
     s->retry_ms = core->now.ms + RETRY_MS;
 }
@@ -476,6 +478,21 @@ void deferred_create_add(struct core *core, struct inode *inode, int flags)
     inode->memfile->has_own_length = flags & O_TRUNC;
     inode->memfile->appends = flags & O_APPEND;
     create_new(core, inode)->flags = flags;
+}
+
+void deferred_create_resume(struct core *core, struct inode *inode, int flags, bool was_sent)
+{
+    struct deferred_create *b = create_new(core, inode);
+    b->flags = flags;
+    b->change.was_in_doubt = was_sent;
+    if (was_sent) {
+        deferred_create_start(core, inode, NULL, NULL);
+    }
+}
+
+int deferred_create_flags(const struct memfile *s)
+{
+    return s->create ? s->create->flags : 0;
 }
 
 /* Whether the operation asks where the file ends, or moves that. */

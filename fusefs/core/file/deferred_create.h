@@ -55,6 +55,10 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
 /* Marks the in-memory file as a new file whose create is deferred. flags are those of open(2). */
 void deferred_create_add(struct core *core, struct inode *inode, int flags);
 
+/* Does the same for a predecessor's new file. A create that was sent is in doubt, and is resolved at once. */
+void deferred_create_resume(struct core *core, struct inode *inode, int flags, bool was_sent);
+/* Returns those flags; 0 if the file has no pending create. */
+int deferred_create_flags(const struct memfile *s);
 /* Whether this operation of the writer depends on existing contents. It then needs the znode, which another client may have
  * created first. */
 bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op);

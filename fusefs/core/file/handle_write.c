@@ -49,6 +49,9 @@ size_t handle_limit(const struct handle *h)
 
 int handle_write_errno(const struct handle *h)
 {
+    if (h->writer.sticky_error == EIO) {
+        return EIO;
+    }
     return h->node->memfile ? h->node->memfile->error : handle_is_deleted(h) ? ESTALE : 0;
 }
 

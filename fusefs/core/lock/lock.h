@@ -92,6 +92,10 @@ void lock_drop_handle(const struct handle *h);
  * greater than those of all who held a conflicting lock before. */
 int64_t lock_fence(const struct core *core, const struct inode *inode, pid_t pid);
 
+/* Adopts a predecessor's lock, of which the saved members are filled in. With a handle it is held. Without one its entries are
+ * deleted, and a process that waited for it asks again. is_downgrading: LOCK_ACTION_LESS was in flight. */
+void lock_resume(struct core *core, struct lock *take, bool is_downgrading);
+
 /* ---- for mount_step ---------------------------------------------------------------------------------------------------- */
 
 /* Takes in that the watch of this path has fired. */

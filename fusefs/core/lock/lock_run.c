@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/lock/lock_run.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/assert.h"
@@ -39,7 +40,10 @@ static void mark_handle(struct core *core, struct handle *h)
 static void lose(struct lock *l)
 {
     if (l->handle) {
-        action_log(l->core, LOG_WARN, "lock", "lost queue=%s pid=%d", l->queue, (int)l->pid);
+        action_log(l->core, LOG_WARN, "lock",
+                   "lost queue=%s pid=%d: its lock znode is gone; I/O on the descriptor fails with "
+                   "EIO until the file is reopened",
+                   l->queue, (int)l->pid);
         l->handle->lock.is_lost = true;
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     }
@@ -127,6 +131,31 @@ void lock_take(struct lock *l, const struct lock_event *ev)
 void lock_take_plain(struct lock *l, enum lock_event_type type)
 {
     lock_take(l, &(struct lock_event){ .type = type });
+}
+
+void lock_resume(struct core *core, struct lock *take, bool is_downgrading)
+{
+    struct lock *l = take;
+    l->id = ++core->locks.last_id;
+    l->core = core;
+    l->refs = 1;
+    snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks.host, (int)l->pid);
+    dirty_begin(&core->cache.table.dirty, DIRTY_LOCK, &l->dirty);
+    list_push_back(&core->locks.all, &l->link);
+    if (!l->handle) {
+        l->sm.has_unknown = true;
+        lock_take_plain(l, LOCK_ON_LEAVE);
+        return;
+    }
+    l->sm.phase = LOCK_HELD;
+    mark_handle(core, l->handle);
+    if (is_downgrading) {
+        l->sm.pending = LOCK_PENDING_LESS;
+        l->sm.calls = 1;
+        lock_take(l, &(struct lock_event){ .type = LOCK_ON_ANSWER,
+                                           .action = LOCK_ACTION_LESS,
+                                           .rc = ZCONNECTIONLOSS });
+    }
 }
 
 /* ---- telling its owner ------------------------------------------------------------------------------------------------- */

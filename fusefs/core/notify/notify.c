@@ -27,6 +27,16 @@ void notifications_init(struct notification_queue *all)
 
 /* ---- queueing ---------------------------------------------------------------------------------------------------------- */
 
+static void count_undelivered(const struct fs_notification *n, int by)
+{
+    if (n->inode && n->type != NOTIFICATION_ATTR) {
+        uint16_t *count =
+            &n->inode->notify
+                 .undelivered[n->type <= NOTIFICATION_ACL ? n->type : NOTIFICATION_ACL + 1];
+        *count = (uint16_t)(*count + by);
+    }
+}
+
 static struct fs_notification *push(struct core *core, enum notification_type type,
                                     struct inode *inode)
 {
@@ -35,6 +45,7 @@ static struct fs_notification *push(struct core *core, enum notification_type ty
     list_init(&n->end.link);
     list_push_back(&core->notifications.queue, &n->link);
     core->notifications.count++;
+    count_undelivered(n, 1);
     return n;
 }
 
@@ -194,6 +205,34 @@ unsigned notify_count(const struct core *core, uint64_t ino)
     return atomic_load(&core->now.notifications[ino % MOUNT_NOTIFICATION_COUNTS]);
 }
 
+unsigned notify_undelivered(const struct inode *inode)
+{
+    unsigned bits = 0;
+    for (unsigned i = 0; 1u << i <= UNDELIVERED_INVALIDATION; i++) {
+        bits |= inode->notify.undelivered[i] ? 1u << i : 0;
+    }
+    return bits;
+}
+
+void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
+{
+    if ((undelivered & UNDELIVERED_CREATE) && !inode->notify.made_here) {
+        push_created(core, inode);
+    }
+    if (undelivered & UNDELIVERED_DATA) {
+        (inode_is_control(inode) ? push_control_file : push_data)(core, inode);
+    }
+    if (undelivered & UNDELIVERED_ACL) {
+        push(core, NOTIFICATION_ACL, inode);
+    }
+    if (undelivered & UNDELIVERED_INVALIDATION) {
+        push(core, inode->dead ? NOTIFICATION_ENTRY : NOTIFICATION_FORGET, inode);
+    }
+    if (undelivered & UNDELIVERED_DELETE) {
+        push_deleted(core, inode);
+    }
+}
+
 /* ---- taking them out --------------------------------------------------------------------------------------------------- */
 
 struct fs_notification *notification_oldest(const struct core *core)
@@ -207,6 +246,7 @@ void notification_finish(struct core *core, struct fs_notification *n)
     list_remove(&n->link);
     list_remove(&n->end.link);
     core->notifications.count--;
+    count_undelivered(n, -1);
     if (n->after) {
         n->after(core, n->id);
     }

@@ -51,6 +51,22 @@ void notify_after(struct core *core, void (*fn)(struct core *core, uint64_t id),
 /* Returns the inode's reading of mount_time.notifications. */
 unsigned notify_count(const struct core *core, uint64_t ino);
 
+/* ---- for a takeover ---------------------------------------------------------------------------------------------------- */
+
+/* These numbers are saved. */
+enum {
+    UNDELIVERED_CREATE = 1,
+    UNDELIVERED_DELETE = 2,
+    UNDELIVERED_DATA = 4,
+    UNDELIVERED_ACL = 8,
+    UNDELIVERED_INVALIDATION = 16, /* of pages or of the directory entry */
+};
+
+/* Returns what is queued for the inode, or being delivered. */
+unsigned notify_undelivered(const struct inode *inode);
+/* Queues those notifications again. */
+void notify_resume(struct core *core, struct inode *inode, unsigned undelivered);
+
 /* ---- for mount_step ---------------------------------------------------------------------------------------------------- */
 
 /* Returns the monotonic time at which the oldest notification is due; INT64_MAX if there is none. */

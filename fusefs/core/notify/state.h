@@ -22,6 +22,7 @@ struct inode_notify {
     unsigned pending_data;    /* data changes not yet delivered to the kernel */
     unsigned pending_deletes; /* entries whose DELETE is queued, see attr.c */
     bool is_delete_late;      /* its directory's watch fired before its own delete event */
+    uint16_t undelivered[5];  /* queued notifications, by the bits of notify_undelivered */
     int64_t gone_zxid;        /* the txn that deleted it; 0: unknown */
     int64_t poll_state;       /* the state that poll(2) reports, see poll.h */
 };
@@ -29,6 +30,7 @@ struct inode_notify {
 /* poll.h */
 struct handle_poll {
     struct fuse_pollhandle *waiter; /* owned; may be NULL */
+    uint64_t kernel_id;             /* of the last waiter, for a successor; 0: none */
     bool is_polled;
     unsigned reports; /* how often the last change has been reported */
     int64_t seen;     /* the state that was last read or opened; an mzxid */

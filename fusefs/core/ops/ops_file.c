@@ -100,7 +100,8 @@ static void on_write_synced(void *arg, int rc)
 static void end_write(struct request *r, struct handle *h, const struct op *op, int err)
 {
     bool is_doubtful = h->writer.is_append && !r->core->session.is_connected;
-    bool is_synchronous = is_doubtful || (op->file.flags & O_DSYNC); /* O_SYNC includes it */
+    /* O_SYNC includes O_DSYNC. */
+    bool is_synchronous = is_doubtful || op->is_begun || (op->file.flags & O_DSYNC);
     if (err || !is_synchronous || op->size == 0 || memfile_is(h->inode)) {
         reply_write(r, err == HANDLE_NOT_LOADED ? ESTALE : err, op->size);
         return;
@@ -109,6 +110,7 @@ static void end_write(struct request *r, struct handle *h, const struct op *op, 
     if (w) {
         w->handle = h;
         w->len = op->size;
+        request_note_begun(&w->r);
         commit_before(h, &w->r, on_write_synced, w);
     }
 }
@@ -232,7 +234,10 @@ void ops_write(struct request *r, const struct op *op)
         h->ops->write(r, h, op);
         return;
     }
-    int err = handle_is_lock_in_order(h) ? copy_in(h, op) : EIO;
+    /* The bytes of a write that a predecessor has begun are in the handle. */
+    int err = op->is_begun                 ? h->writer.sticky_error
+              : handle_is_lock_in_order(h) ? copy_in(h, op)
+                                           : EIO;
     if (err == HANDLE_NOT_LOADED) {
         load_first(r, h, op);
     } else {
@@ -248,6 +253,7 @@ void ops_poll(struct request *r, const struct op *op)
     if (op->poll) {
         action_free_poll(r->core, h->poll.waiter);
         h->poll.waiter = op->poll;
+        h->poll.kernel_id = op->poll_id;
     }
     if (!h->poll.is_polled && page_cache_is_stale(h)) {
         notify_on_change(r->core, CHANGE_ATTR, h->inode);

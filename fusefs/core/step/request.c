@@ -141,8 +141,17 @@ static void give_up(struct request *r)
     }
 }
 
+void request_note_begun(struct request *r)
+{
+    if (!r->is_begun && request_is_open(r)) {
+        r->is_begun = true;
+        action_add(r->core, &(struct action){ .kind = ACTION_BEGUN, .begun = r->req });
+    }
+}
+
 uint64_t request_begin_change(struct request *r)
 {
+    request_note_begun(r);
     r->changes++;
     r->open_change = ++r->core->requests.last_id;
     return r->open_change;

@@ -49,6 +49,7 @@ struct request {
     unsigned changes;       /* that were asked for, less those that have been refused */
     uint64_t open_change;   /* id of the ZooKeeper request of one that has no answer yet; 0: none */
     bool is_withdrawn;      /* the caller has been told that nothing is changed */
+    bool is_begun;          /* see request_note_begun */
     bool is_done;           /* its keeper says: if it is given up now, it has succeeded */
     bool is_given_up;       /* the kernel has had EINTR */
     /* What is known of its caller, while its operation is run again (deferred_op.h); else NULL. */
@@ -105,6 +106,8 @@ void reply_bytes(struct request *r, const void *bytes, size_t len);
 /* Takes in that the caller of the request with this id has had a signal, if it still waits. For mount_step. */
 void request_on_signal(struct core *core, uint64_t id);
 
+/* Records that the request has had effects, so that a successor must not simply run it again. */
+void request_note_begun(struct request *r);
 /* Counts a change that is asked for on behalf of the request, and returns the id of its ZooKeeper request. For zk_request.c,
  * as the next one. */
 uint64_t request_begin_change(struct request *r);

@@ -41,6 +41,7 @@ void zk_request_on_reply(struct core *core, struct zk_request *take,
                          const struct zkc_result *result)
 {
     core->pending_requests -= take->is_pending_request;
+    core->pending_changes -= take->is_change;
     if (take->requester) {
         request_end_change(take->requester, result->rc);
     }
@@ -85,6 +86,8 @@ static struct zk_request *add_change(struct core *core, enum zk_request_kind kin
                                      struct request *requester, zkc_done_fn done, void *arg)
 {
     struct zk_request *a = add(core, kind, path, done, arg);
+    a->is_change = true;
+    core->pending_changes++;
     if (requester && requester->is_withdrawn) {
         a->refusal = ZKC_WITHDRAWN;
     } else if (requester) {

@@ -139,6 +139,7 @@ bool listing_add(struct listing **l, const char *name)
     memmove(own->names + i + 1, own->names + i, (own->count - i) * sizeof(char *));
     own->names[i] = copy;
     own->count++;
+    own->saved_id = 0;
     return true;
 }
 
@@ -154,6 +155,7 @@ bool listing_remove(struct listing **l, const char *name)
     size_t i = listing_index(own, name);
     free(own->names[i]);
     own->count--;
+    own->saved_id = 0;
     memmove(own->names + i, own->names + i + 1, (own->count - i) * sizeof(char *));
     return true;
 }

@@ -8,9 +8,11 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct listing {
     unsigned refs;
+    uint64_t saved_id; /* its number in the takeover state; 0: none, or changed since */
     size_t count;
     size_t cap;
     char **names;        /* owned, ascending by strcmp */

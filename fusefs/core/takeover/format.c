@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/takeover/format.h"
+
+#include "fusefs/core/base/record.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/takeover/takeover.h"
+#include "fusefs/core/tree/times.h"
+
+#define FIELD(field) RECORD_FIELD(r, field)
+
+/* A kind is saved as its index here, so that the enum may change. New kinds go at the end. */
+static const enum inode_kind kinds[] = {
+    INODE_UNKNOWN,
+    INODE_FILE,
+    INODE_DIR,
+    INODE_MEMFILE,
+    INODE_CONTROL_DIR,
+    INODE_CONTROL_EPHEMERAL,
+    INODE_CONTROL_SERVICE,
+    INODE_CONTROL_SEQUENTIAL,
+    INODE_CONTROL_EPHEMERAL_SEQUENTIAL,
+    INODE_CONTROL_CONTAINER,
+    INODE_CONTROL_TTL_SECONDS,
+    INODE_CONTROL_TTL,
+    INODE_CONTROL_MADE,
+    INODE_CONTROL_DATA,
+    INODE_CONTROL_STAT,
+    INODE_CONTROL_ACL,
+    INODE_CONTROL_LOCK,
+    INODE_CONTROL_SESSION,
+    INODE_CONTROL_STATS,
+};
+
+enum { KIND_COUNT = sizeof(kinds) / sizeof(kinds[0]) };
+
+_Static_assert(KIND_COUNT == INODE_CONTROL_STATS + 1, "each inode kind has a number in the state");
+_Static_assert(LOCK_SHARED == 0 && LOCK_FORM_COUNT == 3, "as the state has them");
+
+static void format_kind(struct record *r, enum inode_kind *kind)
+{
+    size_t index = 0;
+    while (r->log && index < KIND_COUNT && kinds[index] != *kind) {
+        index++;
+    }
+    FIELD(index);
+    r->is_damaged = r->is_damaged || index >= KIND_COUNT;
+    *kind = kinds[index < KIND_COUNT ? index : 0];
+}
+
+void format_mount(struct record *r, struct saved_mount *m)
+{
+    FIELD(m->heard_zxid);
+    FIELD(m->session_changes);
+    FIELD(m->expired_session_id);
+    FIELD(m->is_read_only);
+}
+
+void format_bytes(struct record *r, struct saved_bytes *b)
+{
+    FIELD(b->offset);
+    b->bytes = record_bytes(r, b->bytes, &b->len);
+}
+
+/* ---- nodes ------------------------------------------------------------------------------------------------------------- */
+
+static void format_stat(struct record *r, struct Stat *s)
+{
+    FIELD(s->czxid);
+    FIELD(s->mzxid);
+    FIELD(s->ctime);
+    FIELD(s->mtime);
+    FIELD(s->version);
+    FIELD(s->cversion);
+    FIELD(s->aversion);
+    FIELD(s->ephemeralOwner);
+    FIELD(s->dataLength);
+    FIELD(s->numChildren);
+    FIELD(s->pzxid);
+}
+
+void format_node_head(struct record *r, struct node_head *head)
+{
+    FIELD(head->parent);
+    head->name = record_text(r, head->name);
+    FIELD(head->is_listed);
+    FIELD(head->has_names);
+    format_kind(r, &head->kind);
+    FIELD(head->is_dead);
+    format_stat(r, &head->stat);
+    FIELD(head->is_refused);
+    FIELD(head->arming);
+    FIELD(head->undelivered);
+    FIELD(head->has_times);
+    FIELD(head->has_memfile);
+    head->acl = record_text(r, head->acl);
+    FIELD(head->create_flags);
+    FIELD(head->is_create_sent);
+}
+
+static void format_times(struct record *r, struct times *t)
+{
+    FIELD(t->entries_ms);
+    FIELD(t->entries_zxid);
+    FIELD(t->has_moved);
+    FIELD(t->attr_ms);
+    FIELD(t->is_set);
+    FIELD(t->set_mzxid);
+    FIELD(t->mtime.tv_sec);
+    FIELD(t->mtime.tv_nsec);
+    FIELD(t->atime.tv_sec);
+    FIELD(t->atime.tv_nsec);
+}
+
+static void format_memfile(struct record *r, struct memfile *s)
+{
+    FIELD(s->len);
+    FIELD(s->changes);
+    FIELD(s->is_acl_inherited);
+    FIELD(s->is_new);
+    FIELD(s->is_complete);
+    FIELD(s->appends);
+    FIELD(s->error);
+    FIELD(s->has_own_length);
+    FIELD(s->maker);
+    FIELD(s->made_ms);
+}
+
+void format_node(struct record *r, struct inode *inode)
+{
+    FIELD(inode->st_ino);
+    FIELD(inode->nlookup);
+    FIELD(inode->is_helpers);
+    FIELD(inode->stat_known);
+    FIELD(inode->dir.is_pinned);
+    FIELD(inode->open.read_early);
+    FIELD(inode->notify.announce);
+    FIELD(inode->notify.has_changed);
+    FIELD(inode->notify.create_skipped);
+    FIELD(inode->notify.was_shown);
+    FIELD(inode->notify.made_here);
+    FIELD(inode->notify.deleted_here);
+    FIELD(inode->notify.poll_state);
+    FIELD(inode->local.leaving_session_id);
+    if (inode->times) {
+        format_times(r, inode->times);
+    }
+    if (inode->memfile) {
+        format_memfile(r, inode->memfile);
+    }
+}
+
+/* ---- open files -------------------------------------------------------------------------------------------------------- */
+
+void format_file_head(struct record *r, struct file_head *head)
+{
+    FIELD(head->inode);
+    FIELD(head->node);
+    FIELD(head->is_writable);
+    FIELD(head->is_released);
+    FIELD(head->value);
+    FIELD(head->mzxid);
+    FIELD(head->version);
+    FIELD(head->sent_value);
+    head->sent_guard = record_text(r, head->sent_guard);
+    FIELD(head->stage);
+}
+
+static void format_reader(struct record *r, struct handle_reader *reader)
+{
+    FIELD(reader->pass.opened_ms);
+    FIELD(reader->pass.has_read);
+    FIELD(reader->pass.is_outdated);
+    FIELD(reader->pass.from);
+    FIELD(reader->pass.to);
+    FIELD(reader->pass.is_over);
+    FIELD(reader->was_read);
+    FIELD(reader->has_filled_pages);
+}
+
+static void format_writer(struct record *r, struct handle *h)
+{
+    FIELD(h->writer.len);
+    FIELD(h->writer.has_data);
+    FIELD(h->writer.is_append);
+    FIELD(h->writer.is_at_end);
+    FIELD(h->writer.any_version);
+    FIELD(h->writer.is_dirty);
+    FIELD(h->writer.only_truncated);
+    FIELD(h->writer.is_flushed);
+    FIELD(h->writer.sticky_error);
+    FIELD(h->writer.thread);
+    FIELD(h->commit.sent.len);
+    FIELD(h->commit.sent.version);
+    FIELD(h->commit.sent.mzxid);
+    FIELD(h->commit.sent.only_adds);
+}
+
+void format_file(struct record *r, struct handle *h)
+{
+    FIELD(h->is_fresh);
+    FIELD(h->is_text);
+    FIELD(h->made_ms);
+    FIELD(h->opener.thread);
+    FIELD(h->opener.owner);
+    FIELD(h->opener.is_written);
+    FIELD(h->opener.writer);
+    FIELD(h->opener.has_several_writers);
+    FIELD(h->opener.has_writer_closed);
+    format_reader(r, &h->reader);
+    if (h->is_writable) {
+        format_writer(r, h);
+    }
+    FIELD(h->cached.is_cached);
+    FIELD(h->poll.kernel_id);
+    FIELD(h->poll.is_polled);
+    FIELD(h->poll.seen);
+    FIELD(h->lock.is_lost);
+    FIELD(h->made.session_id);
+    FIELD(h->made.cursor);
+}
+
+void format_dir_head(struct record *r, struct dir_head *head)
+{
+    FIELD(head->dir);
+    FIELD(head->listing);
+}
+
+void format_dir(struct record *r, struct dir_handle *d)
+{
+    FIELD(d->shows_control);
+    FIELD(d->was_read);
+}
+
+/* ---- locks ------------------------------------------------------------------------------------------------------------- */
+
+void format_lock_head(struct record *r, struct lock_head *head)
+{
+    FIELD(head->inode);
+    FIELD(head->fh);
+    FIELD(head->is_downgrading);
+    head->queue = record_text(r, head->queue);
+    head->guid = record_text(r, head->guid);
+    for (int i = 0; i < LOCK_FORM_COUNT; i++) {
+        head->names[i] = record_text(r, head->names[i]);
+    }
+}
+
+void format_lock(struct record *r, struct lock *l)
+{
+    FIELD(l->owner);
+    FIELD(l->is_flock);
+    FIELD(l->pid);
+    FIELD(l->sm.mode);
+    FIELD(l->sm.is_dir);
+    FIELD(l->sm.session_id);
+    FIELD(l->sm.fence);
+}

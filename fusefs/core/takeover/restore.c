@@ -1,0 +1,386 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Restoring has two passes. The first builds all objects and has no effects; the second resumes what they were doing. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/list.h"
+#include "common/xalloc.h"
+#include "client/base/acl_text.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control_gone.h"
+#include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/append_writeback.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/takeover/format.h"
+#include "fusefs/core/takeover/load.h"
+#include "fusefs/core/takeover/takeover.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/times.h"
+
+struct restore {
+    struct core *core;
+    struct saved_state state;
+    bool is_damaged;
+};
+
+/* Notes a failed check, and returns the condition. */
+static bool expect(struct restore *x, bool condition)
+{
+    x->is_damaged = x->is_damaged || !condition;
+    return condition;
+}
+
+static struct saved_object *find(struct restore *x, enum record_type type, uint64_t id)
+{
+    struct saved_object *o = saved_state_find(&x->state, type, id);
+    return expect(x, o && o->record.at) ? o : NULL;
+}
+
+static void *find_restored(struct restore *x, enum record_type type, uint64_t id)
+{
+    const struct saved_object *o = find(x, type, id);
+    return o && expect(x, o->restored) ? o->restored : NULL;
+}
+
+/* Returns a new reference; NULL for id 0. */
+static struct value *get_value(struct restore *x, uint64_t id)
+{
+    struct saved_object *o = id ? find(x, RECORD_VALUE, id) : NULL;
+    if (o && !o->value) {
+        size_t len = 0;
+        const void *bytes = record_bytes(&o->record, NULL, &len);
+        o->value = value_new(bytes, len, 0, 0);
+        xalloc_check(o->value != NULL);
+        expect(x, !o->record.is_damaged);
+    }
+    return o ? value_ref(o->value) : NULL;
+}
+
+/* Returns a copy of the object's first *len bytes; NULL if there are none. */
+static char *copy_bytes(struct restore *x, const struct saved_object *o, size_t *len)
+{
+    *len = expect(x, *len <= o->bytes.len) ? *len : 0;
+    return *len > 0 ? xmemdup(o->bytes.data, *len) : NULL;
+}
+
+/* ---- building ---------------------------------------------------------------------------------------------------------- */
+
+static void build_memfile(struct restore *x, const struct saved_object *o, struct inode *inode,
+                          const char *acl)
+{
+    struct core *core = x->core;
+    struct memfile *s = inode->memfile;
+    s->inode = inode;
+    s->data = copy_bytes(x, o, &s->len);
+    s->cap = s->len;
+    s->has_maker = s->maker != 0;
+    s->used_ms = core->now.ms;
+    expect(x, !acl || acl_parse(acl, strlen(acl), &s->acl) == 0);
+    list_push_back(&core->creates.files, &s->link);
+    core->cache.table.memfile_bytes += s->cap + MEMFILE_OVERHEAD_BYTES;
+    core->cache.table.memfile_count++;
+    inode->perms_known = true;
+    inode->perms = PERMS_ALL;
+}
+
+static struct inode *add_inode(struct core *core, struct inode *parent, uint64_t ino,
+                               const struct node_head *head)
+{
+    struct inode_table *t = &core->cache.table;
+    uint64_t next_ino = t->next_ino > ino ? t->next_ino : ino + 1;
+    char *path = name_join(parent->path, head->name);
+    t->next_ino = ino;
+    struct inode *inode = inode_add(t, parent, path, head->kind);
+    t->next_ino = next_ino;
+    free(path);
+    if (head->kind == INODE_CONTROL_DATA && !inode_is_control(parent) && !head->is_dead) {
+        parent->dir.data_file = inode;
+    }
+    if (head->is_dead) {
+        inode_kill(t, inode);
+    }
+    return inode;
+}
+
+/* The inode is referenced until the end of the restore. */
+static void build_node(struct restore *x, struct saved_object *o)
+{
+    struct inode_table *t = &x->core->cache.table;
+    struct record r = o->record;
+    struct node_head head = { 0 };
+    if (o->is_visited || !expect(x, r.at)) {
+        return;
+    }
+    o->is_visited = true;
+    format_node_head(&r, &head);
+    struct inode *inode = t->root;
+    if (r.id != INODE_ROOT) {
+        struct saved_object *parent = find(x, RECORD_NODE, head.parent);
+        if (parent) {
+            build_node(x, parent);
+        }
+        if (!expect(x, parent && parent->restored && head.name)) {
+            return;
+        }
+        inode = add_inode(x->core, parent->restored, r.id, &head);
+    }
+    o->restored = inode_ref(inode);
+    inode_set_stat(t, inode, &head.stat);
+    inode->perms_known = head.is_refused;
+    inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
+    inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
+    format_node(&r, inode);
+    if (inode->memfile) {
+        build_memfile(x, o, inode, head.acl);
+    }
+    inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
+    inode->dir.deletions.cversion = head.stat.cversion;
+    if (head.arming >= SAVED_ARMED) {
+        inode->watch.below = head.arming == SAVED_ARMED ? WATCH_ARMED : WATCH_ARMED_MANY;
+        inode->tree_watch.is_requested = head.arming == SAVED_ARMED_MANY; /* for rescan.h */
+    }
+    expect(x, !r.is_damaged);
+}
+
+/* Makes id the next fh, and returns the last one that is in use. */
+static uint64_t begin_fh(struct core *core, uint64_t id)
+{
+    uint64_t last_fh = core->last_fh > id ? core->last_fh : id;
+    core->last_fh = id - 1;
+    return last_fh;
+}
+
+static void build_file(struct restore *x, struct saved_object *o)
+{
+    struct core *core = x->core;
+    struct record r = o->record;
+    struct file_head head = { 0 };
+    format_file_head(&r, &head);
+    struct inode *inode = find_restored(x, RECORD_NODE, head.inode);
+    struct inode *node = find_restored(x, RECORD_NODE, head.node);
+    if (!inode || !node) {
+        return;
+    }
+    int64_t poll_state = inode->notify.poll_state;
+    uint64_t last_fh = begin_fh(core, r.id);
+    struct handle *h = handle_new(core, inode, node, head.is_writable ? O_RDWR : O_RDONLY, 0);
+    core->last_fh = last_fh;
+    inode->notify.poll_state = poll_state;
+    o->restored = h;
+    format_file(&r, h);
+    h->writer.data = copy_bytes(x, o, &h->writer.len);
+    h->writer.cap = h->writer.len;
+    h->value = get_value(x, head.value);
+    if (h->value) {
+        h->value->mzxid = head.mzxid;
+        h->value->version = head.version;
+    }
+    if (head.sent_value) {
+        value_unref(get_value(x, head.sent_value));
+        expect(x, h->commit.sent.len <= h->writer.len || !h->writer.is_append);
+    }
+    if (h->cached.is_cached) {
+        inode->pages.mzxid = PAGES_UNSURE;
+    }
+    control_resume_build(h, head.stage, head.is_released);
+    expect(x, !r.is_damaged);
+}
+
+static void build_dir(struct restore *x, struct saved_object *o)
+{
+    struct core *core = x->core;
+    struct dir_head head = { 0 };
+    format_dir_head(&o->record, &head);
+    struct inode *dir = find_restored(x, RECORD_NODE, head.dir);
+    struct saved_object *names = head.listing ? find(x, RECORD_LISTING, head.listing) : NULL;
+    if (!dir) {
+        return;
+    }
+    if (names && !names->names) {
+        names->names = saved_state_read_names(&names->record);
+    }
+    uint64_t last_fh = begin_fh(core, o->record.id);
+    struct dir_handle *d = dir_handle_new(core, dir);
+    xalloc_check(d != NULL);
+    core->last_fh = last_fh;
+    listing_unref(d->names);
+    d->names = names ? listing_ref(names->names) : NULL;
+    format_dir(&o->record, d);
+    expect(x, !o->record.is_damaged && !(names && names->record.is_damaged));
+}
+
+static void check_lock(struct restore *x, struct saved_object *o)
+{
+    struct record r = o->record;
+    struct lock_head head = { 0 };
+    format_lock_head(&r, &head);
+    find_restored(x, RECORD_NODE, head.inode);
+    expect(x, !head.fh || (find_restored(x, RECORD_FILE, head.fh) && head.names[LOCK_FORM_KAZOO]));
+    expect(x, !r.is_damaged && head.queue && head.guid && strlen(head.guid) < LOCK_GUID_SIZE);
+}
+
+static void build_mount(struct restore *x, struct saved_object *o)
+{
+    struct saved_mount m = { 0 };
+    format_mount(&o->record, &m);
+    x->core->notified_zxid = m.heard_zxid;
+    x->core->session_changes = m.session_changes;
+    x->core->expired_session_id = m.expired_session_id;
+    x->core->is_read_only = m.is_read_only;
+}
+
+/* ---- resuming ---------------------------------------------------------------------------------------------------------- */
+
+static struct node_head head_of(const struct saved_object *o)
+{
+    struct record r = o->record;
+    struct node_head head = { 0 };
+    format_node_head(&r, &head);
+    return head;
+}
+
+static void resume_create(struct restore *x, struct saved_object *o)
+{
+    struct inode *inode = o->restored;
+    if (memfile_is_new(inode)) {
+        const struct node_head head = head_of(o);
+        deferred_create_resume(x->core, inode, head.create_flags, head.is_create_sent);
+    }
+}
+
+static void resume_file(struct restore *x, struct saved_object *o)
+{
+    struct handle *h = o->restored;
+    struct file_head head = { 0 };
+    format_file_head(&o->record, &head);
+    if (head.sent_value) {
+        commit_resume(h, get_value(x, head.sent_value), head.sent_guard);
+    }
+    if (h->poll.kernel_id) {
+        /* The kernel polls again, which gives this process a poll handle. */
+        action_add(x->core,
+                   &(struct action){ .kind = ACTION_WAKE_POLL, .number = h->poll.kernel_id });
+    }
+    control_resume(h, head.stage, head.is_released);
+    if (!head.is_released) {
+        append_writeback_note(h);
+        return;
+    }
+    if (!h->ops) {
+        commit_release(h);
+    }
+    handle_release(h);
+}
+
+static void resume_lock(struct restore *x, struct saved_object *o)
+{
+    struct core *core = x->core;
+    struct lock_head head = { 0 };
+    struct lock *l = xcalloc(1, sizeof(*l));
+    format_lock_head(&o->record, &head);
+    format_lock(&o->record, l);
+    l->inode = inode_ref(find_restored(x, RECORD_NODE, head.inode));
+    l->handle = head.fh ? handle_from_fh(core, head.fh) : NULL;
+    l->queue = xstrdup(head.queue);
+    snprintf(l->sm.guid, sizeof(l->sm.guid), "%s", head.guid);
+    for (int i = 0; i < LOCK_FORM_COUNT; i++) {
+        l->sm.names[i] = head.names[i] ? xstrdup(head.names[i]) : NULL;
+    }
+    lock_resume(core, l, head.is_downgrading);
+}
+
+/* An inode's end comes after its creation and after the ends of its children, and before the creation of its successor. */
+static void resume_notifications(struct restore *x)
+{
+    const struct saved_state *s = &x->state;
+    for (size_t i = 0; i < 3 * s->count; i++) {
+        size_t pass = i / s->count;
+        const struct saved_object *o =
+            s->objects[pass == 1 ? s->count - 1 - i % s->count : i % s->count];
+        struct inode *inode = o->record.type == RECORD_NODE ? o->restored : NULL;
+        if (inode && inode->dead == (pass < 2)) {
+            unsigned wanted = pass == 1 ? UNDELIVERED_DELETE : ~(unsigned)UNDELIVERED_DELETE;
+            notify_resume(x->core, inode, head_of(o).undelivered & wanted);
+        }
+    }
+}
+
+static void resume_node(struct restore *x, struct saved_object *o)
+{
+    struct core *core = x->core;
+    struct inode *inode = o->restored;
+    if (inode->dead) {
+        return;
+    }
+    if (head_of(o).arming == SAVED_TO_ARM) {
+        refetch_note_unarmed(core, inode);
+    }
+    if (inode->local.leaving_session_id) {
+        control_gone(core, inode, inode->local.leaving_session_id);
+    }
+    if (inode->stat_known && inode->kind != INODE_UNKNOWN && inode->local.writing == 0) {
+        cache_write_settled(&core->cache, inode);
+    }
+    if (inode_is_znode(inode) && (!inode->stat_known || inode->kind == INODE_UNKNOWN)) {
+        bool is_awaited = inode->notify.announce || inode->notify.has_changed;
+        if (is_awaited || inode_is_needed(inode)) {
+            refetch_listed(core, inode);
+        }
+    }
+    notify_on_change(core, CHANGE_ATTR, inode); /* an invalidation may have been lost */
+}
+
+static void let_go(struct restore *x, struct saved_object *o)
+{
+    core_unref(x->core, o->restored);
+}
+
+static void for_each(struct restore *x, enum record_type type,
+                     void (*fn)(struct restore *x, struct saved_object *o))
+{
+    for (size_t i = 0; i < x->state.count; i++) {
+        if (x->state.objects[i]->record.type == type) {
+            fn(x, x->state.objects[i]);
+        }
+    }
+}
+
+static void resume(struct restore *x)
+{
+    for_each(x, RECORD_NODE, resume_create);
+    for_each(x, RECORD_FILE, resume_file);
+    for_each(x, RECORD_LOCK, resume_lock);
+    lock_on_state(x->core, ZKC_DOUBTFUL); /* the session may have expired during the gap */
+    resume_notifications(x);
+    for_each(x, RECORD_NODE, resume_node);
+    for_each(x, RECORD_NODE, let_go);
+}
+
+bool takeover_restore(struct core *core, const uint8_t *log, size_t len)
+{
+    struct restore x = { .core = core };
+    if (expect(&x, saved_state_load(&x.state, log, len)) && find(&x, RECORD_NODE, INODE_ROOT)) {
+        for_each(&x, RECORD_MOUNT, build_mount);
+        for_each(&x, RECORD_NODE, build_node);
+        for_each(&x, RECORD_FILE, build_file);
+        for_each(&x, RECORD_DIR, build_dir);
+        for_each(&x, RECORD_LOCK, check_lock);
+    }
+    if (!x.is_damaged) {
+        resume(&x);
+    }
+    saved_state_fini(&x.state);
+    return !x.is_damaged;
+}

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <string.h>
+
+#include "common/buf.h"
+#include "common/list.h"
+#include "client/base/acl_text.h"
+#include "fusefs/core/base/dirty.h"
+#include "fusefs/core/base/record.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/lock/lock.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/takeover/format.h"
+#include "fusefs/core/takeover/takeover.h"
+#include "fusefs/core/tree/listing.h"
+
+/* ---- bytes and names --------------------------------------------------------------------------------------------------- */
+
+/* Gives a shared object a new id unless the log has it. Returns whether it has to be saved. */
+static bool needs_saving(struct takeover *t, uint64_t *id)
+{
+    if (*id > t->first_shared) {
+        return false;
+    }
+    *id = ++t->last_shared;
+    return true;
+}
+
+static uint64_t save_value(struct core *core, struct record_log *log, struct value *v)
+{
+    if (v && needs_saving(&core->takeover, &v->saved_id)) {
+        struct record r = record_begin(log, RECORD_VALUE, v->saved_id);
+        record_bytes(&r, v->bytes, &v->len);
+        record_end(&r);
+    }
+    return v ? v->saved_id : 0;
+}
+
+static void save_names(struct record_log *log, enum record_type type, uint64_t id,
+                       const struct listing *names)
+{
+    struct record r = record_begin(log, type, id);
+    record_number(&r, (int64_t)names->count);
+    for (size_t i = 0; i < names->count; i++) {
+        record_text(&r, names->names[i]);
+    }
+    record_end(&r);
+}
+
+static void save_bytes(struct record_log *log, enum record_type type, uint64_t id, const char *data,
+                       size_t len, struct dirty_range *unsaved)
+{
+    size_t to = unsaved->to < len ? unsaved->to : len;
+    if (unsaved->from < to) {
+        struct saved_bytes b = { unsaved->from, data + unsaved->from, to - unsaved->from };
+        struct record r = record_begin(log, type, id);
+        format_bytes(&r, &b);
+        record_end(&r);
+    }
+    *unsaved = (struct dirty_range){ 0, 0 };
+}
+
+/* ---- objects ----------------------------------------------------------------------------------------------------------- */
+
+static bool is_listed(const struct inode *dir, const char *name)
+{
+    return dir && dir->dir.listing && listing_has(dir->dir.listing, name);
+}
+
+static enum saved_arming arming_of(const struct inode *dir)
+{
+    if (watch_is_armed(dir->watch)) {
+        return watch_has_too_many(dir->watch) ? SAVED_ARMED_MANY : SAVED_ARMED;
+    }
+    bool is_wanted = watch_is_arming(dir->watch) || !list_is_empty(&dir->fetch.to_arm);
+    return is_wanted ? SAVED_TO_ARM : SAVED_UNARMED;
+}
+
+/* acl keeps the text that the head points to. */
+static void save_memfile(struct record_log *log, struct memfile *s, struct node_head *head,
+                         struct buf *acl)
+{
+    save_bytes(log, RECORD_NODE_BYTES, s->inode->ino, s->data, s->len, &s->unsaved);
+    head->has_memfile = true;
+    head->create_flags = deferred_create_flags(s);
+    head->is_create_sent = deferred_create_is_sent(s->inode);
+    if (s->acl.count == 0) {
+        return;
+    }
+    if (acl_print(&s->acl, acl) == 0 && buf_try_reserve(acl, 1)) {
+        buf_append(acl, "", 1);
+        head->acl = (const char *)buf_head(acl);
+    } else {
+        log->has_failed = true;
+    }
+}
+
+static void save_node(struct core *core, struct record_log *log, struct dirty_mark *mark)
+{
+    struct inode *inode = list_entry(mark, struct inode, dirty);
+    struct buf acl = BUF_EMPTY;
+    const char *name = inode_name(inode);
+    struct node_head head = { .parent = inode->parent ? inode->parent->ino : 0,
+                              .name = name,
+                              .is_listed = is_listed(inode->parent, name),
+                              .has_names = inode->dir.listing != NULL,
+                              .kind = inode->kind,
+                              .is_dead = inode->dead,
+                              .stat = inode->stat,
+                              .is_refused = inode->perms_known && !inode->stat_known,
+                              .arming = arming_of(inode),
+                              .undelivered = notify_undelivered(inode),
+                              .has_times = inode->times != NULL };
+    (void)core;
+    if (inode->memfile) {
+        save_memfile(log, inode->memfile, &head, &acl);
+    }
+    struct record r = record_begin(log, RECORD_NODE, inode->ino);
+    format_node_head(&r, &head);
+    format_node(&r, inode);
+    record_end(&r);
+    buf_fini(&acl);
+
+    /* Later changes of the listing are in the records of its entries. */
+    if (inode->dir.listing && !inode->dir.is_listing_saved) {
+        save_names(log, RECORD_NAMES, inode->ino, inode->dir.listing);
+    }
+    inode->dir.is_listing_saved = inode->dir.listing != NULL;
+}
+
+static void save_file(struct core *core, struct record_log *log, struct dirty_mark *mark)
+{
+    struct handle *h = list_entry(mark, struct handle, dirty);
+    struct file_head head = { .inode = h->inode->ino,
+                              .node = h->node->ino,
+                              .is_writable = h->is_writable,
+                              .is_released = list_is_empty(&h->link),
+                              .mzxid = h->value ? h->value->mzxid : 0,
+                              .version = h->value ? h->value->version : 0,
+                              .sent_guard = h->commit.sent.guard,
+                              .stage = control_resume_stage(h) };
+    head.value = save_value(core, log, h->value);
+    head.sent_value = save_value(core, log, h->commit.sent.value);
+    save_bytes(log, RECORD_FILE_BYTES, h->fh, h->writer.data, h->writer.len, &h->writer.unsaved);
+    struct record r = record_begin(log, RECORD_FILE, h->fh);
+    format_file_head(&r, &head);
+    format_file(&r, h);
+    record_end(&r);
+}
+
+static void save_dir(struct core *core, struct record_log *log, struct dirty_mark *mark)
+{
+    struct dir_handle *d = list_entry(mark, struct dir_handle, dirty);
+    if (d->names && needs_saving(&core->takeover, &d->names->saved_id)) {
+        save_names(log, RECORD_LISTING, d->names->saved_id, d->names);
+    }
+    struct dir_head head = { d->dir->ino, d->names ? d->names->saved_id : 0 };
+    struct record r = record_begin(log, RECORD_DIR, d->fh);
+    format_dir_head(&r, &head);
+    format_dir(&r, d);
+    record_end(&r);
+}
+
+static void save_lock(struct core *core, struct record_log *log, struct dirty_mark *mark)
+{
+    struct lock *l = list_entry(mark, struct lock, dirty);
+    struct lock_head head = { .inode = l->inode->ino,
+                              .fh = l->handle && lock_sm_binds(&l->sm) ? l->handle->fh : 0,
+                              .is_downgrading = l->sm.pending == LOCK_PENDING_LESS,
+                              .queue = l->queue,
+                              .guid = l->sm.guid };
+    (void)core;
+    memcpy(head.names, l->sm.names, sizeof(head.names));
+    struct record r = record_begin(log, RECORD_LOCK, l->id);
+    format_lock_head(&r, &head);
+    format_lock(&r, l);
+    record_end(&r);
+}
+
+static const struct {
+    enum record_type type;
+    void (*save)(struct core *core, struct record_log *log, struct dirty_mark *mark);
+} objects[DIRTY_KIND_COUNT] = {
+    [DIRTY_INODE] = { RECORD_NODE, save_node },
+    [DIRTY_FILE] = { RECORD_FILE, save_file },
+    [DIRTY_DIR] = { RECORD_DIR, save_dir },
+    [DIRTY_LOCK] = { RECORD_LOCK, save_lock },
+};
+
+static void save_gone(struct core *core, struct record_log *log, const struct dirty_gone *g)
+{
+    struct record r = record_begin(log, g->id ? RECORD_GONE : RECORD_NAME, g->id ? g->id : g->dir);
+    if (g->id) {
+        record_number(&r, objects[g->kind].type);
+    } else {
+        record_text(&r, g->name);
+        record_number(&r, is_listed(inode_find(&core->cache.table, g->dir), g->name));
+    }
+    record_end(&r);
+}
+
+static void save_mount(struct core *core, struct record_log *log, bool is_whole)
+{
+    int64_t heard_zxid = core->session.heard_zxid;
+    struct saved_mount now = { heard_zxid ? heard_zxid : core->notified_zxid, core->session_changes,
+                               core->expired_session_id, core->is_read_only };
+    if (is_whole || memcmp(&now, &core->takeover.saved, sizeof(now)) != 0) {
+        struct record r = record_begin(log, RECORD_MOUNT, 0);
+        format_mount(&r, &now);
+        record_end(&r);
+        core->takeover.saved = now;
+    }
+}
+
+/* ---- the whole state --------------------------------------------------------------------------------------------------- */
+
+static void mark_file(struct hlink *link, void *arg)
+{
+    struct handle *h = list_entry(link, struct handle, by_fh);
+    (void)arg;
+    dirty_note(&h->dirty);
+    dirty_range_add(&h->writer.unsaved, 0, h->writer.len);
+}
+
+static void mark_everything(struct core *core)
+{
+    list_for_each (l, &core->cache.table.all) {
+        struct inode *inode = list_entry(l, struct inode, all);
+        dirty_note(&inode->dirty);
+        inode->dir.is_listing_saved = false;
+        if (inode->memfile) {
+            dirty_range_add(&inode->memfile->unsaved, 0, inode->memfile->len);
+        }
+    }
+    struct htable_walk walk;
+    htable_walk_begin(&core->files, &walk);
+    while (htable_walk_step(&core->files, &walk, mark_file, NULL)) {
+    }
+    list_for_each (l, &core->dirs) {
+        dirty_note(&list_entry(l, struct dir_handle, link)->dirty);
+    }
+    list_for_each (l, &core->locks.all) {
+        dirty_note(&list_entry(l, struct lock, link)->dirty);
+    }
+    dirty_set_clear_gone(&core->cache.table.dirty);
+    core->takeover.first_shared = core->takeover.last_shared;
+}
+
+void takeover_save(struct core *core, struct record_log *log, bool is_whole)
+{
+    struct dirty_set *dirty = &core->cache.table.dirty;
+    dirty->is_saved = true;
+    if (is_whole) {
+        mark_everything(core);
+    }
+    save_mount(core, log, is_whole);
+    list_for_each (l, &dirty->gone) {
+        save_gone(core, log, list_entry(l, struct dirty_gone, link));
+    }
+    dirty_set_clear_gone(dirty);
+    for (int kind = 0; kind < DIRTY_KIND_COUNT; kind++) {
+        for (struct list *l; (l = list_pop_front(&dirty->marked[kind])) != NULL;) {
+            objects[kind].save(core, log, list_entry(l, struct dirty_mark, link));
+        }
+    }
+}

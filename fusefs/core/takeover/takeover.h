@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_TAKEOVER_TAKEOVER_H
+#define FUSEFS_CORE_TAKEOVER_TAKEOVER_H
+
+/*
+ * What a successor needs in order to continue the mount (docs/internals/takeover.md). After each step the objects that it has
+ * marked (dirty.h) are appended to a log, in which the last record of an object counts.
+ *
+ *      format.c    the fields of each record
+ *      save.c      objects to records
+ *      load.c      the log to the last record of each object
+ *      restore.c   records to objects; resumes what was in flight
+ *      repeat.c    FUSE requests that the predecessor had begun
+ *
+ * Cached values, ACLs and watches are not saved. The successor reads them again, as after a lost session.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct core;
+struct op;
+struct record_log;
+struct request;
+
+/* The fields of RECORD_MOUNT. */
+struct saved_mount {
+    int64_t heard_zxid;
+    int64_t session_changes;
+    int64_t expired_session_id;
+    int64_t is_read_only;
+};
+
+struct takeover {
+    struct saved_mount saved; /* as the log has it */
+    /* Values and listings are saved once, under a number. Those up to first_shared are no longer in the log. */
+    uint64_t first_shared;
+    uint64_t last_shared;
+};
+
+/* Appends what has changed since the last call, or the whole state. */
+void takeover_save(struct core *core, struct record_log *log, bool is_whole);
+
+/* Rebuilds the state of a new core from its predecessor's log. False if that is damaged; the core can then only be stopped. */
+bool takeover_restore(struct core *core, const uint8_t *log, size_t len);
+
+/* Runs an operation with op.is_begun, without repeating its effects. */
+void takeover_repeat(struct request *r, const struct op *op);
+
+#endif
