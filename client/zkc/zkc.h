@@ -98,10 +98,11 @@ void zkc_set(struct zkc *z, const char *path, const void *data, int len, int ver
 /* Replaces the ACL, if it still has that version (-1: any). */
 void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
                  uint64_t errand, zkc_done_fn done, void *arg);
-/* Creates a znode with the mount's ACL. len -1 is null data. mode: ZOO_PERSISTENT, ZOO_EPHEMERAL ...; ttl_ms is -1 unless that
- * has a time to live. */
-void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
-                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg);
+/* Creates a znode. acl NULL is the mount's ACL, and len -1 is null data. mode: ZOO_PERSISTENT, ZOO_EPHEMERAL ...; ttl_ms is -1
+ * unless that has a time to live. */
+void zkc_create(struct zkc *z, const char *path, const void *data, int len,
+                const struct ACL_vector *acl, int mode, int64_t ttl_ms, uint64_t errand,
+                zkc_done_fn done, void *arg);
 void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
                 void *arg);
 void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,

@@ -270,8 +270,9 @@ static int hand_over_write(struct zkc *z, struct zkc_call *call)
     case ZKC_OP_SET_ACL:
         return zoo_aset_acl(z->zh, call->path, call->version, &call->acl, on_void, call);
     case ZKC_OP_CREATE:
-        return zoo_acreate2_ttl(z->zh, call->path, call->data, call->len, zkc_new_acl(z),
-                                call->mode, call->ttl_ms, on_created, call);
+        return zoo_acreate2_ttl(z->zh, call->path, call->data, call->len,
+                                call->acl.count > 0 ? &call->acl : zkc_new_acl(z), call->mode,
+                                call->ttl_ms, on_created, call);
     case ZKC_OP_UNWATCH:
         /* Declared as a pointer to the completion, and used as the completion itself. */
         return zoo_aremove_all_watches(z->zh, call->path, (ZooWatcherType)call->mode, 0,
@@ -471,15 +472,17 @@ void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, 
     submit_copied(z, call, acl_copy(acl, &call->acl) == 0);
 }
 
-void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
-                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg)
+void zkc_create(struct zkc *z, const char *path, const void *data, int len,
+                const struct ACL_vector *acl, int mode, int64_t ttl_ms, uint64_t errand,
+                zkc_done_fn done, void *arg)
 {
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_CREATE, path, 0, done, arg);
     call->errand = errand;
     call->len = len;
     call->mode = mode;
     call->ttl_ms = ttl_ms;
-    submit_copied(z, call, copy_data(data, len, &call->data));
+    bool has_acl = !acl || acl_copy(acl, &call->acl) == 0;
+    submit_copied(z, call, has_acl && copy_data(data, len, &call->data));
 }
 
 void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,

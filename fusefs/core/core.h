@@ -105,6 +105,7 @@ struct core {
     struct readahead readahead;
     struct unwatch unwatch;
     struct recheck recheck;
+    uint64_t logged_metadata[64]; /* hashes of znodes whose invalid metadata was logged */
 
     /* file/ */
     const struct compat_hooks *compat;
@@ -113,6 +114,7 @@ struct core {
     struct deferred_creates creates;
     struct list appenders; /* struct handle, oldest first; see append_writeback.h */
     struct writeback_timer writeback;
+    bool has_warned_of_mode; /* posix.h */
 
     /* compat/ */
     struct deferred_unlinks unlinks;

@@ -53,6 +53,7 @@ struct core *mount_new(const struct mount_setup *setup)
     core->is_read_only = setup->options->ro;
 
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
+    core->cache.has_metadata = setup->options->posix;
     core->cache.dir_patterns = setup->options->dirs;
     core->cache.table.free_memfile = memfile_free;
     core->cache.table.root_hash = st_ino_walk(0, chroot ? chroot : "/");

@@ -58,6 +58,7 @@ enum op_kind {
     OP_RMDIR,
     OP_RENAME,
     OP_SYMLINK,
+    OP_READLINK,
     OP_LINK,
     OP_CREATE,
     OP_OPEN,
@@ -87,8 +88,10 @@ enum op_kind {
 /* The arguments of an operation. Unused ones are zero. */
 struct op {
     enum op_kind kind;
-    fuse_req_t req;         /* gets exactly one reply; NULL for OP_FORGET */
-    pid_t thread;           /* the caller; 0: in another PID namespace, or the kernel */
+    fuse_req_t req; /* gets exactly one reply; NULL for OP_FORGET */
+    pid_t thread;   /* the caller; 0: in another PID namespace, or the kernel */
+    uid_t uid;      /* its file system user and group */
+    gid_t gid;
     bool is_helper;         /* that thread is the event helper */
     unsigned notifications; /* the inode's mount_time.notifications on arrival */
     uint64_t ino;           /* node id of the file, or of the directory that name is in */
@@ -97,8 +100,9 @@ struct op {
     const char *new_name;
     bool has_file; /* it is done through an open file, or opens one */
     struct fuse_file_info file;
-    const void *bytes; /* what is written or set; OP_FORGET: an array of struct fuse_forget_data */
-    size_t size;       /* of bytes, or of the reply buffer */
+    const void *
+        bytes; /* what is written or set, or a link's target; OP_FORGET: an array of struct fuse_forget_data */
+    size_t size; /* of bytes, or of the reply buffer */
     off_t offset;
     /* The mode of a new file; FUSE_SET_ATTR_, RENAME_, XATTR_, LOCK_ or _OK bits; OP_SETLK: it may wait. */
     unsigned flags;
@@ -150,6 +154,7 @@ struct zk_request {
     int delay_ms;
     /* Private to the core, see zk_request.h. */
     struct request *requester;
+    struct ACL_vector own_acl; /* owned; acl may point to it */
     zkc_done_fn done;
     bool is_pending_request; /* counted in core.pending_requests */
     bool is_change;          /* counted in core.pending_changes */

@@ -21,6 +21,7 @@ enum stats_op {
     STATS_RMDIR,
     STATS_RENAME,
     STATS_SYMLINK,
+    STATS_READLINK,
     STATS_LINK,
     STATS_CREATE,
     STATS_OPEN,

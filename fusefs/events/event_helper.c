@@ -102,7 +102,7 @@ static int raise_attrib(int dir_fd, const char *name)
         return -errno;
     }
     if (S_ISLNK(st.st_mode)) {
-        return -ELOOP;
+        return fchownat(dir_fd, name, st.st_uid, (gid_t)-1, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
     }
     return fchmodat(dir_fd, name, st.st_mode & 07777, 0) == 0 ? 0 : -errno;
 }
@@ -115,6 +115,8 @@ static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int d
         return raise_modify_only(dir_fd, name);
     case EVENT_FILE_DELETED:
         return unlinkat(dir_fd, name, 0) == 0 ? 0 : -errno;
+    case EVENT_LINK_CREATED:
+        return symlinkat(".", dir_fd, name) == 0 ? 0 : -errno;
     case EVENT_DIR_CREATED:
         return mkdirat(dir_fd, name, 0777) == 0 ? 0 : -errno;
     case EVENT_DIR_DELETED:

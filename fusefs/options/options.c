@@ -136,6 +136,8 @@ static const struct option_row rows[] = {
 "mappings"),
     FLAG("page_cache", page_cache, "read unchanged files through the page cache: faster, but\n"
          "not atomic during a change (default before Linux 6.6)"),
+    FLAG("posix", posix, "store modes, owners and symbolic links in the ensemble;\n"
+         "implies default_permissions"),
     FLAG("strict", strict, "refuse chmod, chown and explicit times (EPERM), which\n"
          "cannot be stored"),
     FLAG("allow_other", allow_other, "let other users access the mount, subject to the\n"
@@ -345,6 +347,7 @@ int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char 
     if (err != 0) {
         return err;
     }
+    o->default_permissions = o->default_permissions || o->posix;
     mount_options_start(o);
     struct rest rest = { o, error };
     if (fuse_opt_parse(args, &rest, NULL, on_rest) != 0) {

@@ -47,6 +47,7 @@ struct fusefs_options {
     bool ro;                /* refuse every change made through this mount */
     bool ro_ok;             /* accept a read-only server */
     bool strict;            /* refuse what cannot be stored: chmod, chown, explicit times */
+    bool posix;             /* store modes, owners and symbolic links */
     bool page_cache;        /* given, or chosen at FUSE_INIT */
     bool direct_io;         /* no reader gets the page cache */
     bool allow_other;       /* users other than the mounting one may enter */
@@ -60,17 +61,17 @@ struct fusefs_options {
     int child_watches;        /* children of a known directory that are watched too, at most */
     int tree_watch; /* files from which on a directory has one watch at the servers, see tree_watch.h; 0: never */
     int recheck_time_ms; /* how often cached znodes are looked at without a watch's word, see recheck.h; 0: never */
-    int idle_time_ms;         /* what nobody has used for so long is let go, see eviction.h; 0: never */
-    int announce;             /* enum fusefs_announce */
-    char *scratch;            /* owned: patterns, see scratch_pattern.h; "off": no scratch files */
-    char *replacers;          /* owned: programs, see replacer.h; "off": none */
-    int scratch_max;          /* bytes of memory for them */
-    int control;              /* enum fusefs_control */
-    char *control_name;       /* owned: ".zk" */
-    char *dirs;               /* owned: path patterns, separated by colons; NULL: none */
-    char *dir_data;           /* owned: see data_file.h; NULL: none */
-    char *lock_dir; /* owned: where the queues of file locks are; NULL: beside the files */
-    char *auth_file;          /* owned: where the identities came from, NULL: none */
+    int idle_time_ms;   /* what nobody has used for so long is let go, see eviction.h; 0: never */
+    int announce;       /* enum fusefs_announce */
+    char *scratch;      /* owned: patterns, see scratch_pattern.h; "off": no scratch files */
+    char *replacers;    /* owned: programs, see replacer.h; "off": none */
+    int scratch_max;    /* bytes of memory for them */
+    int control;        /* enum fusefs_control */
+    char *control_name; /* owned: ".zk" */
+    char *dirs;         /* owned: path patterns, separated by colons; NULL: none */
+    char *dir_data;     /* owned: see data_file.h; NULL: none */
+    char *lock_dir;     /* owned: where the queues of file locks are; NULL: beside the files */
+    char *auth_file;    /* owned: where the identities came from, NULL: none */
     struct security security; /* how the servers are spoken to */
     char *acl; /* owned: what is created gets this, lines as in acl_text.h; NULL: the open ACL */
     char

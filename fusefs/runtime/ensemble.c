@@ -93,7 +93,7 @@ static void send_request(struct zkc *z, struct zk_request *a)
         zkc_set_acl(z, a->path, a->acl, a->version, a->id, on_answer, a);
         break;
     case ZK_REQUEST_CREATE:
-        zkc_create(z, a->path, a->data, a->len, a->mode, a->ttl_ms, a->id, on_answer, a);
+        zkc_create(z, a->path, a->data, a->len, a->acl, a->mode, a->ttl_ms, a->id, on_answer, a);
         break;
     case ZK_REQUEST_DELETE:
         zkc_delete(z, a->path, a->version, a->id, on_answer, a);

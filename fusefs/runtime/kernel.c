@@ -22,6 +22,8 @@ static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
     struct fusefs *fs = fuse_req_userdata(req);
     op->req = op->kind == OP_FORGET ? NULL : req;
     op->thread = fuse_req_ctx(req)->pid;
+    op->uid = fuse_req_ctx(req)->uid;
+    op->gid = fuse_req_ctx(req)->gid;
     op->is_helper = op->thread > 0 && op->thread == atomic_load(&fs->helper_pid);
     op->notifications = atomic_load(&fs->notifications[op->ino % MOUNT_NOTIFICATION_COUNTS]);
     if (fi) {
@@ -95,7 +97,12 @@ static void on_rename(fuse_req_t req, fuse_ino_t dir, const char *name, fuse_ino
 
 static void on_symlink(fuse_req_t req, const char *target, fuse_ino_t dir, const char *name)
 {
-    STEP(OP_SYMLINK, NULL, .ino = dir, .name = name);
+    STEP(OP_SYMLINK, NULL, .ino = dir, .name = name, .bytes = target, .size = strlen(target));
+}
+
+static void on_readlink(fuse_req_t req, fuse_ino_t ino)
+{
+    STEP(OP_READLINK, NULL, .ino = ino);
 }
 
 static void on_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t dir, const char *name)
@@ -245,6 +252,7 @@ void kernel_fill_ops(struct fuse_lowlevel_ops *ops)
         .rmdir = on_rmdir,
         .rename = on_rename,
         .symlink = on_symlink,
+        .readlink = on_readlink,
         .link = on_link,
         .create = on_create,
         .open = on_open,

@@ -65,6 +65,7 @@ static const char *const op_names[STATS_OP_COUNT] = {
     [STATS_RMDIR] = "rmdir",
     [STATS_RENAME] = "rename",
     [STATS_SYMLINK] = "symlink",
+    [STATS_READLINK] = "readlink",
     [STATS_LINK] = "link",
     [STATS_CREATE] = "create",
     [STATS_OPEN] = "open",

@@ -257,9 +257,11 @@ void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, 
     change(z, SET_ACL, s, errand, done, arg);
 }
 
-void zkc_create(struct zkc *z, const char *path, const void *data, int len, int mode,
-                int64_t ttl_ms, uint64_t errand, zkc_done_fn done, void *arg)
+void zkc_create(struct zkc *z, const char *path, const void *data, int len,
+                const struct ACL_vector *acl, int mode, int64_t ttl_ms, uint64_t errand,
+                zkc_done_fn done, void *arg)
 {
+    (void)acl;
     (void)ttl_ms;
     struct step s = { ZKC_STEP_CREATE, (char *)path, (char *)data, len, -1, mode };
     change(z, CREATE, s, errand, done, arg);

@@ -13,9 +13,10 @@ enum event_kind {
     EVENT_ATTRIB,        /* ATTRIB: the ACL changed */
     EVENT_FILE_MOVED_IN, /* MOVED_TO */
     EVENT_FILE_MOVED,    /* MOVED_FROM too, with the same cookie, and MOVE_SELF on the file */
+    EVENT_LINK_CREATED,  /* CREATE */
 };
 
-enum { EVENT_KIND_COUNT = EVENT_FILE_MOVED + 1 };
+enum { EVENT_KIND_COUNT = EVENT_LINK_CREATED + 1 };
 
 /* Returns the name that the log and .zk/stats have for it. */
 const char *event_kind_name(enum event_kind kind);

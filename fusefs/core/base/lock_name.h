@@ -20,6 +20,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* A child that one multi creates and deletes. Mounts hide it, and no file's lock has this queue. */
+#define LOCK_NAME_TRANSIENT ".zklock."
+
 enum lock_mode { LOCK_SHARED, LOCK_EXCLUSIVE };
 
 enum lock_form { LOCK_FORM_KAZOO, LOCK_FORM_MUTEX, LOCK_FORM_READ_WRITE, LOCK_FORM_COUNT };

@@ -16,6 +16,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/read/perms.h"
@@ -44,6 +45,7 @@ struct deferred_unlink {
     bool is_settling;             /* the multi is on its way */
     bool sets_copy;               /* somebody has made a znode of the copy's name */
     bool has_source;              /* the znode is still to be deleted */
+    struct metadata metadata;     /* of the znode */
     struct ACL_vector acl;        /* owned; that the multi makes the copy with; empty: none */
 };
 
@@ -76,6 +78,8 @@ void deferred_unlink_add(struct core *core, const char *path, const struct Stat 
     a->source = (struct in_doubt_write){ .kind = IN_DOUBT_DELETE,
                                          .version = stat->version,
                                          .mzxid = stat->mzxid };
+    const struct inode *inode = core_find_path(core, path);
+    a->metadata = inode ? inode->metadata.stored : a->metadata;
     a->copy = copy;
     a->thread = thread;
     a->deadline_ms = core->now.ms + PATIENCE_MS;
@@ -124,10 +128,10 @@ bool deferred_unlink_is_pending(const struct core *core, const struct inode *dir
     return is_hidden;
 }
 
-bool deferred_unlink_cancel(struct core *core, const char *path)
+bool deferred_unlink_cancel(struct core *core, const char *path, const struct metadata *wanted)
 {
     struct deferred_unlink *a = find(core, path);
-    if (!a || a->is_settling) {
+    if (!a || a->is_settling || (wanted && !posix_is_equivalent(core, a->metadata, *wanted))) {
         return false;
     }
     drop(a);
@@ -336,7 +340,7 @@ static void send_multi(struct deferred_unlink *a)
     }
     if (a->copy) {
         /* Protected bytes replace another client's znode, so that their ACL applies. */
-        bool sets = a->sets_copy && !perms_protect(a->core, &a->acl);
+        bool sets = a->sets_copy && !perms_follow_bytes(a->core, &a->acl);
         if (sets) {
             acl_free(&a->acl);
         } else if (a->sets_copy) {

@@ -20,6 +20,7 @@
 struct core;
 struct inode;
 struct listing;
+struct metadata;
 struct Stat;
 
 struct deferred_unlinks {
@@ -38,8 +39,9 @@ void deferred_unlink_add(struct core *core, const char *path, const struct Stat 
 /* Whether the name in dir is hidden. */
 bool deferred_unlink_is_pending(const struct core *core, const struct inode *dir, const char *name);
 
-/* Unhides the znode for a caller that is about to write it. False: it is not hidden, or its delete has begun. */
-bool deferred_unlink_cancel(struct core *core, const char *path);
+/* Unhides the znode for a caller that is about to write it. False: it is not hidden, its delete has begun, or its metadata
+ * is not that which is wanted, unless that is NULL. */
+bool deferred_unlink_cancel(struct core *core, const char *path, const struct metadata *wanted);
 
 /* Removes the hidden names from a listing; *names is replaced. False without memory. */
 bool deferred_unlink_hide_names(const struct core *core, const struct inode *dir,

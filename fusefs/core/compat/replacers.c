@@ -26,8 +26,8 @@ static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since
 
 bool replacers_may_apply(const struct core *core, const struct inode *inode)
 {
-    return inode && inode->kind == INODE_FILE && inode->stat_known && !inode->dead &&
-           (stat_is_ephemeral(&inode->stat) || !handle_has_writer(inode, 0)) &&
+    return inode && inode->kind == INODE_FILE && !inode_is_link(inode) && inode->stat_known &&
+           !inode->dead && (stat_is_ephemeral(&inode->stat) || !handle_has_writer(inode, 0)) &&
            core->session.is_connected;
 }
 

@@ -28,6 +28,7 @@ struct creation {
     struct value *value; /* counted; NULL: none */
     char *name;          /* owned; as it was given */
     char *path;          /* owned; in dir */
+    struct metadata metadata;
     struct in_doubt_write change;
 };
 
@@ -107,6 +108,7 @@ static void learn_node(struct creation *c, const char *name, const struct Stat *
     struct core *core = c->core;
     enum inode_kind kind = c->kind == INODE_CONTROL_CONTAINER ? INODE_DIR : INODE_FILE;
     c->node = inode_ref(cache_made(&core->cache, c->dir, name, stat, kind));
+    c->node->metadata.stored = c->metadata;
     c->node->made.holders++; /* before any later answer of the session can find it unheld */
     fetch_node(core, c->node, on_node_known, c);
 }
@@ -181,7 +183,7 @@ static void on_created(void *arg, const struct zkc_result *result)
 static void create_send(struct creation *c)
 {
     int len = c->value ? (int)c->value->len : c->kind == INODE_CONTROL_CONTAINER ? -1 : 0;
-    zk_request_create_mode(c->core, c->path, c->value ? c->value->bytes : "", len,
+    zk_request_create_mode(c->core, c->path, c->value ? c->value->bytes : "", len, &c->metadata,
                            create_mode(c->kind), c->ttl_ms, c->requester, on_created, c);
 }
 
@@ -195,6 +197,7 @@ void control_create(struct core *core, const struct control_spec *spec, struct r
     c->arg = arg;
     c->kind = spec->kind;
     c->ttl_ms = spec->ttl_ms;
+    c->metadata = spec->metadata;
     c->value = spec->value ? value_ref(spec->value) : NULL;
     c->name = xstrdup(spec->name);
     c->change.kind = is_ephemeral(c->kind) ? IN_DOUBT_ENSURE : IN_DOUBT_CLAIM;

@@ -23,6 +23,7 @@ struct control_spec {
     struct inode *dir;    /* where the znode is to be */
     const char *name;     /* without the digits that ZooKeeper adds */
     struct value *value;  /* its first data; NULL: none */
+    struct metadata metadata;
 };
 
 /* Takes the outcome: ZOK, or the rc of what failed. With ZOK it gets the znode's inode with a reference, and with its holders

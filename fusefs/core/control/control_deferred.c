@@ -112,7 +112,8 @@ void control_deferred_start(struct control_deferred *u, done_fn done, void *arg)
                                        .ttl_ms = -1,
                                        .dir = u->handle->node,
                                        .name = inode_name(made),
-                                       .value = u->first };
+                                       .value = u->first,
+                                       .metadata = made->metadata.stored };
     u->is_sent = true;
     control_create(u->core, &spec, NULL, on_created, u);
 }

@@ -17,6 +17,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/read/fetch.h"
@@ -229,7 +230,8 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     struct text_open *o = arg;
     struct buf text = BUF_EMPTY;
     fetch_learn_acl(o->r.core, inode_owner(o->inode), result);
-    int err = result->rc == ZOK ? -acl_print(result->acl, &text) : errno_of_inode(result->rc);
+    int err = result->rc == ZOK ? -posix_print_acl(o->r.core, result->acl, &text)
+                                : errno_of_inode(result->rc);
     text_open_end(o, err, &acl_ops, buf_head(&text), buf_readable(&text));
     buf_fini(&text);
 }

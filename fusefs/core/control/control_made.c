@@ -91,7 +91,9 @@ static void write_deferred(struct made_write *w, struct control_deferred *u, con
         write_end(w, ENOMEM);
         return;
     }
-    if (!u->is_sent && w->len + deferred_create_acl_bytes(core->new_acl) <= limit) {
+    if (!u->is_sent && w->len + deferred_create_acl_bytes(core->new_acl) +
+                               (core->options->posix ? METADATA_ENTRY_BYTES : 0) <=
+                           limit) {
         u->first = value;
     } else {
         w->value = value;

@@ -17,12 +17,23 @@
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
+
+/* A container is a directory, which may be entered by who may read it. */
+static struct metadata new_metadata(struct core *core, const struct op *op, struct inode *maker)
+{
+    struct metadata m = posix_for_new(core, op, inode_owner(maker));
+    if (maker->kind == INODE_CONTROL_CONTAINER) {
+        m.mode |= (m.mode & 0444) >> 2;
+    }
+    return m;
+}
 
 static void reply_opened(struct request *r, struct handle *h, const struct fuse_file_info *fi)
 {
@@ -38,6 +49,7 @@ struct making {
     struct inode *maker; /* referenced */
     struct inode *node;  /* as control_create has given it */
     struct fuse_file_info fi;
+    struct metadata metadata;
 };
 
 static void making_end(struct making *m, int err)
@@ -51,6 +63,7 @@ static void on_delivered(struct core *core, uint64_t id)
 {
     struct making *m = (struct making *)(uintptr_t)id;
     struct handle *h = control_made_new(core, m->maker, inode_name(m->node), &m->fi);
+    h->inode->metadata.stored = m->metadata;
     if (!control_made_bear(h, m->node)) {
         handle_release(h);
     } else if (request_is_open(&m->r)) {
@@ -81,11 +94,13 @@ static void create_first(struct request *r, const struct op *op, struct inode *m
     }
     m->maker = inode_ref(maker);
     m->fi = op->file;
+    m->metadata = new_metadata(r->core, op, maker);
     bool is_ttl = maker->kind == INODE_CONTROL_TTL_SECONDS;
     const struct control_spec spec = { .kind = maker->kind,
                                        .ttl_ms = is_ttl ? control_ttl_ms(inode_name(maker)) : -1,
                                        .dir = inode_owner(maker),
-                                       .name = op->name };
+                                       .name = op->name,
+                                       .metadata = m->metadata };
     control_create(r->core, &spec, &m->r, on_created, m);
 }
 
@@ -95,6 +110,7 @@ static void open_first(struct request *r, const struct op *op, struct inode *mak
 {
     struct fuse_file_info opened = op->file;
     struct handle *h = control_made_new(r->core, maker, op->name, &opened);
+    h->inode->metadata.stored = new_metadata(r->core, op, maker);
     opened.noflush = 0; /* whoever closes it is told whether it was made */
     control_deferred_add(h, r);
     reply_opened(r, h, &opened);

@@ -11,6 +11,7 @@
 #include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -21,9 +22,8 @@
 
 enum { BLOCK_BYTES = 4096, STAT_BLOCK_BYTES = 512, NS_PER_MS = 1000000 };
 
-static mode_t control_mode(const struct core *core, enum inode_kind kind)
+static mode_t control_mode(enum inode_kind kind, mode_t umask_bits)
 {
-    mode_t umask_bits = (mode_t)core->options->umask;
     switch (kind) {
     case INODE_CONTROL_DIR:
     case INODE_CONTROL_TTL:
@@ -60,9 +60,20 @@ static void set_size(struct stat *out, size_t len)
     out->st_blocks = (blkcnt_t)((len + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
 }
 
+/* A control file grants no more than the directory that it controls. */
 static void fill_control(const struct core *core, const struct inode *inode, struct stat *out)
 {
-    out->st_mode = control_mode(core, inode->kind);
+    const struct inode *owner = inode;
+    while (inode_is_control(owner)) {
+        owner = owner->parent;
+    }
+    bool has_own = inode->metadata.stored.state == METADATA_VALID;
+    const struct metadata shown = posix_shown(core, has_own ? inode : owner);
+    mode_t denied =
+        ~(mode_t)shown.mode | (inode->kind == INODE_CONTROL_ACL && core->options->posix ? 022 : 0);
+    out->st_mode = control_mode(inode->kind, denied);
+    out->st_uid = shown.uid;
+    out->st_gid = shown.gid;
     out->st_nlink = 1;
     out->st_mtim = times_from_ms(core->started_ms);
     if (inode->kind == INODE_CONTROL_DATA) {
@@ -76,21 +87,24 @@ static void fill_control(const struct core *core, const struct inode *inode, str
 
 static void fill_znode(const struct core *core, const struct inode *inode, struct stat *out)
 {
-    mode_t umask_bits = (mode_t)core->options->umask;
+    const struct metadata shown = posix_shown(core, inode);
     unsigned perms = inode->perms_known ? inode->perms : PERMS_ALL;
+    out->st_uid = shown.uid;
+    out->st_gid = shown.gid;
     times_show(inode, out);
     if (inode->memfile && !times_is_set(inode)) { /* NULL: there was no memory for it */
         /* Two changes in one millisecond: the kernel drops its pages by the time. */
         out->st_mtim.tv_nsec += (long)(inode->memfile->changes % NS_PER_MS);
     }
     if (inode->kind == INODE_DIR) {
-        out->st_mode = perms_mask_mode(S_IFDIR | (0777 & ~umask_bits), perms);
+        out->st_mode = perms_mask_mode(S_IFDIR | shown.mode, perms);
         out->st_nlink = dir_links(inode);
         return;
     }
-    out->st_mode = S_IFREG | (0666 & ~umask_bits);
-    out->st_mode = core->compat->is_shown_read_only(inode) ? S_IFREG | 0400
-                                                           : perms_mask_mode(out->st_mode, perms);
+    out->st_mode = inode_is_link(inode) ? S_IFLNK | 0777
+                   : core->compat->is_shown_read_only(inode)
+                       ? S_IFREG | 0400
+                       : perms_mask_mode(S_IFREG | shown.mode, perms);
     out->st_nlink = inode->dead ? 0 : 1;
     set_size(out, memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength);
 }
@@ -105,8 +119,6 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 {
     memset(out, 0, sizeof(*out));
     out->st_ino = attr_st_ino(inode);
-    out->st_uid = (uid_t)core->options->uid;
-    out->st_gid = (gid_t)core->options->gid;
     out->st_blksize = BLOCK_BYTES;
     if (inode_is_control(inode)) {
         fill_control(core, inode, out);
@@ -157,6 +169,7 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
     dirty_note(&inode->dirty);
+    inode->metadata.is_unseen = false;
     inode->notify.was_shown = true;
     inode->is_helpers = false;
     if (inode->memfile) {

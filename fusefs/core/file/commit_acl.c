@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "client/base/acl_metadata.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "client/base/acl_text.h"
@@ -24,6 +25,8 @@ struct acl_write {
     struct inode *inode; /* the caller holds it */
     char *path;          /* owned */
     struct ACL_vector acl;
+    commit_acl_edit_fn edit; /* NULL: acl is given */
+    bool keeps_metadata;
     int32_t aversion; /* of the ACL that is replaced */
     bool announces;
     struct in_doubt_write change;
@@ -73,15 +76,31 @@ static void on_acl_set(void *arg, const struct zkc_result *result)
     }
 }
 
+/* Returns 0 or an errno. */
+static int prepare_acl(struct acl_write *w, const struct zkc_result *now)
+{
+    if (w->edit) {
+        return w->edit(w->arg, now, &w->acl);
+    }
+    if (acl_has_same_grants(&w->acl, NULL)) {
+        return EINVAL; /* it has nothing but metadata */
+    }
+    return w->keeps_metadata ? -acl_combine(&w->acl, now->acl, &w->acl) : 0;
+}
+
 static void on_acl_read(void *arg, const struct zkc_result *result)
 {
     struct acl_write *w = arg;
+    int err = 0;
     fetch_learn_acl(w->core, w->inode, result);
     if (result->rc != ZOK && result->rc != ZNONODE) {
         acl_write_end(w, errno_from_zk(in_doubt_failure(&w->change, result->rc)));
     } else if (result->rc != ZOK || !result->acl || !result->stat) {
         acl_write_end(w, errno_of_inode(result->rc));
-    } else if (acl_is_equal(result->acl, &w->acl)) {
+    } else if ((err = prepare_acl(w, result)) != 0) {
+        acl_write_end(w, err);
+    } else if (acl_has_same_grants(result->acl, &w->acl) &&
+               acl_has_same_metadata(result->acl, &w->acl)) {
         fetch_node(w->core, w->inode, on_known, w);
     } else if (perms_are_masked(&w->acl)) {
         acl_write_end(w, commit_acl_refuse_masked(w->core, w->path));
@@ -91,18 +110,33 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     }
 }
 
-void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_acl, bool announces,
-                struct request *requester, void (*done)(void *arg, int err), void *arg)
+static struct acl_write *acl_write_start(struct core *core, struct inode *inode,
+                                         struct request *requester,
+                                         void (*done)(void *arg, int err), void *arg)
 {
     struct acl_write *w = xmalloc(sizeof(*w));
     *w = (struct acl_write){ .core = core,
                              .inode = inode,
                              .path = xstrdup(inode->path),
-                             .acl = acl_take(take_acl),
-                             .announces = announces,
                              .change.kind = IN_DOUBT_AFTER_READ,
                              .requester = requester,
                              .done = done,
                              .arg = arg };
     zk_request_get_acl(w->core, w->path, 0, on_acl_read, w);
+    return w;
+}
+
+void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_acl, bool announces,
+                struct request *requester, void (*done)(void *arg, int err), void *arg)
+{
+    struct acl_write *w = acl_write_start(core, inode, requester, done, arg);
+    w->acl = acl_take(take_acl);
+    w->announces = announces;
+    w->keeps_metadata = core->options->posix || acl_metadata(&w->acl).state == METADATA_NONE;
+}
+
+void commit_acl_edit(struct core *core, struct inode *inode, commit_acl_edit_fn edit,
+                     struct request *requester, void (*done)(void *arg, int err), void *arg)
+{
+    acl_write_start(core, inode, requester, done, arg)->edit = edit;
 }

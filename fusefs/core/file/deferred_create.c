@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/base/acl_metadata.h"
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -21,6 +22,7 @@
 #include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/read/fetch.h"
@@ -38,16 +40,18 @@ struct deferred_create {
     struct core *core;
     struct inode *inode; /* referenced once it is sent */
     bool is_sent;
-    bool is_new;           /* see memfile.is_new */
-    int flags;             /* of a new file: those of its open(2) */
-    char *path;            /* owned; where the znode is being made */
-    struct value *value;   /* counted; what it gets, or has been found with */
-    uint64_t changes;      /* memfile.changes of that */
-    struct ACL_vector acl; /* owned; what it gets; empty: that of new znodes */
-    bool has_acl;          /* it is known what it gets */
-    bool is_strange;       /* the znode's Stat or ACL is not known */
-    bool sets;             /* somebody else has made a znode of the name */
-    bool owes_acl;         /* acl is yet to be set, since no create has had it */
+    bool is_new;              /* see memfile.is_new */
+    int flags;                /* of a new file: those of its open(2) */
+    char *path;               /* owned; where the znode is being made */
+    struct value *value;      /* counted; what it gets, or has been found with */
+    uint64_t changes;         /* memfile.changes of that */
+    struct ACL_vector acl;    /* owned; what it gets; empty: that of new znodes */
+    struct metadata metadata; /* what it gets, if that is valid */
+    bool is_rival_unlike;     /* the znode that was read back has other metadata */
+    bool has_acl;             /* it is known what it gets */
+    bool is_strange;          /* the znode's Stat or ACL is not known */
+    bool sets;                /* somebody else has made a znode of the name */
+    bool owes_acl;            /* acl is yet to be set, since no create has had it */
     struct in_doubt_write change;
     int tries;
     struct list waiters; /* see wait_queue.h */
@@ -62,7 +66,7 @@ void deferred_creates_init(struct deferred_creates *all)
 /* Whether the bytes go into another client's znode. Protected bytes replace it instead, so that their ACL applies. */
 static bool keeps_znode(const struct deferred_create *b)
 {
-    return b->sets && !perms_protect(b->core, &b->acl);
+    return b->sets && !perms_follow_bytes(b->core, &b->acl) && b->metadata.state != METADATA_VALID;
 }
 
 /* ---- the znode is there ------------------------------------------------------------------------------------------------ */
@@ -132,7 +136,8 @@ static bool take_rest(struct deferred_create *b, const struct Stat *stat, struct
             return false;
         }
     }
-    b->owes_acl = memfile_has_own_acl(s) && (keeps_znode(b) || !acl_is_equal(&s->acl, &b->acl));
+    b->owes_acl =
+        memfile_has_own_acl(s) && (keeps_znode(b) || !acl_has_same_grants(&s->acl, &b->acl));
     if (b->owes_acl) {
         acl_free(&b->acl);
         b->acl = acl_take(&s->acl);
@@ -303,7 +308,9 @@ static void take_found(struct deferred_create *b, const struct zkc_result *found
 {
     if (!found->value || found->stat->numChildren > 0) {
         create_end(b, ZNODEEXISTS, NULL);
-    } else if (is_ours) {
+    } else if (b->is_rival_unlike && b->is_new) {
+        create_end(b, ZNOAUTH, NULL); /* the kernel has not checked the writer against that mode */
+    } else if (is_ours && !b->is_rival_unlike) {
         create_end(b, ZOK, found->stat);
     } else if (!b->is_new) {
         b->sets = true;
@@ -316,6 +323,13 @@ static void take_found(struct deferred_create *b, const struct zkc_result *found
     }
 }
 
+static void on_rival_acl(void *arg, const struct zkc_result *result)
+{
+    struct deferred_create *b = arg;
+    b->is_rival_unlike =
+        result->rc != ZOK || !posix_is_equivalent(b->core, acl_metadata(result->acl), b->metadata);
+}
+
 /* Takes the answer to the create, to the setData in its place, or to the look behind either. */
 static void on_answer(void *arg, const struct zkc_result *result)
 {
@@ -324,6 +338,9 @@ static void on_answer(void *arg, const struct zkc_result *result)
     int rc = in_doubt_step(&b->change, result->rc, result->stat, result->value, result->value_len);
     b->is_strange = b->is_strange || is_read_back;
     if (rc == IN_DOUBT_READ_BACK) {
+        if (b->metadata.state == METADATA_VALID) {
+            zk_request_get_acl(b->core, b->path, 0, on_rival_acl, b);
+        }
         zk_request_get(b->core, b->path, 0, on_answer, b);
     } else if (is_read_back && result->rc == ZOK) {
         take_found(b, result, rc == ZOK);
@@ -366,9 +383,15 @@ static bool read_origin_acl(struct deferred_create *b)
 
 static void send_create(struct deferred_create *b)
 {
-    if (b->acl.count == 0) {
-        zk_request_create(b->core, b->path, b->value->bytes, (int)b->value->len, NULL, on_answer,
-                          b);
+    if (b->acl.count == 0 && !b->sets) {
+        zk_request_create_mode(b->core, b->path, b->value->bytes, (int)b->value->len, &b->metadata,
+                               ZOO_PERSISTENT, -1, NULL, on_answer, b);
+        return;
+    }
+    const struct ACL_vector *grants = b->acl.count > 0 ? &b->acl : b->core->new_acl;
+    if (b->metadata.state == METADATA_VALID &&
+        acl_with_metadata(grants, &b->metadata, &b->acl) != 0) {
+        create_end(b, ZKC_NO_MEMORY, NULL);
         return;
     }
     const struct zkc_step steps[] = {
@@ -423,6 +446,8 @@ static int take_bytes(struct deferred_create *b)
         return ZKC_TOO_LARGE;
     }
     size_t acl_bytes = deferred_create_acl_bytes(b->acl.count ? &b->acl : b->core->new_acl);
+    b->metadata = b->inode->metadata.stored;
+    acl_bytes += b->metadata.state == METADATA_VALID ? METADATA_ENTRY_BYTES : 0;
     bool is_whole = (keeps_znode(b) || s->len + acl_bytes <= limit) &&
                     (!s->is_new || s->is_complete || s->len == 0);
     b->value = is_whole ? memfile_value(b->inode) : value_new("", 0, 0, 0);

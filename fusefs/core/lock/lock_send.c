@@ -301,7 +301,7 @@ void lock_send(struct lock *l, enum lock_action request, const char *name)
         send_create(l);
         break;
     case LOCK_ACTION_MAKE_QUEUE:
-        zk_request_create_mode(l->core, l->queue, NULL, -1,
+        zk_request_create_mode(l->core, l->queue, NULL, -1, NULL,
                                l->core->locks.has_no_containers ? 0 : ZOO_CONTAINER, -1, NULL,
                                on_queue_made, l);
         break;

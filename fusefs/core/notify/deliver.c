@@ -33,8 +33,11 @@ static bool is_reported_as_move(const struct core *core, const struct fs_notific
     bool is_file = inode_is_znode(n->inode) && n->inode->kind != INODE_DIR;
     bool is_new = n->type == NOTIFICATION_CREATED || n->type == NOTIFICATION_DATA;
     bool is_always = core->options->announce == FUSEFS_ANNOUNCE_MOVED_TO;
-    return is_file && is_new &&
-           (is_always || (n->type == NOTIFICATION_DATA && renames_is_moved_in(n->inode)));
+    /* Only a rename changes the target of a link. */
+    bool is_renamed = n->type == NOTIFICATION_DATA
+                          ? renames_is_moved_in(n->inode) || inode_is_link(n->inode)
+                          : n->inode->notify.is_replacement;
+    return is_file && is_new && (is_always || is_renamed);
 }
 
 /* Fills in the notification's task. From here on a further change of its inode gets a notification of its own. */
@@ -129,7 +132,9 @@ static enum event_kind event_of(const struct fs_notification *n)
     }
     switch (n->type) {
     case NOTIFICATION_CREATED:
-        return n->task.is_dir ? EVENT_DIR_CREATED : EVENT_FILE_CREATED;
+        return n->task.is_dir            ? EVENT_DIR_CREATED
+               : inode_is_link(n->inode) ? EVENT_LINK_CREATED
+                                         : EVENT_FILE_CREATED;
     case NOTIFICATION_DELETED:
         return n->task.is_dir ? EVENT_DIR_DELETED : EVENT_FILE_DELETED;
     default:
@@ -138,6 +143,16 @@ static enum event_kind event_of(const struct fs_notification *n)
 }
 
 static void deliver_alone(struct core *core, struct fs_notification *n);
+
+/* Removes the name of n if it leads to the inode, whose own watchers get DELETE_SELF. */
+static void delete_entry(struct core *core, const struct fs_notification *n, uint64_t ino)
+{
+    core->stats.invalidations++;
+    action_add(core, &(struct action){ .kind = ACTION_DELETE_ENTRY,
+                                       .ino = n->task.parent_ino,
+                                       .number = ino,
+                                       .text = xstrdup(name_base(n->task.path)) });
+}
 
 /* The event of a rename has been raised, or both ends are to be told each for itself. */
 static void end_rename(struct core *core, struct fs_notification *now, bool is_told)
@@ -150,11 +165,7 @@ static void end_rename(struct core *core, struct fs_notification *now, bool is_t
     }
     /* The kernel has moved the old inode to the new name, where the znode's own is to be found. Whoever watches the old one
      * hears of its end. */
-    core->stats.invalidations++;
-    action_add(core, &(struct action){ .kind = ACTION_DELETE_ENTRY,
-                                       .ino = now->task.parent_ino,
-                                       .number = gone->inode->ino,
-                                       .text = xstrdup(name_base(now->task.path)) });
+    delete_entry(core, now, gone->inode->ino);
     gone->end.is_told = now->end.is_told = true;
     then(core, now, on_delivered);
 }
@@ -200,7 +211,7 @@ static void raise_event(struct core *core, struct fs_notification *n)
         then(core, n, on_too_deep);
         return;
     }
-    if (n->task.is_move && n->type == NOTIFICATION_DATA) {
+    if (n->task.is_move && n->type == NOTIFICATION_DATA && !inode_is_link(n->inode)) {
         /* Who watches the file itself is to hear of its new bytes, and to go on. */
         action_add(core,
                    &(struct action){ .kind = ACTION_RAISE,
@@ -242,6 +253,9 @@ static void deliver_new(struct core *core, struct fs_notification *n)
     } else if (MUTANT(CREATED)) {
         then(core, n, on_delivered);
     } else {
+        if (n->inode->notify.is_replacement) {
+            invalidate_entry(core, n);
+        }
         raise_event(core, n);
     }
 }
@@ -264,6 +278,11 @@ static void deliver_alone(struct core *core, struct fs_notification *n)
         deliver_new(core, n);
         break;
     case NOTIFICATION_DELETED:
+        if (n->inode->notify.is_replaced) {
+            delete_entry(core, n, n->inode->ino);
+            then(core, n, on_delivered);
+            break;
+        }
         if (n->inode->dead && core_find_path(core, n->inode->path)) {
             /* A rename has taken it along, and the helper would delete what was renamed. */
             invalidate_entry(core, n);

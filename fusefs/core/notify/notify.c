@@ -136,6 +136,9 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         push_data(core, inode);
         break;
     case CHANGE_ACL:
+        if (core->options->posix && notification_is_known(inode)) {
+            action_inval_attr(core, inode->ino); /* the kernel is to check the new mode at once */
+        }
         push(core, NOTIFICATION_ACL, inode);
         break;
     default:

@@ -21,6 +21,8 @@ struct inode_notify {
     bool deleted_here;        /* the same for DELETE */
     unsigned pending_data;    /* data changes not yet delivered to the kernel */
     unsigned pending_deletes; /* entries whose DELETE is queued, see attr.c */
+    bool is_replaced;         /* by another file, which is reported as moved in */
+    bool is_replacement;      /* it is that file */
     bool is_delete_late;      /* its directory's watch fired before its own delete event */
     uint16_t undelivered[5];  /* queued notifications, by the bits of notify_undelivered */
     int64_t gone_zxid;        /* the txn that deleted it; 0: unknown */

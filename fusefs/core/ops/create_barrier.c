@@ -103,6 +103,8 @@ static bool concerns(const struct op *op, const struct inode *inode)
         /* The bytes of a create in flight must not change, or an appender would store them again. */
         bool is_frozen =
             op->kind == OP_WRITE && inode->memfile->is_new && inode->memfile->is_complete;
+        is_frozen =
+            is_frozen || (is_sent && op->kind == OP_SETATTR && (op->flags & OPS_SET_METADATA));
         return is_frozen || !is_of_writer(op) || deferred_create_is_forced_by(inode, op);
     }
     const char *name = entry_name(op);

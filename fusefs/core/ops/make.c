@@ -17,6 +17,7 @@
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
@@ -41,6 +42,9 @@ struct make {
     /* unlinked or renamed a moment ago: its znode gets the new bytes, see deferred_unlink.h */
     bool was_hidden;
     struct fuse_file_info fi;
+    struct metadata metadata;
+    size_t target_len;
+    char target[]; /* of a symbolic link */
 };
 
 static void make_send(void *arg);
@@ -83,6 +87,10 @@ static int check_made(const struct make *m, const struct inode *node)
 {
     if (!node || node->kind == INODE_UNKNOWN) {
         return ESTALE; /* deleted by somebody else since; the kernel looks again */
+    }
+    if (m->metadata.state == METADATA_VALID && !m->is_new &&
+        !posix_is_equivalent(m->r.core, node->metadata.stored, m->metadata)) {
+        return ESTALE; /* the kernel looks again, and checks the caller against that mode */
     }
     if (m->opens && node->kind == INODE_DIR) {
         return EISDIR;
@@ -129,6 +137,7 @@ static void learn_new(struct make *m, const struct Stat *stat)
     m->is_new = true;
     hold_node(m, (m->r.is_given_up ? cache_made : cache_created)(
                      &core->cache, m->dir, name_base(m->path), stat, m->kind));
+    m->node->metadata.stored = m->metadata;
     if (m->kind == INODE_DIR) {
         struct inode *dir = inode_ref(m->node);
         on_known(m, ZOK);
@@ -183,13 +192,15 @@ static void on_made(void *arg, const struct zkc_result *result)
 static void make_send(void *arg)
 {
     struct make *m = arg;
-    zk_request_create(m->r.core, m->path, "", m->kind == INODE_DIR ? -1 : 0, &m->r, on_made, m);
+    zk_request_create_mode(m->r.core, m->path, m->target,
+                           m->kind == INODE_DIR ? -1 : (int)m->target_len, &m->metadata,
+                           ZOO_PERSISTENT, -1, &m->r, on_made, m);
 }
 
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
                bool is_exclusive)
 {
-    struct make *m = request_keep(r, sizeof(*m), REQUEST_CHANGES);
+    struct make *m = request_keep(r, sizeof(*m) + op->size + 1, REQUEST_CHANGES);
     if (!m) {
         return;
     }
@@ -199,7 +210,13 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
     m->change.kind = is_exclusive ? IN_DOUBT_CLAIM : IN_DOUBT_ENSURE;
     m->opens = op->has_file;
     m->fi = op->file;
-    m->was_hidden = kind == INODE_FILE && deferred_unlink_cancel(r->core, m->path);
+    m->metadata = posix_for_new(r->core, op, dir);
+    if (op->kind == OP_SYMLINK) {
+        memcpy(m->target, op->bytes, op->size);
+        m->target_len = op->size;
+    }
+    const struct metadata *wanted = r->core->options->posix ? &m->metadata : NULL;
+    m->was_hidden = kind == INODE_FILE && deferred_unlink_cancel(r->core, m->path, wanted);
     if (m->was_hidden) {
         open_existing(m);
     } else {

@@ -35,6 +35,8 @@ op_fn ops_lookup, ops_forget;                                     /* ops_lookup.
 op_fn ops_getattr;                                                /* ops_getattr.c */
 op_fn ops_setattr;                                                /* ops_setattr.c */
 op_fn ops_mknod, ops_mkdir, ops_create, ops_unlink, ops_rmdir;    /* ops_dir.c */
+op_fn ops_symlink;                                                /* ops_dir.c */
+op_fn ops_readlink;                                               /* ops_readlink.c */
 op_fn ops_rename;                                                 /* ops_rename.c */
 op_fn ops_open;                                                   /* ops_open.c */
 op_fn ops_read, ops_write, ops_poll;                              /* ops_file.c */
@@ -52,6 +54,11 @@ op_fn ops_helper_lookup, ops_helper_attr, ops_helper_create, ops_helper_delete, 
  * exclusive, a file that is there already is opened instead. */
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
                bool is_exclusive);
+
+/* The bits of a SETATTR that chmod and chown set. */
+enum { OPS_SET_METADATA = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID };
+/* chmod.c: applies those bits. True: the request has been answered, or is restarted without them later. */
+bool chmod_defers(struct request *r, const struct op *op, struct inode *inode);
 
 /* delete.c: deletes the znode of op->name in dir, and answers. One that has children stays, and not_empty is the errno. */
 void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty);

@@ -64,6 +64,22 @@ void ops_mknod(struct request *r, const struct op *op)
     }
 }
 
+/* A link is never kept in memory, whatever its name. */
+void ops_symlink(struct request *r, const struct op *op)
+{
+    if (!r->core->options->posix) {
+        reply_err(r, EPERM);
+        return;
+    }
+    struct inode *dir = begin_change(r, op, EEXIST);
+    if (dir &&
+        (data_file_is_name(r->core, dir, op->name) || ops_matches_dirs(r->core, dir, op->name))) {
+        reply_err(r, EPERM);
+    } else if (dir) {
+        make_node(r, op, dir, INODE_FILE, true);
+    }
+}
+
 void ops_create(struct request *r, const struct op *op)
 {
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);

@@ -61,6 +61,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
         core->options->page_cache
             ? page_cache_getattr(core, inode, h, where ? where : &nowhere, is_discarded, &attr)
             : fill_direct(r, inode, h, &attr);
+    inode->metadata.is_unseen = false;
     reply_with_attr(r, &attr, timeout);
 }
 

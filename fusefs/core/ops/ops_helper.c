@@ -61,11 +61,25 @@ static struct inode *find_last(const struct core *core, uint64_t dir, const char
     return is_last ? inode : NULL;
 }
 
+/* With the option posix, shows an unprivileged helper as the owner, so that it may raise events and no other user gains
+ * anything. The kernel does not cache that. */
+static void show_as_owned(const struct request *r, struct stat *attr, double *timeout)
+{
+    mode_t needed = S_ISDIR(attr->st_mode) ? S_IRWXU : S_IWUSR;
+    bool is_allowed = attr->st_uid == r->uid && (attr->st_mode & needed) == needed;
+    if (r->core->options->posix && !r->core->is_privileged && !is_allowed) {
+        attr->st_uid = r->uid;
+        attr->st_mode |= needed;
+        *timeout = 0;
+    }
+}
+
 /* Fills in an entry for the helper. A program gets it only by a look-up of its own, unless the kernel may keep the name. */
-static void fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *e)
+static void fill_entry(const struct request *r, struct inode *inode, struct fuse_entry_param *e)
 {
     bool has_no_user = inode->is_helpers || inode->nlookup == 0;
-    attr_fill_entry(core, inode, e);
+    attr_fill_entry(r->core, inode, e);
+    show_as_owned(r, &e->attr, &e->attr_timeout);
     inode->is_helpers = has_no_user && e->entry_timeout == 0;
 }
 
@@ -84,7 +98,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
         reply_err(r, ENOENT);
         return;
     }
-    fill_entry(core, inode, &e);
+    fill_entry(r, inode, &e);
     e.entry_timeout = inode->dead || node ? 0 : e.entry_timeout;
     reply_with_entry(r, &e);
 }
@@ -116,7 +130,7 @@ void ops_helper_create(struct request *r, const struct op *op)
     }
     struct fuse_entry_param e;
     const struct fuse_file_info fi = open_nothing(op);
-    fill_entry(core, inode, &e);
+    fill_entry(r, inode, &e);
     if (page_cache_keeps_size(inode)) {
         /* The kernel takes this one over whatever it has heard since: it is to stay as its reader needs it. */
         attr_fill(core, inode, handle_find(inode, page_cache_is_stale), &e.attr);
@@ -148,8 +162,13 @@ void ops_helper_rename(struct request *r, const struct op *op)
 
 /* Adds mode bits that only the helper is shown. An ordinary user's kernel refuses an open for write by the mode it has, but asks
  * once more before it does so; everybody else asks again, since the answer is not kept. */
-static void allow_helper(const struct core *core, struct stat *attr, double *timeout)
+static void allow_helper(const struct request *r, struct stat *attr, double *timeout)
 {
+    const struct core *core = r->core;
+    if (core->options->posix) {
+        show_as_owned(r, attr, timeout);
+        return;
+    }
     const mode_t writable = S_IWUSR | S_IWGRP | S_IWOTH;
     bool is_checked = core->options->default_permissions || core->options->allow_other;
     if (is_checked && !core->is_privileged && (attr->st_mode & writable) != writable) {
@@ -181,7 +200,7 @@ void ops_helper_attr(struct request *r, const struct op *op)
         attr.st_size = (off_t)leaving->cached.left->len;
         timeout = 0;
     }
-    allow_helper(core, &attr, &timeout);
+    allow_helper(r, &attr, &timeout);
     if (!is_set && page_cache_keeps_size(inode)) {
         action_inval_attr(core, op->ino);
     }

@@ -12,6 +12,7 @@
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
@@ -111,6 +112,9 @@ bool ops_memfile_create(struct request *r, const struct op *op, struct inode *di
         inode_reap(t, inode);
         reply_err(r, err);
         return true;
+    }
+    if (!is_there) {
+        inode->metadata.stored = posix_for_new(core, op, dir);
     }
     if (!is_scratch) {
         deferred_create_add(core, inode, op->file.flags);

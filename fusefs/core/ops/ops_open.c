@@ -17,6 +17,7 @@
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
@@ -105,6 +106,12 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
+    if (inode->metadata.is_unseen && !posix_surely_allows(r, inode, fi.flags)) {
+        /* The kernel has checked an outdated mode. After ESTALE it starts over. */
+        action_inval_attr(r->core, inode->ino);
+        reply_err(r, ESTALE);
+        return;
+    }
     struct handle *h = memfile_is(inode) && ops_is_usable(inode) ? ops_memfile_open(r, inode, &fi)
                        : open_is_for_writing(&fi)                ? make_writer(r, inode, &fi)
                                                                  : make_reader(r, inode, &fi);

@@ -6,8 +6,8 @@
  * one multi too; an empty directory in the target's place is deleted first. What does not fit a request is
  * EXDEV if mv's copy loses nothing, and is refused otherwise. Here the inode follows its name, as the kernel's does.
  *
- * The target is deleted and created with the source's ACL instead, in the same multi, if its own ACL would expose the bytes:
- * see plan_acls.
+ * The target is deleted and created instead, in the same multi, if its own ACL or mode would expose the bytes: see
+ * rename_acl.c.
  *
  * A scratch file that is renamed to an ordinary name becomes a znode: the multi has no source to delete. A file
  * that is renamed to a scratch file's name is only hidden, see deferred_unlink.h; and scratch files among themselves
@@ -58,6 +58,8 @@ void rename_end(struct rename *n, int err)
     value_unref(n->to_value);
     acl_free(&n->from_acl);
     acl_free(&n->to_acl);
+    acl_free(&n->to_new_acl);
+    acl_free(&n->from_new_acl);
     subtree_free(n->tree);
     rename_free_queues(n);
     free(n->to_name);
@@ -122,11 +124,11 @@ static bool fits(const struct rename *n)
     if (n->flags & RENAME_EXCHANGE) {
         used += n->to_value ? n->to_value->len : 0;
     } else if (n->from_scratch && !n->to_exists) {
-        used +=
-            deferred_create_acl_bytes(n->from_acl.count > 0 ? &n->from_acl : n->r.core->new_acl);
+        used += deferred_create_acl_bytes(n->to_new_acl.count > 0 ? &n->to_new_acl
+                                                                  : n->r.core->new_acl);
     }
-    used += n->replaces_to ? replacement_bytes(n->r.core, n->to, &n->from_acl) : 0;
-    used += n->replaces_from ? replacement_bytes(n->r.core, n->from, &n->to_acl) : 0;
+    used += n->replaces_to ? replacement_bytes(n->r.core, n->to, &n->to_new_acl) : 0;
+    used += n->replaces_from ? replacement_bytes(n->r.core, n->from, &n->from_new_acl) : 0;
     bool moves_tree = n->is_dir || (!n->to_exists && !n->from_scratch); /* which checks its size */
     return moves_tree || n->to_scratch || used <= limit;
 }
@@ -175,8 +177,8 @@ static bool is_denied(const struct inode *dir, int perm)
 static bool stays_in_memory(const struct rename *n)
 {
     bool is_name = memfile_is(n->to) || (!n->to_exists && scratch_is_name(n->r.core, n->to_name));
-    if (!is_name || n->is_dir || (n->flags & RENAME_EXCHANGE) || n->to_was_hidden ||
-        is_denied(n->to_dir, ZOO_PERM_CREATE)) {
+    if (!is_name || n->is_dir || inode_is_link(n->from) || (n->flags & RENAME_EXCHANGE) ||
+        n->to_was_hidden || is_denied(n->to_dir, ZOO_PERM_CREATE)) {
         return false;
     }
     if (n->from_scratch) {
@@ -187,50 +189,11 @@ static bool stays_in_memory(const struct rename *n)
            !is_denied(n->from_dir, ZOO_PERM_DELETE) && memfile_has_room(n->r.core, v->len);
 }
 
-/* Whether bytes with this ACL must not go into a znode with the target's. A plain copy has no ACL, or the default one, and
- * takes whatever the target has. */
-static bool would_expose(const struct core *core, const struct ACL_vector *acl,
-                         const struct ACL_vector *target)
-{
-    return perms_protect(core, acl) && !perms_are_within(target, acl);
-}
-
-/* An ACL that was set on a scratch file applies even if it is wider, since rsync -X restores ACLs that way. */
-static bool must_replace_target(const struct rename *n)
-{
-    if (n->from_scratch && memfile_has_own_acl(n->from->memfile)) {
-        bool may_write = perms_of_mount(n->r.core, &n->from_acl) & (unsigned)ZOO_PERM_WRITE;
-        return !may_write || !acl_is_equal(&n->from_acl, &n->to_acl);
-    }
-    return would_expose(n->r.core, &n->from_acl, &n->to_acl);
-}
-
-/* Decides which znodes are replaced so that an ACL follows its bytes: 0 or an errno. */
-static int plan_acls(struct rename *n)
-{
-    bool is_exchange = n->flags & RENAME_EXCHANGE;
-    if (n->from_scratch) {
-        const struct ACL_vector *acl = &n->from->memfile->acl;
-        acl_free(&n->from_acl);
-        if (acl->count > 0 && acl_copy(acl, &n->from_acl) != 0) {
-            return ENOMEM;
-        }
-    }
-    n->replaces_to = n->to_exists && !n->is_dir && must_replace_target(n);
-    n->replaces_from = is_exchange && would_expose(n->r.core, &n->to_acl, &n->from_acl);
-    if (n->replaces_to && stat_is_ephemeral(&n->to->stat)) {
-        return EPERM; /* it belongs to the session that made it */
-    }
-    bool is_masked = ((n->replaces_to || !n->to_exists) && perms_are_masked(&n->from_acl)) ||
-                     (n->replaces_from && perms_are_masked(&n->to_acl));
-    return is_masked ? EACCES : 0;
-}
-
 /* Whether both ACLs are needed, as far as is known: a file that has one is renamed over a znode. */
 static bool compares_acls(const struct rename *n)
 {
     const struct memfile *s = n->from->memfile;
-    bool has_acl = s ? s->acl.count > 0 : n->from->kind == INODE_FILE;
+    bool has_acl = s ? s->acl.count > 0 || n->r.core->options->posix : n->from->kind == INODE_FILE;
     return has_acl && inode_is_znode(n->to) && !n->to->dead && n->to->stat_known;
 }
 
@@ -285,7 +248,7 @@ static void rename_decide(struct rename *n)
                                          : NULL;
         n->to_scratch = stays_in_memory(n);
         n->to_exists = n->to_exists && !memfile_is(n->to); /* from here on: in the ensemble */
-        err = n->from_scratch && !n->from_value ? ENOMEM : n->to_scratch ? 0 : plan_acls(n);
+        err = n->from_scratch && !n->from_value ? ENOMEM : n->to_scratch ? 0 : rename_plan_acls(n);
         n->from_stat = n->from->stat;
         value_unref(n->to_value);
         n->to_value = n->to->value ? value_ref(n->to->value) : NULL;
@@ -440,7 +403,7 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     n->maker = (pid_t)maker;
     n->to_has_scratch_name = has_scratch_name;
     /* A directory cannot take the place of its znode: that is settled first. */
-    n->to_was_hidden = from->kind != INODE_DIR && deferred_unlink_cancel(core, n->to->path);
+    n->to_was_hidden = from->kind != INODE_DIR && deferred_unlink_cancel(core, n->to->path, NULL);
     deferred_unlink_flush(core, from->path, on_source_settled, n);
 }
 

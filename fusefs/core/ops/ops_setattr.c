@@ -14,6 +14,7 @@
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
@@ -231,7 +232,7 @@ static int truncate_at_once(struct core *core, struct inode *inode, struct handl
 static int setattr_at_once(struct core *core, struct inode *inode, struct handle *h,
                            const struct op *op)
 {
-    const unsigned unstorable = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID;
+    const unsigned unstorable = core->options->posix ? 0 : OPS_SET_METADATA;
     const unsigned to_set = op->flags;
     bool is_told = must_tell(core, inode, &op->attr, to_set);
     if (inode->kind == INODE_CONTROL_MADE) {
@@ -239,6 +240,12 @@ static int setattr_at_once(struct core *core, struct inode *inode, struct handle
     }
     if (core->options->strict && ((to_set & unstorable) || (is_mtime_given(to_set) && !is_told))) {
         return EPERM;
+    }
+    if (to_set & unstorable & FUSE_SET_ATTR_MODE) {
+        posix_note_ignored(core, inode->path, NULL, op->attr.st_mode);
+    }
+    if (inode_is_link(inode)) {
+        return set_times(core, inode, &op->attr, to_set); /* a setData would look like a rename */
     }
     if (memfile_is(inode)) {
         int err = memfile_setattr(core, inode, &op->attr, to_set);
@@ -281,6 +288,9 @@ void ops_setattr(struct request *r, const struct op *op)
     struct core *core = r->core;
     struct inode *inode = ops_find(r, op->ino, precheck_write(core));
     if (!inode) {
+        return;
+    }
+    if (core->options->posix && (op->flags & OPS_SET_METADATA) && chmod_defers(r, op, inode)) {
         return;
     }
     struct handle *h;

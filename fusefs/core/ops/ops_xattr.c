@@ -8,6 +8,7 @@
 #include <fuse_lowlevel.h>
 
 #include "common/proto/acl_reader.h"
+#include "client/base/acl_metadata.h"
 #include "common/buf.h"
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -19,6 +20,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
@@ -157,7 +159,7 @@ static void on_acl(void *arg, const struct zkc_result *result)
     struct buf text = BUF_EMPTY;
     fetch_learn_acl(g->r.core, g->inode, result);
     int err = errno_from_zk(result->rc);
-    getxattr_end(g, err ? err : -acl_print(result->acl, &text), &text);
+    getxattr_end(g, err ? err : -posix_print_acl(g->r.core, result->acl, &text), &text);
 }
 
 static void on_stat_known(void *arg, int rc)
@@ -196,7 +198,8 @@ static void get_from_memory(struct request *r, const struct memfile *s, const ch
 {
     struct buf text = BUF_EMPTY;
     const struct ACL_vector *acl = s->acl.count > 0 ? &s->acl : r->core->new_acl;
-    xattr_reply(r, is_acl(attribute) ? -acl_print(acl, &text) : ENODATA, &text, size);
+    xattr_reply(r, is_acl(attribute) ? -posix_print_acl(r->core, acl, &text) : ENODATA, &text,
+                size);
 }
 
 static void get_fence(struct request *r, struct inode *inode, size_t size)
@@ -303,6 +306,10 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
         const char *fault = acl_find_fault(op->bytes, op->size, &line);
         action_log(r->core, LOG_WARN, "acl", "cannot set the ACL path=%s line=%d: %s", inode->path,
                    line, fault);
+    }
+    if (!err && r->core->options->posix) {
+        err = -acl_combine(&acl, NULL, &acl); /* only chmod and chown set the metadata */
+        err = !err && acl.count == 0 ? EINVAL : err;
     }
     if (err) {
         reply_err(r, err);

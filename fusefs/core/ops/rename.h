@@ -35,11 +35,13 @@ struct rename {
     char *to_name;          /* owned */
     unsigned flags;
     pid_t maker; /* process of the scratch file that it may come to; 0: none to be seen */
-    struct value *from_value;   /* counted; what the multi is made from; NULL: null data */
-    struct ACL_vector from_acl; /* owned; empty: not read, or a scratch file has none */
-    struct ACL_vector to_acl;   /* owned; empty: not read */
-    struct value *to_value;     /* counted; RENAME_EXCHANGE */
-    char **queues;              /* owned, each too; to be deleted before the target */
+    struct value *from_value;       /* counted; what the multi is made from; NULL: null data */
+    struct ACL_vector from_acl;     /* owned; empty: not read, or a scratch file has none */
+    struct ACL_vector to_acl;       /* owned; empty: not read */
+    struct ACL_vector to_new_acl;   /* owned; what the target is created with; empty: the default */
+    struct ACL_vector from_new_acl; /* owned; RENAME_EXCHANGE: what the source is */
+    struct value *to_value;         /* counted; RENAME_EXCHANGE */
+    char **queues;                  /* owned, each too; to be deleted before the target */
     size_t queue_count;
     struct subtree *tree;  /* owned; the whole source, if it gets a new znode; or NULL */
     struct Stat from_stat; /* as the multi is for */
@@ -51,8 +53,8 @@ struct rename {
     bool is_dir;
     bool from_scratch;  /* there is no znode yet */
     bool to_scratch;    /* there will be none */
-    bool replaces_to;   /* the target gets a new znode, with from_acl */
-    bool replaces_from; /* RENAME_EXCHANGE: the source does, with to_acl */
+    bool replaces_to;   /* the target gets a new znode */
+    bool replaces_from; /* RENAME_EXCHANGE: the source does */
     bool was_resent;    /* an earlier multi may still come to pass */
     bool has_successor; /* a look has found another znode of the source's name */
     int tries;
@@ -68,6 +70,10 @@ void rename_resolve(struct rename *n);
  * logged and the errno is EFBIG. */
 int rename_too_large(const struct rename *n);
 void rename_free_queues(struct rename *n);
+/* rename_acl.c: decides which znodes are replaced, so that an ACL and the metadata follow their bytes, and with which ACL.
+ * Returns 0 or an errno. */
+int rename_plan_acls(struct rename *n);
+
 /* ops_rename.c: reads both ends, and begins with the check. */
 void rename_read(struct rename *n);
 /* Answers with err, and frees the rename. */

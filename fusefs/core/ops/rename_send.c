@@ -241,10 +241,10 @@ int rename_too_large(const struct rename *n)
     if (n->tree && n->tree->loss != SUBTREE_LOSES_NOTHING) {
         return refuse(n, EFBIG, losses[n->tree->loss], n->tree->loss_path);
     }
-    if (n->replaces_to || perms_protect(n->r.core, &n->from_acl)) {
+    if (n->replaces_to || perms_are_lost_by_copy(n->r.core, &n->from_acl)) {
         return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->from->path);
     }
-    if (n->to_exists && !n->is_dir && perms_protect(n->r.core, &n->to_acl)) {
+    if (n->to_exists && !n->is_dir && perms_are_lost_by_copy(n->r.core, &n->to_acl)) {
         return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->to->path);
     }
     return n->to_exists && stat_is_ephemeral(&n->to->stat)
@@ -331,9 +331,9 @@ static void send_exchange(struct rename *n)
     zk_assert(n->to_value && n->from_value); /* ops_rename.c has seen them */
     struct zkc_step steps[4];
     int count = overwrite_steps(steps, n->to->path, n->to_value->version, n->from_value,
-                                n->replaces_to ? &n->from_acl : NULL);
+                                n->replaces_to ? &n->to_new_acl : NULL);
     count += overwrite_steps(steps + count, n->from->path, n->from_stat.version, n->to_value,
-                             n->replaces_from ? &n->to_acl : NULL);
+                             n->replaces_from ? &n->from_new_acl : NULL);
     zk_request_multi(n->r.core, steps, count, &n->r, on_multi, n);
 }
 
@@ -344,9 +344,9 @@ static void send_value(struct rename *n)
     int count = 0;
     if (n->to_exists) {
         count = overwrite_steps(steps, n->to->path, -1, n->from_value,
-                                n->replaces_to ? &n->from_acl : NULL);
+                                n->replaces_to ? &n->to_new_acl : NULL);
     } else {
-        steps[count++] = create_step(n->to->path, n->from_value, &n->from_acl);
+        steps[count++] = create_step(n->to->path, n->from_value, &n->to_new_acl);
     }
     if (!n->from_scratch) {
         steps[count++] = delete_step(n->from->path, n->from_stat.version);

@@ -20,9 +20,6 @@
 /* Of a create and a delete in a multi: two headers, lengths, flags, versions. */
 enum { MOVE_OVERHEAD_BYTES = 64, ACL_OVERHEAD_BYTES = 16 };
 
-/* The child that advances a counter. Mounts hide it, and no file's lock has this queue. */
-static const char counter_name[] = ".zklock.";
-
 /* ---- reading ---------------------------------------------------------------------------------- */
 
 struct reading {
@@ -133,7 +130,7 @@ static size_t acl_bytes(const struct ACL_vector *acl)
 static void learn_acl(struct reading *r, struct subtree_node *node, const struct ACL_vector *acl)
 {
     r->tree->bytes += acl_bytes(acl);
-    if (perms_protect(r->core, acl)) {
+    if (perms_are_lost_by_copy(r->core, acl)) {
         note_loss(r, SUBTREE_LOSES_ACL, node->path);
     }
     if (perms_are_masked(acl)) {
@@ -190,7 +187,8 @@ static void learn_names(struct reading *r, struct subtree_node *node,
         node->counter_gap -= node->counter_gap > 0 && !lock_name_is_queue(result->names->data[i]);
         learn_name(r, node, result->names->data[i]);
     }
-    size_t path_bytes = core_path_bytes(r->core, node->path) + r->longer + sizeof(counter_name);
+    size_t path_bytes =
+        core_path_bytes(r->core, node->path) + r->longer + sizeof(LOCK_NAME_TRANSIENT);
     size_t pair_bytes = MOVE_OVERHEAD_BYTES + 2 * path_bytes + acl_bytes(r->core->new_acl);
     r->counter_bytes += node->counter_gap * pair_bytes;
 }
@@ -281,7 +279,7 @@ static size_t counter_pairs(const struct subtree *t, const struct subtree_node *
 static size_t add_counter_steps(struct zkc_step *steps, const char *path, size_t pairs)
 {
     for (size_t i = 0; i < pairs; i++) {
-        char *child = name_join(path, counter_name);
+        char *child = name_join(path, LOCK_NAME_TRANSIENT);
         steps[2 * i] = (struct zkc_step){ .type = ZKC_STEP_CREATE, .path = child, .len = -1 };
         steps[2 * i + 1] =
             (struct zkc_step){ .type = ZKC_STEP_DELETE, .path = child, .len = -1, .version = -1 };

@@ -3,9 +3,11 @@
 
 #include <stdlib.h>
 
+#include "client/base/acl_metadata.h"
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
@@ -13,6 +15,7 @@
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -24,6 +27,8 @@
 
 /* Until what there was no memory for is tried again. */
 enum { NO_MEMORY_PAUSE_MS = 200 };
+/* After so many attempts a reply is used without its ACL, and the file has mode 0. */
+enum { ACL_TRIES_MAX = 8 };
 
 static void on_value(void *arg, const struct zkc_result *result);
 static void on_stat(void *arg, const struct zkc_result *result);
@@ -143,12 +148,23 @@ static struct fetch_read *planned_read_new(struct core *core, struct inode *inod
     return r;
 }
 
-/* The names come first, so that the value is covered as soon as it is there; the ACL last, since it is of no use before the
- * Stat. */
+/* Whether the reads may find an ACL that is not known. chmod fires a file's child watch. */
+static bool expects_new_acl(const struct inode *inode, const struct refresh_plan *plan)
+{
+    bool reads_node = plan->value || plan->stat;
+    return plan->perms || (reads_node && (plan->leads_on || !inode->perms_known)) ||
+           (plan->is_of_names && inode->kind == INODE_FILE);
+}
+
+/* The names come first, so that the value is covered as soon as it is there. The ACL comes last, since it is of no use before
+ * the Stat; but first if it has metadata (cache.h). */
 struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
                                  const struct refresh_plan *plan, struct fetch_batch *batch)
 {
     struct fetch_read *value = NULL;
+    if (core->options->posix && expects_new_acl(inode, plan)) {
+        fetch_request_perms(planned_read_new(core, inode, plan, batch));
+    }
     if (plan->children && plan->children_delay_ms > 0) {
         zk_request_defer_read(core, plan->children_delay_ms, on_children_due,
                               planned_read_new(core, inode, plan, batch));
@@ -162,7 +178,7 @@ struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
     if (plan->stat) {
         fetch_request_stat(planned_read_new(core, inode, plan, batch));
     }
-    if (plan->perms) {
+    if (plan->perms && !core->options->posix) {
         fetch_request_perms(planned_read_new(core, inode, plan, batch));
     }
     return value;
@@ -186,10 +202,13 @@ void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct 
         zk_request_get_acl(core, r->path, read_flags(r), on_look, r);
         return;
     }
+    if (wants_perms && core->options->posix) {
+        fetch_request_perms(look_new(core, inode, batch));
+    }
     if (wants_stat) {
         fetch_request_stat(look_new(core, inode, batch));
     }
-    if (wants_perms) {
+    if (wants_perms && !core->options->posix) {
         fetch_request_perms(look_new(core, inode, batch));
     }
 }
@@ -218,6 +237,56 @@ static struct inode *note_rc(struct fetch_read *r, int rc)
         cache_learn_unreadable(&r->core->cache, inode);
     }
     return rc == ZOK ? inode : NULL;
+}
+
+static void log_invalid_metadata(struct core *core, const struct inode *inode, int64_t czxid)
+{
+    enum { SLOTS = sizeof(core->logged_metadata) / sizeof(core->logged_metadata[0]) };
+    uint64_t znode = st_ino_of_znode(st_ino_walk(0, inode->path), czxid);
+    uint64_t *slot = &core->logged_metadata[(znode >> 8) % SLOTS];
+    if (*slot != znode && inode->metadata.stored.state != METADATA_INVALID) {
+        *slot = znode;
+        action_log(core, LOG_WARN, "posix",
+                   "cannot parse the metadata path=%s: it is malformed or from a later release; "
+                   "only root has access until root sets a mode",
+                   inode->path);
+    }
+}
+
+/* Keeps the ACL of a getACL reply for the Stat of the same version. */
+static void expect_acl(struct core *core, struct inode *inode, const struct zkc_result *result)
+{
+    if (!core->options->posix || !result->acl) {
+        return;
+    }
+    const struct inode_next_acl acl = { .metadata = acl_metadata(result->acl),
+                                        .czxid = result->stat->czxid,
+                                        .aversion = result->stat->aversion,
+                                        .perms = (uint8_t)perms_of_mount(core, result->acl) };
+    if (acl.metadata.state == METADATA_INVALID) {
+        log_invalid_metadata(core, inode, acl.czxid);
+    }
+    cache_expect_acl(inode, &acl);
+}
+
+/* With the option posix a reply is used only together with its ACL. If that is missing, this requests both again and returns
+ * true. */
+static bool repeats_with_acl(struct fetch_read *r, const struct zkc_result *result,
+                             void (*request)(struct fetch_read *r))
+{
+    struct core *core = r->core;
+    struct inode *inode = core->options->posix ? core_find_path(core, r->path) : NULL;
+    if (!inode || !inode_is_znode(inode) || result->rc != ZOK) {
+        return false;
+    }
+    expect_acl(core, inode, result);
+    if (cache_has_acl_of(inode, result->stat, request != fetch_request_stat) ||
+        ++r->acl_tries > ACL_TRIES_MAX) {
+        return false;
+    }
+    fetch_request_perms(look_new(core, inode, r->batch));
+    request(r);
+    return true;
 }
 
 /* Asks for what is still missing of a znode whose Stat has come. */
@@ -287,6 +356,9 @@ static void on_value(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct core *core = r->core;
+    if (repeats_with_acl(r, result, fetch_request_value)) {
+        return;
+    }
     struct inode *inode = note_rc(r, result->rc);
     bool is_unreadable = result->rc == ZNOAUTH && !r->inode->dead;
     /* If the mount's root has been deleted, a read of its Stat leaves a watch for its return. */
@@ -315,6 +387,9 @@ static void on_stat(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct core *core = r->core;
+    if (repeats_with_acl(r, result, fetch_request_stat)) {
+        return;
+    }
     struct inode *inode = note_rc(r, result->rc);
     if (inode) {
         bool was_refused = end_refusal(inode);
@@ -362,6 +437,9 @@ static void learn_children(struct fetch_read *r, struct inode *inode,
 static void on_children(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
+    if (repeats_with_acl(r, result, fetch_request_children)) {
+        return;
+    }
     struct inode *inode = note_rc(r, result->rc);
     if (inode) {
         learn_children(r, inode, result);
@@ -392,6 +470,9 @@ static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
 static void on_delta(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
+    if (repeats_with_acl(r, result, fetch_request_children)) {
+        return;
+    }
     struct inode *inode = note_rc(r, result->rc);
     bool is_same = inode == r->inode && inode->stat.czxid == result->stat->czxid;
     if (!is_same && r->inode->parent) {
@@ -411,6 +492,7 @@ static void on_delta(void *arg, const struct zkc_result *result)
 void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_result *result)
 {
     if (result->rc == ZOK && result->acl && result->stat && !inode->dead) {
+        expect_acl(core, inode, result);
         cache_learn_acl(&core->cache, inode, result->stat, perms_of_mount(core, result->acl));
     }
 }
@@ -423,8 +505,12 @@ static void on_perms(void *arg, const struct zkc_result *result)
         fetch_learn_acl(r->core, inode, result);
     } else if (result->rc == ZNOAUTH && !r->inode->dead && inode_is_znode(r->inode)) {
         /* Who may not read may not see the ACL either; what else is granted cannot be told. */
-        cache_learn_perms(&r->core->cache, r->inode, PERMS_ALL & ~(unsigned)ZOO_PERM_READ,
-                          r->inode->stat.aversion);
+        const struct inode_next_acl refused = { .perms = (uint8_t)(PERMS_ALL & ~ZOO_PERM_READ),
+                                                .is_refused = true };
+        if (r->core->options->posix) {
+            cache_expect_acl(r->inode, &refused);
+        }
+        cache_learn_perms(&r->core->cache, r->inode, refused.perms, r->inode->stat.aversion);
     }
     end_read(r);
 }

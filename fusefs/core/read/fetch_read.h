@@ -44,6 +44,7 @@ struct fetch_read {
     bool is_one_of_many;       /* that are sent together */
     bool is_of_names;          /* tells what names have come or gone, see renames.h */
     bool is_by_delta; /* of names: reads the directory's Stat in their place, see listing_delta.h */
+    uint8_t acl_tries;     /* how often it was repeated because its ACL was missing */
     uint16_t child_events; /* is_by_delta: inode->dir.child_watch.events when it was sent */
 };
 

@@ -184,7 +184,9 @@ void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *a
     if (watch_is_armed(dir->watch) || unwatched_listing_lasts(dir, core->now.ms)) {
         done(arg, ZOK);
     } else {
-        (unwatched_listing_is_enough(dir) ? start_scan : fetch_arm)(core, dir, done, arg);
+        /* An unwatched listing has no metadata. */
+        bool scans = unwatched_listing_is_enough(dir) && !core->options->posix;
+        (scans ? start_scan : fetch_arm)(core, dir, done, arg);
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
@@ -101,7 +102,7 @@ static bool is_masked(const struct Id *id)
 bool perms_are_masked(const struct ACL_vector *acl)
 {
     for (int i = 0; i < acl->count; i++) {
-        if (is_masked(&acl->data[i].id)) {
+        if (is_masked(&acl->data[i].id) && !acl_entry_is_metadata(&acl->data[i])) {
             return true;
         }
     }
@@ -172,12 +173,23 @@ bool perms_protect(const struct core *core, const struct ACL_vector *shown)
         is_default = has_entry(core, &sent->data[i], shown);
     }
     for (int k = 0; is_default && k < shown->count; k++) {
-        is_default = false;
+        is_default = acl_entry_is_metadata(&shown->data[k]);
         for (int i = 0; !is_default && i < sent->count; i++) {
             is_default = is_shown_as(core, &sent->data[i], &shown->data[k]);
         }
     }
     return shown->count > 0 && !is_default;
+}
+
+bool perms_follow_bytes(const struct core *core, const struct ACL_vector *shown)
+{
+    return perms_protect(core, shown) || acl_metadata(shown).state != METADATA_NONE;
+}
+
+bool perms_are_lost_by_copy(const struct core *core, const struct ACL_vector *shown)
+{
+    bool copies_metadata = core->options->posix && acl_metadata(shown).state != METADATA_INVALID;
+    return (copies_metadata ? perms_protect : perms_follow_bytes)(core, shown);
 }
 
 int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out)

@@ -33,8 +33,12 @@ bool perms_are_masked(const struct ACL_vector *acl);
  * no other. */
 bool perms_are_within(const struct ACL_vector *acl, const struct ACL_vector *limit);
 
-/* Whether the ACL has to stay with its bytes: it is neither empty nor what the server makes of the option acl=. */
+/* Whether the ACL's grants have to stay with its bytes: it is neither empty nor what the server makes of the option acl=. */
 bool perms_protect(const struct core *core, const struct ACL_vector *shown);
+/* Whether they do, or it has metadata. */
+bool perms_follow_bytes(const struct core *core, const struct ACL_vector *shown);
+/* Whether the copy that mv makes on this mount would lose one of the two. */
+bool perms_are_lost_by_copy(const struct core *core, const struct ACL_vector *shown);
 
 /* Copies the ACL that was shown of a file, for a copy of the file. ZOK, and the caller calls acl_free; ZNOAUTH if it is masked;
  * ZKC_NO_MEMORY. */

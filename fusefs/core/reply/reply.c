@@ -19,6 +19,7 @@
 static bool is_same_attr(const struct stat *a, const struct stat *b)
 {
     return a->st_size == b->st_size && a->st_mode == b->st_mode && a->st_nlink == b->st_nlink &&
+           a->st_uid == b->st_uid && a->st_gid == b->st_gid &&
            a->st_mtim.tv_sec == b->st_mtim.tv_sec && a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 

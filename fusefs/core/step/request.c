@@ -33,6 +33,8 @@ void request_begin(struct request *r, struct core *core, const struct op *op)
                            .req = op->req,
                            .id = ++core->requests.last_id,
                            .thread = op->thread,
+                           .uid = op->uid,
+                           .gid = op->gid,
                            .began_ms = core->now.ms };
     list_init(&r->link);
     list_init(&r->signalled);

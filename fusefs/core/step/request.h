@@ -42,7 +42,9 @@ struct request {
     struct core *core;
     fuse_req_t req; /* NULL: answered, given up, or kept elsewhere */
     uint64_t id;
-    pid_t thread;           /* that waits */
+    pid_t thread; /* that waits */
+    uid_t uid;    /* its file system user and group */
+    gid_t gid;
     enum request_kind kind; /* its keeper may change it */
     int64_t began_ms;       /* monotonic */
     struct list signalled;  /* in requests.signalled, once its caller has had a signal */

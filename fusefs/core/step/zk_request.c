@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/base/acl_metadata.h"
+#include "client/base/acl_text.h"
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
@@ -50,6 +52,7 @@ void zk_request_on_reply(struct core *core, struct zk_request *take,
     } else if (take->wake) {
         take->wake(take->arg, result->rc == ZOK);
     }
+    acl_free(&take->own_acl);
     free(take->steps);
     free(take);
 }
@@ -115,20 +118,26 @@ void zk_request_set_acl(struct core *core, const char *path, const struct ACL_ve
 }
 
 void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
-                            int mode, int64_t ttl_ms, struct request *requester, zkc_done_fn done,
-                            void *arg)
+                            const struct metadata *metadata, int mode, int64_t ttl_ms,
+                            struct request *requester, zkc_done_fn done, void *arg)
 {
     struct zk_request *a = add_change(core, ZK_REQUEST_CREATE, path, requester, done, arg);
     a->data = data;
     a->len = len;
     a->mode = mode;
     a->ttl_ms = ttl_ms;
+    if (metadata && metadata->state == METADATA_VALID) {
+        a->acl = &a->own_acl;
+        if (acl_with_metadata(core->new_acl, metadata, &a->own_acl) != 0) {
+            a->refusal = ZKC_NO_MEMORY;
+        }
+    }
 }
 
 void zk_request_create(struct core *core, const char *path, const void *data, int len,
                        struct request *requester, zkc_done_fn done, void *arg)
 {
-    zk_request_create_mode(core, path, data, len, ZOO_PERSISTENT, -1, requester, done, arg);
+    zk_request_create_mode(core, path, data, len, NULL, ZOO_PERSISTENT, -1, requester, done, arg);
 }
 
 void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,

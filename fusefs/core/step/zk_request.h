@@ -19,6 +19,7 @@
 
 struct ACL_vector;
 struct core;
+struct metadata;
 struct request;
 struct zk_request;
 
@@ -38,10 +39,10 @@ void zk_request_set_acl(struct core *core, const char *path, const struct ACL_ve
 /* Creates a persistent znode with the ACL of new znodes. */
 void zk_request_create(struct core *core, const char *path, const void *data, int len,
                        struct request *requester, zkc_done_fn done, void *arg);
-/* Creates one of another mode. ttl_ms is -1 unless that has a time to live. */
+/* Creates one of any mode, with the metadata if that is given and valid. ttl_ms is -1 unless the mode has a time to live. */
 void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
-                            int mode, int64_t ttl_ms, struct request *requester, zkc_done_fn done,
-                            void *arg);
+                            const struct metadata *metadata, int mode, int64_t ttl_ms,
+                            struct request *requester, zkc_done_fn done, void *arg);
 void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,
                        zkc_done_fn done, void *arg);
 void zk_request_multi(struct core *core, const struct zkc_step *steps, int count,

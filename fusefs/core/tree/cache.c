@@ -140,6 +140,71 @@ static struct inode *replace(struct cache *c, struct inode *inode)
     kill_and_report(c, inode);
     struct inode *next = inode_add(&c->table, dir, inode->path, INODE_UNKNOWN);
     next->notify.announce = true;
+    next->metadata = inode->metadata;
+    return next;
+}
+
+/* ---- metadata ------------------------------------------------------------------------------------------------------------ */
+
+void cache_expect_acl(struct inode *inode, const struct inode_next_acl *acl)
+{
+    inode->metadata.next = *acl;
+}
+
+static bool is_acl_of(const struct inode_next_acl *acl, const struct Stat *stat)
+{
+    return acl->metadata.state != METADATA_UNKNOWN && acl->czxid == stat->czxid &&
+           acl->aversion == stat->aversion;
+}
+
+bool cache_has_acl_of(const struct inode *inode, const struct Stat *stat, bool is_readable)
+{
+    bool is_known = inode->stat_known && inode->perms_known && inode->stat.czxid == stat->czxid &&
+                    inode->stat.aversion == stat->aversion &&
+                    (inode->metadata.stored.state != METADATA_UNKNOWN || !is_readable);
+    return is_known || is_acl_of(&inode->metadata.next, stat) ||
+           (inode->metadata.next.is_refused && !is_readable);
+}
+
+/* The kernel does not allow an inode to change its type. */
+static bool changes_type(const struct inode *inode, const struct Stat *stat)
+{
+    const struct inode_metadata *m = &inode->metadata;
+    return inode->kind == INODE_FILE && is_acl_of(&m->next, stat) &&
+           m->next.metadata.is_link != m->stored.is_link;
+}
+
+/* Applies the expected ACL if it belongs to the inode's Stat. Otherwise, metadata that is outdated becomes unknown. */
+static void apply_acl(struct inode *inode, bool is_outdated)
+{
+    struct inode_metadata *m = &inode->metadata;
+    struct metadata now = { .is_link = inode_is_link(inode) };
+    if (is_acl_of(&m->next, &inode->stat) || m->next.is_refused) {
+        now = m->next.is_refused ? now : m->next.metadata;
+        inode->perms = m->next.perms;
+        inode->perms_known = true;
+        m->next = (struct inode_next_acl){ 0 };
+    } else if (!is_outdated) {
+        return;
+    }
+    m->is_unseen = m->is_unseen || !metadata_is_equal(&m->stored, &now);
+    m->stored = now;
+}
+
+/* ---- Stats --------------------------------------------------------------------------------------------------------------- */
+
+/* Another znode has the inode's path. With metadata, that is how a rename replaces a file. */
+static struct inode *replace_znode(struct cache *c, struct inode *inode, const struct Stat *stat)
+{
+    bool is_move = c->has_metadata && inode->kind == INODE_FILE &&
+                   cache_kind_of(c, inode->path, stat) == INODE_FILE;
+    inode->notify.is_replaced = is_move;
+    inode->parent->dir.deletions.replaced += is_move;
+    struct inode *next = replace(c, inode);
+    next->notify.is_replacement = next->notify.was_shown = is_move;
+    inode_set_stat(&c->table, next, stat);
+    next->stat_known = true;
+    apply_acl(next, true);
     return next;
 }
 
@@ -213,18 +278,19 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     zk_assert(!inode->dead);
     struct inode *dir = inode->parent;
     bool is_in_gap = dir && watch_gap_take(&dir->dir.gaps, inode_name(inode), stat->mzxid);
+    if (changes_type(inode, stat)) {
+        return replace_znode(c, inode, stat);
+    }
     if (!inode->stat_known) {
         apply_first_stat(c, inode, stat, is_in_gap, now_ms);
+        apply_acl(inode, false);
         return inode;
     }
     if (is_older(stat, &inode->stat)) {
         return inode;
     }
     if (stat->czxid != inode->stat.czxid && inode->parent) {
-        inode = replace(c, inode);
-        inode_set_stat(&c->table, inode, stat);
-        inode->stat_known = true;
-        return inode;
+        return replace_znode(c, inode, stat);
     }
     struct Stat old = inode->stat;
     inode_set_stat(&c->table, inode, stat);
@@ -233,6 +299,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     } else if (inode->value && inode->value->mzxid != stat->mzxid) {
         drop_value(c, inode);
     }
+    apply_acl(inode, stat->aversion != old.aversion || stat->czxid != old.czxid);
     return inode;
 }
 
@@ -351,12 +418,21 @@ void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *st
 {
     bool is_changed = inode->stat_known && stat->czxid == inode->stat.czxid &&
                       stat->aversion > inode->stat.aversion;
+    bool is_same = inode->stat_known && stat->czxid == inode->stat.czxid;
+    if (c->has_metadata && (!is_same || changes_type(inode, stat))) {
+        /* The next read of the znode applies it. */
+        if (is_same) {
+            watch_state_step(&inode->watch, WATCH_DATA_FIRED);
+        }
+        return;
+    }
     if (is_changed) {
         struct Stat newer = inode->stat;
         newer.aversion = stat->aversion;
         apply_stat(c, inode, &newer, inode->changed_ms);
     }
     cache_learn_perms(c, inode, perms, stat->aversion);
+    apply_acl(inode, false);
 }
 
 struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode)
@@ -669,6 +745,7 @@ void cache_forget(struct cache *c, struct inode *inode)
     inode->notify.announce = false;
     inode->pages.mzxid = 0;
     inode->perms_known = false;
+    inode->metadata.next = (struct inode_next_acl){ 0 };
     watch_state_step(&inode->watch, WATCH_FORGOTTEN);
     listing_unref(inode->dir.listing);
     inode->dir.listing = NULL;

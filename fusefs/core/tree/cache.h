@@ -10,6 +10,9 @@
  * answers arrive in order; so the re-read finds no difference and nothing is announced twice. Only if the
  * answer is lost can a re-read come first: then what it finds waits until the change is settled.
  *
+ * With has_metadata, bytes must never be shown under the mode of another ACL. The reader therefore supplies the ACL first
+ * (cache_expect_acl), and the cache applies it together with the Stat.
+ *
  * on_change is called in the middle of a comparison, and must not change the cache.
  *
  * Without memory a value is not kept, and has to be read when somebody wants it; names that cannot
@@ -33,10 +36,11 @@ enum change {
 
 struct cache {
     struct inode_table table;
-    size_t value_bytes_max; /* kept at most, one value apart */
-    unsigned new_perms;     /* that the ACL of new znodes grants to this session */
+    size_t value_bytes_max;   /* kept at most, one value apart */
+    unsigned new_perms;       /* that the ACL of new znodes grants to this session */
+    bool has_metadata;        /* the option posix */
     const char *dir_patterns; /* borrowed; the option dirs, or NULL */
-    int64_t wall_ms;        /* now: the time of what the ensemble has none for */
+    int64_t wall_ms;          /* now: the time of what the ensemble has none for */
     void (*on_change)(void *owner, enum change change, struct inode *inode);
     void *owner;
 };
@@ -67,6 +71,10 @@ void cache_note_changed(struct cache *c, struct inode *dir, const char *name);
 /* Takes in that a child was created. If its name is listed still, it has replaced another one, which no listing will show. That
  * is reported here for a child that is not known. */
 void cache_note_created(struct cache *c, struct inode *dir, const char *name);
+/* Keeps an ACL for the Stat that follows it. */
+void cache_expect_acl(struct inode *inode, const struct inode_next_acl *acl);
+/* Whether the ACL that belongs to this Stat is known or expected. is_readable: the reply needed the read permission. */
+bool cache_has_acl_of(const struct inode *inode, const struct Stat *stat, bool is_readable);
 /* Takes in what an ACL grants that was read with this Stat, and reports it if it is a new one. No watch tells of that. */
 void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *stat, unsigned perms);
 /* Takes in what the ACL of this aversion grants, if that is the one of the copy. */

@@ -21,11 +21,12 @@ struct Stat;
 
 /* Of a directory. */
 struct deletion_record {
-    int32_t cversion; /* when its names were read last */
-    unsigned count;   /* names that have gone since */
-    uint64_t ino;     /* node id of the last of them */
-    unsigned come;    /* names that have come since */
-    int64_t zxid;     /* the last txn that is known to have deleted a name; 0: none */
+    int32_t cversion;  /* when its names were read last */
+    unsigned count;    /* names that have gone since */
+    uint64_t ino;      /* node id of the last of them */
+    unsigned come;     /* names that have come since */
+    unsigned replaced; /* files that were deleted and created again since; not in those counts */
+    int64_t zxid;      /* the last txn that is known to have deleted a name; 0: none */
 };
 
 /* Notes that the inode, which is about to die, has gone from its directory. */

@@ -26,6 +26,7 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "fusefs/core/base/dirty.h"
+#include "common/proto/metadata.h"
 #include "fusefs/core/compat/state.h"
 #include "fusefs/core/control/state.h"
 #include "fusefs/core/file/state.h"
@@ -66,6 +67,22 @@ enum inode_kind {
     INODE_CONTROL_STATS,
 };
 
+/* An ACL that was read just before the Stat to which it belongs. */
+struct inode_next_acl {
+    struct metadata metadata; /* METADATA_UNKNOWN: there is none */
+    int64_t czxid;
+    int32_t aversion;
+    uint8_t perms;
+    bool is_refused; /* it may not be read, so it applies to any Stat */
+};
+
+/* With the option posix; see cache.h. */
+struct inode_metadata {
+    struct metadata stored; /* of an in-memory file: what its znode is to get */
+    struct inode_next_acl next;
+    bool is_unseen; /* it has changed since the kernel got the attributes */
+};
+
 struct inode {
     /* Identity and lifetime. */
     struct hlink by_ino;
@@ -88,8 +105,9 @@ struct inode {
     struct watch_state watch;
     struct Stat stat; /* zero until stat_known; set by inode_set_stat */
     bool stat_known;
-    bool perms_known;        /* perms are those of the ACL at stat.aversion */
-    unsigned perms;          /* ZOO_PERM_ bits that the ACL grants to this session */
+    bool perms_known; /* perms are those of the ACL at stat.aversion */
+    unsigned perms;   /* ZOO_PERM_ bits that the ACL grants to this session */
+    struct inode_metadata metadata;
     struct value *value;     /* counted; the bytes of stat.mzxid; NULL: not cached */
     struct list lru;         /* in inode_table.lru while value is cached */
     struct times *times;     /* owned; NULL: the znode has them all. See times.h */
@@ -194,6 +212,12 @@ bool inode_is_maker(const struct inode *inode);
 /* Returns the directory whose control directory this is, or is in; the inode itself if it is no part of one. */
 struct inode *inode_owner(struct inode *control);
 bool inode_is_dir(const struct inode *inode);
+/* A symbolic link is an INODE_FILE whose bytes are its target. */
+static inline bool inode_is_link(const struct inode *inode)
+{
+    return inode->kind == INODE_FILE && inode->metadata.stored.is_link;
+}
+
 static inline const char *inode_name(const struct inode *inode)
 {
     const char *name = inode->path;

@@ -47,7 +47,7 @@ static void test_what_is_withdrawn_is_never_sent(void **state)
 {
     (void)state;
     int rcs[] = { OPEN, OPEN, OPEN };
-    zkc_create(z, "/a", "", 0, ZOO_PERSISTENT, -1, 1, on_done, &rcs[0]);
+    zkc_create(z, "/a", "", 0, NULL, ZOO_PERSISTENT, -1, 1, on_done, &rcs[0]);
     zkc_delete(z, "/b", -1, 2, on_done, &rcs[1]);
     zkc_set(z, "/c", "", 0, -1, 0, on_done, &rcs[2]);
     assert_int_equal(count_parked(), 3);

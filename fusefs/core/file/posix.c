@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/file/posix.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "client/base/acl_metadata.h"
+#include "client/base/acl_text.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/tree/inode.h"
+
+static const struct metadata none = { .state = METADATA_NONE };
+
+struct metadata posix_effective(const struct core *core, struct metadata stored, bool is_dir)
+{
+    const struct fusefs_options *o = core->options;
+    if (stored.state == METADATA_NONE) {
+        return (struct metadata){ .state = METADATA_VALID,
+                                  .mode = (uint16_t)((is_dir ? 0777 : 0666) & ~o->umask),
+                                  .uid = (uint32_t)o->uid,
+                                  .gid = (uint32_t)o->gid };
+    }
+    if (stored.state != METADATA_VALID || (is_dir && stored.is_link)) {
+        return (struct metadata){ .state = METADATA_VALID, .is_link = stored.is_link && !is_dir };
+    }
+    return stored;
+}
+
+struct metadata posix_shown(const struct core *core, const struct inode *inode)
+{
+    /* Until a server has answered, the root is empty but for its control directory. */
+    bool is_unread_root = !inode->parent && !inode->stat_known && !inode->perms_known &&
+                          inode->metadata.stored.state == METADATA_UNKNOWN;
+    bool is_stored = core->options->posix && !is_unread_root;
+    return posix_effective(core, is_stored ? inode->metadata.stored : none,
+                           inode->kind == INODE_DIR);
+}
+
+bool posix_is_equivalent(const struct core *core, struct metadata a, struct metadata b)
+{
+    a = posix_effective(core, a, false);
+    b = posix_effective(core, b, false);
+    return metadata_is_equal(&a, &b);
+}
+
+void posix_note_ignored(struct core *core, const char *path, const char *name, unsigned mode)
+{
+    const struct fusefs_options *o = core->options;
+    unsigned exposed = (S_IRGRP | S_IROTH) & ~(unsigned)o->umask & ~mode;
+    if (!o->allow_other || !exposed || core->has_warned_of_mode) {
+        return;
+    }
+    core->has_warned_of_mode = true;
+    char *whole = name ? name_join(path, name) : xstrdup(path);
+    action_log(core, LOG_WARN, "posix",
+               "ignoring mode %04o path=%s: other users can still read it; mount with -o posix to "
+               "store modes (logged once)",
+               mode & 07777, whole);
+    free(whole);
+}
+
+struct metadata posix_for_new(struct core *core, const struct op *op, const struct inode *dir)
+{
+    if (!core->options->posix) {
+        posix_note_ignored(core, dir->path, op->name, op->flags);
+        return none;
+    }
+    const struct metadata parent = posix_shown(core, dir);
+    bool inherits = parent.mode & S_ISGID;
+    unsigned mode = op->kind == OP_SYMLINK ? 0777 : op->flags & 07777;
+    mode |= inherits && op->kind == OP_MKDIR ? S_ISGID : 0;
+    return (struct metadata){ .state = METADATA_VALID,
+                              .is_link = op->kind == OP_SYMLINK,
+                              .mode = (uint16_t)mode,
+                              .uid = op->uid,
+                              .gid = inherits ? parent.gid : op->gid };
+}
+
+bool posix_surely_allows(const struct request *r, const struct inode *inode, int flags)
+{
+    const struct metadata m = posix_shown(r->core, inode);
+    int access = flags & O_ACCMODE;
+    bool writes = access != O_RDONLY || (flags & O_TRUNC);
+    unsigned wanted = (access != O_WRONLY ? S_IROTH : 0) | (writes ? S_IWOTH : 0);
+    unsigned granted = r->uid == m.uid   ? m.mode >> 6
+                       : r->gid == m.gid ? m.mode >> 3
+                                         : m.mode >> 3 & m.mode;
+    return r->uid == 0 || (granted & wanted) == wanted;
+}
+
+int posix_print_acl(const struct core *core, const struct ACL_vector *acl, struct buf *out)
+{
+    if (!core->options->posix) {
+        return acl_print(acl, out);
+    }
+    struct ACL_vector grants = { 0, NULL };
+    int err = acl_combine(acl, NULL, &grants);
+    err = err ? err : acl_print(&grants, out);
+    acl_free(&grants);
+    return err;
+}

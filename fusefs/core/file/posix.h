@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_FILE_POSIX_H
+#define FUSEFS_CORE_FILE_POSIX_H
+
+/* The rules of the option posix: which mode and owner a file shows, and which a new one gets. See docs/internals/metadata.md. */
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "common/proto/metadata.h"
+
+struct ACL_vector;
+struct buf;
+struct core;
+struct inode;
+struct op;
+struct request;
+
+/* Returns the valid metadata that stands for the stored one. Without any, that is the mount's default; what is unknown or invalid
+ * belongs to root and has mode 0. */
+struct metadata posix_effective(const struct core *core, struct metadata stored, bool is_dir);
+/* Returns that of a znode or in-memory file. Without the option it is always the default. */
+struct metadata posix_shown(const struct core *core, const struct inode *inode);
+
+/* Whether two files with this stored metadata look the same on this mount. */
+bool posix_is_equivalent(const struct core *core, struct metadata a, struct metadata b);
+
+/* Returns the metadata of what op creates in dir; METADATA_NONE without the option. */
+struct metadata posix_for_new(struct core *core, const struct op *op, const struct inode *dir);
+
+/* Warns once if other users can read a file because the mount ignores this mode. */
+void posix_note_ignored(struct core *core, const char *path, const char *name, unsigned mode);
+
+/* Whether the mode lets the caller open the file, whatever its supplementary groups. */
+bool posix_surely_allows(const struct request *r, const struct inode *inode, int flags);
+
+/* Like acl_print. With the option it omits the metadata, which only chmod and chown change. */
+int posix_print_acl(const struct core *core, const struct ACL_vector *acl, struct buf *out);
+
+#endif

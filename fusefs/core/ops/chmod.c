@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * chmod and chown with the option posix.
+ *
+ *      [store unwritten bytes] --> getACL, setACL --> fire a watch --> restart the SETATTR for its other attributes
+ *
+ * A setACL fires no watch, so a second write tells the other mounts. It fires the watch that other clients are least likely to
+ * have: a file's child watch, which leaves its version and time alone, or a directory's data watch.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "client/base/acl_metadata.h"
+#include "client/base/errno_map.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/commit_acl.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
+#include "fusefs/core/ops/deferred_op.h"
+#include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/tree/times.h"
+#include "common/xalloc.h"
+
+enum { NOTIFY_TRIES_MAX = 5 };
+
+struct chmod {
+    struct core *core;
+    struct deferred_op *deferred; /* owned */
+    struct inode *inode;          /* referenced */
+    struct metadata wanted;       /* as of the last getACL */
+    bool has_changed;             /* a setACL was sent */
+    int tries;
+};
+
+static struct metadata changed(struct metadata m, const struct op *op, bool is_dir)
+{
+    if ((op->flags & (FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID)) && !is_dir) {
+        m.mode &= (uint16_t) ~(S_ISUID | (m.mode & S_IXGRP ? S_ISGID : 0));
+    }
+    if ((op->flags & FUSE_SET_ATTR_MODE) && !m.is_link) {
+        m.mode = op->attr.st_mode & 07777;
+    }
+    m.uid = op->flags & FUSE_SET_ATTR_UID ? op->attr.st_uid : m.uid;
+    m.gid = op->flags & FUSE_SET_ATTR_GID ? op->attr.st_gid : m.gid;
+    return m;
+}
+
+static void chmod_end(struct chmod *c, int err)
+{
+    if (err) {
+        reply_err(&c->deferred->r, err);
+    }
+    c->deferred->op.flags &= ~(unsigned)OPS_SET_METADATA;
+    deferred_op_resume(c->deferred);
+    core_unref(c->core, c->inode);
+    free(c);
+}
+
+/* ---- telling the other mounts -------------------------------------------------------------------------------------------- */
+
+static void notify_mounts(struct chmod *c);
+
+/* The metadata is stored in any case, and a mount that reads new bytes reads it with them. */
+static void on_notified(void *arg, int rc)
+{
+    struct chmod *c = arg;
+    if ((rc == ZCONNECTIONLOSS || rc == ZSYSTEMERROR) && ++c->tries < NOTIFY_TRIES_MAX) {
+        notify_mounts(c);
+        return;
+    }
+    if (rc != ZOK && rc != ZNONODE && rc != ZBADVERSION) {
+        action_log(c->core, LOG_WARN, "posix",
+                   "cannot notify other mounts of a new mode or owner path=%s: %s; they see it at "
+                   "the next write, or after recheck_time",
+                   c->inode->path, strerror(errno_from_zk(rc)));
+    }
+    chmod_end(c, 0);
+}
+
+static void on_value(void *arg, int rc)
+{
+    struct chmod *c = arg;
+    const struct value *v = c->inode->value;
+    if (rc == ZOK && (c->inode->dead || (!v && c->inode->stat.dataLength > 0))) {
+        rc = c->inode->dead ? ZNONODE : ZKC_NO_MEMORY;
+    }
+    if (rc != ZOK) {
+        on_notified(c, rc);
+        return;
+    }
+    commit_value(c->core, c->inode, v ? v->bytes : NULL, v ? (int)v->len : -1,
+                 c->inode->stat.version, NULL, on_notified, c);
+}
+
+static void on_child_replied(void *arg, const struct zkc_result *result)
+{
+    struct chmod *c = arg;
+    if (result->rc == ZNOAUTH || result->rc == ZNOCHILDRENFOREPHEMERALS) {
+        fetch_value(c->core, c->inode, on_value, c);
+    } else {
+        on_notified(c, result->rc);
+    }
+}
+
+static void notify_mounts(struct chmod *c)
+{
+    if (c->inode->kind == INODE_DIR) {
+        fetch_value(c->core, c->inode, on_value, c);
+        return;
+    }
+    char *child = name_join(c->inode->path, LOCK_NAME_TRANSIENT);
+    const struct zkc_step steps[] = {
+        { .type = ZKC_STEP_CREATE, .path = child, .len = -1 },
+        { .type = ZKC_STEP_DELETE, .path = child, .len = -1, .version = -1 },
+    };
+    zk_request_multi(c->core, steps, 2, NULL, on_child_replied, c);
+    free(child);
+}
+
+/* ---- storing it ---------------------------------------------------------------------------------------------------------- */
+
+static void on_stored(void *arg, int err)
+{
+    struct chmod *c = arg;
+    if (err || !c->has_changed) {
+        chmod_end(c, err);
+        return;
+    }
+    if (!c->inode->perms_known) {
+        c->inode->metadata.stored = c->wanted; /* it could not be read back */
+    }
+    c->deferred->r.is_done = true;
+    notify_mounts(c);
+}
+
+static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *out)
+{
+    struct chmod *c = arg;
+    if (c->inode->dead || (c->inode->stat_known && now->stat->czxid != c->inode->stat.czxid)) {
+        return ESTALE; /* the kernel has checked the owner of another znode */
+    }
+    bool is_dir = c->inode->kind == INODE_DIR;
+    const struct metadata stored = acl_metadata(now->acl);
+    c->wanted = changed(posix_effective(c->core, stored, is_dir), &c->deferred->op, is_dir);
+    c->wanted.is_link = !is_dir && c->inode->metadata.stored.is_link;
+    c->has_changed = c->has_changed || !metadata_is_equal(&stored, &c->wanted);
+    return -acl_with_metadata(now->acl, &c->wanted, out);
+}
+
+static void on_bytes_stored(void *arg, int rc)
+{
+    struct chmod *c = arg;
+    if (rc != ZOK) {
+        chmod_end(c, errno_of_inode(rc));
+    } else {
+        commit_acl_edit(c->core, c->inode, edit_acl, &c->deferred->r, on_stored, c);
+    }
+}
+
+static bool is_overwriting(const struct handle *h)
+{
+    return h->writer.is_dirty && !h->writer.is_append;
+}
+
+/* Bytes that a writer has replaced must not become readable under a wider mode, so its buffer is stored first. */
+static void store_bytes_first(struct chmod *c)
+{
+    const struct metadata old = posix_shown(c->core, c->inode);
+    const struct metadata wanted = changed(old, &c->deferred->op, false);
+    bool may_widen = !(old.mode & S_IROTH) && ((wanted.mode & ~old.mode & 0444) ||
+                                               wanted.uid != old.uid || wanted.gid != old.gid);
+    struct handle *h =
+        may_widen && c->inode->stat.dataLength > 0 ? handle_find(c->inode, is_overwriting) : NULL;
+    if (!h) {
+        on_bytes_stored(c, ZOK);
+    } else if (h->writer.only_truncated) {
+        commit_value(c->core, c->inode, "", 0, -1, &c->deferred->r, on_bytes_stored, c);
+    } else {
+        commit_before(h, &c->deferred->r, on_bytes_stored, c);
+    }
+}
+
+static void on_unlinks_flushed(void *arg)
+{
+    deferred_op_resume(arg);
+}
+
+bool chmod_defers(struct request *r, const struct op *op, struct inode *inode)
+{
+    struct core *core = r->core;
+    if (inode_is_control(inode)) {
+        reply_err(r, EPERM);
+        return true;
+    }
+    bool has_unlink = memfile_is(inode) && inode->memfile->holder && core->phase != CORE_CLOSED;
+    if (memfile_is(inode) && !has_unlink) {
+        inode->metadata.stored = changed(posix_shown(core, inode), op, false);
+        times_attr_changed(inode, core->now.wall_ms);
+        return false;
+    }
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);
+    if (deferred && has_unlink) {
+        deferred_unlink_flush(core, "/", on_unlinks_flushed, deferred); /* which stores this file */
+    } else if (deferred) {
+        struct chmod *c = xmalloc(sizeof(*c));
+        *c = (struct chmod){ .core = core, .deferred = deferred, .inode = inode_ref(inode) };
+        store_bytes_first(c);
+    }
+    return true;
+}
