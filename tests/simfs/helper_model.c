@@ -78,6 +78,8 @@ static int write_nothing(int fd)
 static int raise_event(enum event_kind kind, const char *path, const char *from)
 {
     switch (kind) {
+    case EVENT_LINK_CREATED:
+        return -EPERM; /* the simulated mounts have no links */
     case EVENT_FILE_CHANGED:
         return write_nothing(call_open(path, O_WRONLY));
     case EVENT_FILE_CREATED:

@@ -26,7 +26,7 @@ static void on_created(void *arg, int rc, struct inode *take_node)
 /* Creates /n, which is answered with rc. */
 static void create(enum inode_kind kind, int rc)
 {
-    const struct control_spec spec = { kind, -1, core->cache.table.root, "n", NULL };
+    const struct control_spec spec = { kind, -1, core->cache.table.root, "n", NULL, { 0 } };
     outcome = NO_END;
     control_create(core, &spec, NULL, on_created, NULL);
     answer_rc("create /n", rc);

@@ -223,7 +223,7 @@ static void test_it_never_leaves_the_mount(void **state)
     free(link);
     assert_int_equal(event_helper_raise(f->helper, EVENT_FILE_CHANGED, "link/inner"), -ELOOP);
     assert_int_equal(event_helper_raise(f->helper, EVENT_FILE_CHANGED, "sub/file_link"), -ELOOP);
-    assert_int_equal(event_helper_raise(f->helper, EVENT_ATTRIB, "sub/file_link"), -ELOOP);
+    assert_int_equal(event_helper_raise(f->helper, EVENT_ATTRIB, "link/inner"), -ELOOP);
     assert_int_equal(event_helper_raise(f->helper, EVENT_FILE_CHANGED, "../x/y"), -EXDEV);
     assert_int_equal(event_helper_raise(f->helper, EVENT_FILE_CHANGED, "/etc/passwd"), -EXDEV);
 }
