@@ -3,27 +3,7 @@
 
 #include <string.h>
 
-/* Decodes the UTF-8 character at *at and moves past it; -1 if it is not well-formed. */
-static int32_t next_char(const uint8_t **at, const uint8_t *end)
-{
-    static const int32_t smallest[] = { 0, 0x80, 0x800, 0x10000 };
-    int32_t c = *(*at)++;
-    if (c < 0x80) {
-        return c;
-    }
-    int more = c < 0xe0 ? 1 : c < 0xf0 ? 2 : 3;
-    if (c < 0xc0 || c > 0xf4 || end - *at < more) {
-        return -1;
-    }
-    c &= 0x3f >> more;
-    for (int i = 0; i < more; i++) {
-        if ((**at & 0xc0) != 0x80) {
-            return -1;
-        }
-        c = c << 6 | (*(*at)++ & 0x3f);
-    }
-    return c < smallest[more] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? -1 : c;
-}
+#include "common/proto/utf8.h"
 
 /* ZooKeeper checks UTF-16 units, so it refuses everything beyond the Basic Multilingual Plane as surrogates. */
 static bool is_forbidden(int32_t c)
@@ -43,7 +23,7 @@ enum path_fault path_find_name_fault(struct slice name)
 {
     enum path_fault fault = find_reserved_name(name.data, name.len);
     for (const uint8_t *at = name.data, *end = at + name.len; at < end;) {
-        int32_t c = next_char(&at, end);
+        int32_t c = utf8_next(&at, end);
         if (c < 0) {
             return PATH_NOT_UTF8;
         }
@@ -61,7 +41,7 @@ static enum path_fault find_component_fault(struct slice path, int32_t *index)
     for (int32_t i = 1;; i++) {
         enum path_fault fault;
         if (at < end && *at != '/') {
-            int32_t c = next_char(&at, end);
+            int32_t c = utf8_next(&at, end);
             fault = c < 0 ? PATH_NOT_UTF8 : is_forbidden(c) ? PATH_BAD_CHARACTER : PATH_VALID;
         } else {
             fault = find_reserved_name(name, at - name);

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef COMMON_PROTO_UTF8_H
+#define COMMON_PROTO_UTF8_H
+
+#include <stdint.h>
+
+/* Decodes the UTF-8 character at *at and moves past it; -1 if it is not well-formed. */
+static inline int32_t utf8_next(const uint8_t **at, const uint8_t *end)
+{
+    static const int32_t smallest[] = { 0, 0x80, 0x800, 0x10000 };
+    int32_t c = *(*at)++;
+    if (c < 0x80) {
+        return c;
+    }
+    int more = c < 0xe0 ? 1 : c < 0xf0 ? 2 : 3;
+    if (c < 0xc0 || c > 0xf4 || end - *at < more) {
+        return -1;
+    }
+    c &= 0x3f >> more;
+    for (int i = 0; i < more; i++) {
+        if ((**at & 0xc0) != 0x80) {
+            return -1;
+        }
+        c = c << 6 | (*(*at)++ & 0x3f);
+    }
+    return c < smallest[more] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? -1 : c;
+}
+
+#endif
