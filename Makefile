@@ -64,7 +64,7 @@ LDFLAGS_ALL  := $(CFLAGS_$(VARIANT)) $(EXTRA_CFLAGS) $(LDFLAGS_$(VARIANT)) -pthr
 BASE_LIBS   := -Wl,--as-needed -lssl -lcrypto -lsasl2 -lgssapi_krb5 -lkrb5 -lm -Wl,--no-as-needed
 SERVER_LIBS := -lz -ldeflate -lsnappy -lmicrohttpd -ljansson -lpcre2-8 $(BASE_LIBS)
 CLI_LIBS    := -ledit -ljansson $(BASE_LIBS)
-MOUNT_LIBS   = $(shell $(PKG_CONFIG) --libs fuse3) $(BASE_LIBS)
+MOUNT_LIBS   = $(shell $(PKG_CONFIG) --libs fuse3) -lsqlite3 $(BASE_LIBS)
 FUSE_CFLAGS  = $(shell $(PKG_CONFIG) --cflags fuse3)
 
 # ---- build --------------------------------------------------------------------------------------

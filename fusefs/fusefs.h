@@ -30,6 +30,8 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out);
  * 0; -ETIMEDOUT when no server answered within timeout_ms; -ENOENT when the chroot does not exist;
  * -EACCES when the ensemble refused the identity; -EINTR when fusefs_stop was called meanwhile. */
 int fusefs_connect(struct fusefs *fs, int timeout_ms);
+/* Serves the copy in cache_dir until a server answers. Waits until it is verified; false if there is no usable one. */
+bool fusefs_use_disk_cache(struct fusefs *fs);
 /* What is wrong with each server, for people to read; "" if nothing is known. The caller frees. */
 char *fusefs_describe_trouble(struct fusefs *fs);
 

@@ -319,7 +319,9 @@ static void step_wait(struct mount *m)
     if (m->options->mount_timeout_ms > 0) {
         err = fusefs_connect(m->fs, m->options->mount_timeout_ms);
     }
-    if (err == -ETIMEDOUT && m->options->nofail) {
+    bool has_no_server = err == -ETIMEDOUT || m->options->mount_timeout_ms == 0;
+    bool has_copy = has_no_server && fusefs_use_disk_cache(m->fs);
+    if (err == -ETIMEDOUT && (m->options->nofail || has_copy)) {
         log_no_server(m);
         err = 0;
     }

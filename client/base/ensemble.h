@@ -25,6 +25,7 @@ struct zkc_state {
     /* Connected to a server that is cut off from the quorum, which the ro_ok option allows. */
     bool is_read_only;
     bool is_offline; /* the session timeout has passed without a server */
+    bool is_cached;  /* not connected, and the disk cache serves reads; zkc leaves it false */
     /* The daemon or its host stood still for so long that the session may have ended, and no server has said since whether it
      * has. What is asked of the ensemble now is answered after that. */
     bool is_uncertain;
@@ -64,6 +65,9 @@ enum {
     /* Leave a child watch at the server, even under a recursive watch. An exists sets it first, so its event may precede the
      * reply, and a missing znode causes a delete event. ZBADARGUMENTS: the exists could not set it. */
     ZKC_CHILD_WATCH = 8,
+    /* For the mount's disk cache; zkc ignores them. */
+    ZKC_CACHED = 16,         /* the copy may reply while there is no server */
+    ZKC_CACHED_ABSENCE = 32, /* it may also reply ZNONODE */
 };
 
 /* Session ids are negative if their server's id is 128 or more. A server that reveals containers marks them with INT64_MIN. */

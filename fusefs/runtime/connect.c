@@ -8,6 +8,7 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
+#include "fusefs/cache/disk_cache.h"
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/fusefs.h"
 
@@ -102,6 +103,11 @@ int fusefs_connect(struct fusefs *fs, int timeout_ms)
     int err = probe_wait(fs, p, timeout_ms);
     probe_unref(p);
     return err;
+}
+
+bool fusefs_use_disk_cache(struct fusefs *fs)
+{
+    return disk_cache_boot(fs->cache);
 }
 
 char *fusefs_describe_trouble(struct fusefs *fs)

@@ -4,6 +4,7 @@
 
 #include "common/list.h"
 #include "client/base/ensemble.h"
+#include "fusefs/cache/disk_cache.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
@@ -22,7 +23,7 @@ static void step_with_identity(struct fusefs *fs, struct mount_event ev)
     runtime_step(fs, &ev);
 }
 
-static void on_answer(void *arg, const struct zkc_result *result)
+static void step_reply(void *arg, const struct zkc_result *result)
 {
     struct zk_request *a = arg;
     struct mount_event ev = { .kind = MOUNT_ON_REPLY, .zk_request = a, .result = result };
@@ -33,6 +34,15 @@ static void on_answer(void *arg, const struct zkc_result *result)
     }
 }
 
+static void on_answer(void *arg, const struct zkc_result *result)
+{
+    struct zk_request *a = arg;
+    const struct fusefs *fs = a->sender;
+    if (!disk_cache_on_reply(fs->cache, a, result)) {
+        step_reply(a, result);
+    }
+}
+
 static void on_time(void *arg, bool is_due)
 {
     on_answer(arg, &(struct zkc_result){ .rc = is_due ? ZOK : ZCLOSING });
@@ -40,18 +50,24 @@ static void on_time(void *arg, bool is_due)
 
 static void on_watch(void *owner, int type, const char *path)
 {
+    const struct fusefs *fs = owner;
+    disk_cache_on_watch(fs->cache, path);
     runtime_step(owner,
                  &(struct mount_event){ .kind = MOUNT_ON_WATCH, .type = type, .path = path });
 }
 
 static void on_child(void *owner, int type, const char *dir, const char *name)
 {
+    const struct fusefs *fs = owner;
+    disk_cache_on_child(fs->cache, type, dir, name);
     runtime_step(owner, &(struct mount_event){
                             .kind = MOUNT_ON_CHILD, .type = type, .path = dir, .name = name });
 }
 
 static void on_state(void *owner, enum zkc_event event)
 {
+    const struct fusefs *fs = owner;
+    event = disk_cache_on_session(fs->cache, event);
     step_with_identity(owner, (struct mount_event){ .kind = MOUNT_ON_SESSION, .session = event });
 }
 
@@ -61,7 +77,7 @@ static size_t watch_bytes(void *owner)
     pthread_mutex_lock(&fs->lock);
     size_t bytes = mount_watch_bytes(fs->core);
     pthread_mutex_unlock(&fs->lock);
-    return bytes;
+    return bytes + disk_cache_watch_bytes(fs->cache);
 }
 
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
@@ -123,6 +139,18 @@ static void send_request(struct zkc *z, struct zk_request *a)
     }
 }
 
+static void send_uncached(struct zk_request *a)
+{
+    const struct fusefs *fs = a->sender;
+    send_request(fs->zkc, a);
+}
+
+int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *options)
+{
+    const struct disk_cache_callbacks callbacks = { step_reply, send_uncached };
+    return disk_cache_new(options, fs->zkc, &callbacks, &fs->cache);
+}
+
 /* One thread at a time sends, which keeps the order. It also sends what other steps ask for meanwhile, those among them that take
  * an answer which zkc gives at once. */
 void ensemble_send(struct fusefs *fs)
@@ -140,7 +168,7 @@ void ensemble_send(struct fusefs *fs)
             a->sender = fs;
             if (a->refusal != ZOK) {
                 on_answer(a, &(struct zkc_result){ .rc = a->refusal });
-            } else {
+            } else if (!disk_cache_take(fs->cache, a)) {
                 send_request(fs->zkc, a);
             }
         }

@@ -4,6 +4,8 @@
 #include <time.h>
 
 #include "common/buf.h"
+#include "common/clock.h"
+#include "fusefs/cache/disk_cache.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/runtime/runtime.h"
@@ -145,13 +147,45 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     }
 }
 
-void report_print(struct zkc *zkc, const struct report *report, struct buf *out)
+/* ---- the disk cache's lines in both ------------------------------------------------------------------------------------ */
+
+/* A clock that was set back gives 0. */
+static uint64_t age_s(const struct disk_cache_info *info)
 {
+    int64_t age_ms = clock_wall_ms() - info->synced_ms;
+    return age_ms > 0 ? (uint64_t)age_ms / 1000 : 0;
+}
+
+static void print_cache_session(const struct disk_cache_info *info, struct buf *out)
+{
+    buf_printf(out, "cache %s\n", info->state);
+    if (info->synced_ms > 0) {
+        char time[32];
+        clock_format_utc(info->synced_ms, time);
+        buf_printf(out, "cache_time %s\ncache_age_s %" PRIu64 "\n", time, age_s(info));
+    }
+}
+
+static void print_cache_stats(const struct disk_cache_info *info, struct buf *out)
+{
+    print_metric(out, "zkfs_disk_cache_bytes", "gauge", info->bytes);
+    if (info->synced_ms > 0) {
+        print_metric(out, "zkfs_disk_cache_age_seconds", "gauge", age_s(info));
+    }
+}
+
+void report_print(struct fusefs *fs, const struct report *report, struct buf *out)
+{
+    struct zkc *zkc = fs->zkc;
+    struct disk_cache_info cache;
     if (report->of == REPORT_OF_STAT) {
         print_stat(&report->stat, out);
     } else if (report->of == REPORT_OF_SESSION) {
         print_session(zkc, out);
     } else {
         print_stats(zkc, &report->stats, &report->gauges, out);
+    }
+    if (report->of != REPORT_OF_STAT && disk_cache_get_info(fs->cache, &cache)) {
+        (report->of == REPORT_OF_SESSION ? print_cache_session : print_cache_stats)(&cache, out);
     }
 }

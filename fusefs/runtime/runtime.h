@@ -30,6 +30,8 @@
 
 struct buf;
 struct core;
+struct disk_cache;
+struct disk_cache_options;
 struct event_helper;
 struct report;
 struct zkc;
@@ -58,6 +60,7 @@ struct fusefs {
 
     struct zkc_options zkc_options;
     struct zkc *zkc;
+    struct disk_cache *cache; /* NULL without cache_dir */
     struct fuse_session *se; /* NULL until mounted */
     char *mountpoint;        /* owned */
     struct worker_pool pool;
@@ -89,6 +92,8 @@ int kernel_carry_out(struct fusefs *fs, const struct action *m);
 
 /* ensemble.c: returns zkc's callbacks, each of which is a step. */
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
+/* ensemble.c: creates the disk cache, if there is to be one. 0 or -errno. */
+int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *options);
 /* ensemble.c: sends all ZooKeeper requests that wait, unless another thread is doing that. */
 void ensemble_send(struct fusefs *fs);
 
@@ -108,6 +113,6 @@ bool negotiate_maps_direct_files(const struct fusefs *fs);
 void proc_query_run(struct fusefs *fs, struct proc_query *p);
 
 /* report.c: appends the text of a control file. */
-void report_print(struct zkc *zkc, const struct report *report, struct buf *out);
+void report_print(struct fusefs *fs, const struct report *report, struct buf *out);
 
 #endif

@@ -6,6 +6,7 @@
 #include "common/clock.h"
 #include "common/list.h"
 #include "common/log.h"
+#include "fusefs/cache/disk_cache.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
 #include "fusefs/runtime/serve.h"
@@ -15,7 +16,7 @@
 static void print(struct fusefs *fs, struct action *m)
 {
     struct buf text = BUF_EMPTY;
-    report_print(fs->zkc, m->more, &text);
+    report_print(fs, m->more, &text);
     m->number = buf_readable(&text);
     m->text = buf_take_str(&text);
 }
@@ -81,6 +82,7 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct moun
     int64_t now_us = clock_now_us();
     ev->now = (struct mount_time){ now_us, now_us / 1000, clock_wall_ms(), fs->notifications };
     zkc_get_state(fs->zkc, &ev->state);
+    ev->state.is_cached = disk_cache_is_serving(fs->cache, &ev->state);
     mount_step(fs->core, ev, actions);
 
     uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;

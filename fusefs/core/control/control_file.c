@@ -245,7 +245,8 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
     o->inode = inode_ref(inode);
     o->fi = op->file;
     if (inode->kind == INODE_CONTROL_ACL) {
-        zk_request_get_acl(r->core, inode_owner(inode)->path, 0, on_acl_read, o);
+        unsigned flags = r->core->session.is_cached ? ZKC_CACHED : 0;
+        zk_request_get_acl(r->core, inode_owner(inode)->path, flags, on_acl_read, o);
     } else {
         fetch_node(r->core, inode_owner(inode), on_stat_known, o);
     }

@@ -114,6 +114,13 @@ static void on_fetched(void *arg, int rc)
     }
 }
 
+/* A mode that the disk cache lacks is left out, as it is in an outage without one. */
+static void on_perms_fetched(void *arg, int rc)
+{
+    const struct getattr *g = arg;
+    on_fetched(arg, rc == ZKC_OFFLINE && g->r.core->session.is_cached ? ZOK : rc);
+}
+
 /* Reads what is missing. Of two reads the second one decides how it ends. */
 static void getattr_read(struct getattr *g, bool is_current)
 {
@@ -124,7 +131,7 @@ static void getattr_read(struct getattr *g, bool is_current)
             inode->stat.dataLength <= REFRESH_EAGER_BYTES) {
             fetch_value(core, inode, NULL, NULL);
         }
-        fetch_perms(core, inode, on_fetched, g);
+        fetch_perms(core, inode, on_perms_fetched, g);
     } else if (inode->kind != INODE_DIR) {
         fetch_node(core, inode, on_fetched, g);
     } else {
@@ -158,11 +165,10 @@ void ops_getattr(struct request *r, const struct op *op)
         return;
     }
     /* With a descriptor the kernel asks on behalf of a read or a seek, and only for the size. */
-    bool has_perms = op->has_file || inode->perms_known || inode_is_control(inode) ||
-                     !core->session.is_connected;
+    bool can_read = core->session.is_connected || core->session.is_cached;
+    bool has_perms = op->has_file || inode->perms_known || inode_is_control(inode) || !can_read;
     bool is_current = ops_is_current(core, inode) && !ops_is_lock_uncertain(h);
-    bool is_known =
-        inode->dead || (is_current && has_perms) || (is_root(inode) && !core->session.is_connected);
+    bool is_known = inode->dead || (is_current && has_perms) || (is_root(inode) && !can_read);
     if (is_known && !needs_offset(core, inode, h)) {
         answer(r, inode, h, op->notifications, NULL);
         return;

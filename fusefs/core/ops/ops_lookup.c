@@ -59,6 +59,12 @@ static void on_fetched(void *arg, int rc)
     lookup_go_on(l);
 }
 
+/* What the disk cache lacks is left out, as it is in an outage without one. */
+static void on_fetched_from_disk(void *arg, int rc)
+{
+    on_fetched(arg, rc == ZKC_OFFLINE ? ZOK : rc);
+}
+
 /* Holds it until the end: a directory that nobody holds is not kept armed. */
 static struct inode *hold_child(struct lookup *l, struct inode *child)
 {
@@ -150,15 +156,21 @@ static void go_on_found(struct lookup *l, struct inode *child)
     struct core *core = l->r.core;
     bool is_connected = core->session.is_connected;
     bool is_unarmed = child->kind == INODE_DIR && !watch_is_armed(child->watch);
-    if (is_unarmed && is_connected && !l->was_armed) {
+    bool can_read = is_connected || core->session.is_cached;
+    if (is_unarmed && can_read && !l->was_armed) {
         l->was_armed = true;
         hold_child(l, child);
-        arm_child(l);
+        if (is_connected) {
+            arm_child(l);
+        } else {
+            fetch_arm(core, child, on_fetched_from_disk, l);
+        }
         return;
     }
-    if (!child->perms_known && needs_mode(core, child) && !l->had_perms_read && is_connected) {
+    if (!child->perms_known && needs_mode(core, child) && !l->had_perms_read && can_read) {
         l->had_perms_read = true;
-        fetch_perms(core, hold_child(l, child), on_fetched, l);
+        fetch_perms(core, hold_child(l, child), is_connected ? on_fetched : on_fetched_from_disk,
+                    l);
         return;
     }
     if (is_unarmed && !is_connected) {

@@ -186,7 +186,8 @@ static void get_of_znode(struct request *r, struct inode *inode, const char *att
     g->size = size;
     g->attribute = attribute;
     if (is_acl(attribute)) {
-        zk_request_get_acl(r->core, inode->path, 0, on_acl, g);
+        zk_request_get_acl(r->core, inode->path, r->core->session.is_cached ? ZKC_CACHED : 0,
+                           on_acl, g);
     } else {
         fetch_value(r->core, inode, on_stat_known, g);
     }

@@ -91,12 +91,23 @@ static void end_read(struct fetch_read *r)
 
 /* ---- asking ------------------------------------------------------------------------------------------------------------ */
 
+/* The disk cache has no ephemerals, and may be older than what is in memory. So it cannot tell that a known znode is gone. */
+static unsigned disk_cache_flags(const struct fetch_read *r)
+{
+    if (!r->batch) {
+        return 0;
+    }
+    const struct inode *dir = r->inode->parent;
+    bool is_listed = dir && dir->dir.listing && listing_has(dir->dir.listing, inode_name(r->inode));
+    return ZKC_CACHED | (is_listed || r->inode->stat_known ? 0 : ZKC_CACHED_ABSENCE);
+}
+
 static unsigned read_flags(const struct fetch_read *r)
 {
     if (!r->batch) {
         return ZKC_WATCH | ZKC_PATIENT | ZKC_MANY;
     }
-    return ZKC_WATCH | (r->is_one_of_many ? ZKC_MANY : 0);
+    return ZKC_WATCH | (r->is_one_of_many ? ZKC_MANY : 0) | disk_cache_flags(r);
 }
 
 void fetch_request_value(struct fetch_read *r)
@@ -112,6 +123,9 @@ void fetch_request_stat(struct fetch_read *r)
 void fetch_request_children(struct fetch_read *r)
 {
     unsigned flags = read_flags(r) | ZKC_CHILD_WATCH;
+    if (r->inode->dir.listing) {
+        flags &= ~(unsigned)ZKC_CACHED; /* which would remove the ephemerals from it */
+    }
     if (r->inode->kind != INODE_DIR) {
         zk_request_children(r->core, r->path, read_flags(r), on_children, r);
     } else if (r->is_by_delta) {
@@ -124,7 +138,8 @@ void fetch_request_children(struct fetch_read *r)
 
 void fetch_request_perms(struct fetch_read *r)
 {
-    zk_request_get_acl(r->core, r->path, r->is_one_of_many ? ZKC_MANY : 0, on_perms, r);
+    unsigned flags = (r->is_one_of_many ? ZKC_MANY : 0) | disk_cache_flags(r);
+    zk_request_get_acl(r->core, r->path, flags, on_perms, r);
 }
 
 static void on_children_due(void *arg, bool is_due)

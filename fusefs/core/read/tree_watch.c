@@ -203,7 +203,7 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
                     (dir->dir.listing->count >= (size_t)least || watch_has_too_many(dir->watch));
     bool wants = least > 0 && is_large && !dir->dead && inode_is_znode(dir) &&
                  dir->dir.subdirs == 0 && dir->tree_watch.round != core->tree_watch_round;
-    if (!wants) {
+    if (!wants || core->session.is_cached) {
         return NULL;
     }
     struct thinning *t = xcalloc(1, sizeof(*t));

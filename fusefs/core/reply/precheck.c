@@ -14,7 +14,7 @@ int precheck_read(const struct core *core)
 
 int precheck_write(const struct core *core)
 {
-    return core->is_read_only ? EROFS : precheck_read(core);
+    return core->is_read_only || core->session.is_cached ? EROFS : precheck_read(core);
 }
 
 int precheck_open_write(const struct core *core)

@@ -1,0 +1,593 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/cache/cache_db.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <openssl/evp.h>
+#include <sqlite3.h>
+
+#include "common/assert.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
+#include "fusefs/cache/owner.h"
+#include "fusefs/cache/record.h"
+#include "fusefs/cache/scope.h"
+#include "fusefs/core/base/name.h"
+
+#define FILE_NAME "tree.db"
+
+enum {
+    APPLICATION_ID = 0x7a6b6673, /* "zkfs" */
+    FORMAT_VERSION = 1,
+    BUSY_MS = 2000, /* for a reader such as a backup */
+};
+
+/* With a rollback journal, EXTRA also syncs the directory after a commit. Deleted values are overwritten. */
+static const char settings[] = "PRAGMA synchronous = EXTRA; PRAGMA secure_delete = ON;"
+                               "PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON";
+static const char schema[] =
+    "CREATE TABLE meta (body BLOB NOT NULL, checksum INTEGER NOT NULL);"
+    "CREATE TABLE znode (parent TEXT NOT NULL, name TEXT NOT NULL, body BLOB NOT NULL,"
+    " checksum INTEGER NOT NULL, PRIMARY KEY (parent, name))";
+
+enum statement { SELECT_RECORD, SELECT_NAMES, DELETE_RECORD, INSERT_RECORD, STATEMENT_COUNT };
+
+static const char *const statements[STATEMENT_COUNT] = {
+    [SELECT_RECORD] =
+        "SELECT parent, name, body, checksum FROM znode WHERE parent = ? AND name = ?",
+    [SELECT_NAMES] = "SELECT name FROM znode WHERE parent = ?",
+    [DELETE_RECORD] = "DELETE FROM znode WHERE parent = ? AND name = ?",
+    [INSERT_RECORD] = "INSERT INTO znode VALUES (?, ?, ?, ?)",
+};
+
+struct meta {
+    int64_t synced_ms;
+    int64_t znodes;
+    char *hosts; /* owned */
+    char *paths; /* owned */
+    uint8_t salt[OWNER_SALT_BYTES];
+    uint8_t identity[OWNER_HASH_BYTES];
+};
+
+struct cache_db {
+    struct cache_db_setup setup;
+    int dir_fd;   /* holds the lock */
+    char *file;   /* owned */
+    sqlite3 *sql; /* NULL: there is no copy */
+    sqlite3_stmt *prepared[STATEMENT_COUNT];
+    struct meta meta;
+    char *fault; /* owned; why the current call has failed */
+};
+
+/* ---- SQLite ------------------------------------------------------------------------------------------------------------ */
+
+/* Records the first cause, and returns false. */
+__attribute__((format(printf, 2, 3))) static bool fail(struct cache_db *db, const char *format, ...)
+{
+    if (!db->fault) {
+        va_list ap;
+        va_start(ap, format);
+        db->fault = xvasprintf(format, ap);
+        va_end(ap);
+    }
+    return false;
+}
+
+static bool fail_sql(struct cache_db *db)
+{
+    int code = sqlite3_errcode(db->sql);
+    bool is_damaged = code == SQLITE_CORRUPT || code == SQLITE_NOTADB || code == SQLITE_ERROR;
+    return fail(db, "%s%s", is_damaged ? "damaged: " : "", sqlite3_errmsg(db->sql));
+}
+
+static char *take_fault(struct cache_db *db)
+{
+    char *error = db->fault ? xasprintf("%s: %s", db->file, db->fault) : NULL;
+    free(db->fault);
+    db->fault = NULL;
+    return error;
+}
+
+static bool run(struct cache_db *db, const char *text)
+{
+    return sqlite3_exec(db->sql, text, NULL, NULL, NULL) == SQLITE_OK || fail_sql(db);
+}
+
+static bool prepare(struct cache_db *db, const char *text, sqlite3_stmt **out)
+{
+    return sqlite3_prepare_v2(db->sql, text, -1, out, NULL) == SQLITE_OK || fail_sql(db);
+}
+
+/* False after the last row, and after a failure. */
+static bool next_row(struct cache_db *db, sqlite3_stmt *s)
+{
+    int rc = sqlite3_step(s);
+    return rc == SQLITE_ROW || (rc != SQLITE_DONE && fail_sql(db));
+}
+
+static const char *text_of(sqlite3_stmt *s, int column)
+{
+    const unsigned char *text = sqlite3_column_text(s, column);
+    return text ? (const char *)text : "";
+}
+
+static struct slice blob_of(sqlite3_stmt *s, int column)
+{
+    const uint8_t *bytes = sqlite3_column_blob(s, column);
+    return bytes ? (struct slice){ bytes, sqlite3_column_bytes(s, column) } : SLICE_EMPTY;
+}
+
+static int64_t query_number(struct cache_db *db, const char *text)
+{
+    sqlite3_stmt *s = NULL;
+    int64_t number = prepare(db, text, &s) && next_row(db, s) ? sqlite3_column_int64(s, 0) : -1;
+    sqlite3_finalize(s);
+    return number;
+}
+
+static bool open_sql(struct cache_db *db)
+{
+    if (sqlite3_open_v2(db->file, &db->sql, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK) {
+        return fail_sql(db);
+    }
+    sqlite3_busy_timeout(db->sql, BUSY_MS);
+    return run(db, settings);
+}
+
+static bool prepare_all(struct cache_db *db)
+{
+    for (int i = 0; i < STATEMENT_COUNT && !db->fault; i++) {
+        (void)prepare(db, statements[i], &db->prepared[i]);
+    }
+    return !db->fault;
+}
+
+/* Rolls back an open transaction. */
+static void close_sql(struct cache_db *db)
+{
+    for (int i = 0; i < STATEMENT_COUNT; i++) {
+        sqlite3_finalize(db->prepared[i]);
+        db->prepared[i] = NULL;
+    }
+    sqlite3_close(db->sql);
+    db->sql = NULL;
+    free(db->meta.hosts);
+    free(db->meta.paths);
+    db->meta = (struct meta){ 0 };
+}
+
+/* Returns a statement with the key of the path bound. The caller resets it. */
+static sqlite3_stmt *with_key(struct cache_db *db, enum statement which, const char *path)
+{
+    sqlite3_stmt *s = db->prepared[which];
+    xalloc_check(sqlite3_bind_text(s, 1, scope_parent(path), -1, free) == SQLITE_OK &&
+                 sqlite3_bind_text(s, 2, name_base(path), -1, SQLITE_TRANSIENT) == SQLITE_OK);
+    return s;
+}
+
+/* SQLite has no checksums of its own. */
+static int64_t checksum(const char *parent, const char *name, struct slice body)
+{
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    EVP_MD_CTX *digest = EVP_MD_CTX_new();
+    xalloc_check(digest && EVP_DigestInit_ex(digest, EVP_sha256(), NULL) &&
+                 EVP_DigestUpdate(digest, parent, strlen(parent) + 1) &&
+                 EVP_DigestUpdate(digest, name, strlen(name) + 1) &&
+                 EVP_DigestUpdate(digest, body.data, slice_size(body)) &&
+                 EVP_DigestFinal_ex(digest, sum, NULL));
+    EVP_MD_CTX_free(digest);
+    struct wire w;
+    wire_init(&w, sum, sizeof(int64_t));
+    return wire_long(&w);
+}
+
+/* Decodes a row with the columns of SELECT_RECORD. */
+static bool decode_row(struct cache_db *db, sqlite3_stmt *s, struct record *out)
+{
+    struct slice body = blob_of(s, 2);
+    return (checksum(text_of(s, 0), text_of(s, 1), body) == sqlite3_column_int64(s, 3) &&
+            record_decode(body.data, slice_size(body), out)) ||
+           fail(db, "damaged: a record has a wrong checksum");
+}
+
+/* ---- verifying a copy -------------------------------------------------------------------------------------------------- */
+
+static bool check_version(struct cache_db *db)
+{
+    int64_t version = query_number(db, "PRAGMA user_version");
+    if (query_number(db, "PRAGMA application_id") != APPLICATION_ID) {
+        return fail(db, "damaged: empty, or not a disk cache of zkfs");
+    }
+    return version == FORMAT_VERSION || fail(db, "format version %lld, and this release reads %d",
+                                             (long long)version, FORMAT_VERSION);
+}
+
+static bool check_structure(struct cache_db *db)
+{
+    sqlite3_stmt *s = NULL;
+    bool is_intact = prepare(db, "PRAGMA integrity_check(1)", &s) && next_row(db, s) &&
+                     strcmp(text_of(s, 0), "ok") == 0;
+    sqlite3_finalize(s);
+    return is_intact || fail(db, "damaged: SQLite's integrity check has failed");
+}
+
+static bool decode_meta(struct slice body, struct meta *out)
+{
+    struct wire w;
+    wire_init(&w, body.data, slice_size(body));
+    out->synced_ms = wire_long(&w);
+    out->znodes = wire_long(&w);
+    struct slice hosts = wire_slice(&w);
+    struct slice paths = wire_slice(&w);
+    struct slice salt = wire_slice(&w);
+    struct slice identity = wire_slice(&w);
+    if (!wire_ok(&w) || hosts.len <= 0 || paths.len <= 0 || salt.len != OWNER_SALT_BYTES ||
+        identity.len != OWNER_HASH_BYTES) {
+        return false;
+    }
+    out->hosts = xstrndup((const char *)hosts.data, slice_size(hosts));
+    out->paths = xstrndup((const char *)paths.data, slice_size(paths));
+    memcpy(out->salt, salt.data, OWNER_SALT_BYTES);
+    memcpy(out->identity, identity.data, OWNER_HASH_BYTES);
+    return true;
+}
+
+static bool load_meta(struct cache_db *db)
+{
+    sqlite3_stmt *s = NULL;
+    bool is_intact = prepare(db, "SELECT body, checksum FROM meta", &s) && next_row(db, s) &&
+                     checksum("", "", blob_of(s, 0)) == sqlite3_column_int64(s, 1) &&
+                     decode_meta(blob_of(s, 0), &db->meta);
+    sqlite3_finalize(s);
+    return is_intact || fail(db, "damaged: the header has a wrong checksum");
+}
+
+static bool check_owner(struct cache_db *db)
+{
+    uint8_t identity[OWNER_HASH_BYTES];
+    if (!owner_is_same_ensemble(db->meta.hosts, db->setup.hosts)) {
+        return fail(db, "belongs to another ensemble or chroot, %s", db->meta.hosts);
+    }
+    owner_hash_identity(db->setup.security, db->meta.salt, identity);
+    return memcmp(identity, db->meta.identity, sizeof(identity)) == 0 ||
+           fail(db, "belongs to another identity");
+}
+
+static bool check_records(struct cache_db *db)
+{
+    sqlite3_stmt *s = NULL;
+    struct record r = { 0 };
+    int64_t count = 0;
+    if (prepare(db, "SELECT parent, name, body, checksum FROM znode", &s)) {
+        for (; next_row(db, s) && decode_row(db, s, &r); count++) {
+            acl_free(&r.acl);
+        }
+    }
+    sqlite3_finalize(s);
+    return !db->fault && (count == db->meta.znodes || fail(db, "damaged: records are missing"));
+}
+
+/* False without a fault: there is no copy. */
+static bool load(struct cache_db *db)
+{
+    struct stat st;
+    if (fstatat(db->dir_fd, FILE_NAME, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+        return errno != ENOENT && fail(db, "%s", strerror(errno));
+    }
+    if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & (S_IRWXG | S_IRWXO))) {
+        return fail(db, "not a regular file of uid %d with mode 0600", (int)geteuid());
+    }
+    return open_sql(db) && check_version(db) && check_structure(db) && load_meta(db) &&
+           check_owner(db) && check_records(db) && prepare_all(db);
+}
+
+/* ---- the directory ----------------------------------------------------------------------------------------------------- */
+
+/* Makes a new directory's own entry durable. */
+static void sync_parent(int dir_fd)
+{
+    int fd = openat(dir_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        fsync(fd);
+        close(fd);
+    }
+}
+
+/* Returns a descriptor, or -errno with *error. */
+static int open_dir(const char *dir, char **error)
+{
+    struct stat st;
+    bool is_new = mkdir(dir, S_IRWXU) == 0;
+    int err = is_new || errno == EEXIST ? 0 : errno;
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        err = err ? err : errno;
+        *error = xasprintf("cache_dir=%s: %s", dir, strerror(err));
+        return -err;
+    }
+    if (fstat(fd, &st) != 0 || st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH))) {
+        close(fd);
+        *error = xasprintf("cache_dir=%s: must belong to uid %d, and not be writable by others",
+                           dir, (int)geteuid());
+        return -EPERM;
+    }
+    if (is_new) {
+        sync_parent(fd);
+    }
+    return fd;
+}
+
+int cache_db_check_dir(const char *dir, char **error)
+{
+    int fd = open_dir(dir, error);
+    if (fd < 0) {
+        return fd;
+    }
+    close(fd);
+    return 0;
+}
+
+int cache_db_open(const struct cache_db_setup *setup, struct cache_db **out, char **error)
+{
+    *error = NULL;
+    int fd = open_dir(setup->dir, error);
+    if (fd < 0) {
+        return fd;
+    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        int err = errno;
+        close(fd);
+        *error = xasprintf("cache_dir=%s: %s", setup->dir,
+                           err == EWOULDBLOCK ? "in use by another mount; give each its own"
+                                              : strerror(err));
+        return -err;
+    }
+    struct cache_db *db = xmalloc(sizeof(*db));
+    *db = (struct cache_db){ .setup = *setup,
+                             .dir_fd = fd,
+                             .file = xasprintf("%s/" FILE_NAME, setup->dir) };
+    if (!load(db)) {
+        close_sql(db);
+    }
+    *error = take_fault(db);
+    *out = db;
+    return 0;
+}
+
+void cache_db_close(struct cache_db *db)
+{
+    if (db) {
+        close_sql(db);
+        close(db->dir_fd);
+        free(db->file);
+        free(db);
+    }
+}
+
+int64_t cache_db_synced_ms(const struct cache_db *db)
+{
+    return db->meta.synced_ms;
+}
+
+/* ---- writing ----------------------------------------------------------------------------------------------------------- */
+
+static bool remove_file(struct cache_db *db, const char *name)
+{
+    return unlinkat(db->dir_fd, name, 0) == 0 || errno == ENOENT || fail(db, "%s", strerror(errno));
+}
+
+/* Replaces an unusable file, and begins a transaction. SQLite gives its journal the mode of the file. */
+static bool create(struct cache_db *db)
+{
+    if (!remove_file(db, FILE_NAME) || !remove_file(db, FILE_NAME "-journal")) {
+        return false;
+    }
+    int fd = openat(db->dir_fd, FILE_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return fail(db, "%s", strerror(errno));
+    }
+    close(fd);
+    char *begin = xasprintf("BEGIN IMMEDIATE; PRAGMA application_id = %d; PRAGMA user_version = %d",
+                            APPLICATION_ID, FORMAT_VERSION);
+    bool is_created = open_sql(db) && run(db, begin) && run(db, schema) && prepare_all(db);
+    free(begin);
+    return is_created;
+}
+
+static bool clear(struct cache_db *db)
+{
+    struct meta *meta = &db->meta;
+    free(meta->hosts);
+    free(meta->paths);
+    *meta = (struct meta){ .hosts = xstrdup(db->setup.hosts), .paths = xstrdup(db->setup.paths) };
+    bool has_salt = getrandom(meta->salt, sizeof(meta->salt), 0) == sizeof(meta->salt);
+    zk_assert(has_salt);
+    owner_hash_identity(db->setup.security, meta->salt, meta->identity);
+    return run(db, "DELETE FROM znode");
+}
+
+static bool execute(struct cache_db *db, sqlite3_stmt *s)
+{
+    (void)next_row(db, s);
+    sqlite3_reset(s);
+    return !db->fault;
+}
+
+static bool bind_body(struct cache_db *db, sqlite3_stmt *s, int index, struct slice body,
+                      int64_t sum)
+{
+    return (sqlite3_bind_blob(s, index, body.data, body.len, SQLITE_STATIC) == SQLITE_OK &&
+            sqlite3_bind_int64(s, index + 1, sum) == SQLITE_OK) ||
+           fail_sql(db);
+}
+
+static struct slice slice_of_buf(const struct buf *b)
+{
+    return (struct slice){ buf_head(b), (int32_t)buf_readable(b) };
+}
+
+static bool apply(struct cache_db *db, const struct mirror_change *change)
+{
+    struct slice body = slice_of_buf(&change->record);
+    if (!execute(db, with_key(db, DELETE_RECORD, change->path))) {
+        return false;
+    }
+    db->meta.znodes += (body.len > 0) - sqlite3_changes(db->sql);
+    if (body.len == 0) {
+        return true;
+    }
+    char *parent = scope_parent(change->path);
+    int64_t sum = checksum(parent, name_base(change->path), body);
+    free(parent);
+    sqlite3_stmt *s = with_key(db, INSERT_RECORD, change->path);
+    return bind_body(db, s, 3, body, sum) && execute(db, s);
+}
+
+static bool store_meta(struct cache_db *db)
+{
+    const struct meta *meta = &db->meta;
+    struct buf bytes = BUF_EMPTY;
+    put_long(&bytes, meta->synced_ms);
+    put_long(&bytes, meta->znodes);
+    put_slice(&bytes, slice_of_str(meta->hosts));
+    put_slice(&bytes, slice_of_str(meta->paths));
+    put_slice(&bytes, (struct slice){ meta->salt, OWNER_SALT_BYTES });
+    put_slice(&bytes, (struct slice){ meta->identity, OWNER_HASH_BYTES });
+    struct slice body = slice_of_buf(&bytes);
+    sqlite3_stmt *s = NULL;
+    bool is_stored = run(db, "DELETE FROM meta") &&
+                     prepare(db, "INSERT INTO meta VALUES (?, ?)", &s) &&
+                     bind_body(db, s, 1, body, checksum("", "", body)) && execute(db, s);
+    sqlite3_finalize(s);
+    buf_fini(&bytes);
+    return is_stored;
+}
+
+int cache_db_commit(struct cache_db *db, const struct list *changes, bool is_whole,
+                    int64_t synced_ms, char **error)
+{
+    zk_assert(db->sql || is_whole);
+    bool is_done = (db->sql ? run(db, "BEGIN IMMEDIATE") : create(db)) && (!is_whole || clear(db));
+    list_for_each (l, changes) {
+        is_done = is_done && apply(db, list_entry(l, struct mirror_change, link));
+    }
+    db->meta.synced_ms = synced_ms;
+    is_done = is_done && store_meta(db) && run(db, "COMMIT");
+    *error = take_fault(db);
+    return is_done ? 0 : -EIO;
+}
+
+/* ---- reading ----------------------------------------------------------------------------------------------------------- */
+
+/* False if there is none, or after a failure. Otherwise the caller calls release_record. */
+static bool find_record(struct cache_db *db, const char *path, struct record *out)
+{
+    sqlite3_stmt *s = with_key(db, SELECT_RECORD, path);
+    bool is_found = next_row(db, s) && decode_row(db, s, out);
+    if (!is_found) {
+        sqlite3_reset(s);
+    }
+    return is_found;
+}
+
+static void release_record(struct cache_db *db, struct record *r)
+{
+    acl_free(&r->acl);
+    sqlite3_reset(db->prepared[SELECT_RECORD]);
+}
+
+/* Whether a path without a record is known not to exist. Below a directory that may not be listed, it is not. */
+static bool is_absent(struct cache_db *db, const char *path)
+{
+    struct record r = { 0 };
+    char *parent = scope_parent(path);
+    bool is_known = scope_of(db->meta.paths, parent) != SCOPE_INSIDE || !parent[0];
+    if (!is_known && find_record(db, parent, &r)) {
+        is_known = r.parts & RECORD_DATA;
+        release_record(db, &r);
+    }
+    free(parent);
+    return is_known;
+}
+
+/* Fills in names, which the caller frees even after a failure. Returns a result of ZooKeeper. */
+static int read_names(struct cache_db *db, const char *path, struct String_vector *names)
+{
+    sqlite3_stmt *s = db->prepared[SELECT_NAMES];
+    int cap = 0;
+    bool has_memory = sqlite3_bind_text(s, 1, path, -1, SQLITE_TRANSIENT) == SQLITE_OK;
+    while (has_memory && next_row(db, s)) {
+        if (names->count == cap) {
+            cap = 2 * cap + 16;
+            char **larger = try_realloc(names->data, (size_t)cap * sizeof(char *));
+            if (!larger) {
+                has_memory = false;
+                break;
+            }
+            names->data = larger;
+        }
+        const char *name = text_of(s, 0);
+        has_memory = (names->data[names->count++] = try_strndup(name, strlen(name))) != NULL;
+    }
+    sqlite3_reset(s);
+    return has_memory ? ZOK : ZKC_NO_MEMORY;
+}
+
+static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, const char *path,
+                              const struct record *r, zkc_done_fn done, void *arg)
+{
+    static const unsigned needed[] = { [MIRROR_CHILDREN] = RECORD_DATA,
+                                       [MIRROR_EXISTS] = RECORD_STAT,
+                                       [MIRROR_GET] = RECORD_DATA,
+                                       [MIRROR_GET_ACL] = RECORD_ACL };
+    struct String_vector names = { 0 };
+    struct zkc_result result = { .rc = ZOK, .stat = &r->stat };
+    if (!(r->parts & needed[kind])) {
+        result = (struct zkc_result){ .rc = ZNOAUTH };
+    } else if (kind == MIRROR_GET) {
+        result.value = slice_is_null(r->data) ? NULL : (const char *)r->data.data;
+        result.value_len = r->data.len;
+    } else if (kind == MIRROR_GET_ACL) {
+        result.acl = &r->acl;
+    } else if (kind == MIRROR_CHILDREN) {
+        bool is_listed = scope_of(db->meta.paths, path) == SCOPE_INSIDE;
+        result.rc = is_listed ? read_names(db, path, &names) : ZKC_OFFLINE;
+        result.names = &names;
+    }
+    if (!db->fault) {
+        done(arg, &result);
+    }
+    for (int i = 0; i < names.count; i++) {
+        free(names.data[i]);
+    }
+    free(names.data);
+}
+
+int cache_db_read(struct cache_db *db, enum mirror_read_kind kind, const char *path,
+                  zkc_done_fn done, void *arg, char **error)
+{
+    struct record r = { 0 };
+    if (!db->sql || scope_of(db->meta.paths, path) == SCOPE_OUTSIDE) {
+        done(arg, &(struct zkc_result){ .rc = ZKC_OFFLINE });
+    } else if (find_record(db, path, &r)) {
+        reply_with_record(db, kind, path, &r, done, arg);
+        release_record(db, &r);
+    } else {
+        int rc = is_absent(db, path) ? ZNONODE : ZKC_OFFLINE;
+        if (!db->fault) {
+            done(arg, &(struct zkc_result){ .rc = rc });
+        }
+    }
+    *error = take_fault(db);
+    return *error ? -EIO : 0;
+}

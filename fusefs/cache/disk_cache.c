@@ -1,0 +1,639 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/cache/disk_cache.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "common/hosts.h"
+#include "common/list.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "client/base/errno_map.h"
+#include "client/zkc/zkc.h"
+#include "fusefs/cache/cache_db.h"
+#include "fusefs/cache/mirror.h"
+#include "fusefs/core/base/name.h"
+#include "fusefs/core/mount.h"
+
+#define MODULE "cache"
+
+enum {
+    PASS_PAUSE_MS = 1000, /* between passes, so that a busy tree costs one commit a second */
+    HEARTBEAT_MS = 60000, /* between passes without a change, if recheck_time is 0 */
+    RECHECK_ZNODES = 1000,
+    OPEN_PAUSE_MS = 200,
+    LOCK_GRACE_MS =
+        5000, /* before a warning: the daemon that this one replaces may hold the lock */
+    BACKOFF_MIN_MS = 2000,
+    BACKOFF_MAX_MS = 3600 * 1000,
+    TICK_MS = 1000,
+};
+
+struct disk_cache {
+    struct disk_cache_options options;
+    struct cache_db_setup setup;
+    struct zkc *zkc;
+    struct disk_cache_callbacks callbacks;
+    pthread_t thread;
+    bool has_thread;
+
+    atomic_bool can_serve;  /* there is a copy, and the ensemble has not refused the identity */
+    atomic_bool is_booting; /* disk_cache_boot was called, and no server has answered yet */
+
+    /* Held during a reply from the copy, which therefore cannot follow the event of a new connection. Taken before the core's
+     * lock, and never during disk I/O. */
+    pthread_mutex_t reply_lock;
+    bool has_replied; /* by reply_lock: since the last connection */
+
+    pthread_mutex_t lock; /* a leaf; guards the following */
+    pthread_cond_t wake;
+    struct list reads;        /* struct zk_request */
+    struct mirror *mirror;    /* NULL: none is needed yet, or it has failed */
+    size_t stray_watch_bytes; /* of the watches that failed mirrors have left */
+    bool was_connected;
+    bool is_loaded; /* the first attempt to open the database has ended */
+    bool is_committing;
+    int64_t synced_ms;
+    size_t bytes;
+    int64_t stop_ms; /* deadline of the last pass; 0: not stopping */
+    bool is_stopped;
+
+    /* The thread's own. Times are monotonic, except for pass_wall_ms. */
+    struct cache_db *db;
+    bool is_whole; /* the mirror has not been committed yet */
+    bool has_open_warning;
+    bool is_serving_logged;
+    int64_t started_ms, open_ms, mirror_ms, pass_ms, recheck_ms;
+    int64_t pass_wall_ms;
+    int backoff_ms;
+};
+
+static struct zkc_state session_state(const struct disk_cache *c)
+{
+    struct zkc_state state;
+    zkc_get_state(c->zkc, &state);
+    return state;
+}
+
+/* A server without a quorum may have older data than the copy. */
+static bool can_update(const struct disk_cache *c)
+{
+    const struct zkc_state state = session_state(c);
+    return state.is_connected && !state.is_read_only;
+}
+
+static void unlock_and_wake(struct disk_cache *c)
+{
+    pthread_cond_broadcast(&c->wake);
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* ---- the mirror's reads, on any thread --------------------------------------------------------------------------------- */
+
+static void send_reads(struct disk_cache *c);
+
+static void on_mirror_reply(void *arg, const struct zkc_result *result)
+{
+    struct mirror_read *read = arg;
+    struct disk_cache *c = read->sender;
+    pthread_mutex_lock(&c->lock);
+    mirror_on_reply(c->mirror, read, result);
+    if (mirror_state(c->mirror) != MIRROR_READING) {
+        pthread_cond_broadcast(&c->wake);
+    }
+    pthread_mutex_unlock(&c->lock);
+    send_reads(c);
+}
+
+static struct mirror_read *next_read(struct disk_cache *c)
+{
+    pthread_mutex_lock(&c->lock);
+    struct mirror_read *read = c->mirror && !c->is_stopped ? mirror_next_read(c->mirror) : NULL;
+    pthread_mutex_unlock(&c->lock);
+    return read;
+}
+
+static void send_reads(struct disk_cache *c)
+{
+    static const struct {
+        void (*call)(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
+        unsigned flags;
+    } kinds[] = {
+        [MIRROR_CHILDREN] = { zkc_children, ZKC_WATCH | ZKC_CHILD_WATCH },
+        [MIRROR_EXISTS] = { zkc_exists, ZKC_WATCH },
+        [MIRROR_GET] = { zkc_get, ZKC_WATCH },
+        [MIRROR_GET_ACL] = { zkc_get_acl, 0 },
+    };
+    for (struct mirror_read *read = next_read(c); read; read = next_read(c)) {
+        read->sender = c;
+        kinds[read->kind].call(c->zkc, read->path, kinds[read->kind].flags | ZKC_PATIENT | ZKC_MANY,
+                               on_mirror_reply, read);
+    }
+}
+
+/* ---- the thread: the database ------------------------------------------------------------------------------------------ */
+
+static void publish_copy(struct disk_cache *c)
+{
+    int64_t synced_ms = c->db ? cache_db_synced_ms(c->db) : 0;
+    bool is_refused = zkc_is_auth_refused(c->zkc);
+    pthread_mutex_lock(&c->lock);
+    c->synced_ms = synced_ms;
+    c->can_serve = synced_ms > 0 && !is_refused;
+    c->is_loaded = true;
+    c->is_committing = false;
+    unlock_and_wake(c);
+}
+
+static void open_db(struct disk_cache *c)
+{
+    char *error = NULL;
+    int err = cache_db_open(&c->setup, &c->db, &error);
+    bool is_early = err == -EWOULDBLOCK && clock_now_ms() - c->started_ms < LOCK_GRACE_MS;
+    if (err == 0 && error) {
+        log_warn(MODULE, "ignoring %s; it will be replaced with the tree of the ensemble", error);
+    } else if (err != 0 && !is_early && !c->has_open_warning) {
+        log_warn(MODULE, "no disk cache: %s", error);
+    }
+    c->has_open_warning = err != 0 && !is_early;
+    c->open_ms = clock_now_ms() + (c->has_open_warning ? TICK_MS : OPEN_PAUSE_MS);
+    free(error);
+    publish_copy(c);
+}
+
+/* Verifies the file again, because after an error it may be intact or not. The mirror no longer matches it. */
+static void recover_db(struct disk_cache *c, const char *operation, char *take_error)
+{
+    log_warn(MODULE, "cannot %s %s", operation, take_error);
+    free(take_error);
+    pthread_mutex_lock(&c->lock);
+    if (c->mirror) {
+        mirror_fail(c->mirror, ZSYSTEMERROR);
+    }
+    pthread_mutex_unlock(&c->lock);
+    cache_db_close(c->db);
+    c->db = NULL;
+    open_db(c);
+}
+
+static void commit(struct disk_cache *c)
+{
+    struct list changes;
+    char *error = NULL;
+    list_init(&changes);
+    pthread_mutex_lock(&c->lock);
+    mirror_end_pass(c->mirror, &changes);
+    c->bytes = mirror_bytes(c->mirror);
+    c->is_committing = true;
+    pthread_mutex_unlock(&c->lock);
+    if (cache_db_commit(c->db, &changes, c->is_whole, c->pass_wall_ms, &error) == 0) {
+        if (c->is_whole) {
+            log_info(MODULE, "copy is complete dir=%s bytes=%zu", c->setup.dir, c->bytes);
+        }
+        c->is_whole = false;
+        c->backoff_ms = BACKOFF_MIN_MS;
+        publish_copy(c);
+    } else {
+        recover_db(c, "write", error);
+    }
+    mirror_free_changes(&changes);
+    c->pass_ms = clock_now_ms() + PASS_PAUSE_MS;
+}
+
+/* ---- the thread: the core's reads -------------------------------------------------------------------------------------- */
+
+struct cached_read {
+    struct disk_cache *cache;
+    struct zk_request *zk_request;
+};
+
+static void deliver(void *arg, const struct zkc_result *result)
+{
+    static const struct zkc_result offline = { .rc = ZKC_OFFLINE };
+    const struct cached_read *r = arg;
+    struct disk_cache *c = r->cache;
+    bool is_withheld = result->rc == ZNONODE && !(r->zk_request->flags & ZKC_CACHED_ABSENCE);
+    pthread_mutex_lock(&c->reply_lock);
+    bool is_connected = session_state(c).is_connected;
+    if (!is_connected) {
+        c->has_replied = true;
+        c->callbacks.reply(r->zk_request, is_withheld ? &offline : result);
+    }
+    pthread_mutex_unlock(&c->reply_lock);
+    if (is_connected) {
+        c->callbacks.send(r->zk_request);
+    }
+}
+
+static void serve(struct disk_cache *c, struct zk_request *a)
+{
+    enum mirror_read_kind kind = a->kind == ZK_REQUEST_GET        ? MIRROR_GET
+                                 : a->kind == ZK_REQUEST_EXISTS   ? MIRROR_EXISTS
+                                 : a->kind == ZK_REQUEST_CHILDREN ? MIRROR_CHILDREN
+                                                                  : MIRROR_GET_ACL;
+    struct cached_read r = { c, a };
+    char *error = NULL;
+    if (c->db && (a->flags & ZKC_CACHED) &&
+        cache_db_read(c->db, kind, a->path, deliver, &r, &error) == 0) {
+        return;
+    }
+    deliver(&r, &(struct zkc_result){ .rc = ZKC_OFFLINE });
+    if (error) {
+        recover_db(c, "read", error);
+    }
+}
+
+static void note_serving(struct disk_cache *c)
+{
+    const struct zkc_state state = session_state(c);
+    bool is_serving = disk_cache_is_serving(c, &state);
+    if (is_serving && !c->is_serving_logged) {
+        char time[32];
+        clock_format_utc(c->synced_ms, time);
+        log_warn(MODULE, "no server answers; serving the copy of %s read-only dir=%s", time,
+                 c->setup.dir);
+    }
+    c->is_serving_logged = is_serving;
+}
+
+/* ---- the thread: passes ------------------------------------------------------------------------------------------------ */
+
+static size_t watch_bytes_locked(const struct disk_cache *c)
+{
+    size_t chroot_bytes = strlen(hosts_chroot(c->setup.hosts));
+    size_t bytes = c->mirror ? mirror_watch_bytes(c->mirror, chroot_bytes) : 0;
+    return bytes > c->stray_watch_bytes ? bytes : c->stray_watch_bytes;
+}
+
+/* The last complete copy stays. A new mirror reads everything again, with backoff. */
+static void drop_mirror(struct disk_cache *c)
+{
+    pthread_mutex_lock(&c->lock);
+    struct mirror *failed = c->mirror;
+    c->stray_watch_bytes = watch_bytes_locked(c);
+    c->mirror = NULL;
+    pthread_mutex_unlock(&c->lock);
+    int rc = mirror_error(failed);
+    mirror_free(failed);
+    if (rc == ZKC_TOO_LARGE) {
+        log_warn(MODULE,
+                 "cannot update the copy: the tree exceeds cache_max=%d; raise it, or name "
+                 "subtrees with cache_paths",
+                 c->options.max_bytes);
+    } else if (rc != ZSYSTEMERROR) {
+        log_warn(MODULE, "cannot update the copy: %s", strerror(errno_from_zk(rc)));
+    }
+    c->mirror_ms = clock_now_ms() + c->backoff_ms;
+    c->backoff_ms = c->backoff_ms < BACKOFF_MAX_MS / 2 ? 2 * c->backoff_ms : BACKOFF_MAX_MS;
+}
+
+/* Every pass has a reply from a server, so the copy is current as of its start. */
+static void begin_pass(struct disk_cache *c)
+{
+    int64_t now_ms = clock_now_ms();
+    int period_ms = c->options.recheck_time_ms;
+    pthread_mutex_lock(&c->lock);
+    if (!c->mirror) {
+        c->mirror =
+            mirror_new(c->setup.paths, (size_t)c->options.max_bytes, (uint64_t)clock_now_us());
+        c->is_whole = true;
+    }
+    if (now_ms >= c->recheck_ms) {
+        mirror_recheck(c->mirror, period_ms > 0 ? RECHECK_ZNODES : 1);
+        c->recheck_ms = now_ms + (period_ms > 0 ? period_ms : HEARTBEAT_MS);
+    }
+    mirror_begin_pass(c->mirror);
+    pthread_mutex_unlock(&c->lock);
+    c->pass_wall_ms = clock_wall_ms();
+    send_reads(c);
+}
+
+static int64_t max_ms(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* When the next pass may begin; INT64_MAX: not before another event. */
+static int64_t pass_due_ms_locked(const struct disk_cache *c)
+{
+    if (!c->db || !can_update(c)) {
+        return INT64_MAX;
+    }
+    if (!c->mirror) {
+        return c->mirror_ms;
+    }
+    enum mirror_state state = mirror_state(c->mirror);
+    if (state == MIRROR_DIRTY) {
+        return c->stop_ms > 0 ? 0 : c->pass_ms;
+    }
+    return state == MIRROR_CLEAN ? max_ms(c->pass_ms, c->recheck_ms) : INT64_MAX;
+}
+
+static bool is_finished_locked(const struct disk_cache *c, int64_t now_ms)
+{
+    bool is_reading = c->mirror && mirror_state(c->mirror) == MIRROR_READING && can_update(c);
+    return c->stop_ms > 0 &&
+           (now_ms >= c->stop_ms || (!is_reading && pass_due_ms_locked(c) > now_ms));
+}
+
+typedef void (*task_fn)(struct disk_cache *c);
+
+/* Returns what is due, or NULL after waiting for a change. */
+static task_fn next_task_locked(struct disk_cache *c)
+{
+    int64_t now_ms = clock_now_ms();
+    enum mirror_state state = c->mirror ? mirror_state(c->mirror) : MIRROR_CLEAN;
+    if (state == MIRROR_READ || state == MIRROR_FAILED) {
+        return state == MIRROR_READ ? commit : drop_mirror;
+    }
+    if (is_finished_locked(c, now_ms)) {
+        c->is_stopped = true;
+        return NULL;
+    }
+    int64_t due_ms = c->db ? pass_due_ms_locked(c) : c->open_ms;
+    if (due_ms <= now_ms) {
+        return c->db ? begin_pass : open_db;
+    }
+    const struct timespec until =
+        clock_deadline(due_ms - now_ms < TICK_MS ? due_ms - now_ms : TICK_MS);
+    if (pthread_cond_timedwait(&c->wake, &c->lock, &until) == ETIMEDOUT && c->db) {
+        return publish_copy; /* zkc has no event for a refused identity */
+    }
+    return NULL;
+}
+
+static void *thread_main(void *arg)
+{
+    struct disk_cache *c = arg;
+    open_db(c);
+    for (bool is_stopped = false; !is_stopped;) {
+        note_serving(c);
+        pthread_mutex_lock(&c->lock);
+        struct list *read = list_pop_front(&c->reads);
+        task_fn task = read ? NULL : next_task_locked(c);
+        is_stopped = c->is_stopped;
+        pthread_mutex_unlock(&c->lock);
+        if (read) {
+            serve(c, list_entry(read, struct zk_request, link));
+        } else if (task) {
+            task(c);
+        }
+    }
+    cache_db_close(c->db);
+    c->db = NULL;
+    return NULL;
+}
+
+/* ---- between the core and zkc ------------------------------------------------------------------------------------------ */
+
+bool disk_cache_is_serving(const struct disk_cache *c, const struct zkc_state *state)
+{
+    return c && c->can_serve && !state->is_connected && (state->is_offline || c->is_booting);
+}
+
+static bool enqueue(struct disk_cache *c, struct zk_request *a)
+{
+    pthread_mutex_lock(&c->lock);
+    bool is_taken = !c->is_stopped;
+    if (is_taken) {
+        list_push_back(&c->reads, &a->link);
+    }
+    unlock_and_wake(c);
+    return is_taken;
+}
+
+static bool is_read(const struct zk_request *a)
+{
+    return a->kind == ZK_REQUEST_GET || a->kind == ZK_REQUEST_EXISTS ||
+           a->kind == ZK_REQUEST_CHILDREN || a->kind == ZK_REQUEST_GET_ACL;
+}
+
+bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request)
+{
+    if (!c || !is_read(zk_request) || (zk_request->flags & ZKC_PATIENT)) {
+        return false;
+    }
+    const struct zkc_state state = session_state(c);
+    return disk_cache_is_serving(c, &state) && enqueue(c, zk_request);
+}
+
+/* Returns the mirror under the lock, or NULL without it. */
+static struct mirror *lock_mirror(struct disk_cache *c)
+{
+    if (!c) {
+        return NULL;
+    }
+    pthread_mutex_lock(&c->lock);
+    struct mirror *m = c->mirror;
+    if (!m) {
+        pthread_mutex_unlock(&c->lock);
+    }
+    return m;
+}
+
+/* Applies an invalidation. The thread is woken only by the first one. */
+static void invalidate(struct disk_cache *c, void (*fn)(struct mirror *m, const char *path),
+                       const char *path)
+{
+    struct mirror *m = lock_mirror(c);
+    if (m) {
+        enum mirror_state before = mirror_state(m);
+        fn(m, path);
+        if (mirror_state(m) != before) {
+            pthread_cond_broadcast(&c->wake);
+        }
+        pthread_mutex_unlock(&c->lock);
+    }
+}
+
+/* The session has one watch for each path and kind, so the core removes the mirror's watches with its own. */
+bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
+                         const struct zkc_result *result)
+{
+    enum zk_request_kind kind = zk_request->kind;
+    if (kind == ZK_REQUEST_UNWATCH || kind == ZK_REQUEST_SET_ACL) {
+        invalidate(c, mirror_invalidate, zk_request->path);
+    } else if (kind == ZK_REQUEST_UNWATCH_TREE) {
+        invalidate(c, mirror_invalidate_dir, zk_request->path);
+    }
+    if (!c || !is_read(zk_request)) {
+        return false;
+    }
+    if (result->rc == ZOPERATIONTIMEOUT || result->rc == ZKC_OFFLINE) {
+        return (zk_request->flags & ZKC_CACHED) && c->can_serve && !session_state(c).is_connected &&
+               enqueue(c, zk_request);
+    }
+    struct mirror *m = lock_mirror(c);
+    if (m) {
+        mirror_observe(m, zk_request->path, result); /* the thread's next tick starts the pass */
+        pthread_mutex_unlock(&c->lock);
+    }
+    return false;
+}
+
+void disk_cache_on_watch(struct disk_cache *c, const char *path)
+{
+    invalidate(c, mirror_invalidate, path);
+}
+
+void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name)
+{
+    if (!c) {
+        return;
+    }
+    char *path = name_join(dir, name);
+    invalidate(c, mirror_invalidate, path);
+    free(path);
+    if (type != ZOO_CHANGED_EVENT) {
+        invalidate(c, mirror_invalidate, dir);
+    }
+}
+
+enum zkc_event disk_cache_on_session(struct disk_cache *c, enum zkc_event event)
+{
+    if (!c) {
+        return event;
+    }
+    bool is_connection = event == ZKC_CONNECTED || event == ZKC_NEW_SESSION;
+    pthread_mutex_lock(&c->lock);
+    if (is_connection) {
+        c->was_connected = true;
+        c->is_booting = false;
+    }
+    if (event == ZKC_NEW_SESSION) {
+        c->stray_watch_bytes = 0;
+        if (c->mirror) {
+            mirror_invalidate_all(c->mirror);
+        }
+    }
+    unlock_and_wake(c);
+    if (is_connection) {
+        pthread_mutex_lock(&c->reply_lock);
+        event = c->has_replied ? ZKC_NEW_SESSION : event;
+        c->has_replied = false;
+        pthread_mutex_unlock(&c->reply_lock);
+    }
+    return event;
+}
+
+size_t disk_cache_watch_bytes(struct disk_cache *c)
+{
+    if (!c) {
+        return 0;
+    }
+    pthread_mutex_lock(&c->lock);
+    size_t bytes = watch_bytes_locked(c);
+    pthread_mutex_unlock(&c->lock);
+    return bytes;
+}
+
+static const char *state_name_locked(const struct disk_cache *c)
+{
+    const struct zkc_state state = session_state(c);
+    if (disk_cache_is_serving(c, &state)) {
+        return "serving";
+    }
+    if (c->synced_ms == 0) {
+        return "none";
+    }
+    if (!c->mirror || mirror_error(c->mirror) != ZOK || !can_update(c)) {
+        return "stale";
+    }
+    return mirror_state(c->mirror) == MIRROR_CLEAN && !c->is_committing ? "current" : "updating";
+}
+
+bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out)
+{
+    if (c) {
+        pthread_mutex_lock(&c->lock);
+        *out = (struct disk_cache_info){ state_name_locked(c), c->synced_ms, c->bytes };
+        pthread_mutex_unlock(&c->lock);
+    }
+    return c != NULL;
+}
+
+/* ---- start and stop ---------------------------------------------------------------------------------------------------- */
+
+int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
+                   const struct disk_cache_callbacks *callbacks, struct disk_cache **out)
+{
+    char *error = NULL;
+    *out = NULL;
+    if (!options->dir) {
+        return 0;
+    }
+    /* A full or failing disk must not prevent the mount; the thread warns and retries. */
+    int err = cache_db_check_dir(options->dir, &error);
+    if (err == -EPERM || err == -EACCES || err == -ENOENT || err == -ENOTDIR) {
+        log_error(MODULE, "%s", error);
+        free(error);
+        return err;
+    }
+    free(error);
+    struct disk_cache *c = xcalloc(1, sizeof(*c));
+    c->options = *options;
+    c->setup = (struct cache_db_setup){ .dir = options->dir,
+                                        .hosts = options->hosts,
+                                        .paths = options->paths ? options->paths : "/",
+                                        .security = options->security };
+    c->zkc = zkc;
+    c->callbacks = *callbacks;
+    c->started_ms = clock_now_ms();
+    c->backoff_ms = BACKOFF_MIN_MS;
+    pthread_mutex_init(&c->reply_lock, NULL);
+    pthread_mutex_init(&c->lock, NULL);
+    clock_cond_init(&c->wake);
+    list_init(&c->reads);
+    *out = c;
+    return 0;
+}
+
+int disk_cache_start(struct disk_cache *c)
+{
+    int err = c ? pthread_create(&c->thread, NULL, thread_main, c) : 0;
+    if (c && err == 0) {
+        c->has_thread = true;
+        pthread_setname_np(c->thread, "zkfs-cache");
+    }
+    return -err;
+}
+
+bool disk_cache_boot(struct disk_cache *c)
+{
+    if (!c) {
+        return false;
+    }
+    pthread_mutex_lock(&c->lock);
+    while (!c->is_loaded) {
+        pthread_cond_wait(&c->wake, &c->lock);
+    }
+    c->is_booting = !c->was_connected;
+    unlock_and_wake(c);
+    return c->can_serve;
+}
+
+void disk_cache_stop(struct disk_cache *c, int timeout_ms)
+{
+    if (c && c->has_thread) {
+        pthread_mutex_lock(&c->lock);
+        c->stop_ms = clock_now_ms() + timeout_ms;
+        unlock_and_wake(c);
+        pthread_join(c->thread, NULL);
+        c->has_thread = false;
+    }
+}
+
+void disk_cache_free(struct disk_cache *c)
+{
+    if (c) {
+        mirror_free(c->mirror);
+        pthread_cond_destroy(&c->wake);
+        pthread_mutex_destroy(&c->lock);
+        pthread_mutex_destroy(&c->reply_lock);
+        free(c);
+    }
+}

@@ -1,0 +1,575 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/cache/mirror.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/assert.h"
+#include "common/htable.h"
+#include "common/try_alloc.h"
+#include "common/xalloc.h"
+#include "client/base/errno_map.h"
+#include "fusefs/cache/record.h"
+#include "fusefs/cache/scope.h"
+#include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
+
+enum {
+    VISITS_MAX = 64,  /* at a time; the mount's own requests queue behind theirs */
+    RESTARTS_MAX = 3, /* of one visit; then the znode waits for the next pass */
+};
+
+enum need { NEED_NOTHING, NEED_CHECK, NEED_VISIT };
+
+struct node {
+    struct hlink hash; /* first */
+    struct list all;
+    struct list sibling;
+    struct list children;
+    struct list work; /* in dirty or queue, unless it needs nothing */
+    struct node *parent;
+    struct visit *visit; /* NULL: none is running */
+    enum need need;
+    bool is_pinned;   /* named by the paths, or an ancestor: watched even while it does not exist */
+    bool is_ancestor; /* its children are not listed */
+    bool is_listed;   /* while a listing is compared */
+    size_t record_bytes; /* 0: it has no record */
+    unsigned parts;      /* of the record */
+    struct Stat stat;    /* of the record */
+    char path[];
+};
+
+struct visit {
+    struct mirror_read read; /* first */
+    struct list link;        /* in ready, while no read is outstanding */
+    struct node *node;       /* NULL: it has been deleted */
+    bool only_checks;        /* a difference makes the node dirty */
+    bool is_listed;          /* getChildren has succeeded */
+    int restarts;
+    struct record record; /* so far; its data are owned */
+};
+
+struct mirror {
+    const char *paths;
+    size_t max_bytes;
+    uint64_t seed;
+    struct htable nodes;
+    struct list all;     /* struct node, in the order of their next recheck */
+    struct list dirty;   /* struct node, for the next pass */
+    struct list queue;   /* struct node, for this pass */
+    struct list ready;   /* struct visit */
+    struct list changes; /* struct mirror_change */
+    size_t visits;
+    size_t outstanding;
+    size_t path_bytes;
+    size_t record_bytes;
+    bool is_in_pass;
+    int error;
+};
+
+/* ---- nodes ------------------------------------------------------------------------------------------------------------- */
+
+static struct node *find(const struct mirror *m, const char *path)
+{
+    uint64_t hash = hash_bytes(path, strlen(path), m->seed);
+    for (struct hlink *l = htable_first(&m->nodes, hash); l; l = hlink_next(l, hash)) {
+        if (strcmp(((struct node *)l)->path, path) == 0) {
+            return (struct node *)l;
+        }
+    }
+    return NULL;
+}
+
+static void schedule(struct list *list, struct node *n, enum need need)
+{
+    if (n->need == NEED_NOTHING) {
+        list_push_back(list, &n->work);
+    }
+    n->need = need > n->need ? need : n->need;
+}
+
+/* A pass may find the new name of a moved subtree before it misses the old one. So it may exceed the limit until its end. */
+static void check_size(struct mirror *m, size_t limit)
+{
+    if (mirror_bytes(m) > limit) {
+        mirror_fail(m, ZKC_TOO_LARGE);
+    }
+}
+
+static struct node *add_node(struct mirror *m, struct node *parent, const char *path)
+{
+    size_t len = strlen(path);
+    struct node *n = xcalloc(1, sizeof(*n) + len + 1);
+    memcpy(n->path, path, len);
+    n->parent = parent;
+    list_init(&n->sibling);
+    list_init(&n->children);
+    if (parent) {
+        list_push_back(&parent->children, &n->sibling);
+    }
+    list_push_back(&m->all, &n->all);
+    htable_insert(&m->nodes, &n->hash, hash_bytes(path, len, m->seed));
+    schedule(m->is_in_pass ? &m->queue : &m->dirty, n, NEED_VISIT);
+    m->path_bytes += len;
+    return n;
+}
+
+/* Takes the record's memory. An empty one deletes. */
+static void add_change(struct mirror *m, struct node *n, struct buf record)
+{
+    size_t path_bytes = strlen(n->path) + 1;
+    struct mirror_change *change = xmalloc(sizeof(*change) + path_bytes);
+    change->record = record;
+    memcpy(change->path, n->path, path_bytes);
+    list_push_back(&m->changes, &change->link);
+    m->record_bytes = m->record_bytes - n->record_bytes + buf_readable(&record);
+    n->record_bytes = buf_readable(&record);
+}
+
+static void drop_record(struct mirror *m, struct node *n)
+{
+    if (n->record_bytes > 0) {
+        add_change(m, n, (struct buf)BUF_EMPTY);
+    }
+}
+
+static void remove_leaf(struct mirror *m, struct node *n)
+{
+    drop_record(m, n);
+    if (n->visit) {
+        n->visit->node = NULL;
+    }
+    if (n->need != NEED_NOTHING) {
+        list_remove(&n->work);
+    }
+    list_remove(&n->sibling);
+    list_remove(&n->all);
+    htable_remove(&m->nodes, &n->hash);
+    m->path_bytes -= strlen(n->path);
+    free(n);
+}
+
+static void remove_subtree(struct mirror *m, struct node *top)
+{
+    const struct node *end = top->parent;
+    for (struct node *n = top; n != end;) {
+        if (list_is_empty(&n->children)) {
+            struct node *parent = n->parent;
+            remove_leaf(m, n);
+            n = parent;
+        } else {
+            n = list_entry(n->children.next, struct node, sibling);
+        }
+    }
+}
+
+/* names may be NULL. Locks are left out by name, ephemerals once their Stat is known. */
+static void set_children(struct mirror *m, struct node *dir, const struct String_vector *names)
+{
+    for (int i = 0; names && i < names->count && m->error == ZOK; i++) {
+        if (!lock_name_is_hidden(names->data[i])) {
+            char *path = name_join(dir->path, names->data[i]);
+            struct node *child = find(m, path);
+            (child ? child : add_node(m, dir, path))->is_listed = true;
+            free(path);
+            check_size(m, 2 * m->max_bytes);
+        }
+    }
+    list_for_each_safe (l, next, &dir->children) {
+        struct node *child = list_entry(l, struct node, sibling);
+        if (child->is_listed || child->is_pinned) {
+            child->is_listed = false;
+        } else {
+            remove_subtree(m, child);
+        }
+    }
+}
+
+/* Adds the nodes from the root down to the first one that is in a subtree. */
+static void pin(struct mirror *m, const char *top, size_t top_len)
+{
+    struct node *n = NULL;
+    for (size_t len = 1; len <= top_len && (!n || n->is_ancestor); len++) {
+        if (len == 1 || len == top_len || top[len] == '/') {
+            char *path = xstrndup(top, len);
+            struct node *known = find(m, path);
+            n = known ? known : add_node(m, n, path);
+            n->is_pinned = true;
+            n->is_ancestor = scope_of(m->paths, path) == SCOPE_ANCESTOR;
+            free(path);
+        }
+    }
+}
+
+/* ---- visits ------------------------------------------------------------------------------------------------------------ */
+
+static void clear_record(struct visit *v)
+{
+    free((void *)v->record.data.data);
+    v->record = (struct record){ .data = SLICE_NULL };
+    v->is_listed = false;
+}
+
+static void end_visit(struct mirror *m, struct visit *v)
+{
+    if (v->node) {
+        v->node->visit = NULL;
+    }
+    clear_record(v);
+    free(v->read.path);
+    free(v);
+    m->visits--;
+}
+
+static void continue_with(struct mirror *m, struct visit *v, enum mirror_read_kind kind)
+{
+    v->read.kind = kind;
+    list_push_back(&m->ready, &v->link);
+}
+
+static void read_first(struct mirror *m, struct visit *v)
+{
+    continue_with(m, v, v->only_checks || v->node->is_ancestor ? MIRROR_EXISTS : MIRROR_CHILDREN);
+}
+
+static void start_visit(struct mirror *m, struct node *n)
+{
+    zk_assert(!n->visit);
+    struct visit *v = xcalloc(1, sizeof(*v));
+    v->read.path = xstrdup(n->path);
+    v->node = n;
+    v->only_checks = n->need == NEED_CHECK;
+    v->record.data = SLICE_NULL;
+    n->visit = v;
+    n->need = NEED_NOTHING;
+    m->visits++;
+    read_first(m, v);
+}
+
+static void postpone(struct mirror *m, struct visit *v)
+{
+    schedule(&m->dirty, v->node, NEED_VISIT);
+    end_visit(m, v);
+}
+
+/* The znode was replaced or got another ACL between two replies. */
+static void restart(struct mirror *m, struct visit *v)
+{
+    clear_record(v);
+    if (v->restarts++ < RESTARTS_MAX) {
+        read_first(m, v);
+    } else {
+        postpone(m, v);
+    }
+}
+
+static bool has_same_acl(const struct Stat *a, const struct Stat *b)
+{
+    return a->czxid == b->czxid && a->ctime == b->ctime && a->aversion == b->aversion;
+}
+
+/* Whether the record is current. stat is NULL if it may not be read. The times reveal an ensemble that was rebuilt. */
+static bool is_current(const struct node *n, const struct Stat *stat)
+{
+    if (n->record_bytes == 0 || !stat || !(n->parts & RECORD_STAT)) {
+        return n->record_bytes > 0 && !stat && n->parts == 0;
+    }
+    return has_same_acl(&n->stat, stat) && n->stat.mzxid == stat->mzxid &&
+           n->stat.mtime == stat->mtime && (n->is_ancestor || n->stat.pzxid == stat->pzxid);
+}
+
+/* Merges a reply's Stat into the record, whose fields about children stay those of the listing. False: they do not fit. */
+static bool merge_stat(struct visit *v, const struct Stat *stat)
+{
+    struct record *r = &v->record;
+    if (!(r->parts & RECORD_STAT)) {
+        r->parts |= RECORD_STAT;
+        r->stat = *stat;
+    }
+    return has_same_acl(&r->stat, stat);
+}
+
+static void on_missing(struct mirror *m, struct visit *v)
+{
+    struct node *n = v->node;
+    if (!n->is_pinned) {
+        remove_subtree(m, n);
+        end_visit(m, v);
+        return;
+    }
+    drop_record(m, n);
+    set_children(m, n, NULL);
+    if (v->read.kind == MIRROR_EXISTS) {
+        end_visit(m, v);
+    } else {
+        v->only_checks = true;
+        read_first(m, v); /* only exists leaves a watch for its creation */
+    }
+}
+
+/* Its node stays, so that the next listing of the directory does not read it again. */
+static void on_ephemeral(struct mirror *m, struct visit *v)
+{
+    drop_record(m, v->node);
+    set_children(m, v->node, NULL);
+    end_visit(m, v);
+}
+
+static void on_children(struct mirror *m, struct visit *v, const struct zkc_result *result)
+{
+    struct node *n = v->node;
+    v->is_listed = result->rc == ZOK;
+    set_children(m, n, v->is_listed ? result->names : NULL);
+    if (!v->is_listed) {
+        continue_with(m, v, MIRROR_EXISTS);
+        return;
+    }
+    (void)merge_stat(v, result->stat);
+    v->only_checks = (n->parts & RECORD_DATA) && is_current(n, result->stat);
+    continue_with(m, v, v->only_checks ? MIRROR_EXISTS : MIRROR_GET);
+}
+
+static void on_exists(struct mirror *m, struct visit *v, const struct zkc_result *result)
+{
+    const struct Stat *stat = result->rc == ZOK ? result->stat : NULL;
+    if (!v->only_checks) {
+        if (stat) {
+            (void)merge_stat(v, stat);
+        }
+        continue_with(m, v, MIRROR_GET);
+    } else if (is_current(v->node, stat)) {
+        end_visit(m, v);
+    } else {
+        postpone(m, v);
+    }
+}
+
+static void on_data(struct mirror *m, struct visit *v, const struct zkc_result *result)
+{
+    struct record *r = &v->record;
+    bool is_readable = result->rc == ZOK;
+    if ((!v->node->is_ancestor && is_readable != v->is_listed) ||
+        (is_readable && !merge_stat(v, result->stat))) {
+        restart(m, v);
+        return;
+    }
+    if (is_readable) {
+        r->parts |= RECORD_DATA;
+        r->stat.mzxid = result->stat->mzxid;
+        r->stat.mtime = result->stat->mtime;
+        r->stat.version = result->stat->version;
+        r->stat.dataLength = result->stat->dataLength;
+    }
+    if (is_readable && result->value && result->value_len >= 0) {
+        r->data.data = (const uint8_t *)try_strndup(result->value, (size_t)result->value_len);
+        r->data.len = result->value_len;
+        if (!r->data.data) {
+            mirror_fail(m, ZKC_NO_MEMORY);
+        }
+    }
+    continue_with(m, v, MIRROR_GET_ACL);
+}
+
+static void on_acl(struct mirror *m, struct visit *v, const struct zkc_result *result)
+{
+    struct record *r = &v->record;
+    struct buf bytes = BUF_EMPTY;
+    if (result->rc == ZOK ? !merge_stat(v, result->stat) : r->parts & RECORD_DATA) {
+        restart(m, v);
+        return;
+    }
+    if (result->rc == ZOK) {
+        r->parts |= RECORD_ACL;
+        r->acl = *result->acl;
+    }
+    if (record_encode(r, &bytes)) {
+        add_change(m, v->node, bytes);
+        v->node->parts = r->parts;
+        v->node->stat = r->stat;
+        check_size(m, 2 * m->max_bytes);
+    } else {
+        mirror_fail(m, ZKC_NO_MEMORY);
+    }
+    end_visit(m, v);
+}
+
+void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zkc_result *result)
+{
+    static void (*const handlers[])(struct mirror *, struct visit *, const struct zkc_result *) = {
+        [MIRROR_CHILDREN] = on_children,
+        [MIRROR_EXISTS] = on_exists,
+        [MIRROR_GET] = on_data,
+        [MIRROR_GET_ACL] = on_acl,
+    };
+    struct visit *v = (struct visit *)read;
+    m->outstanding--;
+    if (result->rc != ZOK && result->rc != ZNONODE && result->rc != ZNOAUTH) {
+        mirror_fail(m, result->rc);
+    }
+    if (!v->node || m->error != ZOK) {
+        end_visit(m, v);
+    } else if (result->rc == ZNONODE) {
+        on_missing(m, v);
+    } else if (result->rc == ZOK && stat_is_ephemeral(result->stat)) {
+        on_ephemeral(m, v);
+    } else {
+        handlers[read->kind](m, v, result);
+    }
+    if (mirror_state(m) == MIRROR_READ) {
+        check_size(m, m->max_bytes);
+    }
+}
+
+struct mirror_read *mirror_next_read(struct mirror *m)
+{
+    while (m->error == ZOK) {
+        if (!list_is_empty(&m->ready)) {
+            struct visit *v = list_entry(list_take_front(&m->ready), struct visit, link);
+            m->outstanding++;
+            return &v->read;
+        }
+        if (m->visits >= VISITS_MAX || list_is_empty(&m->queue)) {
+            break;
+        }
+        start_visit(m, list_entry(list_take_front(&m->queue), struct node, work));
+    }
+    return NULL;
+}
+
+/* ---- passes ------------------------------------------------------------------------------------------------------------ */
+
+void mirror_begin_pass(struct mirror *m)
+{
+    m->is_in_pass = true;
+    list_move_all(&m->dirty, &m->queue);
+}
+
+void mirror_end_pass(struct mirror *m, struct list *changes)
+{
+    m->is_in_pass = false;
+    list_move_all(&m->changes, changes);
+}
+
+void mirror_free_changes(struct list *changes)
+{
+    for (struct list *l = list_pop_front(changes); l; l = list_pop_front(changes)) {
+        struct mirror_change *change = list_entry(l, struct mirror_change, link);
+        buf_fini(&change->record);
+        free(change);
+    }
+}
+
+void mirror_invalidate(struct mirror *m, const char *path)
+{
+    struct node *n = find(m, path);
+    if (n) {
+        schedule(&m->dirty, n, NEED_VISIT);
+    }
+}
+
+void mirror_invalidate_dir(struct mirror *m, const char *path)
+{
+    struct node *dir = find(m, path);
+    if (dir) {
+        schedule(&m->dirty, dir, NEED_VISIT);
+        list_for_each (l, &dir->children) {
+            schedule(&m->dirty, list_entry(l, struct node, sibling), NEED_VISIT);
+        }
+    }
+}
+
+void mirror_invalidate_all(struct mirror *m)
+{
+    list_for_each (l, &m->all) {
+        schedule(&m->dirty, list_entry(l, struct node, all), NEED_VISIT);
+    }
+}
+
+void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result)
+{
+    struct node *n = find(m, path);
+    if (!n || n->record_bytes == 0) {
+        return;
+    }
+    if (result->rc == ZOK ? result->stat && !has_same_acl(&n->stat, result->stat)
+                          : result->rc == ZNOAUTH && (n->parts & RECORD_DATA)) {
+        schedule(&m->dirty, n, NEED_VISIT);
+    }
+}
+
+void mirror_recheck(struct mirror *m, size_t count)
+{
+    for (size_t i = 0; i < count && i < m->nodes.count; i++) {
+        struct node *n = list_entry(list_take_front(&m->all), struct node, all);
+        list_push_back(&m->all, &n->all);
+        schedule(&m->dirty, n, NEED_CHECK);
+    }
+}
+
+/* ---- the whole --------------------------------------------------------------------------------------------------------- */
+
+struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed)
+{
+    struct mirror *m = xmalloc(sizeof(*m));
+    *m = (struct mirror){ .paths = paths, .max_bytes = max_bytes, .seed = seed };
+    htable_init(&m->nodes);
+    list_init(&m->all);
+    list_init(&m->dirty);
+    list_init(&m->queue);
+    list_init(&m->ready);
+    list_init(&m->changes);
+    for (const char *top = paths; *top;) {
+        size_t len = strcspn(top, ":");
+        pin(m, top, len);
+        top += len + (top[len] == ':');
+    }
+    return m;
+}
+
+void mirror_free(struct mirror *m)
+{
+    if (!m) {
+        return;
+    }
+    zk_assert(m->outstanding == 0);
+    for (struct list *l = list_pop_front(&m->ready); l; l = list_pop_front(&m->ready)) {
+        end_visit(m, list_entry(l, struct visit, link));
+    }
+    for (struct list *l = list_pop_front(&m->all); l; l = list_pop_front(&m->all)) {
+        free(list_entry(l, struct node, all));
+    }
+    mirror_free_changes(&m->changes);
+    htable_fini(&m->nodes);
+    free(m);
+}
+
+enum mirror_state mirror_state(const struct mirror *m)
+{
+    if (m->error != ZOK) {
+        return m->outstanding > 0 ? MIRROR_READING : MIRROR_FAILED;
+    }
+    if (m->is_in_pass) {
+        return m->visits > 0 || !list_is_empty(&m->queue) ? MIRROR_READING : MIRROR_READ;
+    }
+    return list_is_empty(&m->dirty) ? MIRROR_CLEAN : MIRROR_DIRTY;
+}
+
+int mirror_error(const struct mirror *m)
+{
+    return m->error;
+}
+
+void mirror_fail(struct mirror *m, int rc)
+{
+    m->error = m->error != ZOK ? m->error : rc;
+}
+
+size_t mirror_bytes(const struct mirror *m)
+{
+    return m->nodes.count * MIRROR_ZNODE_BYTES + m->path_bytes + m->record_bytes;
+}
+
+size_t mirror_watch_bytes(const struct mirror *m, size_t chroot_bytes)
+{
+    return 2 * (m->path_bytes + m->nodes.count * (chroot_bytes + 4));
+}

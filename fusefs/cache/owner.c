@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/cache/owner.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include <krb5.h>
+#include <openssl/evp.h>
+#include <openssl/ssl.h>
+
+#include "common/buf.h"
+#include "common/hosts.h"
+#include "common/security/certificate.h"
+#include "common/xalloc.h"
+#include "client/security.h"
+
+/* Of PBKDF2, which slows down guessing a password from the file. Part of the format. */
+enum { ITERATIONS = 20000 };
+
+bool owner_is_same_ensemble(const char *a, const char *b)
+{
+    size_t a_count = 0;
+    size_t b_count = 0;
+    struct host *a_hosts = hosts_split(a, &a_count);
+    struct host *b_hosts = hosts_split(b, &b_count);
+    bool has_common = false;
+    for (size_t i = 0; i < a_count; i++) {
+        for (size_t k = 0; k < b_count; k++) {
+            has_common = has_common || strcasecmp(a_hosts[i].text, b_hosts[k].text) == 0;
+        }
+    }
+    hosts_free(a_hosts, a_count);
+    hosts_free(b_hosts, b_count);
+    return has_common && strcmp(hosts_chroot(a), hosts_chroot(b)) == 0;
+}
+
+static void add(EVP_MD_CTX *digest, const char *kind, const char *text)
+{
+    xalloc_check(EVP_DigestUpdate(digest, kind, strlen(kind) + 1) &&
+                 EVP_DigestUpdate(digest, text, strlen(text) + 1));
+}
+
+/* Only the subject, so that a renewed certificate is the same identity. */
+static void add_certificate(EVP_MD_CTX *digest, const struct security *s)
+{
+    char *error = NULL;
+    struct tls_context *tls = security_load_tls(s, &error);
+    const X509 *certificate = tls ? SSL_CTX_get0_certificate(tls->ctx) : NULL;
+    if (certificate) {
+        struct buf subject = BUF_EMPTY;
+        certificate_put_subject(certificate, &subject);
+        char *text = buf_take_str(&subject);
+        add(digest, "x509", text);
+        free(text);
+    }
+    tls_context_unref(tls);
+    free(error);
+}
+
+/* The principal of kinit's ticket, which may have expired. */
+static void add_ticket(EVP_MD_CTX *digest)
+{
+    krb5_context context = NULL;
+    krb5_ccache tickets = NULL;
+    krb5_principal principal = NULL;
+    char *name = NULL;
+    if (krb5_init_context(&context) != 0) {
+        return;
+    }
+    if (krb5_cc_default(context, &tickets) == 0) {
+        if (krb5_cc_get_principal(context, tickets, &principal) == 0 &&
+            krb5_unparse_name(context, principal, &name) == 0) {
+            add(digest, "kerberos", name);
+            krb5_free_unparsed_name(context, name);
+        }
+        krb5_free_principal(context, principal);
+        krb5_cc_close(context, tickets);
+    }
+    krb5_free_context(context);
+}
+
+void owner_hash_identity(const struct security *s, const uint8_t salt[OWNER_SALT_BYTES],
+                         uint8_t out[OWNER_HASH_BYTES])
+{
+    unsigned char sum[OWNER_HASH_BYTES];
+    EVP_MD_CTX *digest = EVP_MD_CTX_new();
+    xalloc_check(digest && EVP_DigestInit_ex(digest, EVP_sha256(), NULL));
+    for (size_t i = 0; i < s->auths.count; i++) {
+        add(digest, s->auths.entry[i].scheme, s->auths.entry[i].credentials);
+    }
+    add_certificate(digest, s);
+    if (s->has_kerberos && s->keytab) {
+        add(digest, "kerberos", s->principal ? s->principal : "");
+    } else if (s->has_kerberos) {
+        add_ticket(digest);
+    }
+    xalloc_check(EVP_DigestFinal_ex(digest, sum, NULL) &&
+                 PKCS5_PBKDF2_HMAC((const char *)sum, sizeof(sum), salt, OWNER_SALT_BYTES,
+                                   ITERATIONS, EVP_sha256(), OWNER_HASH_BYTES, out));
+    explicit_bzero(sum, sizeof(sum));
+    EVP_MD_CTX_free(digest);
+}

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The mirror against a model of a server, whose tree changes between any two replies. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/prng.h"
+#include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
+#include "fusefs/cache/mirror.h"
+#include "fusefs/cache/record.h"
+#include "fusefs/cache/scope.h"
+#include "fusefs/core/base/name.h"
+
+static const struct {
+    const char *path;
+    int parent;
+} places[] = { { "/", -1 },   { "/a", 0 },     { "/a/x", 1 },  { "/a/x/1", 2 }, { "/a/x/2", 2 },
+               { "/a/y", 1 }, { "/a/y/1", 5 }, { "/a/xx", 1 }, { "/b", 0 },     { "/b/z", 8 } };
+
+enum { PLACES = sizeof(places) / sizeof(places[0]), READS_MAX = 64 };
+
+struct znode {
+    bool exists, is_refused, has_data_watch, has_child_watch;
+    struct Stat stat;
+    int32_t secret; /* its data, and the permissions in its ACL: both change at once */
+    struct buf stored;
+};
+
+struct world {
+    struct mirror *mirror;
+    const char *paths;
+    struct znode znodes[PLACES];
+    struct mirror_read *reads[READS_MAX];
+    int read_count;
+    int32_t zxid;
+    struct prng prng;
+};
+
+static int place_of(const char *path)
+{
+    int i = 0;
+    while (i < PLACES - 1 && strcmp(places[i].path, path) != 0) {
+        i++;
+    }
+    assert_string_equal(places[i].path, path);
+    return i;
+}
+
+static int below(struct world *w, int limit)
+{
+    return (int)prng_below(&w->prng, (uint64_t)limit);
+}
+
+static void fire(struct world *w, int i, bool *watch)
+{
+    if (*watch) {
+        *watch = false;
+        mirror_invalidate(w->mirror, places[i].path);
+    }
+}
+
+static void set_exists(struct world *w, int i, bool exists)
+{
+    struct znode *z = &w->znodes[i];
+    struct znode *parent = &w->znodes[places[i].parent];
+    z->exists = exists;
+    z->is_refused = false;
+    z->secret = ++w->zxid;
+    z->stat = (struct Stat){ .czxid = w->zxid, .mzxid = w->zxid, .ephemeralOwner = !below(w, 5) };
+    parent->stat.pzxid = w->zxid;
+    parent->stat.numChildren += exists ? 1 : -1;
+    fire(w, i, &z->has_data_watch);
+    fire(w, i, &z->has_child_watch);
+    fire(w, places[i].parent, &parent->has_child_watch);
+}
+
+static void change_something(struct world *w)
+{
+    int i = 1 + below(w, PLACES - 1);
+    struct znode *z = &w->znodes[i];
+    const struct znode *parent = &w->znodes[places[i].parent];
+    int choice = below(w, 8);
+    if (!z->exists) {
+        if (parent->exists && !parent->stat.ephemeralOwner) {
+            set_exists(w, i, true);
+        }
+    } else if (choice < 4 && z->stat.numChildren == 0) {
+        set_exists(w, i, false);
+    } else {
+        z->stat.mzxid = ++w->zxid;
+        if (choice >= 6) {
+            z->secret = w->zxid;
+            z->stat.aversion++;
+            z->is_refused = choice == 7 && !z->is_refused;
+        }
+        fire(w, i, &z->has_data_watch);
+    }
+}
+
+static void reply(struct world *w, struct mirror_read *read)
+{
+    int i = place_of(read->path);
+    struct znode *z = &w->znodes[i];
+    char *names[PLACES];
+    struct String_vector listing = { 0, names };
+    struct ACL entry = { z->secret, { (char *)"world", (char *)"anyone" } };
+    struct zkc_result result = { .stat = &z->stat,
+                                 .value = (const char *)&z->secret,
+                                 .value_len = sizeof(z->secret),
+                                 .names = &listing,
+                                 .acl = &(struct ACL_vector){ 1, &entry } };
+    for (int k = 0; k < PLACES; k++) {
+        if (places[k].parent == i && w->znodes[k].exists) {
+            names[listing.count++] = (char *)name_base(places[k].path);
+        }
+    }
+    if (!z->exists || (z->is_refused && read->kind != MIRROR_EXISTS)) {
+        result = (struct zkc_result){ .rc = z->exists ? ZNOAUTH : ZNONODE };
+    }
+    z->has_child_watch |= read->kind == MIRROR_CHILDREN && result.rc == ZOK;
+    z->has_data_watch |= read->kind == MIRROR_EXISTS || (read->kind == MIRROR_GET && !result.rc);
+    mirror_on_reply(w->mirror, read, &result);
+}
+
+static void commit(struct world *w)
+{
+    struct list changes;
+    list_init(&changes);
+    mirror_end_pass(w->mirror, &changes);
+    list_for_each (l, &changes) {
+        const struct mirror_change *change = list_entry(l, struct mirror_change, link);
+        struct buf *stored = &w->znodes[place_of(change->path)].stored;
+        struct record r;
+        buf_reset(stored);
+        buf_append(stored, change->record.data, change->record.len);
+        if (stored->len > 0) {
+            assert_true(record_decode(stored->data, stored->len, &r));
+            assert_int_equal(r.stat.ephemeralOwner, 0);
+            if (r.parts & RECORD_DATA) {
+                assert_memory_equal(r.data.data, &r.acl.data[0].perms, sizeof(int32_t));
+            }
+            acl_free(&r.acl);
+        }
+    }
+    mirror_free_changes(&changes);
+}
+
+/* Returns false if there is nothing to do. */
+static bool step(struct world *w)
+{
+    for (struct mirror_read *read; (read = mirror_next_read(w->mirror)) != NULL;) {
+        w->reads[w->read_count++] = read;
+    }
+    enum mirror_state state = mirror_state(w->mirror);
+    if (state == MIRROR_DIRTY) {
+        mirror_begin_pass(w->mirror);
+    } else if (state == MIRROR_READ) {
+        commit(w);
+    } else if (state == MIRROR_READING) {
+        assert_true(w->read_count > 0);
+        struct mirror_read *read = w->reads[0];
+        memmove(w->reads, w->reads + 1, (size_t)--w->read_count * sizeof(struct mirror_read *));
+        reply(w, read);
+    }
+    return state != MIRROR_CLEAN && state != MIRROR_FAILED;
+}
+
+static void settle(struct world *w)
+{
+    for (int steps = 0; step(w); steps++) {
+        assert_true(steps < 1000);
+    }
+}
+
+static bool is_expected(const struct world *w, int i)
+{
+    enum scope scope = scope_of(w->paths, places[i].path);
+    if (scope == SCOPE_OUTSIDE || !w->znodes[i].exists || w->znodes[i].stat.ephemeralOwner) {
+        return false;
+    }
+    for (int k = places[i].parent; k >= 0; k = places[k].parent) {
+        if (w->znodes[k].is_refused && scope_of(w->paths, places[k].path) == SCOPE_INSIDE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void assert_complete(const struct world *w)
+{
+    for (int i = 0; i < PLACES; i++) {
+        const struct znode *z = &w->znodes[i];
+        struct record r;
+        assert_int_equal(z->stored.len > 0, is_expected(w, i));
+        if (z->stored.len > 0) {
+            assert_true(record_decode(z->stored.data, z->stored.len, &r));
+            assert_int_equal(r.stat.mzxid, z->stat.mzxid);
+            assert_int_equal(r.stat.aversion, z->stat.aversion);
+            assert_int_equal(!(r.parts & RECORD_DATA), z->is_refused);
+            acl_free(&r.acl);
+        }
+    }
+}
+
+static void world_init(struct world *w, const char *paths, size_t max_bytes, uint64_t seed)
+{
+    *w = (struct world){ .mirror = mirror_new(paths, max_bytes, seed),
+                         .paths = paths,
+                         .prng = { seed } };
+    w->znodes[0].exists = true;
+}
+
+static void world_fini(struct world *w)
+{
+    mirror_free(w->mirror);
+    for (int i = 0; i < PLACES; i++) {
+        buf_fini(&w->znodes[i].stored);
+    }
+}
+
+static void test_copy_equals_the_tree_after_random_changes(void **state)
+{
+    (void)state;
+    static const char *const scopes[] = { "/", "/a/x:/b", "/a/x/1:/a:/b/z" };
+    for (uint64_t seed = 1; seed <= 1500; seed++) {
+        struct world w;
+        world_init(&w, scopes[seed % 3], 1 << 20, seed);
+        for (int round = 0; round < 5; round++) {
+            for (int i = 0; i < 100; i++) {
+                if (below(&w, 3) == 0) {
+                    change_something(&w);
+                } else if (below(&w, 30) == 0) {
+                    mirror_recheck(w.mirror, 3);
+                } else {
+                    (void)step(&w);
+                }
+            }
+            settle(&w);
+            assert_complete(&w);
+        }
+        world_fini(&w);
+    }
+}
+
+static void test_pass_ends_while_a_znode_keeps_changing(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, "/", 1 << 20, 1);
+    for (int steps = 0; mirror_state(w.mirror) != MIRROR_READ; steps++) {
+        assert_true(steps < 100);
+        w.znodes[0].stat.aversion++;
+        mirror_invalidate(w.mirror, "/");
+        (void)step(&w);
+    }
+    settle(&w);
+    assert_complete(&w);
+    world_fini(&w);
+}
+
+static void test_tree_above_the_limit_gives_no_changes(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, "/", MIRROR_ZNODE_BYTES, 1);
+    settle(&w);
+    assert_int_equal(mirror_state(w.mirror), MIRROR_FAILED);
+    assert_int_equal(mirror_error(w.mirror), ZKC_TOO_LARGE);
+    assert_int_equal(w.znodes[0].stored.len, 0);
+    world_fini(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_copy_equals_the_tree_after_random_changes),
+        cmocka_unit_test(test_pass_ends_while_a_znode_keeps_changing),
+        cmocka_unit_test(test_tree_above_the_limit_gives_no_changes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
