@@ -19,6 +19,7 @@ enum {
     METADATA_ENTRY_BYTES = 84, /* the entry's size on the wire, at most */
 };
 
+/* The takeover state has these numbers. */
 enum metadata_state {
     METADATA_UNKNOWN, /* the ACL has not been read, or may not be */
     METADATA_NONE,

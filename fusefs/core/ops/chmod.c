@@ -206,6 +206,7 @@ bool chmod_defers(struct request *r, const struct op *op, struct inode *inode)
     if (memfile_is(inode) && !has_unlink) {
         inode->metadata.stored = changed(posix_shown(core, inode), op, false);
         times_attr_changed(inode, core->now.wall_ms);
+        dirty_note(&inode->dirty);
         return false;
     }
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);

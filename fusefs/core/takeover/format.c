@@ -144,6 +144,11 @@ void format_node(struct record *r, struct inode *inode)
     FIELD(inode->notify.deleted_here);
     FIELD(inode->notify.poll_state);
     FIELD(inode->local.leaving_session_id);
+    FIELD(inode->metadata.stored.state);
+    FIELD(inode->metadata.stored.is_link);
+    FIELD(inode->metadata.stored.mode);
+    FIELD(inode->metadata.stored.uid);
+    FIELD(inode->metadata.stored.gid);
     if (inode->times) {
         format_times(r, inode->times);
     }

@@ -189,6 +189,7 @@ static void apply_acl(struct inode *inode, bool is_outdated)
     }
     m->is_unseen = m->is_unseen || !metadata_is_equal(&m->stored, &now);
     m->stored = now;
+    dirty_note(&inode->dirty);
 }
 
 /* ---- Stats --------------------------------------------------------------------------------------------------------------- */
