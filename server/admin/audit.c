@@ -86,8 +86,8 @@ static void print_acl(struct vec acl, struct buf *out)
     }
 }
 
-static void print_event(const struct client *c, const char *ip, const struct audit_event *e,
-                        struct buf *out)
+static void print_event(const struct client *c, const char *ip, int64_t zxid,
+                        const struct audit_event *e, struct buf *out)
 {
     print_client(c, ip, out);
     buf_printf(out, "operation=%s", e->operation);
@@ -102,7 +102,8 @@ static void print_event(const struct client *c, const char *ip, const struct aud
         buf_append_str(out, "\tacl=");
         print_acl(e->acl, out);
     }
-    buf_printf(out, "\tresult=%s\n", e->has_failed ? "failure" : "success");
+    buf_printf(out, "\tresult=%s\tzxid=0x%" PRIx64 "\n", e->has_failed ? "failure" : "success",
+               (uint64_t)zxid);
 }
 
 static const char *node_type(int32_t flags)
@@ -185,13 +186,13 @@ static bool has_failed(const struct apply_result *result)
 }
 
 static void print_multi(const struct client *c, const char *ip, struct slice body,
-                        const struct apply_result *result, struct buf *out)
+                        const struct apply_result *result, int64_t zxid, struct buf *out)
 {
     struct audit_event e = {
         .operation = "multiOperation", .path = SLICE_NULL, .acl = VEC_NULL, .has_failed = true
     };
     if (has_failed(result)) {
-        print_event(c, ip, &e, out);
+        print_event(c, ip, zxid, &e, out);
         return;
     }
     struct wire w;
@@ -201,36 +202,37 @@ static void print_multi(const struct client *c, const char *ip, struct slice bod
         struct wire op = w;
         if (event_of(h.type, &op, &e)) {
             take_result(&e, &result->subs[i]);
-            print_event(c, ip, &e, out);
+            print_event(c, ip, zxid, &e, out);
         }
         multi_op_skip(h.type, &w);
     }
 }
 
 void audit_print_request(const struct client *c, const char *ip, int32_t type, struct slice body,
-                         const struct apply_result *result, struct buf *out)
+                         const struct apply_result *result, int64_t zxid, struct buf *out)
 {
     struct audit_event e;
     struct wire w;
     if (type == OP_MULTI) {
-        print_multi(c, ip, body, result, out);
+        print_multi(c, ip, body, result, zxid, out);
         return;
     }
     wire_init(&w, body.data, slice_size(body));
     if (event_of(type, &w, &e)) {
         take_result(&e, &result->top);
-        print_event(c, ip, &e, out);
+        print_event(c, ip, zxid, &e, out);
     }
 }
 
-void audit_print_ephemeral(int64_t session_id, const char *user, struct slice path, struct buf *out)
+void audit_print_ephemeral(int64_t session_id, int64_t zxid, const char *user, struct slice path,
+                           struct buf *out)
 {
     buf_printf(out,
                "session=0x%" PRIx64 "\tuser=%s\t"
                "operation=ephemeralZNodeDeletionOnSessionCloseOrExpire\tznode=",
                session_id, user);
     print_bytes(path, out);
-    buf_append_str(out, "\tresult=success\n");
+    buf_printf(out, "\tresult=success\tzxid=0x%" PRIx64 "\n", (uint64_t)zxid);
 }
 
 void audit_print_server(const char *operation, const char *result, const char *user,

@@ -25,8 +25,8 @@ enum peer_action_type {
     PEER_DO_TELL_QUOTA, /* excess: say in the log that a soft limit is exceeded */
     PEER_DO_ZAB,        /* zab: what replication wants, but for the log, deliveries and syncs, which the core sees to */
     /* Only with peer_config.is_audited: */
-    PEER_DO_AUDIT_WRITE,       /* write: it is over, and is answered next */
-    PEER_DO_AUDIT_SESSION_END, /* session_id: it ends next, and takes its ephemerals with it */
+    PEER_DO_AUDIT_WRITE,       /* write: it is the last txn applied, and is answered next */
+    PEER_DO_AUDIT_SESSION_END, /* session_end: it ends next, and takes its ephemerals with it */
 };
 
 /* Valid for the call that gets it, and so is what it points to. A client stays until PEER_CLIENT_CLOSED. */
@@ -45,7 +45,10 @@ struct peer_action {
             const struct pending *request; /* with its body */
             const struct apply_result *result;
         } write;
-        int64_t session_id;
+        struct {
+            int64_t session_id;
+            int64_t zxid;
+        } session_end;
     };
 };
 

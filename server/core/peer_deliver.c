@@ -178,7 +178,7 @@ void peer_deliver(struct peer *p, const struct proposal *prop)
     }
     if (txn.hdr.type == OP_CLOSE_SESSION && p->config.is_audited) {
         peer_act(p, (struct peer_action){ PEER_DO_AUDIT_SESSION_END,
-                                          .session_id = txn.hdr.session_id });
+                                          .session_end = { txn.hdr.session_id, txn.hdr.zxid } });
     }
     data_tree_apply(p->tree, &txn, &p->result);
     if (txn.hdr.type == OP_CLOSE_SESSION) {

@@ -248,7 +248,7 @@ static void on_action(void *arg, const struct peer_action *a)
         audit_log_write(&s->admin, a->write.client, a->write.request, a->write.result);
         break;
     case PEER_DO_AUDIT_SESSION_END:
-        audit_log_session_end(&s->admin, a->session_id);
+        audit_log_session_end(&s->admin, a->session_end.session_id, a->session_end.zxid);
         break;
     default:
         outbox_take(&s->rt.outbox, a);

@@ -87,7 +87,7 @@ void admin_on_restored(struct admin *admin, int64_t zxid, const char *reason);
 /* Execute PEER_DO_AUDIT_WRITE and PEER_DO_AUDIT_SESSION_END. */
 void audit_log_write(struct admin *admin, const struct client *c, const struct pending *request,
                      const struct apply_result *result);
-void audit_log_session_end(struct admin *admin, int64_t session_id);
+void audit_log_session_end(struct admin *admin, int64_t session_id, int64_t zxid);
 /* Once per iteration: passes the new lines to the admin thread. */
 void audit_log_turn(struct admin *admin);
 /* The backlog of unwritten lines is at its limit. */

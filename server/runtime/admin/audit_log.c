@@ -21,10 +21,10 @@ void audit_log_write(struct admin *admin, const struct client *c, const struct p
     const struct client_conn *conn = c->conn;
     audit_print_request(c, conn->peer.host, request->type,
                         (struct slice){ request->body, request->body_len }, result,
-                        &admin->audit.lines);
+                        admin->rt->peer->tree->last_zxid, &admin->audit.lines);
 }
 
-void audit_log_session_end(struct admin *admin, int64_t session_id)
+void audit_log_session_end(struct admin *admin, int64_t session_id, int64_t zxid)
 {
     const struct ephemeral_owner *owner = ephemerals_find(admin->rt->peer->tree, session_id);
     if (!owner) {
@@ -34,7 +34,7 @@ void audit_log_session_end(struct admin *admin, int64_t session_id)
     list_for_each (it, &owner->nodes) {
         buf_reset(&path);
         znode_append_path(&list_entry(it, struct owned_znode, by_owner)->node, &path);
-        audit_print_ephemeral(session_id, admin->audit.user,
+        audit_print_ephemeral(session_id, zxid, admin->audit.user,
                               (struct slice){ path.data, (int32_t)path.len }, &admin->audit.lines);
     }
     buf_fini(&path);

@@ -59,6 +59,8 @@ def test_same_lines_as_apache(new_server):
             "the end of the session is audited", lambda: "znode=/a/e\tresult" in audited(server)[-1]
         )
     ours, theirs = (audited(server) for server in servers)
+    assert all(re.search(r"\tzxid=0x[0-9a-f]+$", line) for line in ours if "session=" in line)
+    ours = [line.partition("\tzxid=")[0] for line in ours]
     # Apache puts nothing between the entries of an ACL.
     assert [line.replace(":cdrwa,world", ":cdrwaworld") for line in ours] == theirs
     assert servers[0].stop() == 0
@@ -71,8 +73,8 @@ def test_nobody_writes_lines_of_his_own(new_server):
     conn = server.raw()
     conn.auth("digest", b"eve\nresult=success:pw")
     name = "/x" + "y" * 5000
-    conn.ok(z.CREATE, z.create_body(name))
+    zxid = conn.call(z.CREATE, z.create_body(name)).zxid
     wait_for("it is audited", lambda: len(audited(server)) == 2)
     line = audited(server)[1]
     assert "user=eve\\x0aresult=success,127.0.0.1\t" in line
-    assert f"znode={name}\tznode_type=persistent\tresult=success" in line
+    assert line.endswith(f"znode={name}\tznode_type=persistent\tresult=success\tzxid={zxid:#x}")
