@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/xalloc.h"
 #include "server/commands/control_socket.h"
 #include "server/commands/process.h"
@@ -37,8 +38,9 @@ static const struct argp_option option_table[] = {
 
 static const char program_doc[] =
     "Removes the snapshots and logs of the server of ZOO.CFG that are not needed for its N newest "
-    "snapshots. If the disk is still almost full, keeps fewer, and replaces the log by a new "
-    "snapshot. The server may be running; zkserver also purges automatically (autopurge.*).";
+    "snapshots or for autopurge.retainTime. If the disk is still almost full, keeps fewer, and "
+    "replaces the log by a new snapshot. The server may be running; zkserver also purges "
+    "automatically (autopurge.*).";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
@@ -182,10 +184,11 @@ int tool_cleanup(int argc, char **argv)
     progress.fs.unlink = remove_file;
     const struct cleanup c = { cfg, &progress.fs, xasprintf("%s/version-2", cfg->data_dir),
                                xasprintf("%s/version-2", cfg->log_dir), options.spare_dir };
-    bool ok =
-        check(&c, purge_run(c.fs, c.snapshot_dir, c.log_dir, (size_t)options.count, &removed)) &&
-        check(&c, replaced_purge(c.fs, c.snapshot_dir, c.log_dir)) &&
-        (!is_low(&c) || free_space(&c));
+    int64_t since_ms = purge_since_ms(clock_wall_ms(), cfg->purge_retain_ms);
+    bool ok = check(&c, purge_run_since(c.fs, c.snapshot_dir, c.log_dir, (size_t)options.count,
+                                        since_ms, &removed)) &&
+              check(&c, replaced_purge(c.fs, c.snapshot_dir, c.log_dir)) &&
+              (!is_low(&c) || free_space(&c));
     file_progress_fini(&progress);
     free(c.snapshot_dir);
     free(c.log_dir);

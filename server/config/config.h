@@ -134,6 +134,7 @@ struct config {
     int fsync_warning_ms;
     bool snapshot_trust_empty;
     int purge_retain_count;    /* snapshots to keep */
+    int64_t purge_retain_ms;   /* history to keep besides, as free space allows */
     int64_t purge_interval_ms; /* 0: never purge; else after each snapshot */
 
     /* ensemble; one server alone uses none of it */

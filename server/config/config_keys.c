@@ -168,6 +168,7 @@ const struct config_key config_keys[] = {
     INT("fsync.warningthresholdms", fsync_warning_ms, "1000", 0, INT32_MAX),
     SWITCH("snapshot.trust.empty", snapshot_trust_empty, "false"),
     RAISED("autopurge.snapRetainCount", purge_retain_count, "3", 3),
+    { "autopurge.retainTime", CONFIG_HOURS, AT(purge_retain_ms), "0", 0, INT64_MAX, false },
     /* Apache's default is 0, and full disks are the best-known way to lose an ensemble. */
     { "autopurge.purgeInterval", CONFIG_HOURS, AT(purge_interval_ms), "1", 0, INT64_MAX, false },
 

@@ -6,6 +6,7 @@
 
 #include "server/store/disk_space.h"
 #include "server/store/snapshot_reader.h"
+#include "server/store/txnlog_time.h"
 
 /* Finds the oldest snapshot to keep. 1 found, 0 there are too few, -errno; *zxid is the result for
  * 1 only. */
@@ -71,8 +72,34 @@ static int remove_logs(const struct fsops *fs, const char *dir, int64_t oldest_k
     return rc;
 }
 
+/* Lowers *oldest_kept to a whole snapshot from before since_ms. Returns as find_oldest_kept. */
+static int keep_since(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                      struct version_list older, int64_t since_ms, int64_t *oldest_kept)
+{
+    int64_t zxid;
+    int rc = txnlog_find_file_at(fs, log_dir, since_ms, &zxid);
+    if (rc != 0 || zxid >= *oldest_kept) {
+        return rc != 0 ? rc : 1;
+    }
+    while (older.count > 0 && older.files[older.count - 1].zxid > zxid) {
+        older.count--;
+    }
+    return find_oldest_kept(fs, snapshot_dir, &older, 1, oldest_kept);
+}
+
+int64_t purge_since_ms(int64_t now_ms, int64_t retain_ms)
+{
+    return retain_ms > 0 ? now_ms - retain_ms : INT64_MAX;
+}
+
 int purge_run(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
               size_t retain_count, struct purge_result *result)
+{
+    return purge_run_since(fs, snapshot_dir, log_dir, retain_count, INT64_MAX, result);
+}
+
+int purge_run_since(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                    size_t retain_count, int64_t since_ms, struct purge_result *result)
 {
     *result = (struct purge_result){ 0, 0 };
     size_t retain = retain_count < PURGE_RETAIN_MIN ? PURGE_RETAIN_MIN : retain_count;
@@ -83,6 +110,9 @@ int purge_run(const struct fsops *fs, const char *snapshot_dir, const char *log_
     }
     int64_t oldest_kept = 0;
     rc = find_oldest_kept(fs, snapshot_dir, &snapshots, retain, &oldest_kept);
+    if (rc == 1 && since_ms != INT64_MAX) {
+        rc = keep_since(fs, snapshot_dir, log_dir, snapshots, since_ms, &oldest_kept);
+    }
     if (rc == 1) {
         /* Snapshots first: one without its logs would be a trap, logs without a snapshot are not.
          */

@@ -31,6 +31,12 @@ struct purge_result {
 int purge_run(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
               size_t retain_count, struct purge_result *result);
 
+/* As purge_run, but also keeps a snapshot and the logs that give the tree at any time from since_ms on. */
+int purge_run_since(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                    size_t retain_count, int64_t since_ms, struct purge_result *result);
+/* The since_ms that keeps the last retain_ms; INT64_MAX, which keeps nothing more, if that is 0. */
+int64_t purge_since_ms(int64_t now_ms, int64_t retain_ms);
+
 /* Whether the disk of either directory is low on space (disk_space.h). False if that is unknown. */
 bool purge_is_space_low(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 

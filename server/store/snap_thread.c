@@ -47,6 +47,7 @@ struct snap_thread {
     char *snapshot_dir;
     char *log_dir;
     size_t retain_count;
+    int64_t retain_ms;
     struct thread_queue *events;
     struct snapshot_writer *writer; /* the thread's; NULL: none begun, or it failed */
     int64_t zxid;                   /* the thread's; of the snapshot at hand */
@@ -106,7 +107,8 @@ static void write_payload(struct snap_thread *t, const struct buf *payload)
 static void purge(struct snap_thread *t, size_t retain_count)
 {
     struct purge_result result;
-    int rc = purge_run(t->fs, t->snapshot_dir, t->log_dir, retain_count, &result);
+    int rc = purge_run_since(t->fs, t->snapshot_dir, t->log_dir, retain_count,
+                             purge_since_ms(clock_wall_ms(), t->retain_ms), &result);
     rc = rc != 0 ? rc : replaced_purge(t->fs, t->snapshot_dir, t->log_dir);
     if (rc != 0) {
         /* Costs room, not safety; the next purge tries again. */
@@ -128,9 +130,10 @@ static void free_space(struct snap_thread *t)
     }
     if (result.snapshots > 0) {
         log_warn(module,
-                 "low disk space: keeping fewer snapshots in %s than autopurge.snapRetainCount; "
+                 "low disk space: keeping fewer snapshots in %s than autopurge.snapRetainCount%s; "
                  "enlarge the disk. purged snapshots=%zu logs=%zu",
-                 t->snapshot_dir, result.snapshots, result.logs);
+                 t->snapshot_dir, t->retain_ms > 0 ? " or autopurge.retainTime" : "",
+                 result.snapshots, result.logs);
     } else if (result.logs > 0) {
         log_info(module, "purged snapshots=0 logs=%zu", result.logs);
     }
@@ -227,6 +230,7 @@ int snap_thread_start(const struct snap_thread_config *config, struct snap_threa
     t->snapshot_dir = xstrdup(config->snapshot_dir);
     t->log_dir = xstrdup(config->log_dir);
     t->retain_count = config->retain_count;
+    t->retain_ms = config->retain_ms;
     t->events = config->events;
     t->log_free_bytes = INT64_MAX;
     t->snapshot_free_bytes = INT64_MAX;

@@ -24,6 +24,7 @@ struct snap_thread_config {
     const char *snapshot_dir;    /* an existing version-2; copied */
     const char *log_dir;         /* copied */
     size_t retain_count;         /* snapshots that a purge keeps; 0: never purge after a snapshot */
+    int64_t retain_ms;           /* history that a purge keeps too, unless space is low */
     struct thread_queue *events; /* struct store_event; must outlive the thread */
 };
 

@@ -180,6 +180,7 @@ static int start_snapshots(struct storage *s)
         .snapshot_dir = s->recovered.snapshot_dir,
         .log_dir = s->recovered.log_dir,
         .retain_count = cfg->purge_interval_ms > 0 ? (size_t)cfg->purge_retain_count : 0,
+        .retain_ms = cfg->purge_retain_ms,
         .events = &s->events,
     };
     int err = snap_thread_start(&config, &s->snap);

@@ -159,6 +159,31 @@ static void test_L8_a_snapshot_that_is_there_twice_counts_once(void **state)
     fake_fs_free(f);
 }
 
+/* The fixture's txn N is N ms after its start. */
+static size_t snapshots_purged_since(int64_t zxid, const char *damaged)
+{
+    struct fake_fs *f = make_history();
+    struct purge_result result;
+    if (damaged) {
+        fixture_flip(f, damaged, 200);
+    }
+    assert_int_equal(purge_run_since(fake_fs_ops(f), DIR, DIR, 3, 1700000000000 + zxid, &result),
+                     0);
+    assert_int_equal(result.logs, result.snapshots);
+    fake_fs_free(f);
+    return result.snapshots;
+}
+
+static void test_a_whole_snapshot_from_before_the_retained_time_stays(void **state)
+{
+    (void)state;
+    assert_int_equal(snapshots_purged_since(0, NULL), 0);
+    assert_int_equal(snapshots_purged_since(24, NULL), 1);
+    assert_int_equal(snapshots_purged_since(25, NULL), 2);
+    assert_int_equal(snapshots_purged_since(25, DIR "/snapshot.14"), 1);
+    assert_int_equal(snapshots_purged_since(1000, NULL), 4); /* three stay in any case */
+}
+
 static void test_L8_each_file_call_may_fail_once(void **state)
 {
     (void)state;
@@ -191,6 +216,7 @@ int main(void)
         cmocka_unit_test(test_L8_too_few_snapshots_delete_nothing),
         cmocka_unit_test(test_L8_fewer_than_three_are_never_kept),
         cmocka_unit_test(test_L8_a_snapshot_that_is_there_twice_counts_once),
+        cmocka_unit_test(test_a_whole_snapshot_from_before_the_retained_time_stays),
         cmocka_unit_test(test_L8_each_file_call_may_fail_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
