@@ -169,7 +169,7 @@ class Ensemble:
                 return not any(c.is_over for c in conns) and all(s.zxid() == zxid for s in servers)
 
             try:
-                trees = [read_tree_with(conn) for conn in conns]
+                trees = [read_tree_with(conn, idle=conns) for conn in conns]
             except AssertionError as error:
                 if is_undisturbed():
                     raise NotComing(f"inconsistent tree at {zxid:#x}") from error

@@ -17,12 +17,14 @@ def read_tree(server, path="/"):
     return tree
 
 
-def read_tree_with(conn, path="/"):
-    """As read_tree, in an open session, so that reading causes no transaction."""
+def read_tree_with(conn, path="/", idle=()):
+    """As read_tree, in an open session, so that reading causes no transaction. Keeps the idle sessions alive."""
     assert conn.auth("digest", b"super:secret").err == 0
     tree, todo = {}, [path]
     while todo:
         batch, todo = todo[:BATCH], todo[BATCH:]
+        for other in idle:
+            other.ping()
         for path in batch:
             conn.request(z.GET_DATA, z.watched(path))
             conn.request(z.GET_ACL, z.jstr(path))
