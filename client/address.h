@@ -16,6 +16,7 @@ enum { ADDRESS_BYTES = 80 };
 struct address {
     char text[ADDRESS_BYTES]; /* "10.0.0.1:2181", as libzookeeper takes it */
     const char *host;         /* borrowed: the configured name, "zk1:2181" */
+    bool is_learned;          /* from the ensemble, and not given by the user */
 };
 
 /* flags: AI_NUMERICHOST or 0. Returns NULL, or the error. The caller frees *out, which borrows host's text. */

@@ -119,6 +119,7 @@ static struct zkc_options zkc_options_of(const struct fusefs_options *o)
                                  .session_timeout_ms = o->session_timeout_ms,
                                  .timeout_ms = o->timeout_ms,
                                  .ro_ok = o->ro_ok,
+                                 .follows_members = o->follow_members,
                                  .max_data = o->max_data,
                                  .auth_file = o->auth_file,
                                  .acl = o->acl,

@@ -41,6 +41,7 @@ struct zkc_options {
     int session_timeout_ms; /* requested; the server may change it */
     int timeout_ms;         /* how long a call waits for the ensemble; 0: the session timeout */
     bool ro_ok;             /* accept a read-only server */
+    bool follows_members;   /* also use the servers of /zookeeper/config */
     int max_data;           /* the ensemble's jute.maxbuffer */
     const char *auth_file;  /* NULL: none */
     const char *acl;        /* of new znodes, as in acl_text.h; NULL: the open ACL */

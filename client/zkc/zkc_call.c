@@ -238,6 +238,9 @@ static void on_void(int rc, const void *arg)
         zoo_aremove_all_watches(call->zkc->zh, call->path, (ZooWatcherType)call->mode, 1, NULL,
                                 NULL);
     }
+    if (call->op == ZKC_OP_UNWATCH) {
+        zkc_members_on_unwatched(call->zkc, call->path);
+    }
     on_answer(call, &result);
 }
 

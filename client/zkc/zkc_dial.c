@@ -54,6 +54,7 @@ void zkc_dial_fini(struct zkc *z)
 {
     zkc_discovery_free(z->dial.discovery);
     zkc_rotation_fini(&z->dial.rotation);
+    zkc_members_fini(&z->dial.members);
     tls_context_unref(z->dial.tls);
     security_fini(&z->dial.security);
     reply_headers_reset(&z->dial.replies);
@@ -110,6 +111,7 @@ static void note_connected(struct zkc *z)
     d->troubled_ms = d->logged_ms = 0;
     z->refusal.answers = 0;
     zkc_read_only_begin(&z->read_only_server);
+    zkc_members_on_connected(z);
     zkc_rotation_note_connected(&d->rotation, clock_now_ms());
     pthread_mutex_lock(&z->lock);
     z->trouble[0] = '\0';
@@ -368,6 +370,9 @@ static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
     }
     if (!has_socket(zh) && !choose_server(z, zh, &w.timeout_ms)) {
         return w;
+    }
+    if (zkc_dial_is_up(zh)) {
+        zkc_members_refresh(z, zh);
     }
     return ask_library(z, zh);
 }

@@ -19,6 +19,7 @@
 
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_expiry.h"
+#include "client/zkc/zkc_members.h"
 #include "client/zkc/zkc_rotation.h"
 #include "client/reply_headers.h"
 #include "client/first_reply.h"
@@ -36,6 +37,7 @@ struct zkc_dial {
     struct tls_context *tls; /* a reference; NULL: no TLS */
     struct zkc_expiry expiry;
     struct zkc_rotation rotation;
+    struct zkc_members members;
     struct zkc_discovery *discovery; /* owned */
     bool is_trying;          /* an attempt is under way */
     bool is_listed_twice;    /* the address that the library has: see give_address */

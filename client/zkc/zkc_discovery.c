@@ -10,6 +10,7 @@
 
 #include "common/buf.h"
 #include "common/hosts.h"
+#include "common/list.h"
 #include "common/xalloc.h"
 #include "client/zkc/zkc_probe.h"
 #include "client/connection.h"
@@ -26,15 +27,21 @@ struct host_lookup {
     char *no_ticket;   /* owned: why Kerberos has given none; NULL: it has, or is not asked */
 };
 
+/* Lives as long as the discovery, because threads and addresses refer to its name. */
+struct server {
+    struct list link;
+    struct host *host;                                           /* owned; one */
+    enum { SERVER_GIVEN, SERVER_MEMBER, SERVER_REMOVED } origin; /* by lock */
+    struct host_lookup found;                                    /* by lock */
+};
+
 struct zkc_discovery {
     pthread_mutex_t lock;
     unsigned users;               /* by lock: the owner, and each thread; the last one frees */
     void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
     void *owner;
     struct security security; /* owned; threads may outlive whoever has given the options */
-    struct host *hosts;       /* owned */
-    size_t count;
-    struct host_lookup *found;    /* by lock; owned, one for each host */
+    struct list servers;      /* by lock; owned; the given ones first */
     bool is_seeking;              /* by lock */
     char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
     bool is_asking;               /* by lock: for a zxid */
@@ -48,27 +55,70 @@ static void leave_locked(struct zkc_discovery *s)
     if (!is_last) {
         return;
     }
-    for (size_t i = 0; i < s->count; i++) {
-        free(s->found[i].addresses);
-        free(s->found[i].no_ticket);
+    list_for_each_safe (l, next, &s->servers) {
+        struct server *server = list_entry(l, struct server, link);
+        free(server->found.addresses);
+        free(server->found.no_ticket);
+        hosts_free(server->host, 1);
+        free(server);
     }
-    free(s->found);
-    hosts_free(s->hosts, s->count);
     security_fini(&s->security);
     pthread_mutex_destroy(&s->lock);
     free(s);
 }
 
 /* Kerberos' word, which the caller frees, or NULL. */
-static char *get_ticket(const struct zkc_discovery *s, size_t host)
+static char *get_ticket(const struct zkc_discovery *s, const struct host *host)
 {
-    return s->security.has_kerberos ? ticket_get(&s->security, s->hosts[host].name) : NULL;
+    return s->security.has_kerberos ? ticket_get(&s->security, host->name) : NULL;
 }
 
 /* What address_find says. */
 static const char *resolve(const struct host *host, int flags, struct host_lookup *out)
 {
     return address_find(host, flags, &out->addresses, &out->count);
+}
+
+static struct server *find_server(const struct zkc_discovery *s, const char *text)
+{
+    list_for_each (l, &s->servers) {
+        struct server *server = list_entry(l, struct server, link);
+        if (strcmp(server->host->text, text) == 0) {
+            return server;
+        }
+    }
+    return NULL;
+}
+
+static void add_servers(struct zkc_discovery *s, const char *list, bool are_given)
+{
+    size_t count;
+    struct host *hosts = hosts_split(list, &count);
+    for (size_t i = 0; i < count; i++) {
+        struct server *server = find_server(s, hosts[i].text);
+        if (!server) {
+            size_t one;
+            server = xcalloc(1, sizeof(*server));
+            server->host = hosts_split(hosts[i].text, &one);
+            server->origin = are_given ? SERVER_GIVEN : SERVER_MEMBER;
+            server->found.is_number = !resolve(server->host, AI_NUMERICHOST, &server->found);
+            list_push_back(&s->servers, &server->link);
+        } else if (server->origin == SERVER_REMOVED) {
+            server->origin = SERVER_MEMBER;
+        }
+    }
+    hosts_free(hosts, count);
+}
+
+void zkc_discovery_set_members(struct zkc_discovery *s, const char *list)
+{
+    pthread_mutex_lock(&s->lock);
+    list_for_each (l, &s->servers) {
+        struct server *server = list_entry(l, struct server, link);
+        server->origin = server->origin == SERVER_GIVEN ? SERVER_GIVEN : SERVER_REMOVED;
+    }
+    add_servers(s, list, false);
+    pthread_mutex_unlock(&s->lock);
 }
 
 struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
@@ -80,11 +130,8 @@ struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
     security_copy(&s->security, &options->security);
     s->on_result = on_result;
     s->owner = owner;
-    s->hosts = hosts_split(options->hosts, &s->count);
-    s->found = xcalloc(s->count, sizeof(*s->found));
-    for (size_t i = 0; i < s->count; i++) {
-        s->found[i].is_number = resolve(&s->hosts[i], AI_NUMERICHOST, &s->found[i]) == NULL;
-    }
+    list_init(&s->servers);
+    add_servers(s, options->hosts, true);
     return s;
 }
 
@@ -107,7 +154,7 @@ static void report(struct zkc_discovery *s)
 /* What a thread is sent out for. */
 struct job {
     struct zkc_discovery *discovery;
-    size_t host;                 /* that is looked up */
+    struct server *server;       /* that is looked up */
     struct address address;      /* of the server that is asked */
     struct security security;    /* owned; for questions, as all that follows */
     struct connection_plan plan; /* the TLS context is the thread's own */
@@ -134,10 +181,10 @@ static void *look_up(void *arg)
     struct job e = *(struct job *)arg;
     free(arg);
     struct host_lookup now = { .is_asked = false };
-    now.error = resolve(&e.discovery->hosts[e.host], 0, &now);
-    now.no_ticket = get_ticket(e.discovery, e.host);
+    now.error = resolve(e.server->host, 0, &now);
+    now.no_ticket = get_ticket(e.discovery, e.server->host);
     pthread_mutex_lock(&e.discovery->lock);
-    struct host_lookup *known = &e.discovery->found[e.host];
+    struct host_lookup *known = &e.server->found;
     now.is_number = known->is_number;
     free(known->no_ticket);
     known->no_ticket = now.no_ticket;
@@ -156,10 +203,13 @@ static void *look_up(void *arg)
 void zkc_discovery_look_up(struct zkc_discovery *s)
 {
     pthread_mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->count; i++) {
-        struct host_lookup *known = &s->found[i];
-        if (!known->is_asked && (!known->is_number || s->security.has_kerberos)) {
-            known->is_asked = start_job(s, look_up, &(struct job){ .discovery = s, .host = i });
+    list_for_each (l, &s->servers) {
+        struct server *server = list_entry(l, struct server, link);
+        struct host_lookup *known = &server->found;
+        if (server->origin != SERVER_REMOVED && !known->is_asked &&
+            (!known->is_number || s->security.has_kerberos)) {
+            const struct job job = { .discovery = s, .server = server };
+            known->is_asked = start_job(s, look_up, &job);
         }
     }
     pthread_mutex_unlock(&s->lock);
@@ -169,8 +219,9 @@ bool zkc_discovery_is_looking_up(struct zkc_discovery *s)
 {
     bool is_asked = false;
     pthread_mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->count; i++) {
-        is_asked = is_asked || s->found[i].is_asked;
+    list_for_each (l, &s->servers) {
+        const struct server *server = list_entry(l, struct server, link);
+        is_asked = is_asked || (server->origin == SERVER_GIVEN && server->found.is_asked);
     }
     pthread_mutex_unlock(&s->lock);
     return is_asked;
@@ -190,15 +241,17 @@ static bool has_address(const struct address *all, size_t count, const char *tex
 static struct address *gather_locked(const struct zkc_discovery *s, size_t *count)
 {
     size_t room = 1;
-    for (size_t i = 0; i < s->count; i++) {
-        room += s->found[i].count;
+    list_for_each (l, &s->servers) {
+        room += list_entry(l, struct server, link)->found.count;
     }
     struct address *all = xcalloc(room, sizeof(*all));
     *count = 0;
-    for (size_t i = 0; i < s->count; i++) {
-        for (size_t j = 0; j < s->found[i].count; j++) {
-            if (!has_address(all, *count, s->found[i].addresses[j].text)) {
-                all[(*count)++] = s->found[i].addresses[j];
+    list_for_each (l, &s->servers) {
+        const struct server *server = list_entry(l, struct server, link);
+        for (size_t j = 0; server->origin != SERVER_REMOVED && j < server->found.count; j++) {
+            if (!has_address(all, *count, server->found.addresses[j].text)) {
+                all[*count] = server->found.addresses[j];
+                all[(*count)++].is_learned = server->origin != SERVER_GIVEN;
             }
         }
     }
@@ -232,11 +285,16 @@ void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *r
 void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out)
 {
     pthread_mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->count; i++) {
-        const struct host_lookup *known = &s->found[i];
+    list_for_each (l, &s->servers) {
+        const struct server *server = list_entry(l, struct server, link);
+        const struct host_lookup *known = &server->found;
+        if (server->origin == SERVER_REMOVED) {
+            continue;
+        }
         const char *error = known->error || !known->is_asked ? known->error : "no answer yet";
         if (error) {
-            buf_printf(out, "%s%s: %s", buf_readable(out) > 0 ? "; " : "", s->hosts[i].text, error);
+            buf_printf(out, "%s%s: %s", buf_readable(out) > 0 ? "; " : "", server->host->text,
+                       error);
         }
         if (known->no_ticket) {
             buf_printf(out, "%s%s", buf_readable(out) > 0 ? "; " : "", known->no_ticket);

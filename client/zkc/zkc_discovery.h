@@ -25,9 +25,12 @@ struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
 /* on_result is not called after this. */
 void zkc_discovery_free(struct zkc_discovery *s);
 
+/* Replaces the servers that are used in addition to the given ones. list: as for hosts_split; may be "". */
+void zkc_discovery_set_members(struct zkc_discovery *s, const char *list);
+
 /* Resolves every name again and fetches the Kerberos tickets that the login needs. Skips names with a pending lookup. */
 void zkc_discovery_look_up(struct zkc_discovery *s);
-/* A look-up is under way. */
+/* A look-up of a given name is under way. */
 bool zkc_discovery_is_looking_up(struct zkc_discovery *s);
 /* Passes the latest addresses to the rotation; a name that no longer resolves keeps its old ones. */
 void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *rotation);

@@ -57,6 +57,10 @@ void zkc_rotation_prefer(struct zkc_rotation *l, const char *address)
     struct zkc_target *target = find_target(l, address);
     if (target) {
         target->failed = 0;
+        /* The rest of the round is this one alone, so that no given address precedes a learned one. */
+        for (size_t i = 0; target->address.is_learned && i < l->count; i++) {
+            l->targets[i].is_tried = true;
+        }
         target->is_tried = false;
         l->resume_ms = 0;
     }
@@ -83,13 +87,21 @@ static void end_round(struct zkc_rotation *l, int64_t now_ms)
     begin_round(l);
 }
 
+static bool comes_before(const struct zkc_target *a, const struct zkc_target *b)
+{
+    if (a->address.is_learned != b->address.is_learned) {
+        return b->address.is_learned;
+    }
+    return a->failed < b->failed;
+}
+
 static struct zkc_target *find_next(struct zkc_rotation *l, int64_t now_ms)
 {
     struct zkc_target *next = NULL;
     for (size_t i = 0; i < l->count; i++) {
         struct zkc_target *target = &l->targets[i];
         if (!target->is_tried && target->backoff_until_ms <= now_ms &&
-            (!next || target->failed < next->failed)) {
+            (!next || comes_before(target, next))) {
             next = target;
         }
     }
@@ -197,9 +209,14 @@ const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l)
 
 bool zkc_rotation_is_login_refused(const struct zkc_rotation *l)
 {
-    bool is_refused = l->count > 0;
+    bool is_refused = false;
     for (size_t i = 0; i < l->count; i++) {
-        is_refused = is_refused && l->targets[i].error == ZKC_ROTATION_REFUSES_LOGIN;
+        const struct zkc_target *target = &l->targets[i];
+        if (target->error == ZKC_ROTATION_REFUSES_LOGIN) {
+            is_refused = true;
+        } else if (!target->address.is_learned) {
+            return false;
+        }
     }
     return is_refused;
 }

@@ -6,7 +6,7 @@
  * Server rotation with backoff: selects the next address, sets the timeout of the attempt, and records why each failed.
  * Pure: time is an argument. Private to zkc*.c.
  *
- *      round           tries each address once, least recently failed first
+ *      round           tries each address once: given before learned ones, then least recently failed first
  *      round backoff   follows a failed round, and grows with each
  *      login backoff   an address whose server rejects the login is skipped for up to 30 seconds
  *
@@ -60,7 +60,7 @@ void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
 void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error);
 /* An address whose server has given no session at the last try, NULL: none has. */
 const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l);
-/* Whether nothing else is wrong with any address than that its server refuses our login. */
+/* Whether nothing else is wrong with any given address than that its server refuses our login. */
 bool zkc_rotation_is_login_refused(const struct zkc_rotation *l);
 /* Appends what is wrong with each address: "zk1:2181 (10.0.0.1:2181): Connection refused". */
 void zkc_rotation_describe(const struct zkc_rotation *l, struct buf *out);

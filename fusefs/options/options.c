@@ -59,6 +59,9 @@ static const struct option_row rows[] = {
     FLAG("ro", ro, "mount read-only"),
     UNFLAG("rw", ro, NULL),
     FLAG("ro_ok", ro_ok, "accept a read-only server that has no quorum"),
+    FLAG("follow_members", follow_members,
+         "if none of HOSTS answers, try the members that\n/zookeeper/config names (on)"),
+    UNFLAG("no_follow_members", follow_members, "use HOSTS only, as for a proxy or observers"),
     VALUE("uid=", OPTION_INT, uid, 0, INT_MAX, "UID", "owner of every file (the mounting user)"),
     VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "group of every file (the mounting user's)"),
     VALUE("umask=", OPTION_OCTAL, umask, 0, 0777, "MODE",
@@ -167,6 +170,7 @@ void fusefs_options_init(struct fusefs_options *o)
 {
     *o = (struct fusefs_options){
         .session_timeout_ms = 10000,
+        .follow_members = true,
         .uid = -1,
         .gid = -1,
         .umask = 022,

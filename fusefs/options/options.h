@@ -46,6 +46,7 @@ struct fusefs_options {
     int offline;            /* enum fusefs_offline */
     bool ro;                /* refuse every change made through this mount */
     bool ro_ok;             /* accept a read-only server */
+    bool follow_members;    /* also use the servers that /zookeeper/config names */
     bool strict;            /* refuse what cannot be stored: chmod, chown, explicit times */
     bool posix;             /* store modes, owners and symbolic links */
     bool page_cache;        /* given, or chosen at FUSE_INIT */

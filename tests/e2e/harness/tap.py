@@ -28,13 +28,14 @@ _WITHOUT_PATH = {
 
 _NOTIFICATION = b"\xff" * 4  # its xid
 _UNIMPLEMENTED = -6
+_CONFIG = struct.pack(">i", 17) + b"/zookeeper/config"
 _NO_XID = bytes(4)  # the answer to the connect request has a version there
 
 _Loss = namedtuple("_Loss", "ops before then done")
 
 
 class Tap:
-    """Listens on a port of its own. `asked` is the list of requests, pings left out."""
+    """Listens on a port of its own. `asked` is the list of requests, without pings and reads of the members."""
 
     def __init__(self, bench, target_port):
         self.bench, self.target_port = bench, target_port
@@ -240,6 +241,8 @@ class Tap:
             frames += 1
             if frames > 1 and len(frame) >= 8:  # the first frame is the connect request
                 op = struct.unpack(">i", frame[4:8])[0]
+                if op == rawzk.GET_DATA and frame[8:].startswith(_CONFIG):
+                    continue  # a mount reads it on each connection
                 if self._loss and op in self._loss.ops and not self._loss.done.is_set():
                     if self._loss.before:
                         passes = False

@@ -18,7 +18,7 @@ struct fixture {
     int64_t now_ms;
 };
 
-/* Addresses "a" to "z", one for each letter. */
+/* Addresses "a" to "z", one for each letter. Capitals are learned ones. */
 static void set_addresses(struct fixture *f, const char *letters)
 {
     struct address addresses[26];
@@ -27,6 +27,7 @@ static void set_addresses(struct fixture *f, const char *letters)
         memset(&addresses[i], 0, sizeof(addresses[i]));
         addresses[i].text[0] = letters[i];
         addresses[i].host = "zk:2181";
+        addresses[i].is_learned = letters[i] < 'a';
     }
     zkc_rotation_set(&f->line, addresses, count);
 }
@@ -158,6 +159,28 @@ static void test_a_slow_server_gets_more_time_each_round(void **state)
     }
 }
 
+static void test_given_addresses_come_before_learned_ones(void **state)
+{
+    struct fixture *f = *state;
+    set_addresses(f, "Xa");
+    for (int round = 0; round < 2; round++) {
+        assert_int_equal(take_next(f), 'a');
+        fail_with(f, ECONNREFUSED);
+        assert_int_equal(take_next(f), 'X');
+        fail_with(f, ECONNREFUSED);
+    }
+    assert_int_equal(take_next(f), 'a');
+    zkc_rotation_note_connected(&f->line, f->now_ms);
+    f->now_ms += 1000;
+    fail_with(f, ECONNRESET);
+    assert_int_equal(take_next(f), 'a');
+    zkc_rotation_note_connected(&f->line, f->now_ms);
+    f->now_ms += 1000;
+    fail_with(f, 0);
+    zkc_rotation_prefer(&f->line, "X");
+    assert_int_equal(take_next(f), 'X');
+}
+
 static void test_it_says_what_is_wrong(void **state)
 {
     struct fixture *f = *state;
@@ -259,6 +282,7 @@ int main(void)
         T(test_short_connections_are_failures),
         T(test_new_addresses_go_first),
         T(test_a_slow_server_gets_more_time_each_round),
+        T(test_given_addresses_come_before_learned_ones),
         T(test_it_says_what_is_wrong),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

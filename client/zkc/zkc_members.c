@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_members.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/hosts.h"
+#include "common/log.h"
+#include "client/base/member_list.h"
+#include "client/zkc/zkc_call.h"
+#include "client/zkc/zkc_discovery.h"
+
+static char *parse(struct zkc *z, const char *text, size_t len)
+{
+    size_t count;
+    struct host *given = hosts_split(z->options->hosts, &count);
+    pthread_mutex_lock(&z->lock);
+    const struct member_list_rules rules = {
+        .port = z->options->security.has_tls ? given[0].port : NULL,
+        .is_local = member_list_is_loopback(z->server),
+    };
+    pthread_mutex_unlock(&z->lock);
+    char *list = member_list_parse(text, len, &rules);
+    hosts_free(given, count);
+    return list;
+}
+
+/* A failure keeps the known members until the next connection. */
+static void on_config(int rc, const char *text, int len, const struct Stat *stat, const void *arg)
+{
+    struct zkc *z = (struct zkc *)arg;
+    struct zkc_members *m = &z->dial.members;
+    (void)stat;
+    if (rc != ZOK) {
+        log_debug("zkc", "cannot read " ZOO_CONFIG_NODE ": %s", zerror(rc));
+        return;
+    }
+    char *list = len > 0 ? parse(z, text, (size_t)len) : parse(z, "", 0);
+    if (strcmp(list, m->list ? m->list : "") != 0) {
+        log_info("zkc", "members of the ensemble: %s", list[0] ? list : "unknown");
+        zkc_discovery_set_members(z->dial.discovery, list);
+    }
+    free(m->list);
+    m->list = list;
+    if (list[0] && !m->is_watched) {
+        m->is_watched = m->is_stale = true;
+    }
+}
+
+static void on_config_changed(zhandle_t *zh, int type, int state, const char *path, void *context)
+{
+    struct zkc *z = context;
+    (void)zh;
+    (void)state;
+    (void)path;
+    if (type != ZOO_SESSION_EVENT) {
+        z->dial.members.is_stale = true;
+    }
+}
+
+void zkc_members_on_connected(struct zkc *z)
+{
+    z->dial.members.is_stale = z->options->follows_members;
+}
+
+void zkc_members_on_unwatched(struct zkc *z, const char *path)
+{
+    struct zkc_members *m = &z->dial.members;
+    size_t chroot_len = strlen(hosts_chroot(z->options->hosts));
+    /* With a chroot the mount's path is only the end of the server's. */
+    if (m->is_watched && chroot_len < strlen(ZOO_CONFIG_NODE) &&
+        strcmp(path, &ZOO_CONFIG_NODE[chroot_len]) == 0) {
+        m->is_stale = true;
+    }
+}
+
+void zkc_members_refresh(struct zkc *z, zhandle_t *zh)
+{
+    struct zkc_members *m = &z->dial.members;
+    if (m->is_stale) {
+        m->is_stale = false;
+        zoo_awgetconfig(zh, m->is_watched ? on_config_changed : NULL, z, on_config, z);
+    }
+}
+
+void zkc_members_fini(struct zkc_members *m)
+{
+    free(m->list);
+}
