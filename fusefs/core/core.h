@@ -129,6 +129,9 @@ struct core {
     struct lock_table locks;
     struct lockers lockers;
 
+    /* control/ */
+    struct list services; /* see control_service.h */
+
     /* ops/ */
     struct list dirs;              /* struct dir_handle that the kernel has open */
     struct htable dirs_by_fh;      /* the same */

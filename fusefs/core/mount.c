@@ -14,6 +14,7 @@
 #include "fusefs/core/compat/compat.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/control/control_deferred.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
@@ -66,6 +67,7 @@ struct core *mount_new(const struct mount_setup *setup)
     list_init(&core->appenders);
     htable_init(&core->files);
     list_init(&core->dirs);
+    list_init(&core->services);
     htable_init(&core->dirs_by_fh);
     writeback_timer_init(&core->writeback);
     notifications_init(&core->notifications);
@@ -138,6 +140,7 @@ static void on_session(struct core *core, enum zkc_event event)
         notify_forget_everything(core);
     }
     lock_on_state(core, event);
+    control_service_on_session(core);
     if (event != ZKC_DOUBTFUL) { /* which is no state that anybody is shown */
         core->session_changes++;
         notify_session_changed(core);
@@ -151,6 +154,7 @@ static void on_closed(struct core *core)
     lock_stop(core);
     deferred_unlink_stop(core);
     control_deferred_stop(core);
+    control_service_stop(core);
     eviction_stop(core);
 }
 

@@ -23,6 +23,7 @@
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/queue.h"
 #include "tests/simfs/saves.h"
+#include "tests/simfs/services.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/vnode.h"
 #include "tests/simfs/zkc_model.h"
@@ -108,6 +109,12 @@ static void producer(int arg)
         queue_add();
         fiber_pause(chance_below(300000));
     }
+}
+
+static void service(int arg)
+{
+    (void)arg;
+    services_run(goes_on);
 }
 
 static void diarist(int arg)
@@ -370,6 +377,9 @@ static void start_programs(struct machine *m)
         start(m, "a producer", producer, 0);
     }
     if (chance_one_in(2)) {
+        start(m, "a service", service, 0);
+    }
+    if (chance_one_in(2)) {
         start(m, "a diarist", diarist, 0);
         start(m, "who counts events", counter, 0);
     }
@@ -391,6 +401,7 @@ void programs_run(void)
     files_begin();
     locks_begin();
     queue_begin();
+    services_begin();
     diaries_begin();
     saves_begin();
     int count = 1 + (int)chance_below(MACHINES_MAX);
@@ -415,6 +426,7 @@ void programs_run(void)
     files_check_refused();
     log_check();
     queue_check();
+    services_check();
     saves_check();
     for (int i = 0; i < count; i++) {
         fiber_set_context(process_new(&machines[i]));

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "common/log.h"
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
 #include "fusefs/core/base/in_doubt.h"
@@ -10,17 +11,24 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_gone.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
+/* How often an ephemeral of another session is checked while it is awaited. */
+enum { PREDECESSOR_POLL_MS = 250 };
+
 struct creation {
     struct core *core;
     struct request *requester; /* may be NULL */
     control_created_fn done;
+    bool (*may_wait)(void *arg); /* may be NULL */
     void *arg;
+    int64_t wait_until_ms; /* monotonic; 0: the wait for another session's znode has not begun */
     enum inode_kind kind;
     int64_t ttl_ms;
     struct inode *dir;   /* referenced */
@@ -46,6 +54,12 @@ static bool is_ephemeral(enum inode_kind kind)
 int64_t control_session(enum inode_kind kind, const struct inode *node)
 {
     return is_ephemeral(kind) ? node->stat.ephemeralOwner : 0;
+}
+
+size_t control_create_acl_bytes(const struct core *core)
+{
+    return deferred_create_acl_bytes(core->new_acl) +
+           (core->options->posix ? METADATA_ENTRY_BYTES : 0);
 }
 
 static int create_mode(enum inode_kind kind)
@@ -128,6 +142,33 @@ static void on_remains_deleted(void *arg, const struct zkc_result *result)
     on_swept(arg, in_doubt_reads_again(result->rc) ? ZOK : result->rc);
 }
 
+static void look(struct creation *c);
+
+static void on_poll_due(void *arg, bool is_due)
+{
+    struct creation *c = arg;
+    if (is_due && c->may_wait(c->arg)) {
+        look(c);
+    } else {
+        create_end(c, is_due ? ZNODEEXISTS : ZCLOSING);
+    }
+}
+
+/* A session expires up to a tick after its timeout, and an election restarts the timeout. */
+static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
+{
+    struct core *core = c->core;
+    if (!c->may_wait || !stat_is_ephemeral(stat) || stat->ephemeralOwner == core->session.id) {
+        return false;
+    }
+    if (c->wait_until_ms == 0) {
+        c->wait_until_ms = core->now.ms + 2 * (int64_t)core->options->session_timeout_ms;
+        action_log(core, LOG_INFO, "control",
+                   "waiting for the znode of another session to expire path=%s", c->path);
+    }
+    return core->now.ms < c->wait_until_ms && core->phase == CORE_SERVING && c->may_wait(c->arg);
+}
+
 /* The name may be taken by the remains of an earlier try, or of a descriptor that was closed a moment ago. What this session
  * owns and nobody holds makes way; adopting it instead would hand it to a deletion that is on its way. */
 static void on_looked_for(void *arg, const struct zkc_result *result)
@@ -139,6 +180,10 @@ static void on_looked_for(void *arg, const struct zkc_result *result)
     if (is_remains) {
         zk_request_delete(c->core, c->path, result->stat->version, c->requester, on_remains_deleted,
                           c);
+    } else if (result->rc == ZOK && waits_for_predecessor(c, result->stat)) {
+        zk_request_timer(c->core, PREDECESSOR_POLL_MS, on_poll_due, c);
+    } else if (c->wait_until_ms != 0 && c->dir->dead) {
+        create_end(c, ZNONODE);
     } else {
         go_on(c, result->rc, result->stat);
     }
@@ -194,6 +239,7 @@ void control_create(struct core *core, const struct control_spec *spec, struct r
     c->core = core;
     c->requester = requester;
     c->done = done;
+    c->may_wait = spec->may_wait;
     c->arg = arg;
     c->kind = spec->kind;
     c->ttl_ms = spec->ttl_ms;

@@ -8,6 +8,7 @@
  * makes way: it is what an earlier try, or a descriptor that was closed a moment ago, has left.
  */
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "fusefs/core/tree/inode.h"
@@ -24,6 +25,9 @@ struct control_spec {
     const char *name;     /* without the digits that ZooKeeper adds */
     struct value *value;  /* its first data; NULL: none */
     struct metadata metadata;
+    /* If another session's ephemeral has the name, it may be left from a crash. The create then waits for it to expire, for up to
+     * two session timeouts and for as long as this returns true. It gets the arg of control_create. NULL: no wait. */
+    bool (*may_wait)(void *arg);
 };
 
 /* Takes the outcome: ZOK, or the rc of what failed. With ZOK it gets the znode's inode with a reference, and with its holders
@@ -41,6 +45,9 @@ void control_let_go(struct core *core, struct inode *take_node, int64_t session_
 
 /* Returns the session that a znode of that kind lives in; 0: it outlives sessions. */
 int64_t control_session(enum inode_kind kind, const struct inode *node);
+
+/* Returns the bytes that a create's ACL takes from the limit of its value. */
+size_t control_create_acl_bytes(const struct core *core);
 
 /* Whether ZooKeeper adds digits to the name. */
 bool control_is_sequential(enum inode_kind kind);

@@ -12,6 +12,7 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_made.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
@@ -49,7 +50,7 @@ static void control_deferred_end(struct control_deferred *u)
     list_remove(&u->link);
     u->core->creates.count--;
     if (u->is_closed && u->rc != ZOK) {
-        action_log(u->core, LOG_WARN, "control", "a znode could not be made path=%s: %s",
+        action_log(u->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
                    u->handle->inode->path, strerror(errno_from_zk(u->rc)));
     } else if (u->is_closed) {
         control_made_release(u->handle);
@@ -70,6 +71,7 @@ static void on_created(void *arg, int rc, struct inode *take_node)
     struct control_deferred *u = arg;
     u->rc = rc == ZOK && !control_made_bear(u->handle, take_node) ? ZKC_NO_MEMORY : rc;
     u->handle->writer.sticky_error = errno_from_zk(u->rc);
+    control_service_set_value(u->handle->inode, u->first);
     u->is_shown = true;
     wait_queue_wake(&u->lookers, u->rc);
     notify_after(u->core, on_delivered, (uint64_t)(uintptr_t)u);
@@ -101,6 +103,15 @@ void control_deferred_stop(struct core *core)
 
 /* ---- the request ------------------------------------------------------------------------------------------------------- */
 
+/* Operations on the directory do not wait for a predecessor's znode to expire. */
+static bool may_wait(void *arg)
+{
+    struct control_deferred *u = arg;
+    u->is_shown = true;
+    wait_queue_wake(&u->lookers, ZOK);
+    return !u->is_closed;
+}
+
 void control_deferred_start(struct control_deferred *u, done_fn done, void *arg)
 {
     wait_queue_add(&u->waiters, done, arg);
@@ -113,7 +124,8 @@ void control_deferred_start(struct control_deferred *u, done_fn done, void *arg)
                                        .dir = u->handle->node,
                                        .name = inode_name(made),
                                        .value = u->first,
-                                       .metadata = made->metadata.stored };
+                                       .metadata = made->metadata.stored,
+                                       .may_wait = may_wait };
     u->is_sent = true;
     control_create(u->core, &spec, NULL, on_created, u);
 }

@@ -14,13 +14,14 @@
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_deferred.h"
 #include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
-#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
 /* The kernel sends 256 pages in one request. A write that may touch more of them, because it does not begin
@@ -50,53 +51,85 @@ static void made_read(struct request *r, struct handle *h, const struct op *op)
 struct made_write {
     struct request r;
     struct handle *handle; /* referenced */
-    struct value *value;   /* counted; what is to be set once there is a znode; NULL: nothing is */
-    size_t len;
+    struct value *value;   /* counted */
+    bool is_in_create;     /* the value goes along with a deferred create */
 };
 
 static void write_end(struct made_write *w, int err)
 {
-    reply_write(&w->r, err, w->len);
+    if (!err) {
+        control_service_set_value(w->handle->inode, w->value);
+    }
+    reply_write(&w->r, err, w->value->len);
     handle_unref(w->handle);
     value_unref(w->value);
     free(w);
 }
 
+static void write_set(struct made_write *w);
+
 static void on_written(void *arg, int rc)
 {
-    write_end(arg, errno_of_inode(rc));
+    struct made_write *w = arg;
+    if (rc == ZNONODE && control_service_is_lost(w->handle->inode)) {
+        write_set(w);
+    } else {
+        write_end(w, errno_of_inode(rc));
+    }
+}
+
+static void on_restored(void *arg, int rc)
+{
+    if (rc == ZOK) {
+        write_set(arg);
+    } else {
+        write_end(arg, rc == ZNODEEXISTS ? ESTALE : errno_of_inode(rc));
+    }
+}
+
+static void on_session_known(void *arg, const struct zkc_result *result)
+{
+    bool has_answer = result->rc == ZOK || result->rc == ZNONODE || result->rc == ZNOAUTH;
+    on_restored(arg, has_answer ? ZOK : result->rc);
+}
+
+static void write_set(struct made_write *w)
+{
+    struct core *core = w->r.core;
+    struct handle *h = w->handle;
+    int err = handle_errno(h);
+    if (control_service_is_lost(h->inode)) {
+        control_service_restore(h->inode, on_restored, w);
+    } else if (err) {
+        write_end(w, err);
+    } else if (h->made.session_id != 0 && !core->session.is_connected) {
+        /* A setData that waits for a connection might be sent in a new session, to a successor's znode. */
+        zk_request_exists(core, h->node->path, 0, on_session_known, w);
+    } else {
+        commit_announced(core, h->node, w->value->bytes, (int)w->value->len, &w->r, on_written, w);
+    }
 }
 
 static void on_created(void *arg, int rc)
 {
     struct made_write *w = arg;
-    int err = handle_errno(w->handle);
     (void)rc; /* the handle knows */
-    if (err || !w->value) {
-        write_end(w, err);
+    if (w->is_in_create) {
+        write_end(w, control_service_is_lost(w->handle->inode) ? 0 : handle_errno(w->handle));
     } else {
-        commit_announced(w->r.core, w->handle->node, w->value->bytes, (int)w->len, &w->r,
-                         on_written, w);
+        write_set(w);
     }
 }
 
 /* Its first bytes go along with the create, if both fit into one request. */
-static void write_deferred(struct made_write *w, struct control_deferred *u, const void *bytes)
+static void write_deferred(struct made_write *w, struct control_deferred *u)
 {
     struct core *core = w->r.core;
     size_t limit =
         core_value_limit(core, w->handle->inode->path); /* which is longer than the znode's */
-    struct value *value = value_new(bytes, w->len, 0, 0);
-    if (!value) {
-        write_end(w, ENOMEM);
-        return;
-    }
-    if (!u->is_sent && w->len + deferred_create_acl_bytes(core->new_acl) +
-                               (core->options->posix ? METADATA_ENTRY_BYTES : 0) <=
-                           limit) {
-        u->first = value;
-    } else {
-        w->value = value;
+    if (!u->is_sent && w->value->len + control_create_acl_bytes(core) <= limit) {
+        u->first = value_ref(w->value);
+        w->is_in_create = true;
     }
     control_deferred_start(u, on_created, w);
 }
@@ -104,21 +137,27 @@ static void write_deferred(struct made_write *w, struct control_deferred *u, con
 static void made_write(struct request *r, struct handle *h, const struct op *op)
 {
     struct control_deferred *u = control_deferred_find(h);
-    int err = handle_errno(h);
+    int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
     if (err || op->size > handle_limit(h) || op->size > WRITE_BYTES_MAX) {
         reply_err(r, err ? err : EFBIG);
         return;
     }
-    struct made_write *w = request_keep(r, sizeof(*w), u ? REQUEST_STANDS : REQUEST_CHANGES);
-    if (!w) {
+    struct value *value = value_new(op->bytes, op->size, 0, 0);
+    if (!value) {
+        reply_err(r, ENOMEM);
         return;
     }
-    w->len = op->size;
+    struct made_write *w = request_keep(r, sizeof(*w), u ? REQUEST_STANDS : REQUEST_CHANGES);
+    if (!w) {
+        value_unref(value);
+        return;
+    }
     w->handle = handle_ref(h);
+    w->value = value;
     if (u) {
-        write_deferred(w, u, op->bytes);
+        write_deferred(w, u);
     } else {
-        commit_announced(r->core, h->node, op->bytes, (int)op->size, &w->r, on_written, w);
+        write_set(w);
     }
 }
 
@@ -128,9 +167,22 @@ static void made_flush(struct request *r, struct handle *h)
     reply_err(r, h->writer.sticky_error);
 }
 
+static bool has_other_handle(const struct handle *h)
+{
+    list_for_each (l, &h->inode->open.handles) {
+        if (l != &h->link) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void control_made_release(struct handle *h)
 {
     struct control_deferred *u = control_deferred_find(h);
+    if (!has_other_handle(h)) {
+        control_service_remove(h->inode);
+    }
     if (u) {
         u->is_closed = true; /* it is made, and let go, all the same */
         control_deferred_start(u, NULL, NULL);
@@ -197,6 +249,7 @@ bool control_made_bear(struct handle *h, struct inode *take_node)
     memcpy(line->bytes, name, len);
     line->bytes[len] = '\n';
     hold(h, take_node, session_id, line);
+    control_service_add(h->core, h->inode);
     return true;
 }
 

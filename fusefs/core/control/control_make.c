@@ -2,6 +2,7 @@
 #include "fusefs/core/control/control_make.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -86,6 +87,12 @@ static void on_created(void *arg, int rc, struct inode *take_node)
     notify_after(m->r.core, on_delivered, (uint64_t)(uintptr_t)m);
 }
 
+static bool is_awaited(void *arg)
+{
+    const struct making *m = arg;
+    return request_is_open(&m->r);
+}
+
 static void create_first(struct request *r, const struct op *op, struct inode *maker)
 {
     struct making *m = request_keep(r, sizeof(*m), REQUEST_CHANGES);
@@ -96,11 +103,13 @@ static void create_first(struct request *r, const struct op *op, struct inode *m
     m->fi = op->file;
     m->metadata = new_metadata(r->core, op, maker);
     bool is_ttl = maker->kind == INODE_CONTROL_TTL_SECONDS;
+    bool may_wait = maker->kind == INODE_CONTROL_SERVICE && !(op->file.flags & O_EXCL);
     const struct control_spec spec = { .kind = maker->kind,
                                        .ttl_ms = is_ttl ? control_ttl_ms(inode_name(maker)) : -1,
                                        .dir = inode_owner(maker),
                                        .name = op->name,
-                                       .metadata = m->metadata };
+                                       .metadata = m->metadata,
+                                       .may_wait = may_wait ? is_awaited : NULL };
     control_create(r->core, &spec, &m->r, on_created, m);
 }
 

@@ -16,7 +16,7 @@
  * moment later, with their first bytes (control_deferred.h). Each write(2) is one setData of its bytes, wherever the
  * descriptor stands. Reading gives the name that was made, a line. An ephemeral znode is deleted when the last descriptor is
  * closed, by exit or kill too: a duplicate, a child's copy and what /proc/PID/fd opens again each hold it. If its session is
- * lost before, every read and write is ESTALE.
+ * lost before, every read and write is ESTALE, unless it is a service (control_service.h).
  *
  * The znode is announced in this kernel as one that somebody else made: the caller's own system calls have
  * raised their events elsewhere.

@@ -6,9 +6,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* control_made.h: a znode that was created through the control directory. */
+struct service;
+
+/* control_made.h: a znode that was created through the control directory, or the control file that stands for it. */
 struct inode_made {
-    unsigned holders; /* open control files that stand for it */
+    unsigned holders;        /* of the znode: open control files that stand for it */
+    struct service *service; /* of the file: see control_service.h; NULL: not recreated */
 };
 
 /* control_made.h: such a control file. */

@@ -171,6 +171,8 @@ void format_file_head(struct record *r, struct file_head *head)
     FIELD(head->sent_value);
     head->sent_guard = record_text(r, head->sent_guard);
     FIELD(head->stage);
+    FIELD(head->service);
+    FIELD(head->service_value);
 }
 
 static void format_reader(struct record *r, struct handle_reader *reader)

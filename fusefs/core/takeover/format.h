@@ -12,6 +12,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/tree/inode.h"
 
 struct dir_handle;
@@ -52,6 +53,8 @@ struct file_head {
     uint64_t sent_value; /* the same, of the setData in flight */
     const char *sent_guard;
     enum made_stage stage;
+    enum service_stage service;
+    uint64_t service_value; /* id of a RECORD_VALUE, its last bytes; 0: none */
 };
 
 struct dir_head {

@@ -12,6 +12,7 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_gone.h"
 #include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/commit.h"
@@ -191,6 +192,7 @@ static void build_file(struct restore *x, struct saved_object *o)
         value_unref(get_value(x, head.sent_value));
         expect(x, h->commit.sent.len <= h->writer.len || !h->writer.is_append);
     }
+    value_unref(get_value(x, head.service_value));
     if (h->cached.is_cached) {
         inode->pages.mzxid = PAGES_UNSURE;
     }
@@ -275,6 +277,9 @@ static void resume_file(struct restore *x, struct saved_object *o)
     }
     control_resume(h, head.stage, head.is_released);
     if (!head.is_released) {
+        struct value *service_value = get_value(x, head.service_value);
+        control_service_resume(x->core, h->inode, head.service, service_value);
+        value_unref(service_value);
         append_writeback_note(h);
         return;
     }

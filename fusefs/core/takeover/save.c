@@ -8,6 +8,7 @@
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
@@ -146,6 +147,9 @@ static void save_file(struct core *core, struct record_log *log, struct dirty_ma
                               .stage = control_resume_stage(h) };
     head.value = save_value(core, log, h->value);
     head.sent_value = save_value(core, log, h->commit.sent.value);
+    struct value *service_value;
+    head.service = control_service_save(h->inode, &service_value);
+    head.service_value = save_value(core, log, service_value);
     save_bytes(log, RECORD_FILE_BYTES, h->fh, h->writer.data, h->writer.len, &h->writer.unsaved);
     struct record r = record_begin(log, RECORD_FILE, h->fh);
     format_file_head(&r, &head);

@@ -5,6 +5,7 @@ import errno
 import os
 import re
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -321,6 +322,112 @@ def test_service_whose_name_is_taken(mount, zk, held):
         other = held(mount / ".zk/service/mine", os.O_WRONLY | os.O_CREAT)
         os.write(other, b"%d" % number)
         assert zk.get("/mine")[0] == b"%d" % number
+
+
+def register(held, path, value):
+    fd = held(path)
+    os.write(fd, value)
+    return fd
+
+
+def registered(zk, path, mount, after):
+    """Waits until the znode belongs to a later session of the mount; its bytes."""
+    wait_for("a new session", lambda: mount.session_id() != after)
+    wait_for(path, lambda: (stat := zk.exists(path)) and stat.ephemeralOwner == mount.session_id())
+    return zk.get(path)[0]
+
+
+@pytest.mark.apache_ci
+def test_service_is_recreated_in_each_session_and_nothing_else_is(bench, server, tap, new_mount, zk, held):
+    mount = new_mount(hosts=tap.hosts)
+    bench.expect_log("cannot register the service again; restart it path=/narrowed: its ACL was changed")
+    held(mount / ".zk/ephemeral/leader")
+    register(held, mount / ".zk/service/deleted", b"v")
+    zk.delete("/deleted")
+    narrowed = register(held, mount / ".zk/service/narrowed", b"secret")
+    os.setxattr(mount / "narrowed", "user.zk.acl", b"ip:127.0.0.1:cdrwa")
+    fd = register(held, mount / ".zk/service/s", b"first")
+    again = held(f"/proc/self/fd/{fd}", os.O_RDWR)
+    for value in (b"by the descriptor", b"by its path"):
+        if value == b"by its path":
+            zk.set("/s", value)
+        else:
+            os.write(again, value)
+        mount.sync()
+        before = expire(server, tap, mount)
+        gone(zk, "/s")
+        tap.mend()
+        assert registered(zk, "/s", mount, before) == value
+        mount.sync()
+        assert mount.read("s") == value
+    assert sorted(zk.get_children("/")) == ["s", "zookeeper"]
+    fails_with(errno.ESTALE, os.write, narrowed, b"v")
+    assert os.read(fd, 100) == b"s\n"
+    held.close(fd)
+    os.write(again, b"last")
+    assert zk.get("/s")[0] == b"last"
+    held.close(again)
+    gone(zk, "/s")
+
+
+def test_service_leaves_a_successor_alone_and_returns_after_it(bench, server, tap, new_mount, zk, held):
+    """The write waits for the connection, and must not be sent in the new session."""
+    bench.expect_log("cannot register the service again yet; retrying path=/s: File exists")
+    mount = new_mount(hosts=tap.hosts, options=["timeout=600"])
+    fd = register(held, mount / ".zk/service/s", b"mine")
+    before = expire(server, tap, mount)
+    gone(zk, "/s")
+    zk.create("/s", b"another's", ephemeral=True)
+    wait_for("it is noticed", lambda: mount.session()["state"] != "connected")
+    writes = mount.stats()['zkfs_fuse_requests_total{op="write"}']
+    with ThreadPoolExecutor() as pool:
+        write = pool.submit(os.write, fd, b"late")
+        wait_for("it waits", lambda: mount.stats()['zkfs_fuse_requests_total{op="write"}'] > writes)
+        tap.mend()
+        assert write.exception().errno in (errno.ESTALE, errno.EHOSTDOWN)
+    wait_for("the retries", lambda: "File exists" in mount.process.log())
+    assert zk.get("/s")[0] == b"another's"
+    zk.delete("/s")
+    assert registered(zk, "/s", mount, before) == b"mine"
+
+
+def test_service_whose_directory_is_gone(bench, server, tap, new_mount, zk, held):
+    bench.expect_log("cannot register the service again; restart it path=/d/s: its directory was deleted")
+    zk.create("/d", None)
+    mount = new_mount(hosts=tap.hosts)
+    fd = register(held, mount / "d/.zk/service/s", b"v")
+    expire(server, tap, mount)
+    gone(zk, "/d/s")
+    zk.delete("/d")
+    tap.mend()
+    wait_for("it is logged", lambda: "its directory was deleted" in mount.process.log())
+    fails_with(errno.ESTALE, os.write, fd, b"v")
+
+
+@long_sessions
+def test_restarted_service_waits_for_the_znode_of_its_predecessor(bench, new_mount, zk):
+    zk.create("/s", b"before the crash", ephemeral=True)
+    mount = new_mount(options=[LONG_SESSION])
+    fails_with(errno.EEXIST, os.open, mount / ".zk/service/s", EXCLUSIVELY)
+    story = "exec 9> .zk/service/s; echo here >&9 && echo registered; exec sleep infinity"
+    service = bench.spawn(["bash", "-c", story], "service", cwd=mount.path)
+    wait_for("it waits", lambda: "waiting for the znode of another session" in mount.process.log())
+    assert "s" in os.listdir(mount.path), "the directory does not wait"
+    zk.delete("/s")
+    wait_for(service.log, lambda: service.log() == "registered\n")
+    data, stat = zk.get("/s")
+    assert (data, stat.ephemeralOwner) == (b"here\n", mount.session_id())
+    service.terminate()
+
+
+@pytest.mark.slow
+def test_service_whose_name_stays_with_another_session(new_mount, zk):
+    zk.create("/s", b"alive", ephemeral=True)
+    mount = new_mount(options=[SHORT_SESSION])
+    fd = os.open(mount / ".zk/service/s", os.O_WRONLY | os.O_CREAT)
+    fails_with(errno.EEXIST, os.write, fd, b"v")
+    fails_with(errno.EEXIST, os.close, fd)
+    assert zk.get("/s")[0] == b"alive"
 
 
 # ---- sequential ----------------------------------------------------------------------------------
