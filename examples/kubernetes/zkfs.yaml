@@ -12,15 +12,26 @@ spec:
     spec:
       # The daemon can identify callers in other pods only from the node's PID namespace.
       hostPID: true
+      # Other pods on the node depend on the mount: run on every node, and be evicted last.
+      priorityClassName: system-node-critical
+      tolerations:
+        - operator: Exists
       containers:
         - name: zkfs
           image: zkfs:0.1.0
-          # What a container leaves behind that was killed goes first.
+          # mkdir may fail on the dead mount of a killed container, which zkfs replaces.
           command: [sh, -c]
           args:
             - |
-              mkdir -p /run/zkfs/tree 2>/dev/null || umount -l /run/zkfs/tree
-              exec zkfs -f zk:2181 /run/zkfs/tree -o allow_other
+              mkdir -p /run/zkfs/tree 2>/dev/null
+              exec zkfs -f zk:2181 /run/zkfs/tree -o allow_other,nofail
+          # No liveness probe: a restart during an outage would only lose the cache.
+          readinessProbe:
+            exec:
+              command: [grep, -qx, state connected, /run/zkfs/tree/.zk/session]
+            periodSeconds: 5
+          resources:
+            requests: {cpu: 50m, memory: 128Mi}
           # Only so the node, and the other pods, see what is mounted here.
           securityContext: {privileged: true, runAsUser: 0}
           volumeMounts:
