@@ -19,6 +19,7 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "fusefs/cache/disk_cache.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
 #include "fusefs/options/options.h"
@@ -50,6 +51,8 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
     to->dirs = copy_str(from->dirs);
     to->dir_data = copy_str(from->dir_data);
     to->lock_dir = copy_str(from->lock_dir);
+    to->cache_dir = copy_str(from->cache_dir);
+    to->cache_paths = copy_str(from->cache_paths);
     to->auth_file = copy_str(from->auth_file);
     security_copy(&to->security, &from->security);
     to->acl = copy_str(from->acl);
@@ -106,6 +109,7 @@ static int start_threads(struct fusefs *fs)
     transport_get_identity(&fs->options.security, &identity);
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_START, .identity = &identity });
     int err = notifier_start(fs);
+    err = err ? err : disk_cache_start(fs->cache);
     err = err ? err : zkc_start(fs->zkc);
     if (err) {
         log_error("fusefs", "cannot start the notifier thread or the session: %s", strerror(-err));
@@ -124,6 +128,18 @@ static struct zkc_options zkc_options_of(const struct fusefs_options *o)
                                  .auth_file = o->auth_file,
                                  .acl = o->acl,
                                  .security = o->security };
+}
+
+static int new_disk_cache(struct fusefs *fs)
+{
+    const struct fusefs_options *o = &fs->options;
+    return ensemble_new_cache(fs,
+                              &(struct disk_cache_options){ .dir = o->cache_dir,
+                                                            .paths = o->cache_paths,
+                                                            .max_bytes = o->cache_max,
+                                                            .recheck_time_ms = o->recheck_time_ms,
+                                                            .hosts = o->hosts,
+                                                            .security = &o->security });
 }
 
 int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
@@ -147,7 +163,8 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
         log_error("fusefs", "cannot start the event helper: %s", strerror(-err));
     } else {
         atomic_store(&fs->helper_pid, event_helper_pid(fs->helper));
-        err = start_threads(fs);
+        err = new_disk_cache(fs);
+        err = err ? err : start_threads(fs);
     }
     if (err) {
         fusefs_free(fs);
@@ -204,7 +221,7 @@ static void *wait_ready(void *arg)
     struct fusefs *fs = ready->fs;
     struct mount_event mounted = { .kind = MOUNT_ON_MOUNTED };
     runtime_step(fs, &mounted);
-    if (mounted.state.is_connected && show_root(fs->mountpoint) != 0) {
+    if ((mounted.state.is_connected || mounted.state.is_cached) && show_root(fs->mountpoint) != 0) {
         if (!atomic_load(&fs->stopping)) {
             log_error("fusefs", "cannot access the new mount at %s: %s", fs->mountpoint,
                       strerror(errno));
@@ -251,6 +268,7 @@ static void wind_down(void *arg)
     }
     step(fs, MOUNT_ON_STOP);
     wait_until_settled(fs);
+    disk_cache_stop(fs->cache, DRAIN_MS);
     zkc_drain(fs->zkc, DRAIN_MS);
     zkc_stop(fs->zkc);
     notifier_stop(fs);
@@ -294,6 +312,7 @@ void fusefs_free(struct fusefs *fs)
     }
     rescue_files(fs->core);
     mount_free(fs->core);
+    disk_cache_free(fs->cache);
     zkc_free(fs->zkc);
     fusefs_options_fini(&fs->options);
     pthread_cond_destroy(&fs->settled_wake);

@@ -77,6 +77,7 @@ static int run(struct mountd_options *o)
     make_absolute(&o->fs.security.keytab);
     make_absolute(&o->fs.security.jaas);
     make_absolute(&o->fs.auth_file);
+    make_absolute(&o->fs.cache_dir);
     make_absolute(&o->pid_file);
     make_absolute(&o->log_file);
     if (security_begin(&o->fs.security, &error) != 0) {
@@ -89,6 +90,11 @@ static int run(struct mountd_options *o)
     if (mountpoint_check_means(&o->fs, &error) != 0) {
         free(mountpoint);
         return complain(EXIT_USAGE, error);
+    }
+    if (o->fs.cache_dir && mountpoint_covers(mountpoint, o->fs.cache_dir)) {
+        free(mountpoint);
+        return complain(EXIT_USAGE, xasprintf("cache_dir=%s: must be outside the mount point",
+                                              o->fs.cache_dir));
     }
     if (mountpoint_hides_files(mountpoint)) {
         fprintf(stderr, "%szkfs: %s is not empty; its files are hidden until it is unmounted\n",

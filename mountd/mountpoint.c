@@ -86,6 +86,22 @@ bool mountpoint_is_zkfs(const char *path, const char *mountinfo)
     return is_zkfs;
 }
 
+bool mountpoint_covers(const char *mountpoint, const char *path)
+{
+    char *existing = xstrdup(path);
+    char *resolved = realpath(existing, NULL);
+    for (char *slash; !resolved && (slash = strrchr(existing, '/')) != NULL && slash > existing;) {
+        *slash = '\0';
+        resolved = realpath(existing, NULL);
+    }
+    size_t len = strlen(mountpoint);
+    const char *name = resolved ? resolved : path;
+    bool covers = strncmp(name, mountpoint, len) == 0 && (name[len] == '/' || name[len] == '\0');
+    free(resolved);
+    free(existing);
+    return covers;
+}
+
 bool mountpoint_hides_files(const char *path)
 {
     char *type = mounted_type(path, NULL);

@@ -22,6 +22,9 @@ int mountpoint_clear_dead(const char *path);
  * triggered. */
 bool mountpoint_hides_files(const char *path);
 
+/* Whether a mount on the resolved mount point would hide the absolute path, which need not exist yet. */
+bool mountpoint_covers(const char *mountpoint, const char *path);
+
 /* Checks the means of mounting: /dev/fuse, fusermount3, allow_other for ordinary users. 0, or
  * -errno with *error set. */
 int mountpoint_check_means(const struct fusefs_options *o, char **error);

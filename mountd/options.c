@@ -18,6 +18,7 @@ enum { TIME_MS_MAX = 24 * 3600 * 1000, POSITIONAL_MAX = 2 };
 /* Defaults of mount_timeout. With nofail it is just long enough for a healthy ensemble, so that a wrong chroot or identity is
  * still reported to the caller. */
 enum { MOUNT_TIMEOUT_UNSET = -1, MOUNT_TIMEOUT_MS = 30000, MOUNT_TIMEOUT_NOFAIL_MS = 1000 };
+enum { MOUNT_TIMEOUT_CACHE_MS = 5000 };
 
 #define AT(field) offsetof(struct mountd_options, field)
 #define FLAG(templ, field, help)                                                                   \
@@ -57,7 +58,8 @@ static const struct option_row command_rows[] = {
 
 static const struct option_row o_rows[] = {
     VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
-          "how long to wait for the ensemble before giving up\n(30; with nofail 1); 0: mount without waiting"),
+          "how long to wait for the ensemble before giving up\n(30; with cache_dir 5; with nofail 1);\n"
+          "0: mount without waiting"),
     FLAG("nofail", nofail, "mount even if no server answers, and keep trying"),
     UNFLAG("fail", nofail),
     FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed (on)"),
@@ -199,9 +201,6 @@ static int parse(struct mountd_options *o, struct fuse_args *args, char **error)
     if (err != 0) {
         return err;
     }
-    if (o->mount_timeout_ms == MOUNT_TIMEOUT_UNSET) {
-        o->mount_timeout_ms = o->nofail ? MOUNT_TIMEOUT_NOFAIL_MS : MOUNT_TIMEOUT_MS;
-    }
     o->is_embedded = o->is_embedded || o->embedded_dir != NULL;
     if (!o->is_embedded && (o->ports.client != 0 || o->ports.admin != 0)) {
         *error = xstrdup("embedded_port= and embedded_admin_port= need --embedded");
@@ -214,6 +213,11 @@ static int parse(struct mountd_options *o, struct fuse_args *args, char **error)
         o->fs.source = p.count == 2 ? p.values[0] : NULL;
         err = fusefs_options_parse(&o->fs, args, error);
         o->fs.source = NULL;
+    }
+    if (o->mount_timeout_ms == MOUNT_TIMEOUT_UNSET) {
+        o->mount_timeout_ms = o->nofail         ? MOUNT_TIMEOUT_NOFAIL_MS
+                              : o->fs.cache_dir ? MOUNT_TIMEOUT_CACHE_MS
+                                                : MOUNT_TIMEOUT_MS;
     }
     if (err == 0 && o->is_embedded && o->fs.security.has_tls) {
         *error = xstrdup("the embedded server does not support TLS: leave out the option tls");

@@ -29,7 +29,7 @@
 enum {
     APPLICATION_ID = 0x7a6b6673, /* "zkfs" */
     FORMAT_VERSION = 1,
-    BUSY_MS = 2000, /* for a reader such as a backup */
+    BUSY_MS = 10000, /* for a reader such as a backup */
 };
 
 /* With a rollback journal, EXTRA also syncs the directory after a commit. Deleted values are overwritten. */

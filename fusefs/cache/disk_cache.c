@@ -54,22 +54,22 @@ struct disk_cache {
     struct list reads;        /* struct zk_request */
     struct mirror *mirror;    /* NULL: none is needed yet, or it has failed */
     size_t stray_watch_bytes; /* of the watches that failed mirrors have left */
-    bool was_connected;
-    bool is_loaded; /* the first attempt to open the database has ended */
-    bool is_committing;
     int64_t synced_ms;
     size_t bytes;
     int64_t stop_ms; /* deadline of the last pass; 0: not stopping */
+    bool was_connected;
+    bool is_loaded; /* the first attempt to open the database has ended */
+    bool is_committing;
     bool is_stopped;
 
     /* The thread's own. Times are monotonic, except for pass_wall_ms. */
     struct cache_db *db;
+    int backoff_ms;
     bool is_whole; /* the mirror has not been committed yet */
     bool has_open_warning;
     bool is_serving_logged;
     int64_t started_ms, open_ms, mirror_ms, pass_ms, recheck_ms;
     int64_t pass_wall_ms;
-    int backoff_ms;
 };
 
 static struct zkc_state session_state(const struct disk_cache *c)

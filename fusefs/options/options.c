@@ -56,6 +56,13 @@ static const struct option_row rows[] = {
     CHOICE("offline=", offline, "stale|error",
            "after a session timeout without a server: serve\n"
 "cached files (stale), or fail every operation"),
+    VALUE("cache_dir=", OPTION_STRING, cache_dir, 0, 0, "DIR",
+          "keep a copy of the tree in DIR, and serve it read-only\n"
+          "while no server answers"),
+    VALUE("cache_paths=", OPTION_STRING, cache_paths, 0, 0, "PATH[:PATH ...]",
+          "copy only these subtrees (the whole tree)"),
+    VALUE("cache_max=", OPTION_INT, cache_max, 1024, INT_MAX, "BYTES",
+          "size limit of that copy (67108864)"),
     FLAG("ro", ro, "mount read-only"),
     UNFLAG("rw", ro, NULL),
     FLAG("ro_ok", ro_ok, "accept a read-only server that has no quorum"),
@@ -182,6 +189,7 @@ void fusefs_options_init(struct fusefs_options *o)
         .scratch = xstrdup(SCRATCH_PATTERNS),
         .replacers = xstrdup(REPLACERS),
         .scratch_max = 64 << 20,
+        .cache_max = 64 << 20,
         .control_name = xstrdup(".zk"),
     };
 }
@@ -193,6 +201,8 @@ void fusefs_options_fini(struct fusefs_options *o)
     free(o->dirs);
     free(o->dir_data);
     free(o->lock_dir);
+    free(o->cache_dir);
+    free(o->cache_paths);
     free(o->auth_file);
     security_fini(&o->security);
     free(o->acl);
@@ -300,6 +310,27 @@ static int paths_check(const struct fusefs_options *o, char **error)
     return 0;
 }
 
+static int cache_check(const struct fusefs_options *o, char **error)
+{
+    for (const char *p = o->cache_paths; p; p = strchr(p, ':') ? strchr(p, ':') + 1 : NULL) {
+        size_t len = strcspn(p, ":");
+        if (!is_path(p, len) && !(len == 1 && *p == '/')) {
+            *error = xasprintf("cache_paths=%s: expected absolute paths such as /config:/flags",
+                               o->cache_paths);
+            return -EINVAL;
+        }
+    }
+    if (o->cache_paths && !o->cache_dir) {
+        *error = xstrdup("cache_paths= needs cache_dir=");
+        return -EINVAL;
+    }
+    if (o->cache_dir && o->offline == FUSEFS_OFFLINE_ERROR) {
+        *error = xstrdup("cache_dir= and offline=error exclude each other");
+        return -EINVAL;
+    }
+    return 0;
+}
+
 /* An ACL that the ensemble would refuse at every creation is refused now. */
 static int acl_check(const struct fusefs_options *o, char **error)
 {
@@ -364,6 +395,9 @@ int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char 
     err = control_name_check(o, error);
     if (err == 0) {
         err = paths_check(o, error);
+    }
+    if (err == 0) {
+        err = cache_check(o, error);
     }
     if (err == 0 && o->auth_file != NULL) {
         auth_list_fini(&o->security.auths);

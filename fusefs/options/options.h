@@ -72,6 +72,9 @@ struct fusefs_options {
     char *dirs;         /* owned: path patterns, separated by colons; NULL: none */
     char *dir_data;     /* owned: see data_file.h; NULL: none */
     char *lock_dir;     /* owned: where the queues of file locks are; NULL: beside the files */
+    char *cache_dir;    /* owned: see disk_cache.h; NULL: none */
+    char *cache_paths;  /* owned: its subtrees, separated by colons; NULL: the whole tree */
+    int cache_max;      /* bytes */
     char *auth_file;    /* owned: where the identities came from, NULL: none */
     struct security security; /* how the servers are spoken to */
     char *acl; /* owned: what is created gets this, lines as in acl_text.h; NULL: the open ACL */
