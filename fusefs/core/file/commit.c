@@ -97,7 +97,7 @@ static int prepare(struct commit *c)
                                             .bytes = c->value ? c->value->bytes : NULL,
                                             .len = c->value ? (int)c->value->len : -1 };
     node->local.writing++;
-    if (node->kind == INODE_DIR && node->stat.cversion == 0) {
+    if (node->kind == INODE_DIR && node->stat.cversion == 0 && c->value) {
         node->dir.is_pinned = true; /* a copy sets a directory's data before it creates children */
     }
     return ZOK;

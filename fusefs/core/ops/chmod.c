@@ -5,7 +5,8 @@
  *      [store unwritten bytes] --> getACL, setACL --> fire a watch --> restart the SETATTR for its other attributes
  *
  * A setACL fires no watch, so a second write tells the other mounts. It fires the watch that other clients are least likely to
- * have: a file's child watch, which leaves its version and time alone, or a directory's data watch.
+ * have: a file's child watch, which leaves its version and time alone, or a directory's data watch. Without a server the call
+ * returns, and that write is repeated until there is one.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -31,11 +32,11 @@
 #include "fusefs/core/tree/times.h"
 #include "common/xalloc.h"
 
-enum { NOTIFY_TRIES_MAX = 5 };
+enum { NOTIFY_TRIES_MAX = 5, NOTIFY_RETRY_MS = 500 };
 
 struct chmod {
     struct core *core;
-    struct deferred_op *deferred; /* owned */
+    struct deferred_op *deferred; /* owned; NULL: the request has been answered */
     struct inode *inode;          /* referenced */
     struct metadata wanted;       /* as of the last getACL */
     bool has_changed;             /* a setACL was sent */
@@ -55,13 +56,23 @@ static struct metadata changed(struct metadata m, const struct op *op, bool is_d
     return m;
 }
 
+static void end_request(struct chmod *c, int err)
+{
+    struct deferred_op *deferred = c->deferred;
+    if (!deferred) {
+        return;
+    }
+    c->deferred = NULL;
+    if (err) {
+        reply_err(&deferred->r, err);
+    }
+    deferred->op.flags &= ~(unsigned)OPS_SET_METADATA;
+    deferred_op_resume(deferred);
+}
+
 static void chmod_end(struct chmod *c, int err)
 {
-    if (err) {
-        reply_err(&c->deferred->r, err);
-    }
-    c->deferred->op.flags &= ~(unsigned)OPS_SET_METADATA;
-    deferred_op_resume(c->deferred);
+    end_request(c, err);
     core_unref(c->core, c->inode);
     free(c);
 }
@@ -70,12 +81,34 @@ static void chmod_end(struct chmod *c, int err)
 
 static void notify_mounts(struct chmod *c);
 
+static void on_notified(void *arg, int rc);
+
+static void on_retry_due(void *arg, bool is_due)
+{
+    if (is_due) {
+        notify_mounts(arg);
+    } else {
+        on_notified(arg, ZCLOSING);
+    }
+}
+
+static bool needs_server(int rc)
+{
+    return rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE || rc == ZSESSIONEXPIRED ||
+           rc == ZNOTREADONLY;
+}
+
 /* The metadata is stored in any case, and a mount that reads new bytes reads it with them. */
 static void on_notified(void *arg, int rc)
 {
     struct chmod *c = arg;
     if ((rc == ZCONNECTIONLOSS || rc == ZSYSTEMERROR) && ++c->tries < NOTIFY_TRIES_MAX) {
         notify_mounts(c);
+        return;
+    }
+    if (needs_server(rc)) {
+        end_request(c, 0);
+        zk_request_timer(c->core, NOTIFY_RETRY_MS, on_retry_due, c);
         return;
     }
     if (rc != ZOK && rc != ZNONODE && rc != ZBADVERSION) {
@@ -132,14 +165,19 @@ static void notify_mounts(struct chmod *c)
 static void on_stored(void *arg, int err)
 {
     struct chmod *c = arg;
-    if (err || !c->has_changed) {
+    bool is_in_doubt = err == EIO || err == ETIMEDOUT;
+    if ((err && !is_in_doubt) || !c->has_changed) {
         chmod_end(c, err);
         return;
     }
-    if (!c->inode->perms_known) {
-        c->inode->metadata.stored = c->wanted; /* it could not be read back */
+    if (is_in_doubt) {
+        end_request(c, err);
+    } else {
+        if (!c->inode->perms_known) {
+            c->inode->metadata.stored = c->wanted; /* it could not be read back */
+        }
+        c->deferred->r.is_done = true;
     }
-    c->deferred->r.is_done = true;
     notify_mounts(c);
 }
 

@@ -13,6 +13,7 @@ from harness.bench import BIN
 from harness.namespaces import AS_NOBODY
 from harness.waiting import TIMEOUT, wait_for
 from .test_files import fails_with, rename2
+from .timeouts import SHORT_TIMEOUT
 
 POSIX = ["posix", "allow_other"]
 USER = ["setpriv", "--reuid=1234", "--regid=1234", "--clear-groups"]
@@ -160,6 +161,20 @@ def test_chmod_over_a_lost_connection(new_mount, there, tap, op, before):
     assert lost.wait(TIMEOUT)
     there.sync()
     assert shown(here / "f")[0] == shown(there / "f")[0] == "-rw-------"
+
+
+@pytest.mark.parametrize("op", [z.SET_ACL, z.MULTI], ids=["setACL", "notification"])
+def test_chmod_is_announced_after_an_outage(bench, new_mount, tap, op):
+    here = new_mount("here", hosts=tap.hosts, options=[*POSIX, SHORT_TIMEOUT])
+    there = new_mount("there", options=[*POSIX, "recheck_time=0"])
+    create(here / "f", 0o644)
+    there.announces("f")
+    assert shown(there / "f")[0] == "-rw-r--r--"
+    tap.lose_answer(op, before=op == z.MULTI, then=tap.cut)
+    done = bench.run(["chmod", "600", here / "f"], check=False)
+    assert (done.returncode == 0) == (op == z.MULTI), done.stderr
+    tap.mend()
+    wait_for("the new mode", lambda: shown(there / "f")[0] == "-rw-------")
 
 
 def test_fchmod_does_not_disturb_the_writer(here, zk):
