@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """calls.py DIR: which calls of POSIX and Linux work on the files below DIR as the manual pages say, and
 which are refused, with which errno. Names each call and errno that it checks; docs/posix.md is this
-program's output on a mount. With --local on a file system that refuses nothing: the checks themselves are
-right if they pass there.
+program's output on a mount. With --posix on a mount with -o posix. With --local on a file system that refuses
+nothing: the checks themselves are right if they pass there.
 
 Exit status 0 if all came as expected."""
 import ctypes
@@ -18,7 +18,7 @@ import sys
 import threading
 import time
 
-from checks import fails, main, refused, works
+from checks import fails, main, needs_posix, refused, works
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 AT_FDCWD, RENAME_NOREPLACE, RENAME_EXCHANGE = -100, 1, 2
@@ -56,6 +56,10 @@ def too_long(d):
 def make(path, data=b"0123456789"):
     path.write_bytes(data)
     return path
+
+
+def mode(path):
+    return stat.S_IMODE(path.stat().st_mode)
 
 
 # ---- open, close -----------------------------------------------------------------------------------
@@ -463,9 +467,16 @@ def _(d):
     assert os.access(make(d / "f"), os.F_OK | os.R_OK | os.W_OK) and not os.access(d / "g", os.F_OK)
 
 
-@fails("execve", "EACCES", "a file without x bits, which no znode has")
+@fails("execve", "EACCES", "a file without x bits")
 def _(d):
     os.execv(make(d / "f", b"#!/bin/sh\n"), ["f"])
+
+
+@needs_posix("EACCES")
+@works("execve", "a script with x bits")
+def _(d):
+    make(d / "f", b"#!/bin/sh\n").chmod(0o755)
+    subprocess.run([d / "f"], check=True)
 
 
 @works("statfs", "a size, free room, NAME_MAX")
@@ -496,11 +507,45 @@ def _(d):
     assert (d / "f").stat().st_mtime > 1
 
 
-@works("chmod, chown", "succeed, so that cp -p, tar and rsync -a do; not kept without strict")
+@works("chmod, chown", "succeed, so that cp -p, tar and rsync -a do")
 def _(d):
     make(d / "f")
     os.chmod(d / "f", 0o600)
     os.chown(d / "f", os.getuid(), os.getgid())
+
+
+@needs_posix("not stored")
+@works("open, mkdir", "the given mode, less the umask")
+def _(d):
+    old = os.umask(0o027)
+    with Open(d / "f", os.O_CREAT | os.O_WRONLY, 0o664):
+        os.mkdir(d / "sub", 0o773)
+    os.umask(old)
+    assert (mode(d / "f"), mode(d / "sub")) == (0o640, 0o750)
+
+
+@needs_posix("not stored")
+@works("chmod", "stat shows the mode, also after a rename over another file")
+def _(d):
+    make(d / "f").chmod(0o4710)
+    os.rename(d / "f", make(d / "g"))
+    assert mode(d / "g") == 0o4710
+
+
+@needs_posix("not stored")
+@works("chown", "by root: stat shows owner and group")
+def _(d):
+    os.chown(make(d / "f"), 5, 6)
+    assert ((d / "f").stat().st_uid, (d / "f").stat().st_gid) == (5, 6)
+
+
+@needs_posix("not stored")
+@works("mkdir", "a set-gid directory passes on its group and that bit")
+def _(d):
+    os.chown(d, -1, 6)
+    os.chmod(d, 0o2755)
+    os.mkdir(d / "sub")
+    assert (d / "sub").stat().st_gid == 6 and mode(d / "sub") & stat.S_ISGID
 
 
 @fails("chmod", "ENOENT", "no such name")
@@ -775,9 +820,30 @@ def _(d):
 # ---- what ZooKeeper has not ------------------------------------------------------------------------
 
 
-@refused("symlink", "EPERM", "ZooKeeper has no links")
+@needs_posix("EPERM")
+@works("symlink", "readlink and lstat show the link, and open follows it")
 def _(d):
-    os.symlink("target", d / "link")
+    os.symlink("f", d / "link")
+    assert os.readlink(d / "link") == "f" and (d / "link").lstat().st_size == 1
+    make(d / "link")
+    assert (d / "f").read_bytes() == b"0123456789"
+
+
+@needs_posix("EPERM")
+@works("symlink", "rename and unlink act on the link, not on its target")
+def _(d):
+    os.symlink(make(d / "f"), d / "link")
+    os.rename(d / "link", make(d / "g"))
+    assert (d / "g").is_symlink()
+    os.unlink(d / "g")
+    assert os.listdir(d) == ["f"]
+
+
+@needs_posix("EPERM")
+@fails("symlink, open", "ELOOP", "a link to itself")
+def _(d):
+    os.symlink("link", d / "link")
+    os.open(d / "link", os.O_RDONLY)
 
 
 @refused("link", "EPERM", "a znode has one name")

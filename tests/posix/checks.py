@@ -7,7 +7,7 @@ import subprocess
 from collections import namedtuple
 from pathlib import Path
 
-Check = namedtuple("Check", "call error text refused run")
+Check = namedtuple("Check", "call error text refused run without_posix", defaults=[None])
 CHECKS = []
 
 
@@ -24,6 +24,22 @@ def fails(call, error, text):
 def refused(call, error, why):
     """The call is allowed elsewhere, but not here."""
     return lambda run: CHECKS.append(Check(call, error, why, True, run)) or run
+
+
+def needs_posix(without):
+    """The check below holds only with -o posix. Without the option the call fails with this errno, or is "not stored"."""
+
+    def mark(run):
+        CHECKS[-1] = CHECKS[-1]._replace(without_posix=without)
+        return run
+
+    return mark
+
+
+def is_expected(check, came, has_posix):
+    if has_posix or not check.without_posix:
+        return came == check.error
+    return came.startswith("wrong") if check.without_posix == "not stored" else came == check.without_posix
 
 
 def outcome(check, folder):
@@ -44,7 +60,7 @@ def outcome(check, folder):
 
 def row(check):
     kind = "refused" if check.refused else "as POSIX"
-    return f"| {check.call} | {check.error or '-'} | {check.text} | {kind} |"
+    return f"| {check.call} | {check.error or '-'} | {check.text} | {check.without_posix or kind} | {kind} |"
 
 
 def main(description):
@@ -52,6 +68,7 @@ def main(description):
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("dir", nargs="?", type=Path)
     parser.add_argument("--local", action="store_true", help="leave out what is refused")
+    parser.add_argument("--posix", action="store_true", help="the mount has -o posix")
     parser.add_argument("--markdown", action="store_true", help="print the table, run nothing")
     options = parser.parse_args()
     checks = [check for check in CHECKS if not (options.local and check.refused)]
@@ -61,7 +78,7 @@ def main(description):
     failed = 0
     for number, check in enumerate(checks):
         came = outcome(check, options.dir / f"posix-{os.getpid()}-{number}")
-        is_right = came == check.error
+        is_right = is_expected(check, came, options.posix or options.local)
         failed += not is_right
         print(
             "ok  " if is_right else "FAIL", row(check), "" if is_right else f"came: {came or 'ok'}"

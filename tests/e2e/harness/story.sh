@@ -28,6 +28,25 @@ soon() {
     done
 }
 
+# listing DIR: prints the mode, owner, group and link target of everything below DIR.
+listing() {
+    find "$1" -mindepth 1 -printf '%P %M %U:%G %l\n' | LC_ALL=C sort
+}
+
+# Waits until both hosts show the same tree.
+converge() {
+    soon is_converged
+}
+
+is_converged() {
+    [ "$(listing "$top")" = "$(listing "$THERE")" ] && diff -r --no-dereference "$top" "$THERE"
+}
+
+# as_user UID COMMAND...: runs COMMAND as that user, in the group of the same number.
+as_user() {
+    setpriv --reuid="$1" --regid="$1" --clear-groups "${@:2}"
+}
+
 # Prints a port that nobody listens at.
 free_port() {
     python3 "$harness/ports.py"
@@ -49,6 +68,7 @@ export PATH=/usr/sbin:/usr/bin:/sbin:/bin${NODE_PATH:+:$NODE_PATH/.bin}
 harness=$(dirname "$(realpath "$0")")
 story=$(realpath "$1")
 cd "$2"
+top=$PWD
 export THERE=$3
 make_tree
 # shellcheck disable=SC1090 # the stories have no fixed name

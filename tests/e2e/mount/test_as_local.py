@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The local directory as the judge. Each story of everyday/ runs once in a local directory, and once
 on two mounts of one tree, where its $THERE is the second one: it must print the same and leave the
-same files in both mounts and in ZooKeeper. mount/test_everyday.py has what is not the same."""
+same files in both mounts and in ZooKeeper. mount/test_everyday.py has what is not the same.
+The scripts of everyday/posix run with -o posix, and must also leave the same modes, owners and links."""
 import fcntl
+import os
 import re
+import stat
 from pathlib import Path
 
 import pytest
@@ -38,7 +41,11 @@ def stories():
                 marks += [pytest.mark.long("a slower program, or one from npm, that uses files as the others do")]
             elif story.parent.name != "basic":
                 marks += [pytest.mark.programs]
-            yield pytest.param(kind, story, id=f"{kind}-{story.stem}", marks=marks)
+            is_posix = "posix" in story.relative_to(STORIES).parts
+            yield pytest.param(kind, story, is_posix, id=f"{kind}-{'posix-' * is_posix}{story.stem}", marks=marks)
+        if story.parent == STORIES / "basic":
+            marks = [pytest.mark.xdist_group(story.stem), pytest.mark.long("the same script runs without the option")]
+            yield pytest.param("zkserver", story, True, id=f"zkserver-posix-{story.stem}", marks=marks)
 
 
 def install_modules(bench):
@@ -70,11 +77,18 @@ def told(bench, story, here, there):
 
 
 def tree_on_disk(folder):
-    """path -> bytes, or None of a directory."""
-    return {
-        str(path.relative_to(folder)): None if path.is_dir() else path.read_bytes()
-        for path in folder.rglob("*")
-    }
+    """path -> bytes, a link's target, or None of a directory."""
+
+    def content(path):
+        return os.readlink(bytes(path)) if path.is_symlink() else None if path.is_dir() else path.read_bytes()
+
+    return {str(path.relative_to(folder)): content(path) for path in folder.rglob("*")}
+
+
+def metadata_on_disk(folder):
+    """path -> mode, owner and group."""
+    found = {str(path.relative_to(folder)): path.lstat() for path in folder.rglob("*")}
+    return {path: (stat.filemode(s.st_mode), s.st_uid, s.st_gid) for path, s in found.items()}
 
 
 def tree_in_zookeeper(zk, top):
@@ -83,8 +97,8 @@ def tree_in_zookeeper(zk, top):
     for name in zk.get_children(top):
         if name.startswith(".zklock."):
             continue
-        data, stat = zk.get(f"{top}/{name}")
-        tree[name] = None if stat.children_count or data is None else data
+        data, found = zk.get(f"{top}/{name}")
+        tree[name] = None if found.children_count or data is None else data
         below = tree_in_zookeeper(zk, f"{top}/{name}")
         tree.update({f"{name}/{path}": value for path, value in below.items()})
     return tree
@@ -99,20 +113,26 @@ def judge(bench, story):
         local.mkdir(parents=True)
         expected = told(bench, story, local, local)
         assert expected.endswith("exit status 0\n"), f"the story is wrong:\n{expected}"
-        judged[story] = expected, tree_on_disk(local)
+        judged[story] = expected, tree_on_disk(local), metadata_on_disk(local)
     return judged[story]
 
 
-@pytest.mark.parametrize("server_kind, story", stories())
-def test_same_as_in_a_local_directory(bench, new_mount, zk, story):
+@pytest.mark.parametrize("server_kind, story, is_posix", stories())
+def test_same_as_in_a_local_directory(bench, new_mount, zk, story, is_posix):
     if story.parent.name == "npm":
         install_modules(bench)
-    expected, left = judge(bench, story)
+    for folder in (bench.folder, bench.folder.parent):
+        folder.chmod(0o755)  # for scripts that run commands as other users
+    expected, left, metadata = judge(bench, story)
 
-    here, there = (new_mount(name) / "work" for name in ("here", "there"))
+    options = ["posix", "allow_other"] if is_posix else []
+    here, there = (new_mount(name, options=options) / "work" for name in ("here", "there"))
     here.mkdir()
     wait_for("the other mount knows the directory", there.is_dir)
     assert told(bench, story, here, there) == expected
     assert tree_on_disk(here) == left
     wait_for("the same in the other mount", lambda: tree_on_disk(there) == left)
     wait_for("the same in ZooKeeper", lambda: tree_in_zookeeper(zk, "/work") == left)
+    if is_posix:
+        assert metadata_on_disk(here) == metadata
+        wait_for("the same metadata in the other mount", lambda: metadata_on_disk(there) == metadata)

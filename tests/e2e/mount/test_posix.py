@@ -18,8 +18,9 @@ def failures(result):
 
 
 @pytest.mark.old_kernel
-def test_mount(mount):
-    result = run(mount.path)
+@pytest.mark.parametrize("options", [[], ["posix"]], ids=["default", "posix"])
+def test_mount(new_mount, options):
+    result = run(*(f"--{option}" for option in options), new_mount(options=options).path)
     assert failures(result) == [] and result.returncode == 0, result.stderr
 
 
@@ -34,6 +35,5 @@ def test_document_is_the_programs_output():
     text = (PROJECT / "docs/posix.md").read_text()
     rows = [line for line in text.splitlines() if line.startswith("| ")][1:]
     assert rows == run("--markdown").stdout.splitlines()
-    refused = sum(row.endswith("| refused |") for row in rows)
-    score = f"{len(rows) - refused} of {len(rows)} cases are as POSIX, {refused} are refused."
-    assert score in text
+    default, posix = (sum(row.split("|")[column] == " as POSIX " for row in rows) for column in (-3, -2))
+    assert f"Of {len(rows)} cases, {default} are as POSIX by default, and {posix} with `-o posix`." in text

@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds random trees with a ZooKeeper client, moves and copies them through a mount, and compares them with the client.
-The result is equal, refused, or differs as docs/applications.md says. TREE_SEEDS=N runs more trees."""
+The result is equal, refused, or differs as docs/applications.md says. With -o posix, random operations on two mounts
+are compared with a local directory. TREE_SEEDS=N runs more trees."""
+import errno
 import os
 import random
+import stat
 from collections import Counter, namedtuple
 
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
+
+from .test_as_local import metadata_on_disk, tree_on_disk
 
 SEEDS = int(os.environ.get("TREE_SEEDS", 40))
 ACLS = [OPEN_ACL_UNSAFE + [extra] for extra in (make_acl("ip", "10.0.0.1", read=True), make_digest_acl("app", "pw", all=True))]
@@ -57,9 +62,9 @@ def read(zk, top):
     tree, todo = {}, [top] if zk.exists(top) else []
     while todo:
         path = todo.pop()
-        data, stat = zk.get(path)
-        counter = (stat.cversion + stat.numChildren) // 2
-        tree[path[len(top):]] = Znode(data, zk.get_acls(path)[0], stat.ephemeralOwner != 0, counter)
+        data, found = zk.get(path)
+        counter = (found.cversion + found.numChildren) // 2
+        tree[path[len(top):]] = Znode(data, zk.get_acls(path)[0], found.ephemeralOwner != 0, counter)
         todo += [f"{path}/{name}" for name in zk.get_children(path)]
     return tree
 
@@ -120,3 +125,71 @@ def test_copy_is_equal_or_reported(bench, new_mount, zk, how):
         assert project(read(zk, f"/to{seed}"), fields) == project(before, fields), f"seed {seed}: {done.stderr}"
         compared += 1
     assert compared >= SEEDS // 5
+
+
+# ---- with -o posix: random operations, compared with a local directory ---------------------------
+
+NAMES = ["a", "b", "c", "a.tmp", "b~", "d", "d/a", "d/b", "e", "e/a"]
+
+
+def write(path, flags, mode, data):
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | flags, mode), "wb") as file:
+        file.write(data)
+
+
+def random_operation(rng):
+    """Returns a description, and a function of the top directory. A link leads to a name in its own directory."""
+    name, other, target = rng.choice(NAMES), rng.choice(NAMES), rng.choice("abcde")
+    mode, owner, data = rng.randrange(0o1000), rng.randrange(3), rng.randbytes(rng.randrange(1, 9))
+    flags = rng.choice([os.O_TRUNC, os.O_EXCL, os.O_APPEND])
+    operations = {
+        "write": lambda top: write(top / name, flags, mode, data),
+        "mkdir": lambda top: os.mkdir(top / name[0], mode),
+        "symlink": lambda top: os.symlink(target, top / name),
+        "chmod": lambda top: os.chmod(top / name, mode | stat.S_ISGID * (top / name).is_dir()),
+        "chown": lambda top: os.lchown(top / name, owner, owner + 1),
+        "rename": lambda top: os.rename(top / name, top / other),
+        "unlink": lambda top: os.unlink(top / name),
+        "rmdir": lambda top: os.rmdir(top / name),
+    }
+    kind = rng.choices(list(operations), weights=[4, 1, 2, 2, 2, 5, 1, 1])[0]
+    return f"{kind} {name} ({other=} {target=} {mode=:o} {owner=} {flags=:o})", operations[kind]
+
+
+def outcome(operation, top):
+    try:
+        operation(top)
+    except OSError as error:
+        return errno.errorcode[error.errno]
+    return "ok"
+
+
+def snapshot(top):
+    return tree_on_disk(top), metadata_on_disk(top)
+
+
+@pytest.mark.apache_ci
+def test_modes_and_links_as_in_a_local_directory(bench, new_mount):
+    mounts = [new_mount(name, options=["posix"]) for name in ("here", "there")]
+    done = set()
+    for seed in range(SEEDS // 8):
+        rng, local, history = random.Random(seed), bench.path(f"local{seed}"), [f"seed {seed}"]
+        local.mkdir()
+        for _ in range(4):
+            here, there = (mount / str(seed) for mount in mounts)
+            here.mkdir(exist_ok=True)
+            for _ in range(30):
+                text, operation = random_operation(rng)
+                history.append(text)
+                expected = outcome(operation, local)
+                assert outcome(operation, here) == expected, history
+                done.add((text.split()[0], expected))
+            assert snapshot(here) == snapshot(local), history
+            for path in here.rglob("*"):  # fsync stores a scratch file
+                if path.is_file():
+                    with open(path, "rb") as file:
+                        os.fsync(file.fileno())
+            mounts[1].sync()
+            assert snapshot(there) == snapshot(local), history
+            mounts.reverse()
+    assert {kind for kind, result in done if result == "ok"} >= {"write", "symlink", "chmod", "chown", "rename"}
