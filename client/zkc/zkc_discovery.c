@@ -37,11 +37,11 @@ struct server {
 
 struct zkc_discovery {
     pthread_mutex_t lock;
-    unsigned users;               /* by lock: the owner, and each thread; the last one frees */
+    unsigned users;                 /* by lock: the owner, and each thread; the last one frees */
     void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
     void *owner;
-    struct security security; /* owned; threads may outlive whoever has given the options */
-    struct list servers;      /* by lock; owned; the given ones first */
+    struct security security;     /* owned; threads may outlive whoever has given the options */
+    struct list servers;          /* by lock; owned; the given ones first */
     bool is_seeking;              /* by lock */
     char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
     bool is_asking;               /* by lock: for a zxid */

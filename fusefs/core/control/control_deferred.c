@@ -107,7 +107,7 @@ void control_deferred_stop(struct core *core)
 static bool may_wait(void *arg)
 {
     struct control_deferred *u = arg;
-    u->is_shown = true;
+    u->has_predecessor = true;
     wait_queue_wake(&u->lookers, ZOK);
     return !u->is_closed;
 }

@@ -33,6 +33,7 @@ struct control_deferred {
     bool is_sent;          /* or will never be */
     bool is_closed;        /* its last descriptor is */
     bool is_shown;         /* there is a znode, or will never be one */
+    bool has_predecessor;  /* it waits for another session's znode to expire */
     int rc;                /* of the create */
     struct list waiters;   /* of control_deferred_start, see wait_queue.h */
     struct list lookers;   /* of control_deferred_wait */

@@ -59,11 +59,10 @@ static void mark_dirty(const struct inode *made)
     }
 }
 
-static void give_up(struct service *s, const char *cause)
+static void give_up(struct service *s, const struct inode *node, const char *cause)
 {
     action_log(s->core, LOG_WARN, "control",
-               "cannot register the service again; restart it path=%s: %s",
-               any_handle(s)->node->path, cause);
+               "cannot register the service again; restart it path=%s: %s", node->path, cause);
     control_service_remove(s->made);
 }
 
@@ -87,14 +86,14 @@ static void on_retry(void *arg, bool is_due)
     service_unref(s);
 }
 
-static void retry_later(struct service *s, int rc)
+static void retry_later(struct service *s, const struct inode *node, int rc)
 {
     bool is_outage = in_doubt_is_unknown(rc) || !can_create(s->core);
     if (!is_outage && rc != s->logged_rc) {
         s->logged_rc = rc;
         action_log(s->core, LOG_WARN, "control",
-                   "cannot register the service again yet; retrying path=%s: %s",
-                   any_handle(s)->node->path, strerror(errno_from_zk(rc)));
+                   "cannot register the service again yet; retrying path=%s: %s", node->path,
+                   strerror(errno_from_zk(rc)));
     }
     if (!s->has_timer) {
         s->has_timer = true;
@@ -107,8 +106,9 @@ static void retry_later(struct service *s, int rc)
 static void attempt_end(struct service *s, int rc)
 {
     s->state = rc == ZOK ? SERVICE_REGISTERED : SERVICE_LOST;
-    if (rc != ZOK && any_handle(s)) {
-        retry_later(s, rc);
+    const struct handle *h = any_handle(s);
+    if (rc != ZOK && h) {
+        retry_later(s, h->node, rc);
     }
     wait_queue_wake(&s->waiters, rc);
     service_unref(s);
@@ -154,10 +154,11 @@ static void on_created(void *arg, int rc, struct inode *take_node)
 static void on_directory_checked(void *arg, const struct zkc_result *result)
 {
     struct service *s = arg;
-    if (!any_handle(s)) {
+    const struct handle *h = any_handle(s);
+    if (!h) {
         attempt_end(s, ZNONODE);
     } else if (s->made->dead || result->rc == ZNONODE) {
-        give_up(s, "its directory was deleted");
+        give_up(s, h->node, "its directory was deleted");
         attempt_end(s, ZNONODE);
     } else if (result->rc != ZOK && result->rc != ZNOAUTH) {
         attempt_end(s, result->rc);
@@ -202,7 +203,7 @@ static void note_loss(struct service *s, const struct inode *node)
     control_service_set_value(s->made, node->value); /* it may have been written by its path */
     const char *obstacle = find_obstacle(s, node);
     if (obstacle) {
-        give_up(s, obstacle);
+        give_up(s, node, obstacle);
     }
 }
 

@@ -219,7 +219,7 @@ static bool defers_in_directory(struct request *r, const struct op *op, struct c
     const char *name = entry_name(op);
     bool may_see_it = name ? strncmp(name, prefix, strlen(prefix)) == 0 : op->kind == OP_OPENDIR;
     if (op->ino != inode_owner(made)->ino || !may_see_it || op->is_helper || u->is_shown ||
-        r->id < u->id) {
+        u->has_predecessor || r->id < u->id) {
         return false;
     }
     if (thread_is_same(op->thread, u->opener)) {
