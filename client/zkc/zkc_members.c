@@ -7,7 +7,7 @@
 
 #include "common/hosts.h"
 #include "common/log.h"
-#include "client/base/member_list.h"
+#include "client/member_list.h"
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_discovery.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/base/member_list.h"
+#include "client/member_list.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

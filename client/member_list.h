@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef CLIENT_BASE_MEMBER_LIST_H
-#define CLIENT_BASE_MEMBER_LIST_H
+#ifndef CLIENT_MEMBER_LIST_H
+#define CLIENT_MEMBER_LIST_H
 
 /* Finds the members' client addresses in the text of /zookeeper/config (quorum-protocol 1). Pure. */
 #include <stdbool.h>
