@@ -31,7 +31,7 @@ static struct metadata new_metadata(struct core *core, const struct op *op, stru
 {
     struct metadata m = posix_for_new(core, op, inode_owner(maker));
     if (maker->kind == INODE_CONTROL_CONTAINER) {
-        m.mode |= (m.mode & 0444) >> 2;
+        m.mode = (uint16_t)(m.mode | (m.mode & 0444) >> 2);
     }
     return m;
 }
