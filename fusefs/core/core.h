@@ -44,6 +44,7 @@
 #include "fusefs/core/notify/helper_view.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/renames.h"
+#include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/recheck.h"
 #include "fusefs/core/read/refetch.h"
@@ -65,9 +66,6 @@ enum core_phase {
     CORE_DRAINED,  /* has done so */
     CORE_CLOSED,   /* the session is closed and the notifier thread has exited */
 };
-
-/* Threads whose last look-ups are remembered, see ops_lookup.c. */
-enum { CORE_USERS_MAX = 16 };
 
 struct core {
     const struct fusefs_options *options;
@@ -135,8 +133,7 @@ struct core {
     /* ops/ */
     struct list dirs;              /* struct dir_handle that the kernel has open */
     struct htable dirs_by_fh;      /* the same */
-    pid_t users[CORE_USERS_MAX];   /* threads that look up files, hashed by thread id */
-    pid_t walkers[CORE_USERS_MAX]; /* threads that have read a directory */
+    struct create_run create_run;
 
     /* takeover/ */
     struct takeover takeover;

@@ -61,6 +61,7 @@ struct core *mount_new(const struct mount_setup *setup)
 
     requests_init(&core->requests);
     refetch_init(&core->refetch);
+    readahead_init(&core->readahead);
     unwatch_init(&core->unwatch);
     deferred_creates_init(&core->creates);
     deferred_unlinks_init(&core->unlinks);
@@ -228,6 +229,7 @@ static void end_step(struct core *core)
     refetch_own(core);
     if (core->phase == CORE_SERVING) {
         notify_deliver_quick(core);
+        eviction_trim(core);
     } else if (core->phase == CORE_STOPPING) {
         writeback_timer_drain(core);
     } else if (core->phase == CORE_CLOSED) {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include "common/process.h"
 
@@ -122,6 +123,14 @@ bool caller_read_call(const char *syscall)
 
 bool caller_only_reads(pid_t thread)
 {
+    enum { WAIT_US_MIN = 50, WAIT_US_MAX = 30000 };
     char text[256];
-    return process_read(thread, "syscall", text, sizeof(text)) && caller_read_call(text);
+    bool is_read = process_read(thread, "syscall", text, sizeof(text));
+    /* The daemon may have preempted the caller before it could sleep, and then the kernel does not show its call. */
+    for (useconds_t us = WAIT_US_MIN;
+         is_read && strncmp(text, "running", 7) == 0 && us < WAIT_US_MAX; us *= 2) {
+        usleep(us);
+        is_read = process_read(thread, "syscall", text, sizeof(text));
+    }
+    return is_read && caller_read_call(text);
 }

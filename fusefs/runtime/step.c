@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <malloc.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -50,6 +51,9 @@ static int carry_out(struct fusefs *fs, struct action *m)
         if (log_is_enabled((enum log_level)m->number)) {
             log_write((enum log_level)m->number, m->module, "%s", m->text);
         }
+        return 0;
+    case ACTION_TRIM:
+        malloc_trim(0);
         return 0;
     case ACTION_DRAINED:
         note_settled(fs);

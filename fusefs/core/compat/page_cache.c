@@ -50,6 +50,9 @@ bool page_cache_is_in_pass(const struct handle *h)
 
 bool page_cache_keeps_size(const struct inode *inode)
 {
+    if (!inode->open.has_cached) {
+        return false;
+    }
     list_for_each (l, &inode->open.handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         if (page_cache_is_stale(h) && is_reading_on(h, h->core->now.ms)) {
@@ -68,8 +71,8 @@ static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 
 bool page_cache_is_current(const struct inode *inode)
 {
-    return !handle_find(inode, page_cache_is_stale) &&
-           !may_have_other_pages(inode, inode->stat.mzxid);
+    return !inode->open.has_cached || (!handle_find(inode, page_cache_is_stale) &&
+                                       !may_have_other_pages(inode, inode->stat.mzxid));
 }
 
 bool page_cache_may_revert(const struct handle *h)
@@ -94,6 +97,7 @@ void page_cache_open(struct handle *h, struct fuse_file_info *fi)
         return;
     }
     h->cached.is_cached = may_cache(inode, h->core->now.ms);
+    inode->open.has_cached = inode->open.has_cached || h->cached.is_cached;
     fi->direct_io = !h->cached.is_cached;
     fi->keep_cache = inode->pages.mzxid == h->value->mzxid && inode->pages.invalidations == 0;
     h->cached.paged_ms = h->core->now.ms;

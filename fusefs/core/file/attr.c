@@ -123,8 +123,7 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
     if (inode_is_control(inode)) {
         fill_control(core, inode, out);
     } else {
-        const struct handle *mapped =
-            inode->open.writers ? handle_find(inode, handle_is_mapped_writer) : NULL;
+        const struct handle *mapped = handle_find_writer(inode, handle_is_mapped_writer);
         h = mapped ? mapped : h;
         fill_znode(core, inode, out);
         if (h && handle_has_own_size(h)) {
@@ -137,8 +136,8 @@ double attr_timeout(const struct core *core, const struct inode *inode)
 {
     bool is_settled = cache_is_watched(inode) && inode->open.writers == 0 &&
                       !inode->local.closing && core->compat->are_pages_current(inode) &&
-                      !handle_find(inode, handle_is_unread_stale) &&
-                      !handle_find(inode, handle_is_locked);
+                      !handle_has_unread_stale(inode) &&
+                      !(inode->open.has_locked && handle_find(inode, handle_is_locked));
     bool is_complete =
         inode->perms_known && (inode->kind != INODE_DIR || watch_is_armed(inode->watch));
     return (is_settled && is_complete) || MUTANT(ATTR) ? ATTR_FOREVER : 0;

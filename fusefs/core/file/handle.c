@@ -10,6 +10,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -41,6 +42,7 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     h->is_fresh = true;
     h->inode = inode_ref(inode);
     h->node = inode_ref(node);
+    refetch_note_used(node);
     h->is_writable = (flags & O_ACCMODE) != O_RDONLY;
     h->writer.is_append = h->is_writable && (flags & O_APPEND);
     h->writer.any_version = h->is_writable && !h->writer.is_append && (flags & O_TRUNC);
@@ -51,6 +53,10 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     list_init(&h->writeback.link);
     list_push_back(&inode->open.handles, &h->link);
     inode->open.writers += h->is_writable;
+    list_init(&h->writable_link);
+    if (h->is_writable) {
+        list_push_back(&inode->open.writable, &h->writable_link);
+    }
     return h;
 }
 
@@ -68,7 +74,11 @@ void handle_release(struct handle *h)
 {
     list_remove(&h->link);
     list_remove(&h->writeback.link);
+    list_remove(&h->writable_link);
     h->inode->open.writers -= h->is_writable;
+    if (list_is_empty(&h->inode->open.handles)) {
+        h->inode->open.has_cached = h->inode->open.has_locked = false;
+    }
     if (h->inode->dead && list_is_empty(&h->inode->open.handles)) {
         memfile_free(&h->core->cache.table, h->inode);
     }
@@ -117,6 +127,8 @@ void handle_unref(struct handle *h)
     dirty_end(&h->core->cache.table.dirty, DIRTY_FILE, &h->dirty, h->fh);
     htable_remove(&h->core->files, &h->by_fh);
     action_free_poll(h->core, h->poll.waiter);
+    h->core->cache.table.freed_bytes +=
+        h->writer.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
     value_unref(h->value);
     value_unref(h->cached.left);
     core_unref(h->core, h->node);
@@ -135,6 +147,32 @@ struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct
         }
     }
     return NULL;
+}
+
+struct handle *handle_find_writer(const struct inode *inode, bool (*is_it)(const struct handle *h))
+{
+    list_for_each (l, &inode->open.writable) {
+        struct handle *h = list_entry(l, struct handle, writable_link);
+        if (is_it(h)) {
+            return h;
+        }
+    }
+    return NULL;
+}
+
+/* A direct reader becomes stale only through a new version or a delete, so one scan for each version is enough. */
+bool handle_has_unread_stale(const struct inode *inode)
+{
+    bool is_plain = inode->kind == INODE_FILE && !inode->dead && !inode->open.has_cached;
+    if (is_plain && inode->open.settled_mzxid == inode->stat.mzxid) {
+        return handle_find_writer(inode, handle_is_unread_stale);
+    }
+    bool is_found = handle_find(inode, handle_is_unread_stale);
+    if (!is_found && !list_is_empty(&inode->open.handles)) {
+        const struct handle *h = list_entry(inode->open.handles.next, struct handle, link);
+        h->inode->open.settled_mzxid = inode->stat.mzxid;
+    }
+    return is_found;
 }
 
 bool handle_is_polled(const struct handle *h)
@@ -206,8 +244,11 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 {
     const struct handle *found = NULL;
     size_t size = memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength;
-    list_for_each (l, &inode->open.handles) {
-        const struct handle *h = list_entry(l, struct handle, link);
+    bool has_stale = handle_has_unread_stale(inode);
+    const struct list *handles = has_stale ? &inode->open.handles : &inode->open.writable;
+    list_for_each (l, handles) {
+        const struct handle *h = has_stale ? list_entry(l, struct handle, link)
+                                           : list_entry(l, struct handle, writable_link);
         bool is_writer = handle_has_unstored(h);
         bool has_size = is_writer || handle_is_unread_stale(h);
         pid_t user = is_writer ? h->writer.thread : h->opener.thread;
@@ -227,7 +268,8 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 bool handle_has_own_size(const struct handle *h)
 {
     bool has_changed = handle_has_unstored(h) || (h->writer.has_data && !h->writer.is_append);
-    return handle_is_old(h) || (has_changed && !handle_find(h->inode, handle_is_cached));
+    bool has_cached = h->inode->open.has_cached && handle_find(h->inode, handle_is_cached);
+    return handle_is_old(h) || (has_changed && !has_cached);
 }
 
 size_t handle_size(const struct handle *h)

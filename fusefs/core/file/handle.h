@@ -41,6 +41,7 @@ struct handle_ops {
 
 struct handle {
     struct list link;   /* in inode->open.handles until released */
+    struct list writable_link; /* in inode->open.writable, likewise */
     struct hlink by_fh; /* in core->files */
     uint64_t fh;        /* the kernel's number for it; never reused */
     struct dirty_mark dirty;
@@ -99,6 +100,11 @@ void handle_unref(struct handle *h);
 
 /* Returns the inode's first handle that satisfies the predicate, or NULL. */
 struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct handle *h));
+
+/* The same for a predicate that only a handle for writing can satisfy. */
+struct handle *handle_find_writer(const struct inode *inode, bool (*is_it)(const struct handle *h));
+/* Whether a handle of the inode is handle_is_unread_stale. */
+bool handle_has_unread_stale(const struct inode *inode);
 
 /* The next three find a handle that the kernel does not name in its request, or return NULL. */
 

@@ -54,6 +54,12 @@ struct lock {
     char identity[LOCK_IDENTITY_BYTES];
     char *queue; /* owned; path of the znode whose children are the entries */
     bool has_made_lock_dir;
+    bool has_made_queue;    /* together with its last create */
+    bool has_removed_queue; /* together with its entries, unless others were in it */
+    bool has_early_look;    /* a listing has been sent together with its last create */
+    bool awaits_early_look; /* ... and will answer LOCK_ACTION_LOOK */
+    bool is_just_created;   /* during the step of that create's success */
+    bool is_next;           /* only a released lock is before it, see lock_local.h */
     struct lock_sm sm;
 };
 

@@ -16,6 +16,7 @@
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -26,6 +27,7 @@ static void mark_handle(struct core *core, struct handle *h)
     if (!h) {
         return;
     }
+    h->inode->open.has_locked = true;
     free(h->lock.guard);
     h->lock.guard = NULL;
     list_for_each (i, &core->locks.all) {
@@ -39,6 +41,7 @@ static void mark_handle(struct core *core, struct handle *h)
 
 static void lose(struct lock *l)
 {
+    l->has_made_queue = false; /* another client may have replaced it */
     if (l->handle) {
         action_log(l->core, LOG_WARN, "lock",
                    "lost queue=%s pid=%d: its lock znode is gone; I/O on the descriptor fails with "
@@ -54,6 +57,7 @@ static void lose(struct lock *l)
 static void hold(struct lock *l)
 {
     lockers_note(&l->core->lockers, l->pid);
+    readahead_outdate(l->core);
     if (l->handle && handle_start_over(l->handle)) {
         notify_pages(l->core, l->handle->inode);
     }
@@ -67,7 +71,7 @@ void lock_unref(struct lock *l)
         return;
     }
     zk_assert(!request_is_open(&l->requester));
-    if (!l->sm.is_dir && core->phase != CORE_CLOSED) {
+    if (!l->sm.is_dir && !l->has_removed_queue && core->phase != CORE_CLOSED) {
         lock_send_remove_queue(l);
     }
     list_remove(&l->link);

@@ -12,6 +12,7 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lock_local.h"
 #include "fusefs/core/lock/lock_run.h"
 #include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/read/refetch.h"
@@ -73,6 +74,7 @@ static void on_created(void *arg, const struct zkc_result *result)
         }
     }
     ev.names = names;
+    l->is_just_created = result->rc == ZOK;
     take_answer(l, &ev);
 }
 
@@ -114,10 +116,28 @@ static void on_queue_made(void *arg, const struct zkc_result *result)
     take_answer(l, &ev);
 }
 
+/* A failure shows in the create that follows. */
+static void on_queue_made_early(void *arg, const struct zkc_result *result)
+{
+    struct lock *l = arg;
+    l->has_made_queue = result->rc == ZOK;
+    lock_unref(l);
+}
+
 static void on_listed(void *arg, const struct zkc_result *result)
 {
     struct lock_event ev = answer_to(LOCK_ACTION_LOOK, result);
     take_answer(arg, &ev);
+}
+
+static void on_listed_early(void *arg, const struct zkc_result *result)
+{
+    struct lock *l = arg;
+    if (l->awaits_early_look) {
+        l->awaits_early_look = false;
+        on_listed(l, result);
+    }
+    lock_unref(l);
 }
 
 static void on_watched(void *arg, const struct zkc_result *result)
@@ -156,8 +176,9 @@ void lock_on_committed(void *lock, int rc)
 
 static void on_deleted(void *arg, const struct zkc_result *result)
 {
-    const struct lock *l = arg;
+    struct lock *l = arg;
     struct lock_event ev = answer_to(LOCK_ACTION_DELETE, result);
+    l->has_removed_queue = l->has_removed_queue && result->rc == ZOK;
     if (result->rc == ZNOAUTH) {
         action_log(l->core, LOG_WARN, "lock",
                    "cannot delete the lock znodes; they stay until the session ends queue=%s: %s",
@@ -215,9 +236,28 @@ static void send_entries(struct lock *l, struct entries *e, zkc_done_fn done)
     }
 }
 
+static void send_make_queue(struct lock *l, zkc_done_fn done)
+{
+    int mode = l->core->locks.has_no_containers ? 0 : ZOO_CONTAINER;
+    zk_request_create_mode(l->core, l->queue, NULL, -1, NULL, mode, -1, NULL, done, l);
+}
+
+/* A process that waits for its turn sits out a lost connection; one that does not is told. */
+static void send_list(struct lock *l, zkc_done_fn done)
+{
+    zk_request_children(l->core, l->queue, l->sm.blocks ? ZKC_PATIENT : 0, done, l);
+}
+
+/* Without a local rival a file's queue is probably missing, and has to be listed. All three requests go in one burst. */
 static void send_create(struct lock *l)
 {
     struct entries e = { .count = 0 };
+    l->is_next = l->has_made_queue = false;
+    l->has_early_look = l->core->session.is_connected && !lock_local_has_rival(l);
+    if (l->has_early_look && !l->sm.is_dir && l->sm.tries == 0) {
+        l->refs++;
+        send_make_queue(l, on_queue_made_early);
+    }
     for (enum lock_form form = 0; form < LOCK_FORM_COUNT; form++) {
         char prefix[LOCK_NAME_SIZE];
         if (lock_sm_uses(&l->sm, l->sm.mode, form)) {
@@ -226,6 +266,40 @@ static void send_create(struct lock *l)
         }
     }
     send_entries(l, &e, on_created);
+    if (l->has_early_look) {
+        l->refs++;
+        send_list(l, on_listed_early);
+    }
+}
+
+/* Answers a look with the lock's own entries, and those of its predecessor if it has one. */
+static void look_locally(struct lock *l, const struct lock *predecessor)
+{
+    const char *names[2 * LOCK_FORM_COUNT];
+    struct lock_event ev = { .action = LOCK_ACTION_LOOK, .rc = ZOK, .names = names };
+    for (int i = 0; i < LOCK_FORM_COUNT; i++) {
+        if (l->sm.names[i]) {
+            names[ev.count++] = l->sm.names[i];
+        }
+        if (predecessor && predecessor->sm.names[i]) {
+            names[ev.count++] = predecessor->sm.names[i];
+        }
+    }
+    take_answer(l, &ev);
+}
+
+static void send_look(struct lock *l, bool is_just_created)
+{
+    const struct lock *predecessor =
+        is_just_created && l->sm.blocks ? lock_local_predecessor(l) : NULL;
+    if (is_just_created && l->has_early_look) {
+        l->awaits_early_look = true;
+    } else if (predecessor || l->is_next) {
+        l->is_next = false;
+        look_locally(l, predecessor);
+    } else {
+        send_list(l, on_listed);
+    }
 }
 
 static void send_less(struct lock *l)
@@ -252,7 +326,12 @@ static void send_delete(struct lock *l)
             add_delete(&e, l, l->sm.names[i]);
         }
     }
+    lock_local_hand_over(l);
     send_entries(l, &e, on_deleted);
+    l->has_removed_queue = l->has_made_queue && !lock_local_has_rival(l);
+    if (l->has_removed_queue) {
+        zk_request_delete(l->core, l->queue, -1, NULL, NULL, NULL);
+    }
 }
 
 /* Not exists, which would leave a watch behind for an entry that has just gone. */
@@ -296,18 +375,17 @@ void lock_send_remove_queue(const struct lock *l)
 
 void lock_send(struct lock *l, enum lock_action request, const char *name)
 {
+    bool is_just_created = l->is_just_created;
+    l->is_just_created = false;
     switch (request) {
     case LOCK_ACTION_CREATE:
         send_create(l);
         break;
     case LOCK_ACTION_MAKE_QUEUE:
-        zk_request_create_mode(l->core, l->queue, NULL, -1, NULL,
-                               l->core->locks.has_no_containers ? 0 : ZOO_CONTAINER, -1, NULL,
-                               on_queue_made, l);
+        send_make_queue(l, on_queue_made);
         break;
     case LOCK_ACTION_LOOK:
-        /* A process that waits for its turn sits out a lost connection; one that does not is told. */
-        zk_request_children(l->core, l->queue, l->sm.blocks ? ZKC_PATIENT : 0, on_listed, l);
+        send_look(l, is_just_created);
         break;
     case LOCK_ACTION_WATCH:
         send_get(l, name, on_watched);

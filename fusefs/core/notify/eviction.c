@@ -10,11 +10,15 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
 /* Inodes that are looked at in one step. */
 enum { SLICE = 1000 };
+
+/* The heap is trimmed a little after so much has been freed. */
+enum { TRIM_BYTES = 16 << 20, TRIM_DELAY_MS = 1000 };
 
 void eviction_start(struct core *core)
 {
@@ -29,11 +33,19 @@ void eviction_stop(struct core *core)
     core->eviction = (struct eviction){ .due_ms = INT64_MAX };
 }
 
+static bool hold(struct eviction *i, struct inode *inode);
+
 /* Releases some of what the previous round has held. True: that was the last. */
 static bool release_some(struct core *core, struct eviction *i)
 {
     for (size_t end = i->next + SLICE; i->next < i->old_count && i->next < end; i->next++) {
-        core_unref(core, i->held[i->next]);
+        struct inode *inode = i->held[i->next];
+        bool stays = !i->is_full && !inode->dead && !refetch_is_busy(inode);
+        if (stays && inode->notify.eviction_holds == 1) {
+            hold(i, inode);
+        }
+        inode->notify.eviction_holds--;
+        core_unref(core, inode);
     }
     if (i->next < i->old_count) {
         return false;
@@ -59,6 +71,7 @@ static bool hold(struct eviction *i, struct inode *inode)
         i->cap = cap;
     }
     i->held[i->count++] = inode_ref(inode);
+    inode->notify.eviction_holds++;
     return true;
 }
 
@@ -70,7 +83,8 @@ static void hold_recent(struct core *core, struct eviction *i)
     size_t end = i->count + EVICTION_KNOWN_MAX;
     for (struct list *l = lru->prev; l != lru && i->count < end; l = l->prev) {
         struct inode *inode = list_entry(l, struct inode, lru);
-        if (inode->notify.was_shown && !inode->dead && !hold(i, inode)) {
+        bool stays = inode->notify.was_shown && !inode->dead && !refetch_is_busy(inode);
+        if (stays && !hold(i, inode)) {
             break;
         }
     }
@@ -84,8 +98,9 @@ static bool hold_some(struct core *core, struct eviction *i)
     bool is_done = false;
     for (int n = 0; n < SLICE && l != all && !is_done; n++, l = l->next) {
         struct inode *inode = list_entry(l, struct inode, all);
-        bool is_used = inode->nlookup > 0 && inode_is_znode(inode) && !inode->dead;
-        is_done = is_used && !hold(i, inode);
+        bool is_used =
+            inode->nlookup > 0 && inode_is_znode(inode) && !inode->dead && !refetch_is_busy(inode);
+        is_done = is_used && inode->notify.eviction_holds == 0 && !hold(i, inode);
     }
     struct inode *last =
         is_done || l == all ? NULL : inode_ref(list_entry(l->prev, struct inode, all));
@@ -110,19 +125,39 @@ void eviction_run(struct core *core)
     if (i->phase == EVICTION_RESTING && core->session.is_connected) {
         i->phase = EVICTION_RELEASING;
         i->old_count = i->count;
-        if (i->old_count > 0) { /* else nothing is evicted in this round */
+        i->is_full = core->cache.table.count > EVICTION_KNOWN_MAX;
+        if (i->old_count > 0 && i->is_full) { /* else nothing is evicted in this round */
             hold_recent(core, i);
         }
     } else if (i->phase == EVICTION_RESTING) {
         eviction_start(core); /* what is known is all that there is to read now */
     } else if (i->phase == EVICTION_RELEASING && release_some(core, i)) {
         i->phase = EVICTION_HOLDING;
-        if (core->cache.table.count <= EVICTION_KNOWN_MAX) {
+        if (core->cache.table.count <= EVICTION_KNOWN_MAX && !core->refetch.has_busy) {
             eviction_start(core);
         }
+        core->refetch.has_busy = false;
     } else if (i->phase == EVICTION_HOLDING && hold_some(core, i)) {
         action_add(core, &(struct action){
                              .kind = ACTION_SHRINK, .report = REPORT_ALWAYS, .done = on_shrunk });
         eviction_start(core);
+    }
+}
+
+static void on_trim_due(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    core->eviction.has_trim_timer = false;
+    core->cache.table.freed_bytes = 0;
+    if (is_due) {
+        action_add(core, &(struct action){ .kind = ACTION_TRIM });
+    }
+}
+
+void eviction_trim(struct core *core)
+{
+    if (core->cache.table.freed_bytes >= TRIM_BYTES && !core->eviction.has_trim_timer) {
+        core->eviction.has_trim_timer = true;
+        zk_request_timer(core, TRIM_DELAY_MS, on_trim_due, core);
     }
 }

@@ -12,9 +12,11 @@
  *                            ^                          |
  *                            +------ looked up again ---+
  *
- * Nothing is evicted up to EVICTION_KNOWN_MAX znodes. Beyond that, as many files with cached values stay for offline reads,
- * the most recently used ones. ACTION_SHRINK needs privileges: in an ordinary user's mount, dentries stay until the kernel drops them.
+ * Up to EVICTION_KNOWN_MAX znodes, only busy ones are evicted (refetch.h). Beyond that, as many files with cached values stay
+ * for offline reads, the most recently used ones.
+ * ACTION_SHRINK needs privileges: in an ordinary user's mount, dentries stay until the kernel drops them.
  */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -34,6 +36,8 @@ struct eviction {
     size_t next;      /* ... and this many of those have been released */
     /* referenced; EVICTION_HOLDING: where the walk through all inodes goes on; NULL: at the first */
     struct inode *last;
+    bool is_full; /* this round began with more than EVICTION_KNOWN_MAX */
+    bool has_trim_timer;
 };
 
 /* Sets the time of the first round. */
@@ -41,6 +45,9 @@ void eviction_start(struct core *core);
 
 /* Takes the next step of a round, if one is due. For the notifier's steps. */
 void eviction_run(struct core *core);
+
+/* Has the heap trimmed once closed files have freed much of it. For the end of each step. */
+void eviction_trim(struct core *core);
 
 /* Ends the rounds. What is held goes with the inode table. */
 void eviction_stop(struct core *core);

@@ -25,6 +25,7 @@ struct inode_notify {
     bool is_replacement;      /* it is that file */
     bool is_delete_late;      /* its directory's watch fired before its own delete event */
     uint16_t undelivered[5];  /* queued notifications, by the bits of notify_undelivered */
+    unsigned eviction_holds;  /* references in eviction.held */
     int64_t gone_zxid;        /* the txn that deleted it; 0: unknown */
     int64_t poll_state;       /* the state that poll(2) reports, see poll.h */
 };

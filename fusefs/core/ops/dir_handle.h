@@ -2,16 +2,7 @@
 #ifndef FUSEFS_CORE_OPS_DIR_HANDLE_H
 #define FUSEFS_CORE_OPS_DIR_HANDLE_H
 
-/*
- * One open directory: the names as they were when it was opened, and the reading ahead of what they stand
- * for. While the kernel takes one buffer of entries after the other, the next ones are read in bursts:
- *
- *      names   0 ......... at ......... known ............ asked ......... count
- *              listed      buffer to    a burst is under   not yet
- *                          be filled    way
- *
- * What has been read is held for as long as the kernel may want it, and forgotten if it does not.
- */
+/* One open directory: the names as they were when it was opened. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -30,29 +21,13 @@ struct dir_handle {
     struct hlink by_fh;    /* in core->dirs_by_fh, likewise */
     uint64_t fh;           /* the kernel's number for it */
     struct dirty_mark dirty;
-    unsigned refs;         /* the kernel's, each request's, the burst's */
+    unsigned refs;         /* the kernel's, and each request's */
     struct inode *dir;     /* referenced */
     struct listing *names; /* counted; NULL: a control directory */
     /* counted; tells what they are until the directory is armed; or NULL */
     struct unwatched_listing *unwatched_listing;
     bool shows_control; /* lists the control directory too */
     bool was_read;      /* from its beginning, at least once */
-
-    size_t at;    /* index of the first name that was wanted last */
-    size_t known; /* names before it have been read */
-    size_t asked; /* ... or are being read */
-    bool is_reading;
-    unsigned round;      /* grows when the reader goes back */
-    struct list waiters; /* struct dir_waiter */
-    struct inode **held; /* a ring, each referenced or NULL; NULL before the first burst */
-    size_t next_held;
-};
-
-/* A request that waits for entries; embedded in it. */
-struct dir_waiter {
-    struct list link;
-    size_t end;
-    void (*go_on)(struct dir_waiter *w);
 };
 
 /* Opens the directory. Returns a handle with one reference, or NULL without memory. */
@@ -69,10 +44,5 @@ void dir_handle_release_all(struct core *core);
 
 /* Takes the names as they are now, for rewinddir. False without memory: nothing has changed. */
 bool dir_handle_renew(struct core *core, struct dir_handle *d);
-
-/* Calls the waiter's go_on once, when count names from index on have been read or cannot be. That may be at once. The waiter
- * holds a reference on d until then. */
-void dir_handle_want(struct core *core, struct dir_handle *d, size_t index, size_t count,
-                     struct dir_waiter *w);
 
 #endif

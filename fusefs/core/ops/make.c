@@ -20,8 +20,10 @@
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
@@ -38,7 +40,8 @@ struct make {
     enum inode_kind kind;
     struct in_doubt_write change; /* IN_DOUBT_CLAIM: it must not be there yet */
     bool opens;
-    bool is_new; /* we made it */
+    bool is_new;    /* we made it */
+    bool is_in_run; /* see create_run.h */
     /* unlinked or renamed a moment ago: its znode gets the new bytes, see deferred_unlink.h */
     bool was_hidden;
     struct fuse_file_info fi;
@@ -118,9 +121,6 @@ static void on_known(void *arg, int rc)
         /* If it is as we would have made it, a read that came first has queued a notification of our own doing. */
         node->notify.made_here =
             m->change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
-        if (m->is_new && m->change.kind == IN_DOUBT_CLAIM) {
-            lockers_note(&core->lockers, m->r.thread);
-        }
         if (m->opens) {
             open_made(m, node);
             e.attr_timeout = 0;
@@ -128,6 +128,12 @@ static void on_known(void *arg, int rc)
         reply_with_created(&m->r, &e, m->opens ? &m->fi : NULL);
     }
     make_end(m, err);
+}
+
+static void on_armed(void *arg, int rc)
+{
+    (void)rc; /* the directory exists, armed or not */
+    on_known(arg, ZOK);
 }
 
 /* All is known of a new node but its watches: they are set behind the answer, which the kernel is told not to keep. */
@@ -138,7 +144,15 @@ static void learn_new(struct make *m, const struct Stat *stat)
     hold_node(m, (m->r.is_given_up ? cache_made : cache_created)(
                      &core->cache, m->dir, name_base(m->path), stat, m->kind));
     m->node->metadata.stored = m->metadata;
-    if (m->kind == INODE_DIR) {
+    if (m->change.kind == IN_DOUBT_CLAIM && request_is_open(&m->r)) {
+        lockers_note(&core->lockers, m->r.thread);
+        readahead_outdate(core);
+        create_run_note_created(core, m->r.thread, m->node,
+                                m->is_in_run && !m->change.was_in_doubt);
+    }
+    if (m->kind == INODE_DIR && m->is_in_run) {
+        fetch_arm(core, m->node, on_armed, m);
+    } else if (m->kind == INODE_DIR) {
         struct inode *dir = inode_ref(m->node);
         on_known(m, ZOK);
         fetch_arm(core, dir, NULL, NULL);
@@ -192,9 +206,17 @@ static void on_made(void *arg, const struct zkc_result *result)
 static void make_send(void *arg)
 {
     struct make *m = arg;
-    zk_request_create_mode(m->r.core, m->path, m->target,
-                           m->kind == INODE_DIR ? -1 : (int)m->target_len, &m->metadata,
-                           ZOO_PERSISTENT, -1, &m->r, on_made, m);
+    struct core *core = m->r.core;
+    zk_request_create_mode(core, m->path, m->target, m->kind == INODE_DIR ? -1 : (int)m->target_len,
+                           &m->metadata, ZOO_PERSISTENT, -1, &m->r, on_made, m);
+    m->is_in_run = m->change.kind == IN_DOUBT_CLAIM && !m->change.was_in_doubt &&
+                   create_run_note_request(core, m->r.thread, m->dir);
+    if (m->is_in_run && m->kind == INODE_DIR) {
+        /* In the same burst, since the run continues in it. */
+        hold_node(m,
+                  inode_get_child(&core->cache.table, m->dir, name_base(m->path), INODE_UNKNOWN));
+        fetch_arm(core, m->node, NULL, NULL);
+    }
 }
 
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,

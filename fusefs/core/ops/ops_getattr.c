@@ -15,6 +15,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/reply/precheck.h"
@@ -167,7 +168,9 @@ void ops_getattr(struct request *r, const struct op *op)
     /* With a descriptor the kernel asks on behalf of a read or a seek, and only for the size. */
     bool can_read = core->session.is_connected || core->session.is_cached;
     bool has_perms = op->has_file || inode->perms_known || inode_is_control(inode) || !can_read;
-    bool is_current = ops_is_current(core, inode) && !ops_is_lock_uncertain(h);
+    bool is_current =
+        (ops_is_current(core, inode) || create_run_has_created(core, r->thread, inode)) &&
+        !ops_is_lock_uncertain(h);
     bool is_known = inode->dead || (is_current && has_perms) || (is_root(inode) && !can_read);
     if (is_known && !needs_offset(core, inode, h)) {
         answer(r, inode, h, op->notifications, NULL);

@@ -14,6 +14,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/readahead.h"
@@ -35,6 +36,8 @@ struct lookup {
     bool was_read;
     bool was_armed;
     bool was_dir_armed;
+    bool arms_dir; /* it has begun to arm its directory */
+    bool had_readahead;
     bool had_perms_read;
     bool was_refused; /* it exists, and that is all that we may know */
     char name[];
@@ -79,36 +82,44 @@ static struct inode *hold_child(struct lookup *l, struct inode *child)
 static void on_walker_seen(void *arg, const struct proc_query *p)
 {
     struct lookup *l = arg;
+    readahead_stream(l->r.core, l->r.thread)->may_watch = !p->found;
     (p->found ? fetch_unwatched : fetch_arm)(l->r.core, l->child, on_fetched, l);
+}
+
+static bool is_small(const struct inode *dir)
+{
+    return dir->stat.numChildren < FETCH_NAMES_PER_PASS;
 }
 
 static void on_passer_seen(void *arg, const struct proc_query *p)
 {
     struct lookup *l = arg;
-    if (p->found) {
-        lookup_go_on(l);
+    struct inode *dir = l->child;
+    dir->fetch.arms_on_lookup = p->found && is_small(dir);
+    if (!p->found) {
+        fetch_arm(l->r.core, dir, on_fetched, l);
+    } else if (dir->fetch.arms_on_lookup && !dir->dir.listing) {
+        fetch_node(l->r.core, dir, on_fetched, l);
     } else {
-        fetch_arm(l->r.core, l->child, on_fetched, l);
+        lookup_go_on(l);
     }
 }
 
-/* To arm a directory takes three requests for each name in it. For who only passes through on the way to one of them that is put
- * off, until so many have passed that looking it up again each time would be no cheaper. */
-enum { NAMES_A_PASS = 100 };
-
-/* Arms the directory that is looked up, unless the caller only walks or passes through. A walk begins when somebody who has read
- * one directory looks up the next. The first one is armed, as `ls -l' needs it. */
+/* Arms the directory that is looked up, unless the caller only walks or passes through. A walk begins when a thread that has
+ * read one directory looks up the next. The first pass through a small directory arms it together with the next lookup, so a
+ * path costs one round trip for each level. */
 static void arm_child(struct lookup *l)
 {
     struct core *core = l->r.core;
     struct inode *dir = l->child;
+    const struct readahead_stream *s = readahead_stream(core, l->r.thread);
     struct proc_query question = { .kind = PROC_QUERY_CANNOT_WATCH, .thread = l->r.thread };
-    size_t slot = (unsigned)l->r.thread % CORE_USERS_MAX;
-    if (core->walkers[slot] == l->r.thread && core->users[slot] != l->r.thread) {
+    int64_t passes = is_small(dir) ? 1 : dir->stat.numChildren / FETCH_NAMES_PER_PASS;
+    if (s->has_listed && !s->uses_files) {
         question.kind = unwatched_listing_lasts(dir, core->now.ms) ? PROC_QUERY_ONLY_READS
                                                                    : PROC_QUERY_CANNOT_WATCH;
         action_proc_query(core, question, on_walker_seen, l);
-    } else if ((dir->fetch.unarmed_lookups + 1) * (int64_t)NAMES_A_PASS <= dir->stat.numChildren) {
+    } else if (dir->fetch.unarmed_lookups < passes && !(is_small(dir) && s->has_listed)) {
         dir->fetch.unarmed_lookups++;
         /* To open the directory itself arms it, unless a walk has been there. */
         question.kind =
@@ -135,6 +146,7 @@ static bool ends_walk(const struct lookup *l)
 static void end_absent(struct lookup *l, bool is_told)
 {
     if (is_told) {
+        l->dir->dir.is_listing_used = true;
         reply_with_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = ATTR_FOREVER });
     } else {
         reply_err(&l->r, l->was_refused ? EACCES : ENOENT);
@@ -178,6 +190,7 @@ static void go_on_found(struct lookup *l, struct inode *child)
     }
     struct fuse_entry_param e;
     attr_fill_entry(core, child, &e);
+    refetch_note_used(child);
     reply_with_entry(&l->r, &e);
     lookup_free(l);
 }
@@ -195,13 +208,22 @@ static void lookup_go_on(struct lookup *l)
     if (is_connected && ends_walk(l)) {
         l->was_dir_armed = true;
         /* Its next directory is armed at once. */
-        core->users[(unsigned)l->r.thread % CORE_USERS_MAX] = l->r.thread;
+        readahead_stream(core, l->r.thread)->uses_files = true;
         fetch_arm(core, dir, on_fetched, l);
         return;
     }
     struct inode *child = inode_find_child(&core->cache.table, dir, l->name);
     bool is_listed = !dir->dir.listing || listing_has(dir->dir.listing, l->name);
     bool is_unknown = !child || child->kind == INODE_UNKNOWN;
+    if (l->arms_dir && (!child || child->kind != INODE_DIR)) {
+        l->arms_dir = false; /* the path ends here */
+        fetch_arm(core, dir, on_fetched, l);
+        return;
+    }
+    if (!child && !is_listed && !l->was_read && create_run_note_lookup(core, l->r.thread, dir)) {
+        end_absent(l, false);
+        return;
+    }
     if (is_unknown && (l->was_read || (!is_connected && !is_listed))) {
         end_absent(l, !is_listed && watch_has_children(dir->watch) && attr_keeps_names(dir) &&
                           !l->was_refused && !lock_name_is_hidden(l->name));
@@ -218,9 +240,18 @@ static void lookup_go_on(struct lookup *l)
         go_on_found(l, child);
         return;
     }
+    if (!l->had_readahead && readahead_wait_for_attributes(hold_child(l, child), on_fetched, l)) {
+        l->had_readahead = true;
+        return;
+    }
     /* What is not listed is most likely absent; but the notification of a name that somebody has just made may be on its way. */
     l->was_read = true;
     (is_listed ? fetch_node : fetch_value)(core, hold_child(l, child), on_fetched, l);
+    if (dir->fetch.arms_on_lookup && is_connected) {
+        dir->fetch.arms_on_lookup = false;
+        l->arms_dir = true;
+        fetch_arm(core, dir, NULL, NULL);
+    }
 }
 
 /* Answers with a control file or directory; found may be NULL. */
@@ -262,7 +293,11 @@ void ops_lookup(struct request *r, const struct op *op)
     if (l) {
         l->dir = inode_ref(dir);
         memcpy(l->name, op->name, name_bytes);
-        readahead_note_lookup(core, dir, op->name);
+        if (dir->dir.listing && listing_has(dir->dir.listing, op->name)) {
+            char *path = name_join(dir->path, op->name);
+            readahead_note(core, l->r.thread, path, READAHEAD_LOOKUP);
+            free(path);
+        }
         lookup_go_on(l);
     }
 }

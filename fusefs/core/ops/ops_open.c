@@ -22,6 +22,7 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/action.h"
@@ -150,7 +151,11 @@ static void open_asking(struct request *r, const struct op *op, struct inode *in
     }
     o->inode = inode_ref(inode);
     o->fi = op->file;
-    (open_is_for_writing(&o->fi) ? fetch_perms : fetch_value)(r->core, node, on_fetched, o);
+    if (open_is_for_writing(&o->fi)) {
+        fetch_perms(r->core, node, on_fetched, o);
+    } else if (!readahead_wait_for_value(node, on_fetched, o)) {
+        fetch_value(r->core, node, on_fetched, o);
+    }
     if (!node->perms_known) {
         fetch_perms(r->core, node, NULL, NULL); /* most who open a file look at it next */
     }
@@ -194,6 +199,9 @@ void ops_open(struct request *r, const struct op *op)
     bool truncates = op->file.flags & O_TRUNC;
     bool writes = open_is_for_writing(&op->file);
     int err = writes || truncates ? precheck_open_write(core) : precheck_read(core);
+    if (!err && !writes && !truncates && inode == node) {
+        readahead_note(core, r->thread, node->path, READAHEAD_READ);
+    }
     if (err) {
         reply_err(r, err);
     } else if (truncates && !writes) {

@@ -21,6 +21,7 @@
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/request.h"
@@ -41,6 +42,9 @@ static void on_opendir_unheard(struct core *core, const struct action *m, int er
 
 static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file_info fi)
 {
+    if (inode_is_znode(dir)) {
+        readahead_note(r->core, r->thread, dir->path, READAHEAD_LIST);
+    }
     struct dir_handle *d = dir_handle_new(r->core, dir);
     if (!d) {
         reply_err(r, ENOMEM);
@@ -53,12 +57,14 @@ static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file
                                     .done = on_opendir_unheard });
 }
 
-static bool has_current_names(const struct core *core, const struct inode *dir)
+static bool has_current_names(struct core *core, const struct inode *dir, pid_t thread)
 {
+    bool is_fresh =
+        unwatched_listing_is_fresh(dir, core->now.ms) || readahead_has_listed(core, thread, dir);
     return inode_is_control(dir) ||
            (watch_is_armed(dir->watch) && watch_has_children(dir->watch)) ||
            (dir->dir.listing && !core->session.is_connected) ||
-           (unwatched_listing_is_fresh(dir, core->now.ms) && !dir->dir.unwatched_listing->is_used);
+           (is_fresh && !dir->dir.unwatched_listing->is_used);
 }
 
 struct opendir {
@@ -86,10 +92,13 @@ void ops_opendir(struct request *r, const struct op *op)
     if (!dir) {
         return;
     }
-    core->walkers[(unsigned)op->thread % CORE_USERS_MAX] = op->thread;
-    if (has_current_names(core, dir)) {
+    if (has_current_names(core, dir, op->thread)) {
         reply_opendir(r, dir, op->file);
         return;
+    }
+    if (unwatched_listing_lasts(dir, core->now.ms) && dir->dir.unwatched_listing->is_used) {
+        /* A caller that opens each directory twice, as rm does, arms them all. */
+        readahead_stream(core, op->thread)->uses_files = true;
     }
     struct opendir *o = request_keep(r, sizeof(*o), REQUEST_READS);
     if (o) {
@@ -116,11 +125,11 @@ enum { ENTRY_BYTES_MIN = 160 };
 /* One buffer to be filled. */
 struct readdir {
     struct request r;
-    struct dir_waiter waiter;
     struct dir_handle *d; /* referenced */
     size_t size;
     off_t offset;
     bool plus;
+    size_t awaited; /* entries whose attributes are being read */
 };
 
 static const char *entry_name(const struct core *core, const struct dir_handle *d, off_t at)
@@ -163,7 +172,7 @@ static void fill_seen(const struct core *core, const struct dir_handle *d, const
         bool is_dir = seen->kind == INODE_DIR;
         char *path = name_join(d->dir->path, name);
         out->st_ino = times_find_st_ino(&core->cache.table, path, seen->stat.czxid) | is_dir;
-        out->st_mode = is_dir ? S_IFDIR : S_IFREG;
+        out->st_mode = is_dir ? S_IFDIR : seen->is_link ? S_IFLNK : S_IFREG;
         free(path);
     }
 }
@@ -216,6 +225,16 @@ static void on_entries_sent(struct core *core, const struct action *m, int err)
     }
 }
 
+/* The kernel asks for attributes beyond the first buffer only if the caller has been using them. */
+static void note_entry_used(const struct readdir *rd, const char *name)
+{
+    if (watch_has_too_many(rd->d->dir->watch)) {
+        char *path = name_join(rd->d->dir->path, name);
+        readahead_note(rd->r.core, rd->r.thread, path, READAHEAD_LOOKUP);
+        free(path);
+    }
+}
+
 static void readdir_reply(struct readdir *rd)
 {
     struct core *core = rd->r.core;
@@ -245,6 +264,9 @@ static void readdir_reply(struct readdir *rd)
             break;
         }
         used += need;
+        if (rd->plus && rd->offset > 0 && inode_is_znode(rd->d->dir)) {
+            note_entry_used(rd, name);
+        }
         told_count += told[told_count].ino != 0;
     }
     reply_with(&rd->r, &(struct action){ .kind = ACTION_REPLY_BYTES,
@@ -255,23 +277,37 @@ static void readdir_reply(struct readdir *rd)
                                          .done = on_entries_sent });
 }
 
-static void on_entries_known(struct dir_waiter *w)
+/* An entry that could not be read is listed without attributes. */
+static void on_entry_read(void *arg, int rc)
 {
-    struct readdir *rd = list_entry(w, struct readdir, waiter);
+    struct readdir *rd = arg;
+    (void)rc;
+    if (--rd->awaited > 0) {
+        return;
+    }
     if (request_is_open(&rd->r)) {
         readdir_reply(rd);
     }
     readdir_free(rd);
 }
 
+/* Reads the attributes that the buffer needs, and replies. */
 static void fill_buffer(struct readdir *rd)
 {
-    if (rd->plus) {
-        size_t index = rd->offset < FIRST_NAME ? 0 : (size_t)(rd->offset - FIRST_NAME);
-        dir_handle_want(rd->r.core, rd->d, index, rd->size / ENTRY_BYTES_MIN, &rd->waiter);
-    } else {
-        on_entries_known(&rd->waiter);
+    struct core *core = rd->r.core;
+    const struct dir_handle *d = rd->d;
+    bool is_walk = d->unwatched_listing && !watch_is_armed(d->dir->watch);
+    bool reads = rd->plus && d->names && !d->dir->dead && core->session.is_connected && !is_walk;
+    size_t from = rd->offset < FIRST_NAME ? 0 : (size_t)(rd->offset - FIRST_NAME);
+    size_t end = from + rd->size / ENTRY_BYTES_MIN;
+    rd->awaited = 1;
+    for (size_t i = from; reads && i < end && i < d->names->count; i++) {
+        const char *name = d->names->names[i];
+        if (!data_file_is_name(core, d->dir, name)) {
+            rd->awaited += readahead_fetch_entry(core, d->dir, name, on_entry_read, rd);
+        }
     }
+    on_entry_read(rd, ZOK);
 }
 
 static void on_names_read(void *arg, int rc)
@@ -291,7 +327,7 @@ static void rewind_names(struct readdir *rd)
 {
     struct core *core = rd->r.core;
     struct inode *dir = rd->d->dir;
-    if (has_current_names(core, dir)) {
+    if (has_current_names(core, dir, rd->r.thread)) {
         on_names_read(rd, ZOK);
     } else {
         (dir->dir.unwatched_listing ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
@@ -309,7 +345,6 @@ void ops_readdir(struct request *r, const struct op *op)
     rd->size = op->size;
     rd->offset = op->offset;
     rd->plus = op->kind == OP_READDIRPLUS;
-    rd->waiter.go_on = on_entries_known;
     d->was_read = true;
     if (d->unwatched_listing) {
         d->unwatched_listing->is_used = true;

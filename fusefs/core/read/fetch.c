@@ -80,15 +80,22 @@ void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg
     }
 }
 
-void fetch_inodes(struct core *core, struct inode *const *inodes, size_t count, done_fn done,
-                  void *arg)
+void fetch_attributes(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
     struct fetch_batch *b = fetch_batch_new(done, arg);
-    for (size_t i = 0; i < count; i++) {
-        bool is_unknown = !inodes[i]->stat_known || inodes[i]->kind == INODE_UNKNOWN;
-        fetch_look(core, inodes[i], is_unknown, b);
-    }
+    fetch_look(core, inode, !inode->stat_known || inode->kind == INODE_UNKNOWN, b);
     fetch_batch_leave(b);
+}
+
+static void request_value_among_many(struct fetch_read *r)
+{
+    r->is_one_of_many = true;
+    fetch_request_value(r);
+}
+
+void fetch_value_ahead(struct core *core, struct inode *inode, done_fn done, void *arg)
+{
+    fetch_one(core, inode, request_value_among_many, done, arg);
 }
 
 /* ---- arming ------------------------------------------------------------------------------------------------------------ */

@@ -18,6 +18,10 @@ struct core;
 struct inode;
 struct zkc_result;
 
+/* Arming a directory takes three requests for each name. So a large one is armed only after one path walk through it for
+ * each so many names. */
+enum { FETCH_NAMES_PER_PASS = 100 };
+
 /* Reads the data and the Stat of the inode's znode; the names of its children, unless it is known to have none; and its ACL,
  * unless that is known. */
 void fetch_node(struct core *core, struct inode *inode, done_fn done, void *arg);
@@ -39,6 +43,9 @@ void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
  * back. done must be given, here and for fetch_dir. */
 void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *arg);
 
+/* Does the same even if there is an unwatched listing that is still valid. */
+void fetch_scan(struct core *core, struct inode *dir, done_fn done, void *arg);
+
 /* Prepares a directory that has been looked up and is used now: renews the expired unwatched listing of a traversal, or else
  * arms it. */
 void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg);
@@ -46,8 +53,9 @@ void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg);
 /* Gives a new inode what an unwatched listing has seen of its znode, for a time without a server. */
 void fetch_recall(struct core *core, struct inode *inode);
 
-/* Reads what is not known yet of each inode: Stat, kind and ACL. */
-void fetch_inodes(struct core *core, struct inode *const *inodes, size_t count, done_fn done,
-                  void *arg);
+/* For read-ahead, whose requests are sent together: reads what is not known yet of Stat, kind and ACL. */
+void fetch_attributes(struct core *core, struct inode *inode, done_fn done, void *arg);
+/* The same for fetch_value. */
+void fetch_value_ahead(struct core *core, struct inode *inode, done_fn done, void *arg);
 
 #endif

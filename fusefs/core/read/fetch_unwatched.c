@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "common/xalloc.h"
+#include "client/base/acl_metadata.h"
 #include "client/base/ensemble.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
@@ -30,7 +31,7 @@ void fetch_use_unwatched(struct core *core, struct inode *inode)
 void fetch_recall(struct core *core, struct inode *inode)
 {
     const struct unwatched_entry *seen =
-        inode->stat_known ? NULL : unwatched_listing_find_inode(inode);
+        inode->stat_known || core->options->posix ? NULL : unwatched_listing_find_inode(inode);
     if (seen && seen->kind != INODE_UNKNOWN) {
         inode_set_stat(&core->cache.table, inode, &seen->stat);
         inode->stat_known = true;
@@ -45,8 +46,6 @@ struct dir_scan {
     struct inode *dir;                           /* referenced */
     struct unwatched_listing *unwatched_listing; /* counted; NULL until the names are known */
     struct fetch_batch *batch;                   /* of the reads of its names */
-    done_fn done;
-    void *arg;
 };
 
 /* ---- one name ---------------------------------------------------------------------------------------------------------- */
@@ -110,7 +109,9 @@ static void on_acl(void *arg, const struct zkc_result *result)
     }
     enum inode_kind kind = learn_stat(r, result->stat);
     r->entry->perms = (uint8_t)perms_of_mount(core, result->acl);
-    r->entry->perms_known = true;
+    /* With metadata an inode needs the ACL itself (cache.h), so only the type is kept. */
+    r->entry->perms_known = !core->options->posix;
+    r->entry->is_link = core->options->posix && acl_metadata(result->acl).is_link;
     if (kind == INODE_UNKNOWN) {
         zk_request_get(core, r->path, ZKC_MANY, on_value, r);
     } else {
@@ -130,7 +131,7 @@ static void end_scan(void *arg, int rc)
         unwatched_listing_unref(dir->dir.unwatched_listing);
         dir->dir.unwatched_listing = unwatched_listing_ref(g->unwatched_listing);
     }
-    g->done(g->arg, rc);
+    wait_queue_wake(&dir->fetch.scan_waiters, rc);
     unwatched_listing_unref(g->unwatched_listing);
     core_unref(g->core, dir);
     free(g);
@@ -170,8 +171,13 @@ static void on_names(void *arg, int rc)
 
 static void start_scan(struct core *core, struct inode *dir, done_fn done, void *arg)
 {
+    bool is_first = list_is_empty(&dir->fetch.scan_waiters);
+    wait_queue_add(&dir->fetch.scan_waiters, done, arg);
+    if (!is_first) {
+        return;
+    }
     struct dir_scan *g = xmalloc(sizeof(*g));
-    *g = (struct dir_scan){ .core = core, .dir = inode_ref(dir), .done = done, .arg = arg };
+    *g = (struct dir_scan){ .core = core, .dir = inode_ref(dir) };
     if (cache_is_watched(dir) && dir->dir.listing) {
         on_names(g, ZOK);
     } else {
@@ -179,19 +185,21 @@ static void start_scan(struct core *core, struct inode *dir, done_fn done, void 
     }
 }
 
+void fetch_scan(struct core *core, struct inode *dir, done_fn done, void *arg)
+{
+    (unwatched_listing_is_enough(dir) ? start_scan : fetch_arm)(core, dir, done, arg);
+}
+
 void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *arg)
 {
     if (watch_is_armed(dir->watch) || unwatched_listing_lasts(dir, core->now.ms)) {
         done(arg, ZOK);
     } else {
-        /* An unwatched listing has no metadata. */
-        bool scans = unwatched_listing_is_enough(dir) && !core->options->posix;
-        (scans ? start_scan : fetch_arm)(core, dir, done, arg);
+        fetch_scan(core, dir, done, arg);
     }
 }
 
 void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg)
 {
-    (dir->dir.unwatched_listing && unwatched_listing_is_enough(dir) ? start_scan : fetch_arm)(
-        core, dir, done, arg);
+    (dir->dir.unwatched_listing ? fetch_scan : fetch_arm)(core, dir, done, arg);
 }

@@ -1,94 +1,236 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Follows each thread's access pattern, and sizes its window. */
 #include "fusefs/core/read/readahead.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "fusefs/core/core.h"
-#include "fusefs/core/read/fetch.h"
-#include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/read/readahead_window.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/watch_state.h"
+#include "fusefs/core/tree/unwatched_listing.h"
 
-/* Names read in one burst, and how near its end the next one starts. */
-enum { BURST_NAMES = 256, MARGIN_NAMES = 128 };
+enum {
+    HITS_MIN = 2,
+    WINDOW_MIN = 16 * READAHEAD_ENTRY_BYTES,
+    GROWTH = 4,    /* bytes of window for each byte used */
+    STRIDE_MAX = 4 /* a move over more entries is not sequential */
+};
 
-/* How long after the last burst all is let go, at least. It would keep its directory watched. */
-enum { HOLD_MS = 2000 };
-
-_Static_assert(READAHEAD_HELD >= 2 * BURST_NAMES + MARGIN_NAMES, "what is ahead must stay held");
-
-static void on_time(void *arg, bool is_due)
+void readahead_init(struct readahead *r)
 {
-    struct core *core = arg;
-    struct readahead *r = &core->readahead;
-    r->is_timed = is_due && r->is_in_use;
-    r->is_in_use = false;
-    if (r->is_timed) {
-        zk_request_timer(core, HOLD_MS, on_time, core);
-        return;
+    list_init(&r->pinned);
+}
+
+static void end_run(struct readahead_stream *s)
+{
+    s->run = (struct readahead_run){ .id = ++s->core->readahead.last_run };
+    s->end[0] = '\0';
+    s->reads_values = false;
+}
+
+struct readahead_stream *readahead_stream(struct core *core, pid_t thread)
+{
+    struct readahead_stream *s = &core->readahead.streams[(unsigned)thread % READAHEAD_STREAMS];
+    bool is_new = !s->core || s->thread != thread;
+    if (is_new) {
+        s->core = core;
+        s->thread = thread;
+        s->has_listed = s->uses_files = s->may_watch = false;
     }
-    for (size_t i = 0; i < READAHEAD_HELD; i++) {
-        core_unref(core, r->held[i]);
-        r->held[i] = NULL;
+    if (is_new || core->now.ms - s->used_ms >= READAHEAD_IDLE_MS) {
+        end_run(s);
+        s->at[0] = '\0';
+    }
+    s->used_ms = core->now.ms;
+    return s;
+}
+
+void readahead_outdate(struct core *core)
+{
+    for (size_t i = 0; i < READAHEAD_STREAMS; i++) {
+        core->readahead.streams[i].run.id = ++core->readahead.last_run;
     }
 }
 
-/* Holds what is read ahead, in place of the oldest. */
-static void hold(struct core *core, struct inode *inode)
+bool readahead_has_listed(struct core *core, pid_t thread, const struct inode *dir)
 {
-    struct readahead *r = &core->readahead;
-    struct inode *oldest = r->held[r->next];
-    r->held[r->next] = inode_ref(inode);
-    r->next = (r->next + 1) % READAHEAD_HELD;
-    core_unref(core, oldest);
-    r->is_in_use = true;
-    if (!r->is_timed) {
-        r->is_timed = true;
-        zk_request_timer(core, HOLD_MS, on_time, core);
-    }
+    const struct readahead_run *run = &readahead_stream(core, thread)->run;
+    return run->listings > 0 && dir->readahead.run == run->id &&
+           unwatched_listing_lasts(dir, core->now.ms);
 }
 
-/* Where the next burst starts and ends; false: none is due. */
-static bool plan_burst(struct inode *dir, const char *name, size_t *start, size_t *end)
+/* ---- paths in depth-first order ---------------------------------------------------------------------------------------- */
+
+enum relation { SAME, ABOVE, BELOW, BEFORE, AFTER };
+
+/* Returns where path is, seen from base. For the last two, *dir_len is the length of their common directory; 0 for "/". */
+static enum relation relate(const char *base, const char *path, size_t *dir_len)
 {
-    if (!watch_has_too_many(dir->watch) || !dir->dir.listing) {
-        return false;
+    size_t i = 0;
+    for (*dir_len = 0; base[i] && base[i] == path[i]; i++) {
+        *dir_len = base[i] == '/' ? i : *dir_len;
     }
-    size_t at = listing_index(dir->dir.listing, name);
-    bool is_sequential = at == dir->readahead.last_looked_up + 1;
-    dir->readahead.last_looked_up = at;
-    if (!is_sequential) {
-        dir->readahead.end = 0;
-        return false;
+    if (!base[i] && (i <= 1 || !path[i] || path[i] == '/')) {
+        return path[i] ? BELOW : SAME;
     }
-    if (dir->readahead.end > at + MARGIN_NAMES) {
-        return false;
+    if (!path[i] && (i == 1 || base[i] == '/')) {
+        return ABOVE;
     }
-    *start = dir->readahead.end > at ? dir->readahead.end : at + 1;
-    *end = *start + BURST_NAMES;
-    if (*end > dir->dir.listing->count) {
-        *end = dir->dir.listing->count;
-    }
-    dir->readahead.end = *start + BURST_NAMES;
-    return *start < *end;
+    unsigned char from = base[i] == '/' ? 0 : (unsigned char)base[i];
+    unsigned char to = path[i] == '/' ? 0 : (unsigned char)path[i];
+    return to > from ? AFTER : BEFORE;
 }
 
-void readahead_note_lookup(struct core *core, struct inode *dir, const char *name)
+/* Returns the index in the listing of the name that rest begins with. */
+static size_t index_of_first(const struct listing *names, const char *rest)
 {
-    struct inode *wanted[BURST_NAMES];
-    size_t count = 0;
-    size_t start = 0;
-    size_t end = 0;
-    if (!dir->dead && plan_burst(dir, name, &start, &end)) {
-        for (size_t i = start; i < end; i++) {
-            struct inode *child =
-                inode_get_child(&core->cache.table, dir, dir->dir.listing->names[i], INODE_UNKNOWN);
-            if (!child->stat_known) {
-                hold(core, child);
-                wanted[count++] = child;
-            }
+    char name[READAHEAD_PATH_SIZE];
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(rest, "/"), rest);
+    return listing_index(names, name);
+}
+
+static const struct inode *find_prefix(const struct core *core, const char *path, size_t len)
+{
+    char prefix[READAHEAD_PATH_SIZE];
+    snprintf(prefix, sizeof(prefix), "%.*s", len > 0 ? (int)len : 1, path);
+    return core_find_path(core, prefix);
+}
+
+/* ---- hits and misses --------------------------------------------------------------------------------------------------- */
+
+/* Whether a forward move in dir skips few entries. A traversal may skip any number of files. */
+static bool is_sequential(const struct readahead_stream *s, const struct inode *dir, size_t from,
+                          size_t to)
+{
+    if (to - from <= STRIDE_MAX) {
+        return true;
+    }
+    char *const *names = dir->dir.listing->names;
+    bool skips_files = s->has_listed && readahead_entry(s->core, dir, names[to]).kind == INODE_DIR;
+    for (size_t i = from + 1; skips_files && i < to; i++) {
+        skips_files = readahead_entry(s->core, dir, names[i]).kind == INODE_FILE;
+    }
+    return skips_files;
+}
+
+static bool is_in_window(const struct readahead_stream *s, const char *path)
+{
+    size_t dir_len = 0;
+    return s->end[0] && relate(s->end, path, &dir_len) != AFTER;
+}
+
+/* Returns the part of READAHEAD_TOTAL_MAX that the stream may have. */
+static size_t window_limit(const struct readahead_stream *s)
+{
+    size_t left = READAHEAD_TOTAL_MAX;
+    for (size_t i = 0; i < READAHEAD_STREAMS; i++) {
+        const struct readahead_stream *other = &s->core->readahead.streams[i];
+        if (other != s && s->used_ms - other->used_ms < READAHEAD_IDLE_MS) {
+            left -= other->run.window < left ? other->run.window : left;
         }
     }
-    if (count > 0) {
-        fetch_inodes(core, wanted, count, NULL, NULL); /* what fails is read when it is looked up */
+    return left < READAHEAD_WINDOW_MAX ? left : READAHEAD_WINDOW_MAX;
+}
+
+static void note_used(struct readahead_stream *s, size_t bytes)
+{
+    struct readahead_run *run = &s->run;
+    size_t limit = window_limit(s);
+    size_t window = (run->window ? run->window : WINDOW_MIN) + GROWTH * bytes;
+    run->window = window < limit ? window : limit;
+    run->due -= bytes < run->due ? bytes : run->due;
+    run->unread += bytes;
+    s->reads_values = s->reads_values && run->unread <= run->window;
+}
+
+/* Sets a flag that widens what is read, so that the window has to be filled again. */
+static void widen(struct readahead_stream *s, bool *flag, bool is_seen)
+{
+    if (is_seen && !*flag) {
+        *flag = true;
+        s->run.due = 0;
+    }
+}
+
+static void note_hit(struct readahead_stream *s, const struct readahead_entry *entry,
+                     size_t dir_len)
+{
+    struct readahead_run *run = &s->run;
+    if (run->hits++ == 0 || dir_len < run->root_len) {
+        run->root_len = dir_len;
+        run->due = 0;
+    }
+    widen(s, &run->visits_dirs, entry->kind == INODE_DIR);
+    widen(s, &run->descends, strchr(s->at + run->root_len + 1, '/') != NULL);
+    note_used(s, READAHEAD_ENTRY_BYTES * (1 + (s->has_listed ? entry->children : 0)));
+}
+
+static void note_miss(struct readahead_stream *s, size_t dir_len)
+{
+    s->run.window /= 2;
+    s->run.due = 0;
+    s->end[0] = '\0';
+    if (s->run.window < WINDOW_MIN || dir_len < s->run.root_len) {
+        end_run(s);
+    }
+}
+
+/* Records a move to another entry of a common directory, and returns whether it is a hit. */
+static bool note_move(struct readahead_stream *s, const char *path, size_t dir_len, bool is_forward)
+{
+    const struct inode *dir = is_forward ? find_prefix(s->core, path, dir_len) : NULL;
+    const struct listing *names = dir ? dir->dir.listing : NULL;
+    size_t from = names ? index_of_first(names, s->at + dir_len + 1) : 0;
+    size_t to = names ? index_of_first(names, path + dir_len + 1) : 0;
+    if (!names || to == names->count ||
+        !(is_in_window(s, path) || is_sequential(s, dir, from, to))) {
+        note_miss(s, dir_len);
+        return false;
+    }
+    const struct readahead_entry entry = readahead_entry(s->core, dir, names->names[to]);
+    note_hit(s, &entry, dir_len);
+    return true;
+}
+
+/* Records what a run does with the entry at its position. */
+static void note_access(struct readahead_stream *s, enum readahead_access access)
+{
+    struct readahead_run *run = &s->run;
+    const struct inode *inode = core_find_path(s->core, s->at);
+    if (inode && access == READAHEAD_READ) {
+        note_used(s, (size_t)inode->stat.dataLength);
+        run->unread = 0;
+        widen(s, &s->reads_values, true);
+    } else if (inode && access == READAHEAD_LIST) {
+        run->listings++;
+        widen(s, &run->descends, true);
+        if (inode->readahead.run != run->id && inode->dir.listed_ms >= run->filled_ms) {
+            run->due = 0; /* it was read on demand, so its entries are not in the window */
+        }
+    }
+}
+
+void readahead_note(struct core *core, pid_t thread, const char *path, enum readahead_access access)
+{
+    struct readahead_stream *s = readahead_stream(core, thread);
+    size_t size = strlen(path) + 1;
+    size_t dir_len = 0;
+    enum relation relation = relate(s->at, path, &dir_len);
+    s->has_listed = s->has_listed || access == READAHEAD_LIST;
+    if (relation == ABOVE || size > sizeof(s->at)) {
+        return; /* a path walk passes the ancestors again */
+    }
+    bool is_miss = relation >= BEFORE && !note_move(s, path, dir_len, relation == AFTER);
+    memcpy(s->at, path, size);
+    if (s->run.hits > 0) {
+        note_access(s, access);
+    }
+    s->run.refills = 0;
+    /* For a thread that reads the files which it has listed, one hit is enough. */
+    unsigned hits_min = s->has_listed && s->reads_values ? 1 : HITS_MIN;
+    if (s->run.hits >= hits_min && s->run.due == 0 && !is_miss) {
+        readahead_fill(s);
     }
 }

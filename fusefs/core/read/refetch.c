@@ -41,6 +41,34 @@ static void read_after(struct core *core, struct inode *inode, enum refresh_trig
     fetch_planned(core, inode, &plan, NULL);
 }
 
+static void count_event(struct core *core, struct inode *inode)
+{
+    if (inode && inode->parent) {
+        inode->fetch.events += inode->fetch.events < REFETCH_BUSY_EVENTS;
+        core->refetch.has_busy = core->refetch.has_busy || refetch_is_busy(inode);
+    }
+}
+
+void refetch_note_used(struct inode *inode)
+{
+    inode->fetch.events = 0;
+    if (inode->parent) {
+        inode->parent->fetch.events = 0;
+    }
+}
+
+bool refetch_is_busy(const struct inode *inode)
+{
+    return inode->fetch.events == REFETCH_BUSY_EVENTS;
+}
+
+/* No inotify watch can be on a directory that was neither armed nor opened, and the kernel caches nothing of its listing. */
+static bool is_unused_dir(const struct inode *inode)
+{
+    return inode->kind == INODE_DIR && inode->watch.below == WATCH_UNARMED && inode->refs == 0 &&
+           !inode->dir.is_listing_used;
+}
+
 void refetch_on_watch(struct core *core, int type, const char *path)
 {
     struct inode *inode = core_find_path(core, path);
@@ -48,7 +76,12 @@ void refetch_on_watch(struct core *core, int type, const char *path)
     if (!inode) {
         return;
     }
-    if (type != ZOO_CHILD_EVENT || child_watch_on_event(core, inode)) {
+    count_event(core, inode);
+    count_event(core, type == ZOO_CHANGED_EVENT ? inode->parent : NULL);
+    if (type == ZOO_CHILD_EVENT && refetch_is_busy(inode) && is_unused_dir(inode)) {
+        watch_state_step(&inode->watch, WATCH_CHILDREN_FIRED);
+        inode_disarm(&core->cache.table, inode);
+    } else if (type != ZOO_CHILD_EVENT || child_watch_on_event(core, inode)) {
         read_after(core, inode, trigger_of(type));
     }
 }
@@ -59,6 +92,7 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
     if (!inode) {
         return;
     }
+    count_event(core, inode);
     if (type == ZOO_CHANGED_EVENT) {
         cache_note_changed(&core->cache, inode, name);
         return;

@@ -23,6 +23,9 @@
 struct core;
 struct inode;
 
+/* After so many watch events since its last use, a znode is followed only while a program needs it. */
+enum { REFETCH_BUSY_EVENTS = 16 };
+
 struct refetch {
     /* struct inode, to be watched again at the end of a step in which there is a server. */
     struct list now;
@@ -31,6 +34,7 @@ struct refetch {
     /* struct inode, referenced: directories to be armed at the next connection. */
     struct list to_arm;
     unsigned name_reads; /* in flight, of changed listings and of new names; see renames.h */
+    bool has_busy;       /* a busy znode has had an event since the last eviction */
 };
 
 void refetch_init(struct refetch *r);
@@ -39,6 +43,10 @@ void refetch_init(struct refetch *r);
 void refetch_on_watch(struct core *core, int type, const char *path);
 /* Takes in what the watch of a tree tells of a name in dir. */
 void refetch_on_child(struct core *core, int type, const char *dir, const char *name);
+/* Records that a program has looked the inode up, or opened it. */
+void refetch_note_used(struct inode *inode);
+/* Whether the inode has had REFETCH_BUSY_EVENTS since then. */
+bool refetch_is_busy(const struct inode *inode);
 /* Reads a name that has appeared in a directory, to find out what it is. */
 void refetch_listed(struct core *core, struct inode *inode);
 /* Reads a name in dir that this mount has taken out of the listing, and another znode has got meanwhile. The directory's watch

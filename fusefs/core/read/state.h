@@ -13,9 +13,12 @@
 struct inode_fetch {
     struct list perms_waiters; /* wait queue; not empty while the ACL is being read */
     struct list arm_waiters;   /* wait queue of fetch_arm */
+    struct list scan_waiters;  /* wait queue; not empty while an unwatched listing is being read */
     struct list to_arm;        /* in core->refetch.to_arm, with a reference */
     struct list unwatched;     /* in a list of core->refetch until it is watched again */
     unsigned unarmed_lookups;  /* lookups that did not arm it, see ops_lookup.c */
+    unsigned events;           /* of its watches or its entries', since its last use */
+    bool arms_on_lookup;       /* its arming is left to the first lookup in it */
 };
 
 /* refetch.h: this mount's own writes, whose watch events need no read. */
@@ -34,10 +37,14 @@ struct inode_tree_watch {
     unsigned round; /* core->tree_watch_round when it was confirmed; 0: never */
 };
 
-/* readahead.h: indexes into the listing. */
+/* readahead_window.c */
 struct inode_readahead {
-    size_t last_looked_up;
-    size_t end; /* of the names that are read ahead; 0: none are */
+    struct list link;    /* in core->readahead.pinned, with a reference */
+    struct list waiters; /* wait queue of the part that is in flight */
+    int64_t pinned_ms;   /* monotonic */
+    uint64_t run;        /* id of the last run that has requested a part; 0: none */
+    uint8_t requested;   /* the parts that it has requested */
+    uint8_t in_flight;   /* the attributes or the value; 0: neither */
 };
 
 #endif

@@ -23,6 +23,7 @@ void requests_init(struct requests *all)
 {
     list_init(&all->waiting);
     list_init(&all->signalled);
+    list_init(&all->delayed);
 }
 
 /* ---- keeping one ------------------------------------------------------------------------------------------------------- */

@@ -65,6 +65,11 @@ struct requests {
     struct list signalled;
     uint64_t last_id; /* of requests and of their changes */
     bool is_timed;    /* a timer runs for the next look */
+    /* Background reads that wait for the next write, see zk_request.h. */
+    struct list delayed; /* struct zk_request */
+    bool has_delay_timer;
+    unsigned writes;    /* in the current series */
+    int64_t written_ms; /* monotonic time of the last reply to one */
 };
 
 void requests_init(struct requests *all);

@@ -16,14 +16,17 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 
+/* So many writes are a series, if each is sent within the pause after a reply to one. */
+enum { SERIES_WRITES = 8, SERIES_PAUSE_MS = 200, DELAY_MS = 50 };
+
 static void count_as_pending(struct core *core, struct zk_request *a)
 {
     a->is_pending_request = true;
     core->pending_requests++;
 }
 
-static struct zk_request *add(struct core *core, enum zk_request_kind kind, const char *path,
-                              zkc_done_fn done, void *arg)
+static struct zk_request *new_request(struct core *core, enum zk_request_kind kind,
+                                      const char *path, zkc_done_fn done, void *arg)
 {
     size_t path_bytes = strlen(path) + 1;
     struct zk_request *a = xmalloc(sizeof(*a) + path_bytes);
@@ -32,10 +35,32 @@ static struct zk_request *add(struct core *core, enum zk_request_kind kind, cons
     if (kind != ZK_REQUEST_TIMER) {
         count_as_pending(core, a);
     }
+    return a;
+}
+
+static void send_one(struct core *core, struct list *link)
+{
     if (list_is_empty(&core->actions->zk_requests)) {
         action_add(core, &(struct action){ .kind = ACTION_ZK_SEND });
     }
-    list_push_back(&core->actions->zk_requests, &a->link);
+    list_push_back(&core->actions->zk_requests, link);
+}
+
+static void send_delayed(struct core *core)
+{
+    while (!list_is_empty(&core->requests.delayed)) {
+        send_one(core, list_take_front(&core->requests.delayed));
+    }
+}
+
+static struct zk_request *add(struct core *core, enum zk_request_kind kind, const char *path,
+                              zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = new_request(core, kind, path, done, arg);
+    if (kind != ZK_REQUEST_TIMER) {
+        send_delayed(core);
+    }
+    send_one(core, &a->link);
     return a;
 }
 
@@ -44,6 +69,9 @@ void zk_request_on_reply(struct core *core, struct zk_request *take,
 {
     core->pending_requests -= take->is_pending_request;
     core->pending_changes -= take->is_change;
+    if (take->is_change) {
+        core->requests.written_ms = core->now.ms;
+    }
     if (take->requester) {
         request_end_change(take->requester, result->rc);
     }
@@ -59,28 +87,56 @@ void zk_request_on_reply(struct core *core, struct zk_request *take,
 
 /* ---- reads ------------------------------------------------------------------------------------------------------------- */
 
+static void on_delay_over(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    (void)is_due;
+    core->requests.has_delay_timer = false;
+    send_delayed(core);
+}
+
+static void add_read(struct core *core, enum zk_request_kind kind, const char *path, unsigned flags,
+                     zkc_done_fn done, void *arg)
+{
+    struct requests *all = &core->requests;
+    bool is_writing = core->pending_changes > 0 || core->now.ms - all->written_ms < DELAY_MS;
+    bool is_background = (flags & ZKC_PATIENT) && (flags & ZKC_MANY);
+    if (!is_background || !is_writing || all->writes < SERIES_WRITES ||
+        core->phase != CORE_SERVING) {
+        add(core, kind, path, done, arg)->flags = flags;
+        return;
+    }
+    struct zk_request *a = new_request(core, kind, path, done, arg);
+    a->flags = flags;
+    list_push_back(&all->delayed, &a->link);
+    if (!all->has_delay_timer) {
+        all->has_delay_timer = true;
+        zk_request_timer(core, DELAY_MS, on_delay_over, core);
+    }
+}
+
 void zk_request_get(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
                     void *arg)
 {
-    add(core, ZK_REQUEST_GET, path, done, arg)->flags = flags;
+    add_read(core, ZK_REQUEST_GET, path, flags, done, arg);
 }
 
 void zk_request_exists(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
                        void *arg)
 {
-    add(core, ZK_REQUEST_EXISTS, path, done, arg)->flags = flags;
+    add_read(core, ZK_REQUEST_EXISTS, path, flags, done, arg);
 }
 
 void zk_request_children(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
                          void *arg)
 {
-    add(core, ZK_REQUEST_CHILDREN, path, done, arg)->flags = flags;
+    add_read(core, ZK_REQUEST_CHILDREN, path, flags, done, arg);
 }
 
 void zk_request_get_acl(struct core *core, const char *path, unsigned flags, zkc_done_fn done,
                         void *arg)
 {
-    add(core, ZK_REQUEST_GET_ACL, path, done, arg)->flags = flags;
+    add_read(core, ZK_REQUEST_GET_ACL, path, flags, done, arg);
 }
 
 /* ---- changes ----------------------------------------------------------------------------------------------------------- */
@@ -89,6 +145,9 @@ static struct zk_request *add_change(struct core *core, enum zk_request_kind kin
                                      struct request *requester, zkc_done_fn done, void *arg)
 {
     struct zk_request *a = add(core, kind, path, done, arg);
+    struct requests *all = &core->requests;
+    bool follows = core->now.ms - all->written_ms < SERIES_PAUSE_MS;
+    all->writes = follows ? all->writes + (all->writes < SERIES_WRITES) : 0;
     a->is_change = true;
     core->pending_changes++;
     if (requester && requester->is_withdrawn) {

@@ -6,6 +6,9 @@
  * Issues ZooKeeper requests from inside a step. Each function queues one, and corresponds to the function of the same name in
  * client/zkc/zkc.h. done, which may be NULL, gets the reply in a later step. Requests are sent and completed in order.
  *
+ * During a series of writes, background reads (ZKC_PATIENT | ZKC_MANY) wait up to 50 ms and leave with the next request. So the
+ * watches that each write uses up are renewed without round trips or packets of their own.
+ *
  * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the reply.
  *
  * The requester of a write is the FUSE request that waits for it, and must outlive it. It may cancel the write while that is

@@ -147,6 +147,7 @@ static void build_node(struct restore *x, struct saved_object *o)
         build_memfile(x, o, inode, head.acl);
     }
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
+    inode->dir.is_listing_used = true; /* it may have been */
     inode->dir.deletions.cversion = head.stat.cversion;
     if (head.arming >= SAVED_ARMED) {
         inode->watch.below = head.arming == SAVED_ARMED ? WATCH_ARMED : WATCH_ARMED_MANY;
@@ -193,7 +194,9 @@ static void build_file(struct restore *x, struct saved_object *o)
         expect(x, h->commit.sent.len <= h->writer.len || !h->writer.is_append);
     }
     value_unref(get_value(x, head.service_value));
+    inode->open.has_locked = inode->open.has_locked || h->lock.is_lost;
     if (h->cached.is_cached) {
+        inode->open.has_cached = true;
         inode->pages.mzxid = PAGES_UNSURE;
     }
     control_resume_build(h, head.stage, head.is_released);

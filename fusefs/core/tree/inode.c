@@ -122,7 +122,11 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->dir.gaps);
     list_init(&inode->fetch.arm_waiters);
     list_init(&inode->fetch.perms_waiters);
+    list_init(&inode->fetch.scan_waiters);
+    list_init(&inode->readahead.link);
+    list_init(&inode->readahead.waiters);
     list_init(&inode->open.handles);
+    list_init(&inode->open.writable);
     list_init(&inode->open.appends);
     if (parent) {
         list_push_back(&parent->children, &inode->sibling);
@@ -380,8 +384,7 @@ void inode_reap_children(struct inode_table *t, struct inode *dir)
     dir->refs--;
 }
 
-/* Nobody looks at the directory any more: its children need not be watched for its sake. */
-static void disarm(struct inode_table *t, struct inode *dir)
+void inode_disarm(struct inode_table *t, struct inode *dir)
 {
     if (!watch_is_armed(dir->watch) && !dir->dir.listing) {
         return;
@@ -412,7 +415,7 @@ void inode_reap(struct inode_table *t, struct inode *inode)
     dirty_note(&inode->dirty);
     bool is_used = inode->refs > 0 || (inode->nlookup > 0 && !inode->is_helpers);
     if (!is_used && inode_is_dir(inode)) {
-        disarm(t, inode);
+        inode_disarm(t, inode);
     }
     while (inode && is_free(inode)) {
         struct inode *parent = inode->parent;

@@ -142,6 +142,7 @@ struct inode_table {
     struct list all;
     struct list lru;      /* inodes with a cached value, least recently used first */
     size_t value_bytes;   /* kept in them */
+    size_t freed_bytes;   /* by closed files, since the heap was last trimmed */
     uint64_t data_bytes;  /* of all live files and znodes that are known */
     size_t memfile_bytes; /* used by in-memory files */
     size_t memfile_count;
@@ -199,6 +200,8 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count);
 void inode_reap(struct inode_table *t, struct inode *inode);
 /* Reaps the inode that has replaced this one, if the caller holds the last reference on this one. */
 void inode_reap_successor(struct inode_table *t, const struct inode *held);
+/* Drops a directory's listing, and stops watching its children for its sake. */
+void inode_disarm(struct inode_table *t, struct inode *dir);
 /* Frees the unused children of a directory. */
 void inode_reap_children(struct inode_table *t, struct inode *dir);
 

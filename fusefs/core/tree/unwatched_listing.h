@@ -9,7 +9,7 @@
  *      find, updatedb   look it up after reading another one --> fetch_unwatched
  *      all others       look it up, or a file in it, or return to it --> fetch_arm
  *
- * Being unwatched, it is valid for one immediate readdir, and for offline use. Its ACLs last longer: they have no watch
+ * Being unwatched, it is valid for one readdir, at once or by the traversal that has read it ahead, and for offline use. Its ACLs last longer: they have no watch
  * anyway, and a Stat shows whether they have changed.
  */
 #include <stdbool.h>
@@ -23,6 +23,7 @@ struct unwatched_entry {
     uint8_t kind;     /* enum inode_kind */
     uint8_t perms;    /* ZOO_PERM_ bits that the ACL grants to this session */
     bool perms_known;
+    bool is_link; /* by the ACL that came with the Stat */
 };
 
 struct unwatched_listing {

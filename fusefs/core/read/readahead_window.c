@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fills a stream's window, and pins what is read until the kernel asks for it. */
+#include "fusefs/core/read/readahead_window.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/xalloc.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/readahead.h"
+#include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/refresh_plan.h"
+#include "fusefs/core/tree/unwatched_listing.h"
+#include "fusefs/core/tree/watch_state.h"
+
+enum {
+    PINNED_MAX = 2 * READAHEAD_TOTAL_MAX / READAHEAD_ENTRY_BYTES,
+    PINNED_MS_MAX = 30000, /* while another run goes on */
+    DEPTH_MAX = 32,        /* of the window below its position; each level takes one refill */
+};
+
+/* Bits of inode->readahead.requested. */
+enum part { PART_ATTRIBUTES = 1, PART_VALUE = 2, PART_SCAN = 4, PART_ARM = 8 };
+
+/* ---- pinning ----------------------------------------------------------------------------------------------------------- */
+
+static struct inode *oldest_pinned(const struct readahead *r)
+{
+    return list_entry(r->pinned.next, struct inode, readahead.link);
+}
+
+static void unpin_oldest(struct core *core)
+{
+    struct inode *inode = oldest_pinned(&core->readahead);
+    list_remove(&inode->readahead.link);
+    inode->readahead.run = 0;
+    core->readahead.pinned_count--;
+    core_unref(core, inode);
+}
+
+static bool has_run(const struct core *core)
+{
+    bool found = false;
+    for (size_t i = 0; i < READAHEAD_STREAMS; i++) {
+        const struct readahead_stream *s = &core->readahead.streams[i];
+        found = found || (s->run.hits > 0 && core->now.ms - s->used_ms < READAHEAD_IDLE_MS);
+    }
+    return found;
+}
+
+static void on_timer(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct readahead *r = &core->readahead;
+    int64_t age_ms = !is_due ? 0 : has_run(core) ? PINNED_MS_MAX : READAHEAD_IDLE_MS;
+    while (r->pinned_count > 0 && core->now.ms - oldest_pinned(r)->readahead.pinned_ms >= age_ms) {
+        unpin_oldest(core);
+    }
+    r->has_timer = r->pinned_count > 0;
+    if (r->has_timer) {
+        zk_request_timer(core, READAHEAD_IDLE_MS / 2, on_timer, core);
+    }
+}
+
+static void pin(struct core *core, struct inode *inode)
+{
+    struct readahead *r = &core->readahead;
+    if (list_is_empty(&inode->readahead.link)) {
+        inode_ref(inode);
+        r->pinned_count++;
+    }
+    list_remove(&inode->readahead.link);
+    list_push_back(&r->pinned, &inode->readahead.link);
+    inode->readahead.pinned_ms = core->now.ms;
+    if (r->pinned_count > PINNED_MAX) {
+        unpin_oldest(core);
+    }
+    if (!r->has_timer) {
+        r->has_timer = true;
+        zk_request_timer(core, READAHEAD_IDLE_MS, on_timer, core);
+    }
+}
+
+/* ---- one read ---------------------------------------------------------------------------------------------------------- */
+
+struct read {
+    struct core *core;
+    struct readahead_stream *stream; /* NULL: for a readdir */
+    struct inode *inode;             /* referenced */
+    enum part part;
+};
+
+/* The replies may have revealed more of the window: the entries of a directory, or the size of a value. */
+static void end_request(struct readahead_stream *s)
+{
+    if (--s->in_flight == 0 && s->end[0] && s->run.refills++ < DEPTH_MAX) {
+        readahead_fill(s);
+    }
+}
+
+static void on_read(void *arg, int rc)
+{
+    struct read *r = arg;
+    if (r->inode->readahead.in_flight == r->part) {
+        r->inode->readahead.in_flight = 0;
+        wait_queue_wake(&r->inode->readahead.waiters, rc);
+    }
+    core_unref(r->core, r->inode);
+    if (r->stream) {
+        end_request(r->stream);
+    }
+    free(r);
+}
+
+static void start_read(struct core *core, struct readahead_stream *s, struct inode *inode,
+                       enum part part)
+{
+    struct read *r = xmalloc(sizeof(*r));
+    *r = (struct read){ core, s, inode_ref(inode), part };
+    pin(core, inode);
+    if (part == PART_ATTRIBUTES) {
+        inode->readahead.in_flight = (uint8_t)part;
+        fetch_attributes(core, inode, on_read, r);
+    } else if (part == PART_VALUE) {
+        inode->readahead.in_flight = (uint8_t)part;
+        fetch_value_ahead(core, inode, on_read, r);
+    } else {
+        if (part == PART_ARM && !inode->perms_known) {
+            /* The kernel may get an armed directory without a lookup that would read it. */
+            fetch_perms(core, inode, NULL, NULL);
+        }
+        (part == PART_SCAN ? fetch_scan : fetch_arm)(core, inode, on_read, r);
+    }
+}
+
+static bool wait_for(struct inode *inode, enum part part, done_fn done, void *arg)
+{
+    bool is_in_flight = inode->readahead.in_flight == part;
+    if (is_in_flight) {
+        wait_queue_add(&inode->readahead.waiters, done, arg);
+    }
+    return is_in_flight;
+}
+
+bool readahead_wait_for_attributes(struct inode *inode, done_fn done, void *arg)
+{
+    return wait_for(inode, PART_ATTRIBUTES, done, arg);
+}
+
+bool readahead_wait_for_value(struct inode *inode, done_fn done, void *arg)
+{
+    /* A local write may have been sent after the read. */
+    return !inode->local.closing && !inode->local.writing && wait_for(inode, PART_VALUE, done, arg);
+}
+
+bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *name, done_fn done,
+                           void *arg)
+{
+    struct inode *inode = inode_get_child(&core->cache.table, dir, name, INODE_UNKNOWN);
+    bool is_known = inode->stat_known && inode->kind != INODE_UNKNOWN && inode->perms_known;
+    if (!is_known && inode_is_znode(inode) && !inode->readahead.in_flight) {
+        start_read(core, NULL, inode, PART_ATTRIBUTES);
+    }
+    return wait_for(inode, PART_ATTRIBUTES, done, arg);
+}
+
+/* ---- the window -------------------------------------------------------------------------------------------------------- */
+
+struct fill {
+    struct core *core;
+    struct readahead_stream *stream;
+    size_t left;    /* bytes */
+    bool is_scan;   /* directories get an unwatched listing, and are not armed */
+    bool is_full;   /* the stream's end is set */
+    unsigned depth; /* below the position */
+};
+
+/* Takes bytes from the window. False: they do not fit. */
+static bool take(struct fill *f, size_t bytes)
+{
+    bool fits = bytes <= f->left;
+    f->left -= fits ? bytes : 0;
+    return fits;
+}
+
+/* Requests each part once in a run, whatever the reply. */
+static void request(struct fill *f, struct inode *inode, enum part part)
+{
+    struct inode_readahead *state = &inode->readahead;
+    if (state->run != f->stream->run.id) {
+        state->requested = 0;
+    }
+    if (!(state->requested & part) && !state->in_flight) {
+        state->run = f->stream->run.id;
+        state->requested |= (uint8_t)part;
+        f->stream->in_flight++;
+        start_read(f->core, f->stream, inode, part);
+    }
+}
+
+struct readahead_entry readahead_entry(const struct core *core, const struct inode *dir,
+                                       const char *name)
+{
+    const struct inode *inode = inode_find_child(&core->cache.table, dir, name);
+    const struct unwatched_entry *seen = unwatched_listing_find(dir->dir.unwatched_listing, name);
+    if (inode && inode->kind != INODE_UNKNOWN) {
+        return (struct readahead_entry){ inode->kind, (size_t)inode->stat.numChildren,
+                                         (size_t)inode->stat.dataLength };
+    }
+    if (seen) {
+        return (struct readahead_entry){ seen->kind, (size_t)seen->stat.numChildren,
+                                         (size_t)seen->stat.dataLength };
+    }
+    return (struct readahead_entry){ .kind = INODE_UNKNOWN };
+}
+
+/* The next three return false when the window is full. */
+static bool fill_entries(struct fill *f, struct inode *dir, size_t from);
+
+static bool fill_dir(struct fill *f, struct inode *dir, size_t children)
+{
+    const struct readahead_stream *s = f->stream;
+    bool is_scanned = f->is_scan && dir->readahead.run == s->run.id && dir->dir.unwatched_listing;
+    bool is_read = watch_is_armed(dir->watch) || is_scanned;
+    if (is_read && s->run.descends && f->depth < DEPTH_MAX) {
+        f->depth++;
+        bool has_room = fill_entries(f, dir, 0);
+        f->depth--;
+        return has_room;
+    }
+    if (!take(f, children * READAHEAD_ENTRY_BYTES)) {
+        return false;
+    }
+    if (!is_read) {
+        request(f, dir, f->is_scan ? PART_SCAN : PART_ARM);
+    }
+    return true;
+}
+
+static bool fill_entry(struct fill *f, struct inode *dir, const char *name)
+{
+    const struct readahead_stream *s = f->stream;
+    const struct readahead_entry e = readahead_entry(f->core, dir, name);
+    /* A thread that does not list directories only passes through a large one. */
+    bool wants_dir = e.kind == INODE_DIR && s->run.visits_dirs &&
+                     (s->has_listed || e.children < FETCH_NAMES_PER_PASS);
+    bool wants_value =
+        e.kind == INODE_FILE && s->reads_values && e.value_bytes <= REFRESH_EAGER_BYTES;
+    if (!take(f, READAHEAD_ENTRY_BYTES + (wants_value ? e.value_bytes : 0))) {
+        return false;
+    }
+    if (!wants_dir && !wants_value && e.kind != INODE_UNKNOWN) {
+        return true;
+    }
+    struct inode *inode =
+        inode_ref(inode_get_child(&f->core->cache.table, dir, name, INODE_UNKNOWN));
+    bool has_room = !wants_dir || fill_dir(f, inode, e.children);
+    if (!wants_dir && !inode->stat_known && !inode->perms_known) {
+        request(f, inode, PART_ATTRIBUTES);
+    } else if (wants_value && !inode->value && inode->stat_known) {
+        request(f, inode, PART_VALUE);
+    }
+    core_unref(f->core, inode);
+    return has_room;
+}
+
+static bool fill_entries(struct fill *f, struct inode *dir, size_t from)
+{
+    if (!dir->dir.listing) {
+        return true;
+    }
+    struct listing *names = listing_ref(dir->dir.listing);
+    size_t i = from;
+    bool has_room = true;
+    for (; has_room && i < names->count; i++) {
+        has_room = fill_entry(f, dir, names->names[i]);
+    }
+    if (i > from && !f->is_full) {
+        f->is_full = !has_room;
+        snprintf(f->stream->end, READAHEAD_PATH_SIZE, "%s/%s", dir->parent ? dir->path : "",
+                 names->names[i - 1]);
+    }
+    listing_unref(names);
+    return has_room;
+}
+
+/* Continues in the directory at the path, after the entry name, or from its start if that is NULL. */
+static bool fill_after(struct fill *f, const char *path, const char *name)
+{
+    struct inode *dir = core_find_path(f->core, path[0] ? path : "/");
+    if (!dir || !dir->dir.listing) {
+        return true;
+    }
+    const struct listing *names = dir->dir.listing;
+    size_t from = name ? listing_index(names, name) + listing_has(names, name) : 0;
+    bool has_room = fill_entries(f, inode_ref(dir), from);
+    core_unref(f->core, dir);
+    return has_room;
+}
+
+void readahead_fill(struct readahead_stream *s)
+{
+    struct core *core = s->core;
+    if (!core->session.is_connected || core->phase != CORE_SERVING) {
+        return;
+    }
+    struct fill f = { .core = core, .stream = s, .left = s->run.window };
+    f.is_scan = s->has_listed && !s->uses_files && !s->may_watch && !s->reads_values;
+    char path[READAHEAD_PATH_SIZE];
+    memcpy(path, s->at, sizeof(path));
+    const struct inode *at = core_find_path(core, path);
+    /* The thread's own request reads the directory at the position. */
+    bool enters = at && s->run.descends && (watch_is_armed(at->watch) || at->dir.unwatched_listing);
+
+    s->in_flight++; /* a read may complete at once */
+    bool has_room = !enters || fill_after(&f, path, NULL);
+    for (char *slash = strrchr(path, '/');
+         has_room && slash && (size_t)(slash - path) >= s->run.root_len;
+         slash = strrchr(path, '/')) {
+        *slash = '\0';
+        has_room = fill_after(&f, path, slash + 1);
+    }
+    s->in_flight--;
+    s->run.due = (s->run.window - f.left) / 2 + 1;
+    s->run.filled_ms = core->now.ms;
+}
