@@ -5,7 +5,7 @@ plain pass-through file system and the raw client, and three of ours beside thre
 one machine. Absolute numbers mean little, the ratio in one run does: rounds alternate between the servers, so
 that a busy moment hits all.
 
-    bench.py [--out FOLDER] [PART ...]      parts: server crowds capacity metrics mounts walks fleet
+    bench.py [--out FOLDER] [PART ...]      parts: server crowds capacity metrics mounts walks trips fleet
                                             secured ensembles; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept."""
@@ -29,6 +29,7 @@ from mounts import bench_mounts
 from programs import exit_status, scratch_bench
 from report import write_report
 from secured import bench_secured
+from trips import bench_trips
 from walks import bench_walks
 from harness.bench import REPO
 from harness.servers import Server
@@ -69,6 +70,7 @@ PARTS = {
     "metrics": bench_metrics,
     "mounts": on_two_servers(bench_mounts),
     "walks": on_two_servers(bench_walks),
+    "trips": bench_trips,
     "fleet": on_two_servers(bench_fleet),
     "secured": bench_secured,
     "ensembles": bench_ensembles,

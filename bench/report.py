@@ -172,6 +172,18 @@ def walks_text(walks):
     return table(["20,000 znodes", "requests a znode", "kB", "watches left", "ms"], rows)
 
 
+def trips_text(trips):
+    def cell(figures):
+        return f"{figures['round_trips']:,} / {figures['ms']:,}" if figures else ""
+
+    rows = [
+        [f"{title}, {rtt} ms", *(cell(row.get(who)) for who in ("mount", "client", "sshfs"))]
+        for rtt, jobs in trips.items()
+        for title, row in jobs.items()
+    ]
+    return table(["sequential round trips / ms", "mount", "pipelining client", "sshfs"], rows)
+
+
 def fleet_text(fleet):
     figures = [
         ("memory of the server, kB", "server_kb", None, "{:.1f}"),
@@ -239,6 +251,7 @@ SECTIONS = [
     ("metrics", "What metrics cost", metrics_text),
     ("mounts", "The mount", mounts_text),
     ("walks", "Walks through a mount", walks_text),
+    ("trips", "Across a network", trips_text),
     ("fleet", "A hundred mounts", fleet_text),
     ("secured", "What TLS and SASL cost a client", secured_text),
 ]
