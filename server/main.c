@@ -70,6 +70,8 @@ static const struct command {
     { "close-session", NULL, tool_close_session, "close one client session" },
     { "snapshot", NULL, tool_snapshot, "write a snapshot now; inspect snapshot files" },
     { "restore", NULL, tool_restore, "replace a server's data with a snapshot" },
+    { "history", NULL, tool_history, "list the changes of a znode or subtree" },
+    { "export", NULL, tool_export, "write a subtree as it was at a time or zxid" },
     { "cleanup", NULL, tool_cleanup, "remove old snapshots and logs" },
     { "txnlog", NULL, tool_txnlog, "dump, repair or truncate a transaction log file" },
     { "verify", NULL, verify_main, "compare the trees of two servers" },

@@ -20,5 +20,7 @@ int tool_check_config(int argc, char **argv);
 int tool_force_members(int argc, char **argv);
 int tool_last_zxid(int argc, char **argv);
 int tool_close_session(int argc, char **argv);
+int tool_history(int argc, char **argv);
+int tool_export(int argc, char **argv);
 
 #endif

@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/store/past_tree.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/proto/path.h"
+#include "common/xalloc.h"
+#include "server/core/zxid.h"
+#include "server/store/txnlog_time.h"
+#include "server/tree/txn_ops.h"
+
+struct target {
+    int64_t zxid;      /* of a txn; or counter 0, for the time between two epochs */
+    int64_t base_zxid; /* no later snapshot may be used */
+};
+
+static int fail_too_early(struct replay *r)
+{
+    return replay_fail(r, -ERANGE, "that is before the start of the history");
+}
+
+/* ---- from a time to a zxid ------------------------------------------------------------------- */
+
+/* Reads up to the first txn after the point, and returns as replay_read. *zxid becomes that of the txn before it. */
+static int read_until(struct replay *r, struct point at, int64_t *zxid)
+{
+    struct txn txn;
+    int rc;
+    while ((rc = replay_read(r, &txn)) == 1 && !point_precedes(at, &txn.hdr)) {
+        *zxid = txn.hdr.zxid;
+    }
+    return rc;
+}
+
+static int find_time(struct replay *r, struct point at, struct target *t)
+{
+    int64_t zxid;
+    int rc = txnlog_find_file_at(r->options.fs, r->log_dir,
+                                 at.kind == POINT_NONE ? INT64_MAX : at.value, &zxid);
+    if (rc != 0) {
+        return replay_fail(r, rc, "cannot read the log in %s: %s", r->log_dir, strerror(-rc));
+    }
+    int64_t newest = r->snapshots.files[r->snapshots.count - 1].zxid;
+    if (at.kind == POINT_NONE && newest > zxid) {
+        zxid = newest;
+    } else if (zxid < 0) {
+        return fail_too_early(r);
+    }
+    replay_seek(r, zxid);
+    rc = read_until(r, at, &zxid);
+    /* Apache's server may continue a file after a leader has sent it a snapshot. */
+    size_t next = 0;
+    while (rc == -ENODATA && (next = replay_count_snapshots(r, r->zxid)) < r->snapshots.count) {
+        int64_t before_gap = zxid;
+        replay_seek(r, r->snapshots.files[next].zxid);
+        rc = read_until(r, at, &zxid);
+        if (rc >= 0 && zxid == before_gap) {
+            return -ENODATA;
+        }
+    }
+    if (rc == 0 && newest > zxid) {
+        return replay_fail(r, -ENODATA,
+                           "the log ends at zxid 0x%" PRIx64
+                           ", and the time of the snapshot after it, zxid 0x%" PRIx64
+                           ", is unknown",
+                           (uint64_t)zxid, (uint64_t)newest);
+    }
+    *t = (struct target){ rc == 1 ? r->zxid - 1 : zxid, zxid };
+    return rc < 0 ? rc : 0;
+}
+
+/* ---- later changes in a fuzzy snapshot, without digests -------------------------------------- */
+
+static bool has_later_stat(const struct znode *top, int64_t zxid)
+{
+    for (const struct znode *n = top; n;) {
+        /* The zxids of /zookeeper/config are not those of txns. */
+        if (!n->undigested &&
+            (n->stat.czxid > zxid || n->stat.mzxid > zxid || n->stat.pzxid > zxid)) {
+            return true;
+        }
+        if (n->first_child) {
+            n = n->first_child;
+            continue;
+        }
+        while (n != top && !n->next_sibling) {
+            n = n->parent;
+        }
+        n = n == top ? NULL : n->next_sibling;
+    }
+    return false;
+}
+
+struct lookahead {
+    const struct data_tree *tree;
+    const char *root; /* the root of the tree is "" */
+    void *created;    /* tsearch(3) tree of the paths created since the point */
+    bool is_applied;  /* the tree already has the effect of a later op */
+};
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* A delete and a setACL need not leave their zxid in any Stat. */
+static void look_at(void *arg, const struct txn_op *op)
+{
+    struct lookahead *l = arg;
+    struct slice path = path_normal(op->path);
+    if (op->kind == TXN_OP_SET_DATA ||
+        !(slice_eq_str(path, l->root) || path_is_below(path, l->root))) {
+        return;
+    }
+    char *key = xasprintf("%.*s", (int)slice_size(path), (const char *)path.data);
+    if (tfind(key, &l->created, compare_paths)) {
+        free(key);
+    } else if (op->kind == TXN_OP_CREATE && tsearch(key, &l->created, compare_paths)) {
+        return;
+    } else {
+        const struct znode *n = data_tree_find(l->tree, path);
+        l->is_applied |= !n || (op->kind == TXN_OP_SET_ACL && n->stat.aversion >= op->version);
+        free(key);
+    }
+}
+
+static bool has_later_change(struct replay *r, const char *root)
+{
+    struct lookahead l = { r->tree, strcmp(root, "/") == 0 ? "" : root, NULL, false };
+    int64_t zxid = r->zxid;
+    l.is_applied = r->info.digest_zxid > zxid || r->info.last_zxid > zxid ||
+                   has_later_stat(data_tree_find(r->tree, slice_of_str(root)), zxid);
+    struct txn txn;
+    while (!l.is_applied && replay_read(r, &txn) == 1) {
+        txn_for_each_op(&txn, look_at, &l);
+    }
+    tdestroy(l.created, free);
+    return l.is_applied;
+}
+
+/* ---- replaying ------------------------------------------------------------------------------- */
+
+enum { UNSUITABLE = 1 };
+
+/* False if a delete met children from later in a fuzzy snapshot, which leaves the znode with a wrong state. */
+static bool apply(struct data_tree *tree, const struct txn *txn)
+{
+    struct apply_result result = { .subs = NULL };
+    data_tree_apply(tree, txn, &result);
+    bool ok = result.top.type != OP_DELETE || result.top.err != ZK_NOT_EMPTY;
+    for (int32_t i = 0; i < result.sub_count; i++) {
+        ok &= result.subs[i].type != OP_DELETE || result.subs[i].err != ZK_NOT_EMPTY;
+    }
+    apply_result_fini(&result);
+    return ok;
+}
+
+/* Applies txns until one is at or after zxid. */
+static int replay_to(struct replay *r, int64_t zxid)
+{
+    int rc = 0;
+    while (rc == 0 && r->zxid < zxid) {
+        struct txn txn;
+        rc = replay_read(r, &txn);
+        if (rc == 1) {
+            rc = apply(r->tree, &txn)
+                     ? replay_check(r, &txn)
+                     : replay_fail(r, UNSUITABLE, "the oldest snapshot has later changes");
+        } else if (rc == 0 && replay_count_snapshots(r, r->zxid) < r->snapshots.count) {
+            rc = replay_fail(r, -ENODATA, "the log in %s has a gap after zxid 0x%" PRIx64,
+                             r->log_dir, (uint64_t)r->zxid);
+        } else if (rc == 0) {
+            rc = replay_fail(r, -ERANGE, "that is after the end of the log, zxid 0x%" PRIx64,
+                             (uint64_t)r->zxid);
+        }
+    }
+    return rc;
+}
+
+/* 0, UNSUITABLE if an older snapshot may do, or an error. */
+static int load_from(struct replay *r, size_t index, int64_t zxid, const char *root,
+                     struct past_tree *out)
+{
+    int rc = replay_load(r, index);
+    if (rc != 0) {
+        return rc == -EBADMSG ? UNSUITABLE : rc; /* Apache's server may still be writing it */
+    }
+    rc = replay_to(r, zxid);
+    if (rc != 0) {
+        return rc;
+    }
+    *out = (struct past_tree){ r->zxid, r->time_ms };
+    const char *name = r->snapshots.files[index].name;
+    if (r->digest == REPLAY_DIFFERS) {
+        return replay_fail(r, UNSUITABLE,
+                           "digest mismatch at zxid 0x%" PRIx64
+                           ": %s was still being written then, or the log after it has a gap",
+                           (uint64_t)r->zxid, name);
+    }
+    if (r->digest == REPLAY_UNVERIFIED && r->zxid == zxid && has_later_change(r, root)) {
+        return replay_fail(r, UNSUITABLE, "%s was still being written then, and has later changes",
+                           name);
+    }
+    return 0;
+}
+
+static int load_target(struct replay *r, struct target t, const char *root, struct past_tree *out)
+{
+    int rc = fail_too_early(r);
+    for (size_t i = replay_count_snapshots(r, t.base_zxid); i > 0; i--) {
+        rc = load_from(r, i - 1, t.zxid, root, out);
+        if (rc == 0 && out->zxid > t.zxid && zxid_counter(t.zxid) != 0) {
+            rc = replay_fail(r, -ERANGE,
+                             "the log has no such txn: zxid 0x%" PRIx64 " follows 0x%" PRIx64,
+                             (uint64_t)r->zxid, (uint64_t)r->previous_zxid);
+        } else if (rc == 0 && out->zxid > t.zxid) {
+            /* Between two epochs. No txn is missing there if this snapshot leads to both sides. */
+            rc = load_from(r, i - 1, r->previous_zxid, root, out);
+        }
+        if (rc != UNSUITABLE) {
+            break;
+        }
+    }
+    return rc == UNSUITABLE ? -ERANGE : rc;
+}
+
+int past_tree_load(struct replay *r, struct point at, const char *root, struct past_tree *out)
+{
+    struct target t = { at.value, at.value };
+    if (at.kind == POINT_TIME && at.value > r->options.now_ms) {
+        return replay_fail(r, -ERANGE, "that is in the future");
+    }
+    int rc = at.kind == POINT_ZXID ? 0 : find_time(r, at, &t);
+    rc = rc != 0 ? rc : load_target(r, t, root, out);
+    if (rc == 0) {
+        data_tree_recovered(r->tree);
+    }
+    return rc;
+}

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/store/replay.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/xalloc.h"
+#include "server/store/snapshot_tree.h"
+
+int replay_fail(struct replay *r, int rc, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    char *error = xvasprintf(fmt, ap);
+    va_end(ap);
+    free(r->error);
+    r->error = error;
+    return rc;
+}
+
+int replay_init(struct replay *r, const struct replay_options *options)
+{
+    *r = (struct replay){
+        .options = *options,
+        .snapshot_dir = fs_join(options->data_dir, "version-2"),
+        .log_dir = fs_join(options->log_dir, "version-2"),
+        .tree = data_tree_new(&options->tree),
+    };
+    struct version_list snapshots;
+    int rc = version_list_read(options->fs, r->snapshot_dir, VERSION_SNAPSHOT, &snapshots);
+    if (rc != 0) {
+        return replay_fail(r, rc, "cannot list %s: %s", r->snapshot_dir, strerror(-rc));
+    }
+    r->snapshots = snapshots;
+    return snapshots.count > 0 ? 0 : replay_fail(r, -ENOENT, "%s has no snapshot", r->snapshot_dir);
+}
+
+void replay_fini(struct replay *r)
+{
+    txnlog_reader_close(r->reader);
+    data_tree_free(r->tree);
+    version_list_fini(&r->snapshots);
+    free(r->snapshot_dir);
+    free(r->log_dir);
+    free(r->error);
+}
+
+size_t replay_count_snapshots(const struct replay *r, int64_t zxid)
+{
+    size_t count = 0;
+    while (count < r->snapshots.count && r->snapshots.files[count].zxid <= zxid) {
+        count++;
+    }
+    return count;
+}
+
+static bool skips_snapshot(const struct replay *r)
+{
+    return version_list_has_between(&r->snapshots, r->previous_zxid, r->zxid);
+}
+
+size_t replay_find_oldest(struct replay *r, int64_t *time_ms)
+{
+    for (size_t i = 0; i < r->snapshots.count; i++) {
+        struct txn txn;
+        replay_seek(r, r->snapshots.files[i].zxid);
+        if (replay_read(r, &txn) == 1 && !skips_snapshot(r)) {
+            *time_ms = r->time_ms;
+            return i;
+        }
+    }
+    *time_ms = 0;
+    return r->snapshots.count - 1;
+}
+
+int replay_load(struct replay *r, size_t index)
+{
+    const struct version_file *file = &r->snapshots.files[index];
+    struct session_map sessions;
+    session_map_init(&sessions);
+    int rc = snapshot_load_tree(r->options.fs, r->snapshot_dir, file, r->tree, &sessions, &r->info);
+    session_map_fini(&sessions);
+    if (rc != 0) {
+        return replay_fail(r, rc, "cannot load %s/%s: %s", r->snapshot_dir, file->name,
+                           rc == -EBADMSG ? r->info.reason : strerror(-rc));
+    }
+    r->digest = REPLAY_UNVERIFIED;
+    replay_seek(r, file->zxid);
+    return 0;
+}
+
+static void close_reader(struct replay *r)
+{
+    txnlog_reader_close(r->reader);
+    r->reader = NULL;
+}
+
+void replay_seek(struct replay *r, int64_t zxid)
+{
+    close_reader(r);
+    r->zxid = zxid;
+    r->time_ms = 0;
+}
+
+static int fail_gap(struct replay *r, int64_t zxid)
+{
+    return replay_fail(r, -ENODATA, "the log in %s has a gap after zxid 0x%" PRIx64, r->log_dir,
+                       (uint64_t)zxid);
+}
+
+static int read_entry(struct replay *r, struct txnlog_entry *entry)
+{
+    if (!r->reader) {
+        int rc = txnlog_reader_open(r->options.fs, r->log_dir, r->zxid,
+                                    2 * r->options.frame_bytes_max, &r->reader);
+        if (rc != 0) {
+            return replay_fail(r, rc, "cannot list %s: %s", r->log_dir, strerror(-rc));
+        }
+    }
+    int rc = txnlog_reader_next(r->reader, entry);
+    if (rc < 0) {
+        rc = rc == -ENODATA ? fail_gap(r, r->zxid)
+                            : replay_fail(r, rc, "%s", txnlog_reader_error(r->reader));
+        close_reader(r);
+    }
+    return rc;
+}
+
+int replay_read(struct replay *r, struct txn *txn)
+{
+    struct txnlog_entry entry = { 0 };
+    int rc = read_entry(r, &entry);
+    /* Txns that a server appends while the end of the log is read look like valid txns after damage. Real damage is still
+     * there at the next attempt. What was logged after this replay began is not needed. */
+    if (rc == -EBADMSG && r->time_ms > r->options.now_ms) {
+        return 0;
+    }
+    for (int retries = 2; rc == -EBADMSG && retries > 0; retries--) {
+        rc = read_entry(r, &entry);
+    }
+    if (rc != 1) {
+        return rc;
+    }
+    if (!txn_decode(entry.data, entry.len, txn)) {
+        return replay_fail(r, -EBADMSG, "cannot decode the txn of zxid 0x%" PRIx64 " in %s",
+                           (uint64_t)entry.zxid, r->log_dir);
+    }
+    r->previous_zxid = r->zxid;
+    r->zxid = entry.zxid;
+    r->time_ms = txn->hdr.time_ms;
+    return 1;
+}
+
+int replay_check(struct replay *r, const struct txn *txn)
+{
+    bool is_comparable =
+        txn->has_digest && txn->digest.version == TXN_DIGEST_VERSION && !r->options.ignores_digests;
+    if (is_comparable && (uint64_t)txn->digest.digest == r->tree->digest) {
+        r->digest = REPLAY_AGREES;
+        return 0;
+    }
+    if (r->zxid != r->previous_zxid + 1 && skips_snapshot(r)) {
+        return fail_gap(r, r->previous_zxid);
+    }
+    if (is_comparable && r->digest == REPLAY_AGREES) {
+        return replay_fail(r, -ENODATA,
+                           "the log in %s has a gap after zxid 0x%" PRIx64
+                           ", or continues another history (digest mismatch)",
+                           r->log_dir, (uint64_t)r->previous_zxid);
+    }
+    r->digest = is_comparable ? REPLAY_DIFFERS : r->digest;
+    return 0;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_STORE_REPLAY_H
+#define SERVER_STORE_REPLAY_H
+
+/*
+ * Replays the log from any snapshot of a data directory, one txn at a time. Unlike recovery it takes no lock and writes
+ * nothing, so a server, also Apache's, may be running.
+ *
+ *      replay_load(snapshot)   then for each txn:   replay_read   data_tree_apply   replay_check
+ *
+ * Errors are -ENODATA for a gap, -EBADMSG for a damaged file, or another -errno; `error` describes them. One thread.
+ */
+#include "server/store/snapshot_reader.h"
+#include "server/store/txnlog_reader.h"
+#include "server/tree/data_tree.h"
+
+struct replay_options {
+    const struct fsops *fs;
+    const char *data_dir;
+    const char *log_dir;
+    size_t frame_bytes_max; /* jute.maxbuffer */
+    bool ignores_digests;   /* digest.enabled=false */
+    struct data_tree_config tree;
+    int64_t now_ms; /* wall clock */
+};
+
+/* A place in the history: just after a txn. */
+struct point {
+    enum { POINT_NONE, POINT_ZXID, POINT_TIME } kind;
+    int64_t value; /* a zxid, or wall-clock ms */
+};
+
+/* Whether the txn is later than the point. False for POINT_NONE. */
+static inline bool point_precedes(struct point p, const struct txn_header *hdr)
+{
+    return p.kind != POINT_NONE && p.value < (p.kind == POINT_ZXID ? hdr->zxid : hdr->time_ms);
+}
+
+enum replay_digest {
+    REPLAY_UNVERIFIED, /* no txn since the snapshot had a digest */
+    REPLAY_DIFFERS,    /* the snapshot is fuzzy and holds later changes, or txns are missing */
+    REPLAY_AGREES,     /* the tree is the one that the leader had */
+};
+
+struct replay {
+    struct replay_options options;
+    char *snapshot_dir;
+    char *log_dir;
+    struct version_list snapshots; /* at least one */
+    struct data_tree *tree;
+    struct snapshot_info info; /* of the loaded snapshot */
+    enum replay_digest digest;
+    struct txnlog_reader *reader;
+    int64_t zxid;          /* of the last txn read; at first, where reading starts */
+    int64_t time_ms;       /* of that txn; 0: none was read */
+    int64_t previous_zxid; /* zxid before that txn */
+    char *error;
+};
+
+/* Call replay_fini also after a failure. */
+int replay_init(struct replay *r, const struct replay_options *options);
+void replay_fini(struct replay *r);
+/* Sets r->error, and returns rc. The arguments may refer to the old error. */
+int replay_fail(struct replay *r, int rc, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Returns the number of snapshots at or before zxid, which is the index of the first later one. */
+size_t replay_count_snapshots(const struct replay *r, int64_t zxid);
+/* Returns the index of the oldest snapshot that the log continues, or else of the newest. *time_ms is that of the next txn,
+ * or 0. Moves the reading position. */
+size_t replay_find_oldest(struct replay *r, int64_t *time_ms);
+
+/* Fills the tree from a snapshot; reading continues after it. */
+int replay_load(struct replay *r, size_t index);
+/* Reading continues after zxid, whatever the tree holds. */
+void replay_seek(struct replay *r, int64_t zxid);
+/* 1: *txn is valid until the next call; 0: the end of the log; or an error. */
+int replay_read(struct replay *r, struct txn *txn);
+/* After the txn was applied: updates r->digest, and finds a gap at the start of an epoch, where zxids do not show it. */
+int replay_check(struct replay *r, const struct txn *txn);
+
+#endif
