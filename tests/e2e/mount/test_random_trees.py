@@ -11,7 +11,8 @@ from collections import Counter, namedtuple
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
-from .test_as_local import metadata_on_disk, tree_on_disk
+from harness.waiting import wait_for
+from .test_as_local import metadata_on_disk, tree_in_zookeeper, tree_on_disk
 
 SEEDS = int(os.environ.get("TREE_SEEDS", 40))
 ACLS = [OPEN_ACL_UNSAFE + [extra] for extra in (make_acl("ip", "10.0.0.1", read=True), make_digest_acl("app", "pw", all=True))]
@@ -169,7 +170,7 @@ def snapshot(top):
 
 
 @pytest.mark.apache_ci
-def test_modes_and_links_as_in_a_local_directory(bench, new_mount):
+def test_modes_and_links_as_in_a_local_directory(bench, new_mount, zk):
     mounts = [new_mount(name, options=["posix"]) for name in ("here", "there")]
     done = set()
     for seed in range(SEEDS // 8):
@@ -189,6 +190,7 @@ def test_modes_and_links_as_in_a_local_directory(bench, new_mount):
                 if path.is_file():
                     with open(path, "rb") as file:
                         os.fsync(file.fileno())
+            wait_for("deferred unlinks are done", lambda: tree_in_zookeeper(zk, f"/{seed}") == tree_on_disk(local))
             mounts[1].sync()
             assert snapshot(there) == snapshot(local), history
             mounts.reverse()
