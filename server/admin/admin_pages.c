@@ -349,9 +349,40 @@ static void answer_znode(struct question *q)
     http_request_done(r);
 }
 
+static int export_status(const struct question *q)
+{
+    const struct znode_view *v = q->znode;
+    if (!q->view.is_serving) {
+        return HTTP_SERVICE_UNAVAILABLE;
+    }
+    if (v->err != ZK_OK) {
+        return v->err == ZK_NO_NODE ? HTTP_NOT_FOUND : HTTP_FORBIDDEN;
+    }
+    return v->subtree->is_too_large ? HTTP_TOO_LARGE : 0;
+}
+
+static void answer_export(struct question *q)
+{
+    struct http_request *r = (struct http_request *)q;
+    const struct subtree_copy *copy = q->znode->subtree;
+    r->status = export_status(q);
+    if (r->status != 0) {
+        answer_znode(q);
+        return;
+    }
+    int32_t masked = subtree_copy_print(copy, slice_of_str(q->znode->path), &r->body);
+    r->content_type = "application/jsonl";
+    r->headers[0] = (struct http_header){
+        "Export-Counts",
+        xasprintf("{\"znodes\": %d, \"ephemerals\": %d, \"unreadable\": %d, \"masked\": %d}",
+                  copy->record_count - copy->unreadable_count, copy->ephemeral_count,
+                  copy->unreadable_count, masked)
+    };
+    http_request_done(r);
+}
+
 static bool begin_znode(struct http_request *r, const char *rest)
 {
-    (void)rest;
     const char *path = http_request_argument(r, "path");
     const char *after = http_request_argument(r, "after");
     struct znode_view *v = xcalloc(1, sizeof(*v));
@@ -360,6 +391,13 @@ static bool begin_znode(struct http_request *r, const char *rest)
     http_request_credentials(r, &v->user, &v->password);
     r->q.znode = v;
     r->q.answer = answer_znode;
+    if (strcmp(rest, "search") == 0) {
+        const char *name = http_request_argument(r, "name");
+        v->search = znode_search_new(name ? name : "");
+    } else if (strcmp(rest, "export") == 0) {
+        v->subtree = xcalloc(1, sizeof(*v->subtree));
+        r->q.answer = answer_export;
+    }
     return true;
 }
 

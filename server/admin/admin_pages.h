@@ -5,9 +5,11 @@
 /*
  * START HERE for the admin port: what is at which URL.
  *
- *      /                            the status page (page/), which asks for the next two
+ *      /                            the status page (page/), which asks for the next four
  *      /status                      the server, its ensemble, its last minutes (status.h)
  *      /znode?path=PATH&after=NAME  a znode that world:anyone may read, or who has signed in
+ *      /znode/search?path=&name=    the znodes below it whose name contains a text (znode_search.h)
+ *      /znode/export?path=PATH      its subtree, as `zkcli export` writes it (subtree_copy.h)
  *      /commands, /commands/NAME    Apache's AdminServer (commands.h); the path is admin.commandURL
  *      /commands/snapshot           a backup (backup.h)
  *      /commands/restore            the way back (rollback.h)

@@ -2,8 +2,11 @@
 #include "server/admin/status.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "common/proto/metadata.h"
+#include "common/xalloc.h"
 #include "server/admin/fourletter.h"
 #include "server/admin/recent.h"
 #include "server/admin/monitor.h"
@@ -161,12 +164,24 @@ static void put_data(json_t *out, const struct znode_view *v)
     }
 }
 
+static void put_metadata(json_t *out, const struct acl *acl)
+{
+    char *id = xstrndup((const char *)acl->id.data, slice_size(acl->id));
+    if (slice_eq_str(acl->scheme, METADATA_SCHEME) && metadata_is_entry(METADATA_SCHEME, id)) {
+        char text[METADATA_TEXT_SIZE];
+        struct metadata metadata = metadata_parse(id, acl->perms);
+        metadata_describe(&metadata, text);
+        put(out, "metadata", json_string(text));
+    }
+    free(id);
+}
+
 static json_t *acl_to_json(const struct znode_view *v)
 {
     json_t *out = json_array();
     struct wire w;
     wire_init(&w, v->acl.data, v->acl.len);
-    for (int32_t i = 0; i < v->acl_count; i++) {
+    for (int32_t left = wire_int(&w); left > 0; left--) {
         struct acl acl;
         acl_decode(&w, &acl);
         json_t *id = json_stringn((const char *)acl.id.data, slice_size(acl.id));
@@ -174,6 +189,7 @@ static json_t *acl_to_json(const struct znode_view *v)
         put_int64(entry, "perms", acl.perms);
         put(entry, "scheme", json_stringn((const char *)acl.scheme.data, slice_size(acl.scheme)));
         put(entry, "id", id ? id : json_string("?"));
+        put_metadata(entry, &acl);
         json_array_append_new(out, entry);
     }
     return out;
@@ -196,12 +212,32 @@ static json_t *children_to_json(const struct znode_view *v)
     return out;
 }
 
+static void put_matches(json_t *out, const struct znode_search *search)
+{
+    json_t *paths = json_array();
+    for (int i = 0; i < search->path_count; i++) {
+        json_array_append_new(paths, json_string(search->paths[i]));
+    }
+    put_int64(out, "count", search->match_count);
+    put(out, "paths", paths);
+}
+
+static json_t *too_large_to_json(void)
+{
+    return json_sprintf("the subtree has more than %d znodes or %d MiB; use zkcli export",
+                        SUBTREE_COPY_ZNODES_MAX, SUBTREE_COPY_BYTES_MAX >> 20);
+}
+
 json_t *znode_to_json(const struct question *q)
 {
+    static const char *const logins[] = { [LOGIN_UNVERIFIED] = "unverified",
+                                          [LOGIN_WRONG_PASSWORD] = "wrong password",
+                                          [LOGIN_VERIFIED] = "verified" };
     const struct znode_view *v = q->znode;
     json_t *out = json_object();
     put(out, "path", json_string(v->path));
     put(out, "is_editor", json_boolean(v->is_editor));
+    put(out, "login", v->user ? json_string(logins[v->login]) : json_null());
     if (!q->view.is_serving) {
         put(out, "error", json_string("not serving"));
     } else if (v->err == ZK_SESSION_CLOSED_REQUIRES_AUTH) {
@@ -210,6 +246,10 @@ json_t *znode_to_json(const struct question *q)
                 "this server requires a login; this page can only log in by the scheme digest"));
     } else if (v->err != ZK_OK) {
         put(out, "error", json_string(v->err == ZK_NO_AUTH ? "no permission" : "no such znode"));
+    } else if (v->search) {
+        put_matches(out, v->search);
+    } else if (v->subtree) {
+        put(out, "error", too_large_to_json());
     } else {
         put(out, "stat", stat_to_json(&v->stat));
         put_data(out, v);

@@ -12,7 +12,7 @@ enum { STATUS_LISTS = LIST_MEMBERS | LIST_RECENT };
 /* The server, its ensemble as far as it knows, its figures and its last minutes. */
 json_t *status_to_json(const struct question *q);
 
-/* q->znode, or why it cannot be shown. */
+/* q->znode or the matches of its search, or why it cannot be shown. For an export, only why it is refused. */
 json_t *znode_to_json(const struct question *q);
 
 #endif

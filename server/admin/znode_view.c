@@ -12,6 +12,8 @@ void znode_view_free(struct znode_view *v)
     free(v->after);
     free(v->user);
     free(v->password);
+    znode_search_free(v->search);
+    subtree_copy_free(v->subtree);
     buf_fini(&v->data);
     buf_fini(&v->acl);
     buf_fini(&v->children);

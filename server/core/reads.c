@@ -225,31 +225,6 @@ static enum zk_err read_multi(struct read *r)
 
 /* ---- getACL ----------------------------------------------------------------------------------------- */
 
-/* Without ADMIN a digest id shows as "user:x". */
-static void put_masked_acl(struct buf *out, struct vec acl)
-{
-    struct buf masked = BUF_EMPTY;
-    struct wire w;
-    put_int(out, acl.count);
-    wire_init_vec(&w, acl);
-    for (int32_t i = 0; i < acl.count; i++) {
-        struct acl entry;
-        acl_decode(&w, &entry);
-        const uint8_t *colon = NULL;
-        if (slice_eq_str(entry.scheme, "digest") && entry.id.len > 0) {
-            colon = memchr(entry.id.data, ':', (size_t)entry.id.len);
-        }
-        if (colon) {
-            buf_reset(&masked);
-            buf_append(&masked, entry.id.data, (size_t)(colon - entry.id.data));
-            buf_append_str(&masked, ":x");
-            entry.id = (struct slice){ masked.data, (int32_t)masked.len };
-        }
-        acl_encode(out, &entry);
-    }
-    buf_fini(&masked);
-}
-
 static enum zk_err read_acl(struct read *r)
 {
     struct path_request req;
@@ -264,11 +239,7 @@ static enum zk_err read_acl(struct read *r)
     struct client *c = r->client;
     struct vec acl = data_tree_acl(r->peer->tree, n);
     size_t at = read_reply_begin(r);
-    if (acl_permits(r->peer->config.acl_rules, acl, PERM_ADMIN, client_ids(c))) {
-        put_vec(&c->out, acl);
-    } else {
-        put_masked_acl(&c->out, acl);
-    }
+    acl_put_visible(&c->out, r->peer->config.acl_rules, acl, client_ids(c));
     put_stat(r, n);
     reply_end(c, at);
     return ZK_OK;

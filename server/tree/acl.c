@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/assert.h"
+#include "common/proto/opcode.h"
 #include "common/xalloc.h"
 #include "server/tree/ip_range.h"
 #include "server/tree/x500_name.h"
@@ -76,6 +77,40 @@ bool acl_permits(struct acl_rules rules, struct vec acl, int32_t perms, struct v
         }
     }
     return acl_is_super(ids);
+}
+
+/* Without ADMIN a digest id shows as "user:x". */
+static void put_masked_acl(struct buf *out, struct vec acl)
+{
+    struct buf masked = BUF_EMPTY;
+    struct wire w;
+    put_int(out, acl.count);
+    wire_init_vec(&w, acl);
+    for (int32_t i = 0; i < acl.count; i++) {
+        struct acl entry;
+        acl_decode(&w, &entry);
+        const uint8_t *colon = NULL;
+        if (slice_eq_str(entry.scheme, "digest") && entry.id.len > 0) {
+            colon = memchr(entry.id.data, ':', (size_t)entry.id.len);
+        }
+        if (colon) {
+            buf_reset(&masked);
+            buf_append(&masked, entry.id.data, (size_t)(colon - entry.id.data));
+            buf_append_str(&masked, ":x");
+            entry.id = (struct slice){ masked.data, (int32_t)masked.len };
+        }
+        acl_encode(out, &entry);
+    }
+    buf_fini(&masked);
+}
+
+void acl_put_visible(struct buf *out, struct acl_rules rules, struct vec acl, struct vec ids)
+{
+    if (acl_permits(rules, acl, PERM_ADMIN, ids)) {
+        put_vec(out, acl);
+    } else {
+        put_masked_acl(out, acl);
+    }
 }
 
 /* user:hash with exactly one colon in it, neither part empty at the end. */

@@ -31,6 +31,9 @@ struct acl_rules {
 /* Whether the list gives any of perms to a caller with these ids. */
 bool acl_permits(struct acl_rules rules, struct vec acl, int32_t perms, struct vec ids);
 
+/* Appends the list, count first, as getACL returns it to a caller with these ids: password hashes need ADMIN. */
+void acl_put_visible(struct buf *out, struct acl_rules rules, struct vec acl, struct vec ids);
+
 /* Whether (super, "") is among the ids, which passes every check. */
 bool acl_is_super(struct vec ids);
 

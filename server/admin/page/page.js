@@ -94,7 +94,7 @@ function chart(figure, title, unit, points) {
 /* ---- znodes ---- */
 
 const byName = new Intl.Collator(undefined, { numeric: true }).compare;
-let path = "/", authorization = null, extra = [], lastChild = null, shownZnode = "";
+let path = "/", user = "", authorization = null, extra = [], lastChild = null, shownZnode = "";
 
 const parts = (of) => of.split("/").filter(Boolean);
 const below = (of, name) => (of === "/" ? `/${name}` : `${of}/${name}`);
@@ -117,7 +117,7 @@ function rows(znode) {
   const times = { ctime: true, mtime: true };
   const stat = Object.entries(znode.stat).map(([key, value]) =>
     [key, times[key] ? new Date(value).toLocaleString("en-GB") : String(value)]);
-  const acl = znode.acl.map((entry) =>
+  const acl = znode.acl.map((entry) => entry.metadata ? ["POSIX metadata", entry.metadata] :
     ["ACL", `${entry.scheme}:${entry.id}: ${PERMS.filter(([bit]) => entry.perms & bit).map(([, name]) => name).join(", ")}`]);
   return [...stat, ...acl].map(([key, value]) =>
     element("tr", {}, element("td", {}, key), element("td", { class: "mono" }, value)));
@@ -129,18 +129,55 @@ function editorOf(znode) {
   const text = element("textarea", { id: "text", rows: 8, spellcheck: "false", "aria-label": "Data" }, znode.data || "");
   const remove = element("button", { type: "button", id: "delete" }, "Delete");
   const fields = znode.is_text && !text.textContent.includes("\r")
-    ? [text, element("button", { id: "save" }, "Save"), element("button", { type: "reset" }, "Undo")]
+    ? [...formattedOf(znode), text, element("button", { id: "save" }, "Save"), element("button", { type: "reset" }, "Undo")]
     : [dataOf(znode)];
   const form = element("form", { id: "edit" }, ...fields, remove);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    change("PUT", path, znode.stat.dataVersion, text.value);
+    change("PUT", znode.path, znode.stat.dataVersion, text.value);
   });
-  remove.addEventListener("click", () => {
-    if (remove.textContent === "Delete") remove.textContent = "Delete for good";
-    else change("DELETE", path, znode.stat.dataVersion);
-  });
+  remove.addEventListener("click", () => confirmDelete(znode.path, znode.stat.dataVersion));
   return form;
+}
+
+/* The second click of a double click does not confirm, even if the dialog opens under the pointer. */
+function confirmDelete(target, version) {
+  at("question").textContent = `Delete ${target}?`;
+  at("really").onclick = (event) => {
+    if (event.detail > 1) return;
+    at("confirm").close();
+    change("DELETE", target, version);
+  };
+  at("confirm").showModal();
+}
+
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, INDENT_MAX = 30;
+
+/* Changes only white space. JSON.stringify would round 64-bit numbers, reorder keys and drop duplicates. */
+function indentJson(text) {
+  let depth = 0;
+  const newline = () => `\n${"  ".repeat(Math.min(depth, INDENT_MAX))}`;
+  return text.replace(JSON_TOKEN, (token) => {
+    switch (token) {
+      case "{": case "[": depth++; return token + newline();
+      case "}": case "]": depth--; return newline() + token;
+      case ",": return token + newline();
+      case ":": return ": ";
+      default: return token.startsWith('"') ? token : token.replace(/\s/g, "");
+    }
+  });
+}
+
+/* One element if the data is a JSON object or array that is not stored in that form already; otherwise none. */
+function formattedOf(znode) {
+  if (!znode.is_text || !/^\s*[{[]/.test(znode.data)) return [];
+  try {
+    JSON.parse(znode.data);
+  } catch (error) {
+    return [];
+  }
+  const text = indentJson(znode.data);
+  return text === znode.data.trim() ? [] : [element("pre", { id: "json" }, text)];
 }
 
 const isEdited = () => at("text") && at("text").value !== at("text").defaultValue;
@@ -148,38 +185,103 @@ const isEdited = () => at("text") && at("text").value !== at("text").defaultValu
 function dataOf(znode) {
   if (!znode.data) return element("p", { class: "note" }, znode.data === null ? "null" : "no data");
   const note = znode.is_text ? [] : [element("p", { class: "note" }, "not text; in hexadecimal:")];
-  const box = element("div", {}, ...note, element("pre", { id: "data" }, znode.data));
-  return box;
+  const stored = element("pre", { id: "data" }, znode.data), [formatted] = formattedOf(znode);
+  return formatted
+    ? element("div", {}, formatted, element("details", {}, element("summary", {}, "As stored"), stored))
+    : element("div", {}, ...note, stored);
+}
+
+function showMessage(id, text, isBad) {
+  if (at(id).textContent !== text) at(id).textContent = text;
+  at(id).hidden = !text;
+  at(id).classList.toggle("bad", Boolean(isBad));
+}
+
+function showLogin(login) {
+  const texts = {
+    "verified": `Signed in as ${user}.`,
+    "wrong password": `Wrong password for ${user}.`,
+    "unverified": `Cannot verify the password here: this znode's ACL does not name ${user}.`,
+  };
+  showMessage("signed", texts[login] || "", login === "wrong password");
+}
+
+function refusalOf(reply) {
+  if (reply.error !== "no permission") return reply.error;
+  if (!reply.login) return `No permission to read ${reply.path}. Sign in as a user that its ACL names.`;
+  return `No permission to read ${reply.path}: ${reply.login === "wrong password"
+    ? "the password is wrong" : `its ACL does not give ${user} read access`}.`;
 }
 
 function showZnode(znode) {
-  const text = JSON.stringify([znode, extra]);
+  const text = JSON.stringify([znode, extra, user]);
+  showLogin(znode.login);
   if (text === shownZnode || isEdited()) return; /* whoever selects, scrolls or writes is not disturbed */
   shownZnode = text;
-  const children = [...(znode.children || []), ...extra]; /* in the server's own order */
+  const children = znode.error ? [] : [...znode.children, ...extra]; /* in the server's own order */
   lastChild = children.length ? children[children.length - 1].name : null;
   children.sort((a, b) => byName(a.name, b.name));
   at("children").replaceChildren(...children.map((child) =>
     element("li", {}, link(below(path, child.name), child.name),
       ...(child.children ? [element("span", {}, whole(child.children))] : []))));
-  if (!children.length) at("children").append(element("li", { class: "note" }, "no children"));
-  at("more").hidden = !(extra.length ? extra.has_more : znode.has_more);
+  if (!children.length) at("children").append(element("li", { class: "note" }, znode.error ? "cannot be listed" : "no children"));
+  at("more").hidden = Boolean(znode.error) || !(extra.length ? extra.has_more : znode.has_more);
   at("create").hidden = !znode.is_editor || Boolean(znode.error);
   at("znode").replaceChildren(...(znode.error
-    ? [element("p", { class: "note", id: "refused" }, znode.error)]
+    ? [element("p", { class: "note", id: "refused" }, refusalOf(znode))]
     : [znode.is_editor ? editorOf(znode) : dataOf(znode), element("table", {}, element("tbody", {}, ...rows(znode)))]));
 }
 
+const get = (url) => fetch(url, { headers: authorization ? { Authorization: authorization } : {} });
+
 async function ask(url) {
-  const answer = await fetch(url, { headers: authorization ? { Authorization: authorization } : {} });
+  const answer = await get(url);
   if (!answer.ok) throw new Error(answer.statusText);
   return answer.json();
 }
 
 async function refreshZnode() {
-  const asked = path;
+  const asked = path, askedAs = authorization;
   const znode = await ask(`/znode?path=${encodeURIComponent(asked)}`);
-  if (asked === path) showZnode(znode);
+  if (asked === path && askedAs === authorization) showZnode(znode);
+}
+
+const counted = (count, noun) => `${whole(count)} ${noun}${count === 1 ? "" : "s"}`;
+let searchSerial = 0;
+
+/* An empty text removes the results. They stay while the user follows their links. */
+async function search(text) {
+  const serial = ++searchSerial, root = path;
+  at("results").hidden = !text;
+  at("found").textContent = "searching";
+  at("matches").replaceChildren();
+  if (!text) return;
+  const reply = await ask(`/znode/search?path=${encodeURIComponent(root)}&name=${encodeURIComponent(text)}`)
+    .catch(() => ({ error: "the server does not answer" }));
+  if (serial !== searchSerial) return;
+  const paths = reply.paths || [];
+  at("found").textContent = reply.error ? refusalOf(reply)
+    : `${counted(reply.count, "name")} below ${root}${reply.count > paths.length ? `, ${paths.length} shown` : ""}`;
+  at("matches").replaceChildren(...paths.sort(byName).map((found) => element("li", {}, link(found, found))));
+}
+
+function download(name, blob) {
+  const url = URL.createObjectURL(blob);
+  element("a", { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), MINUTE_MS);
+}
+
+async function exportSubtree() {
+  const root = path;
+  const answer = await get(`/znode/export?path=${encodeURIComponent(root)}`);
+  if (!answer.ok) return showMessage("exported", `Cannot export: ${refusalOf(await answer.json())}`, true);
+  download(`${parts(root).pop() || "root"}.jsonl`, await answer.blob());
+  const { znodes, ephemerals, unreadable, masked } = JSON.parse(answer.headers.get("Export-Counts"));
+  const sentences = [`Exported ${counted(znodes, "znode")} of ${root}.`,
+    ephemerals && `Left out ${counted(ephemerals, "ephemeral")}.`,
+    unreadable && `No permission to read ${counted(unreadable, "znode")}, marked "unreadable" in the file.`,
+    masked && `No admin permission on ${counted(masked, "znode")}: password hashes in the ACL are replaced by "x".`];
+  showMessage("exported", sentences.filter(Boolean).join(" "), unreadable || masked);
 }
 
 function showFailure(text) {
@@ -226,6 +328,9 @@ function go() {
   shownZnode = "";
   if (isEdited()) at("znode").replaceChildren();
   showFailure("");
+  showMessage("exported", "");
+  at("confirm").close();
+  at("path").value = path;
   showCrumbs();
   refreshZnode().catch(() => {});
 }
@@ -254,10 +359,25 @@ async function refresh() {
 
 at("login").addEventListener("submit", (event) => {
   event.preventDefault();
-  const text = new TextEncoder().encode(`${at("user").value}:${at("password").value}`);
-  authorization = at("user").value ? `Basic ${btoa(String.fromCharCode(...text))}` : null;
+  user = at("user").value;
+  const text = new TextEncoder().encode(`${user}:${at("password").value}`);
+  authorization = user ? `Basic ${btoa(String.fromCharCode(...text))}` : null;
+  search("");
   refreshZnode().catch(() => {});
 });
+at("goto").addEventListener("submit", (event) => {
+  event.preventDefault();
+  at("path").value = `/${parts(at("path").value).join("/")}`;
+  location.hash = hashOf(at("path").value);
+});
+at("find").addEventListener("submit", (event) => {
+  event.preventDefault();
+  search(at("needle").value);
+});
+at("needle").addEventListener("input", () => at("needle").value || search(""));
+at("export").addEventListener("click", () =>
+  exportSubtree().catch(() => showMessage("exported", "Cannot export: the server does not answer", true)));
+at("cancel").addEventListener("click", () => at("confirm").close());
 at("create").addEventListener("submit", (event) => {
   event.preventDefault();
   change("PUT", below(path, at("child").value), null, "").then(() => at("create").reset());

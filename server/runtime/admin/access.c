@@ -18,31 +18,74 @@ struct vec admin_identify(const struct admin *admin, const char *user, const cha
     return (struct vec){ count, { bytes->data, (int32_t)bytes->len } };
 }
 
-static bool has_word(const char *list, struct slice word)
+/* Compares two digest ids, USER:HASH. */
+static enum login_state compare_digest(struct slice own, struct slice known)
 {
-    for (const char *at = list; at && *at; at += strspn(at, ", ")) {
-        size_t len = strcspn(at, ", ");
-        if (len == slice_size(word) && memcmp(at, word.data, len) == 0) {
-            return true;
-        }
-        at += len;
+    const uint8_t *colon = memchr(own.data, ':', slice_size(own));
+    size_t prefix = colon ? (size_t)(colon - own.data) + 1 : slice_size(own);
+    if (slice_size(known) < prefix || memcmp(own.data, known.data, prefix) != 0) {
+        return LOGIN_UNVERIFIED;
     }
-    return false;
+    return slice_eq(own, known) ? LOGIN_VERIFIED : LOGIN_WRONG_PASSWORD;
 }
 
-/* Any password proves some id of the scheme digest; which of them count here is configured. */
-bool admin_is_editor(const struct admin *admin, struct vec ids)
+static enum login_state stronger(enum login_state a, enum login_state b)
 {
-    bool found = false;
+    return a > b ? a : b;
+}
+
+/* The digest id among the results of admin_identify, or null. */
+static struct slice digest_of(struct vec ids)
+{
     struct wire w;
     wire_init_vec(&w, ids);
     for (int32_t i = 0; i < ids.count; i++) {
         struct id id;
         id_decode(&w, &id);
-        found |=
-            slice_eq_str(id.scheme, "digest") && has_word(admin->rt->cfg->admin_editors, id.id);
+        if (slice_eq_str(id.scheme, "digest")) {
+            return id.id;
+        }
     }
-    return found;
+    return SLICE_NULL;
+}
+
+static enum login_state compare_with_editors(const struct admin *admin, struct slice own)
+{
+    enum login_state state = LOGIN_UNVERIFIED;
+    for (const char *at = admin->rt->cfg->admin_editors; at && *at; at += strspn(at, ", ")) {
+        struct slice editor = { (const uint8_t *)at, (int32_t)strcspn(at, ", ") };
+        state = stronger(state, compare_digest(own, editor));
+        at += editor.len;
+    }
+    return state;
+}
+
+/* Any password proves some id of the scheme digest; which of them count here is configured. */
+bool admin_is_editor(const struct admin *admin, struct vec ids)
+{
+    struct slice own = digest_of(ids);
+    return !slice_is_null(own) && compare_with_editors(admin, own) == LOGIN_VERIFIED;
+}
+
+enum login_state admin_check_login(const struct admin *admin, struct vec ids, struct vec acl)
+{
+    struct slice own = digest_of(ids);
+    if (slice_is_null(own)) {
+        return LOGIN_UNVERIFIED;
+    }
+    enum login_state state =
+        stronger(compare_with_editors(admin, own),
+                 compare_digest(own, slice_of_str(admin->rt->auth.super_digest)));
+    struct wire w;
+    wire_init_vec(&w, acl);
+    for (int32_t i = 0; i < acl.count; i++) {
+        struct acl entry;
+        acl_decode(&w, &entry);
+        if (slice_eq_str(entry.scheme, "digest")) {
+            state = stronger(state, compare_digest(own, entry.id));
+        }
+    }
+    return state;
 }
 
 static bool is_in_charge(const struct admin *admin, struct vec ids)

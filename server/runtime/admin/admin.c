@@ -94,7 +94,12 @@ bool admin_turn(struct admin *admin)
     }
     while (admin->copy.question || admin->waiting) {
         if (!admin->copy.question) {
-            begin(admin, take_waiting(admin));
+            struct question *q = take_waiting(admin);
+            if (q->znode && admin_read_znode(admin, q->znode)) {
+                enqueue(admin, q); /* last, so that a search does not delay probes */
+                return true;
+            }
+            begin(admin, q);
         }
         if (admin_lists_step(admin, &admin->copy)) {
             return true;

@@ -13,6 +13,8 @@ struct vec admin_identify(const struct admin *admin, const char *user, const cha
                           struct buf *bytes);
 /* Whether admin.editors lists one of the ids. */
 bool admin_is_editor(const struct admin *admin, struct vec ids);
+/* Checks the password against admin.editors, the super user and the ACL, which may be VEC_NULL. */
+enum login_state admin_check_login(const struct admin *admin, struct vec ids, struct vec acl);
 /* True for the super user, and for an id with all permissions in the root's ACL. world:anyone does not count. */
 bool admin_has_full_access(const struct admin *admin, const struct admin_credentials *asker);
 
@@ -40,7 +42,8 @@ bool admin_lists_step(const struct admin *admin, struct list_copy *g);
 
 /* ---- znode_read.c, znode_write.c ---- */
 
-void admin_read_znode(const struct admin *admin, struct znode_view *v);
+/* True: it has used up this loop iteration; call it again in a later one. */
+bool admin_read_znode(const struct admin *admin, struct znode_view *v);
 void admin_write_begin(struct admin *admin, struct question *q);
 /* Replies to the writes in progress without waiting for their outcome. */
 void admin_write_stop(struct admin *admin);

@@ -260,9 +260,6 @@ void admin_lists_begin(struct admin *admin, struct list_copy *g, struct question
     if (q->wanted & LIST_RECENT) {
         recent_copy(&admin->recent, &q->lists.recent);
     }
-    if (q->znode) {
-        admin_read_znode(admin, q->znode);
-    }
     if (q->wanted & LIST_LEARNERS) {
         copy_learners(admin, &q->lists.learners);
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads one znode for the status page, with the access checks that apply to a client. */
+/* Reads, searches and exports znodes for the status page, with the access checks that apply to a client. */
 #include "server/runtime/admin/admin_internal.h"
 
 #include "common/xalloc.h"
@@ -50,29 +50,45 @@ static void copy_children(const struct data_tree *t, struct znode_view *v, const
     v->has_more = child != NULL;
 }
 
-void admin_read_znode(const struct admin *admin, struct znode_view *v)
+static void copy_znode(const struct peer *p, struct znode_view *v, const struct znode *n,
+                       struct vec ids)
 {
-    const struct data_tree *t = admin->rt->peer->tree;
+    v->stat = data_tree_stat(p->tree, n);
+    v->has_no_data = n->data_len < 0;
+    buf_append(&v->data, znode_data(n).data, slice_size(znode_data(n)));
+    acl_put_visible(&v->acl, p->config.acl_rules, data_tree_acl(p->tree, n), ids);
+    copy_children(p->tree, v, n);
+}
+
+bool admin_read_znode(const struct admin *admin, struct znode_view *v)
+{
+    if (v->subtree && v->subtree->is_taken) {
+        return false;
+    }
+    const struct peer *p = admin->rt->peer;
     struct slice path = slice_of_str(v->path);
     struct buf bytes = BUF_EMPTY;
     struct vec ids = admin_identify(admin, v->user, v->password, &bytes);
+    bool is_serving = p->is_serving || p->is_read_only;
+    bool is_visible = is_serving && is_admitted(admin, ids) && path_is_valid(path);
+    const struct znode *n = is_visible ? data_tree_find(p->tree, path) : NULL;
+    bool yields = false;
     v->is_editor = admin_is_editor(admin, ids);
-    const struct znode *n = path_is_valid(path) ? data_tree_find(t, path) : NULL;
-    bool is_serving = admin->rt->peer->is_serving || admin->rt->peer->is_read_only;
+    v->login = admin_check_login(admin, ids, n ? data_tree_acl(p->tree, n) : VEC_NULL);
     if (!is_admitted(admin, ids)) {
         v->err = ZK_SESSION_CLOSED_REQUIRES_AUTH;
-    } else if (!is_serving || !n) {
+    } else if (!n) {
         v->err = ZK_NO_NODE;
     } else if (!may_read(admin, ids, n)) {
         v->err = ZK_NO_AUTH;
+    } else if (v->search) {
+        yields = znode_search_step(v->search, p->tree, n, p->config.acl_rules, ids);
+    } else if (v->subtree) {
+        subtree_copy_take(v->subtree, p->tree, n, p->config.acl_rules, ids);
+        yields = true;
     } else {
-        struct vec acl = data_tree_acl(t, n);
-        v->stat = data_tree_stat(t, n);
-        v->has_no_data = n->data_len < 0;
-        buf_append(&v->data, znode_data(n).data, slice_size(znode_data(n)));
-        buf_append(&v->acl, acl.raw.data, slice_size(acl.raw));
-        v->acl_count = acl.count;
-        copy_children(t, v, n);
+        copy_znode(p, v, n, ids);
     }
     buf_fini(&bytes);
+    return yields;
 }

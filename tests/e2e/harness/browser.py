@@ -3,6 +3,7 @@
 from selenium import webdriver
 from selenium.common.exceptions import StaleElementReferenceException
 from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.by import By
 
 FLAGS = """--headless=new --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-sync
@@ -14,6 +15,8 @@ class Browser:
         options = webdriver.ChromeOptions()
         options.binary_location = "/usr/bin/chromium"
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+        self.downloads = bench.path("downloads")
+        options.add_experimental_option("prefs", {"download.default_directory": str(self.downloads)})
         for flag in [*FLAGS, f"--user-data-dir={bench.path('browser')}"]:
             options.add_argument(flag)
         self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
@@ -47,6 +50,13 @@ class Browser:
 
     def type(self, selector, keys):
         self.all(selector)[0].send_keys(keys)
+
+    def replace(self, selector, keys):
+        self.all(selector)[0].clear()
+        self.type(selector, keys)
+
+    def double_click(self, selector):
+        ActionChains(self.driver).double_click(self.all(selector)[0]).perform()
 
     def complaints(self):
         """Errors of scripts, and what the page's policy has kept it from."""

@@ -6,7 +6,7 @@ import pytest
 from harness.admin import AdminPort
 from harness.browser import Browser
 from harness.waiting import wait_for
-from kazoo.security import make_digest_acl
+from kazoo.security import make_acl, make_digest_acl
 
 SCRIPT = '<img src=x onerror="document.title=1"><script>document.title=1</script>'
 
@@ -56,7 +56,7 @@ def test_page(new_ensemble, browser):
 
     # Only who may read it sees a znode.
     browser.go(ports[here.sid].url + "/#/app/secret")
-    wait_for("it is refused", lambda: browser.text("#refused") == "no permission")
+    wait_for("it is refused", lambda: "No permission to read" in browser.text("#refused"))
     browser.type("#user", "bob")
     browser.type("#password", "pw\n")
     wait_for("bob sees it", lambda: browser.text("#data") == "for bob")
@@ -134,9 +134,71 @@ def test_edit(new_server, browser):
     wait_for("it is shown", lambda: "new one" in browser.text("#children"))
     browser.click_text("#children a", "new one")
     wait_for("it is open", lambda: "dataLength 0" in browser.text("#znode table"))
+
+    # A double click only asks, even if its second click lands on the confirming button.
+    browser.double_click("#delete")
+    assert browser.text("#question") == "Delete /app/new one?"
+    browser.driver.execute_script(
+        "document.getElementById('really').dispatchEvent(new MouseEvent('click', {detail: 2}))"
+    )
+    browser.click_text("#confirm button", "Cancel")
+    assert not browser.text("#question") and zk.exists("/app/new one")
     browser.click_text("#edit button", "Delete")
-    assert zk.exists("/app/new one")
-    browser.click_text("#edit button", "Delete for good")
+    browser.click_text("#confirm button", "Delete for good")
     wait_for("it is gone", lambda: not zk.exists("/app/new one"))
     wait_for("its parent is shown", lambda: "secret" in browser.text("#children"))
     assert all("409" in entry["message"] for entry in browser.complaints())
+
+
+def test_find_read_and_export(new_server, browser):
+    server = new_server("zkserver")
+    port = AdminPort(server)
+    server.start()
+    zk = server.client()
+    stored = '{"id":9007199254740993,"2":[ ],"1":["a, \\"{<b>"]}'
+    metadata = make_acl("digest", "zkfs1;mode=0640;uid=0;gid=33:-")
+    zk.create("/app")
+    zk.create("/app/a #Conf", stored.encode(), acl=[make_acl("world", "anyone", all=True), metadata])
+    zk.create("/app/secret", b"for bob")
+    zk.create("/app/secret/conf")
+    zk.set_acls("/app/secret", [make_digest_acl("bob", "pw", all=True)])
+    browser.open(port.url)
+
+    def shows(selector, text):
+        wait_for(f"{selector} shows {text}", lambda: text in browser.text(selector))
+
+    browser.replace("#path", "app/a #Conf/\n")
+    shows("#json", '{\n  "id": 9007199254740993,\n  "2": [],\n  "1": [\n    "a, \\"{<b>"\n  ]\n}')
+    shows("#znode table", "POSIX metadata rw-r----- (0640), uid 0, gid 33")
+    browser.click_text("summary", "As stored")
+    shows("#data", stored)
+
+    browser.replace("#path", "/app\n")
+    shows("#children", "secret")
+    browser.type("#needle", "conf\n")
+    shows("#results", "1 name below /app\n/app/a #Conf")
+    browser.click_text("button", "Export")
+    shows("#exported", "Exported 2 znodes of /app. No permission to read 1 znode")
+    file = browser.downloads / "app.jsonl"
+    expected = port.get("/znode/export?path=/app").text
+    wait_for("the file is saved", lambda: file.exists() and file.read_text() == expected)
+
+    browser.click_text("#children a", "secret")
+    shows("#refused", "No permission to read /app/secret. Sign in")
+    assert browser.text("#children") == "cannot be listed"
+    browser.type("#user", "ann")
+    browser.type("#password", "wrong\n")
+    shows("#refused", "its ACL does not give ann read access")
+    browser.replace("#user", "bob\n")
+    shows("#signed", "Wrong password for bob.")
+    browser.replace("#password", "pw\n")
+    shows("#signed", "Signed in as bob.")
+    browser.click_text("button", "Export")
+    shows("#exported", "Exported 2 znodes of /app/secret.")
+    browser.click_text("#crumbs a", "app")
+    shows("#children", "secret")
+    browser.click_text("button", "Search")
+    shows("#results", "2 names below /app")
+    browser.click_text("#matches a", "/app/secret/conf")
+    shows("#crumbs", "secret/conf")
+    assert not browser.complaints()
