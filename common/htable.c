@@ -16,10 +16,12 @@ void htable_init(struct htable *t)
     t->level = HTABLE_BUCKETS_MIN;
     t->count = 0;
     t->buckets = xcalloc(t->cap, sizeof(*t->buckets));
+    t->filters = xcalloc(t->cap, sizeof(*t->filters));
 }
 
 void htable_fini(struct htable *t)
 {
+    free(t->filters);
     free(t->buckets);
     memset(t, 0, sizeof(*t));
 }
@@ -30,24 +32,37 @@ static size_t bucket_of(const struct htable *t, uint64_t hash)
     return i < t->used ? i : (hash & (t->level - 1));
 }
 
+static uint8_t filter_bit(uint64_t hash)
+{
+    return (uint8_t)(1u << (hash >> 61));
+}
+
+static void push(struct htable *t, size_t i, struct hlink *link)
+{
+    link->next = t->buckets[i];
+    t->buckets[i] = link;
+    t->filters[i] |= filter_bit(link->hash);
+}
+
 /* Splits the next bucket of the round in two. */
 static void grow_one(struct htable *t)
 {
     if (t->used == t->cap) {
         t->cap *= 2;
         t->buckets = xrealloc(t->buckets, t->cap * sizeof(*t->buckets));
+        t->filters = xrealloc(t->filters, t->cap * sizeof(*t->filters));
     }
     size_t from = t->used - t->level;
     size_t to = t->used;
     struct hlink *chain = t->buckets[from];
     t->buckets[from] = NULL;
     t->buckets[to] = NULL;
+    t->filters[from] = 0;
+    t->filters[to] = 0;
     t->used++;
     while (chain) {
         struct hlink *next = chain->next;
-        size_t i = (chain->hash & (2 * t->level - 1)) == to ? to : from;
-        chain->next = t->buckets[i];
-        t->buckets[i] = chain;
+        push(t, (chain->hash & (2 * t->level - 1)) == to ? to : from, chain);
         chain = next;
     }
     if (t->used == 2 * t->level) {
@@ -69,22 +84,24 @@ void htable_insert(struct htable *t, struct hlink *link, uint64_t hash)
     if (t->count >= t->used) {
         grow_one(t);
     }
-    size_t i = bucket_of(t, hash);
     link->hash = hash;
-    link->next = t->buckets[i];
-    t->buckets[i] = link;
+    push(t, bucket_of(t, hash), link);
     t->count++;
 }
 
 void htable_remove(struct htable *t, struct hlink *link)
 {
-    struct hlink **at = &t->buckets[bucket_of(t, link->hash)];
+    size_t i = bucket_of(t, link->hash);
+    struct hlink **at = &t->buckets[i];
     while (*at != link) {
         zk_assert(*at != NULL);
         at = &(*at)->next;
     }
     *at = link->next;
     link->next = NULL;
+    if (!t->buckets[i]) {
+        t->filters[i] = 0;
+    }
     t->count--;
 }
 
@@ -98,7 +115,8 @@ static struct hlink *find_hash(struct hlink *l, uint64_t hash)
 
 struct hlink *htable_first(const struct htable *t, uint64_t hash)
 {
-    return find_hash(t->buckets[bucket_of(t, hash)], hash);
+    size_t i = bucket_of(t, hash);
+    return t->filters[i] & filter_bit(hash) ? find_hash(t->buckets[i], hash) : NULL;
 }
 
 struct hlink *hlink_next(const struct hlink *link, uint64_t hash)
@@ -111,6 +129,7 @@ void htable_drain(struct htable *t, void (*fn)(struct hlink *link, void *arg), v
     for (size_t i = 0; i < t->used; i++) {
         struct hlink *l = t->buckets[i];
         t->buckets[i] = NULL;
+        t->filters[i] = 0;
         while (l) {
             struct hlink *next = l->next;
             fn(l, arg);
@@ -167,7 +186,9 @@ uint64_t hash_bytes(const void *data, size_t len, uint64_t seed)
         left -= 8;
     }
     uint64_t tail = 0;
-    if (left > 0) {
+    if (left > 0 && len >= 8) {
+        memcpy(&tail, p + left - 8, 8); /* a fixed size is one load; the overlap is harmless */
+    } else if (left > 0) {
         memcpy(&tail, p, left);
     }
     h = mix(h ^ tail, 0xa0761d6478bd642fu);

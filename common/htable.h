@@ -21,6 +21,7 @@ struct hlink {
 
 struct htable {
     struct hlink **buckets; /* owned array; the links belong to the entries */
+    uint8_t *filters;       /* owned; a Bloom filter per bucket, which spares a failing lookup its cache misses */
     size_t cap;             /* slots allocated */
     size_t used;            /* slots in use: level + split */
     size_t level;           /* power of two: buckets at the start of this round */

@@ -29,12 +29,8 @@ static uint64_t path_hash(const struct overlay *o, struct slice path)
     return hash_bytes(path.data, slice_size(path), o->hash_seed);
 }
 
-static struct change *find(const struct overlay *o, struct slice path)
+static struct change *find(const struct overlay *o, struct slice path, uint64_t hash)
 {
-    if (o->by_path.count == 0) {
-        return NULL;
-    }
-    uint64_t hash = path_hash(o, path);
     for (struct hlink *l = htable_first(&o->by_path, hash); l; l = hlink_next(l, hash)) {
         struct change *c = list_entry(l, struct change, by_path);
         if (slice_eq((struct slice){ c->path, c->path_len }, path)) {
@@ -48,7 +44,8 @@ void overlay_get(const struct overlay *o, const struct data_tree *t, struct slic
                  struct node_view *out)
 {
     path = path_normal(path);
-    const struct change *c = find(o, path);
+    uint64_t hash = path_hash(o, path);
+    const struct change *c = find(o, path, hash);
     if (c && !MUTANT(W2)) {
         *out = c->view;
         return;
@@ -94,13 +91,14 @@ void overlay_put(struct overlay *o, int64_t zxid, struct slice path, const struc
     }
     hold_acl(&c->view);
     c->newer = NULL;
-    c->older = find(o, path);
+    uint64_t hash = path_hash(o, path);
+    c->older = find(o, path, hash);
     if (c->older) {
         zk_assert(c->older->zxid <= zxid);
         htable_remove(&o->by_path, &c->older->by_path);
         c->older->newer = c;
     }
-    htable_insert(&o->by_path, &c->by_path, path_hash(o, path));
+    htable_insert(&o->by_path, &c->by_path, hash);
     list_push_back(&o->fifo, &c->fifo);
     list_init(&c->owned);
     if (znode_kind(view->stat.ephemeral_owner, true) == ZNODE_EPHEMERAL) {

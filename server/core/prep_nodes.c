@@ -132,6 +132,10 @@ static void put_created(struct prep_ctx *c, struct slice parent_path,
         .body_crc = znode_body_crc(n->path, n->data),
         .acl = n->acl,
     };
+    if (slice_eq(n->acl.raw, parent->acl.raw)) { /* as it usually is: saves a copy */
+        node.acl = parent->acl;
+        node.acl_list = parent->acl_list;
+    }
     put_node(c, n->path, &nothing, &node);
 }
 
