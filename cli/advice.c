@@ -11,7 +11,7 @@ static const struct {
     const char *command; /* NULL: any */
     const char *text;
 } advices[] = {
-    { ZNONODE, "create", "create the parent znode first" },
+    { ZNONODE, "create", "create the parent znode first, or pass -p" },
     { ZNOTEMPTY, NULL, "`deleteall` also deletes what is below it" },
     { ZBADVERSION, NULL, "it has another version: `stat` shows it as dataVersion, or aclVersion" },
     { ZNOAUTH, NULL,

@@ -8,6 +8,7 @@
  *      main.c      options; one command, or lines from the terminal (shell.c) or from a pipe
  *      cli.c       a line -> words -> the command's entry in command_table.c
  *      *_commands.c  each command: asks client.h, prints the answer
+ *      subtree.h   export, import, diff and cp
  *      client.h    the session with the ensemble
  *
  * Results go to standard output, everything else to standard error. One thread.

@@ -32,9 +32,9 @@ typedef void (*client_on_event)(void *arg, const char *state, const char *type, 
                                 int64_t zxid);
 
 struct client {
-    zhandle_t *zh; /* NULL: closed */
-    char *hosts;   /* as given to client_connect; NULL before that */
-    char *chroot;  /* "" without one */
+    zhandle_t *zh;            /* NULL: closed */
+    char *hosts;              /* as given to client_connect; NULL before that */
+    char *chroot;             /* "" without one */
     struct security security; /* owned; of every session */
     struct tls_context *tls;  /* a reference; NULL: no TLS */
     struct host *servers;     /* owned; of hosts */
@@ -44,7 +44,7 @@ struct client {
     int timeout_ms;
     bool accepts_read_only;
     unsigned connections; /* that there have been */
-    bool is_refused; /* the login was: there is no session, and the next request begins one */
+    bool is_refused;      /* the login was: there is no session, and the next request begins one */
     bool is_expired; /* or refused for its credentials: the next request begins a new session */
     struct thread_queue arrivals;
     struct watch_list watches;
@@ -61,16 +61,16 @@ struct client {
 struct answer {
     struct queue_item item; /* in arrivals */
     struct client *client;
-    bool has_arrived;  /* main thread's */
-    bool is_abandoned; /* main thread's: nobody waits, it is freed when it arrives */
+    bool has_arrived;    /* main thread's */
+    bool is_abandoned;   /* main thread's: nobody waits, it is freed when it arrives */
     unsigned connection; /* that it has come by; 1 is the first */
-    int rc;            /* ZOK, what failed, or CLIENT_INTERRUPTED */
-    char *data;        /* with a NUL behind it; of a create, the path that was made */
-    int data_len;      /* -1: null */
+    int rc;              /* ZOK, what failed, or CLIENT_INTERRUPTED */
+    char *data;          /* with a NUL behind it; of a create, the path that was made */
+    int data_len;        /* -1: null */
     struct Stat stat;
     struct String_vector names;
     struct ACL_vector acl;
-    zoo_op_result_t *results; /* libzookeeper's, of client_delete_all */
+    zoo_op_result_t *results; /* libzookeeper's, of client_multi */
     char *watched;            /* the path at which a watch was asked for, or NULL */
     unsigned watch_kind;
     bool watches_absence; /* the watch is left although there is no such znode */
@@ -113,7 +113,8 @@ struct answer *client_create(struct client *c, const char *path, const char *dat
 struct answer *client_set(struct client *c, const char *path, const char *data, int len,
                           int version);
 struct answer *client_delete(struct client *c, const char *path, int version);
-/* All of them or none; count is at least 1. */
+/* Each applies all operations or none; count is at least 1. */
+struct answer *client_multi(struct client *c, const zoo_op_t *ops, int count);
 struct answer *client_delete_all(struct client *c, char *const *paths, int count);
 struct answer *client_sync(struct client *c, const char *path);
 struct answer *client_config(struct client *c, bool watch);

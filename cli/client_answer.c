@@ -169,15 +169,20 @@ struct answer *client_delete(struct client *c, const char *path, int version)
     return end(a, zoo_adelete(c->zh, path, version, on_done, a));
 }
 
-struct answer *client_delete_all(struct client *c, char *const *paths, int count)
+struct answer *client_multi(struct client *c, const zoo_op_t *ops, int count)
 {
     struct answer *a = begin(c);
-    zoo_op_t *ops = xcalloc((size_t)count, sizeof(*ops));
     a->results = xcalloc((size_t)count, sizeof(*a->results));
+    return end(a, zoo_amulti(c->zh, count, ops, a->results, on_done, a));
+}
+
+struct answer *client_delete_all(struct client *c, char *const *paths, int count)
+{
+    zoo_op_t *ops = xcalloc((size_t)count, sizeof(*ops));
     for (int i = 0; i < count; i++) {
         zoo_delete_op_init(&ops[i], paths[i], -1);
     }
-    end(a, zoo_amulti(c->zh, count, ops, a->results, on_done, a));
+    struct answer *a = client_multi(c, ops, count);
     free(ops);
     return a;
 }

@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#define IMPORT_USAGE   "[-overwrite] [-delete] [-dryrun] [-nocounters] [-acl acl] [-b batch size]"
+#define IMPORT_OPTIONS "overwrite delete dryrun nocounters acl: b:"
+
 /* The usage is zkCli's; what it does not have stands last. */
 const struct command command_table[] = {
     { "addWatch",
@@ -13,12 +16,16 @@ const struct command command_table[] = {
     { "close", "", "", 0, 0, false, command_close },
     { "config", "[-c] [-w] [-s]", "c w s", 0, 0, false, command_config },
     { "connect", "host:port", "", 0, 1, true, command_connect },
-    { "create", "[-s] [-e] [-c] [-t ttl] path [data] [acl] | -file file path [acl]",
-      "s e c t: file:", 1, 3, false, command_create },
+    { "cp", "[-r] " IMPORT_USAGE " source path", "r " IMPORT_OPTIONS, 2, 2, false, command_cp },
+    { "create",
+      "[-s] [-e] [-c] [-t ttl] path [data] [acl] | -file file path [acl] # -p creates parents",
+      "s e c t: file: p", 1, 3, false, command_create },
     { "delete", "[-v version] path", "v:", 1, 2, false, command_delete },
     { "deleteall", "path [-b batch size]", "b:", 1, 1, false, command_deleteall },
     { "delquota", "[-n|-b|-N|-B] path", "n b N B", 1, 1, false, command_delquota },
+    { "diff", "old_path path | -file file path", "file:", 1, 2, false, command_diff },
     { "exit", "", "", 0, 0, true, command_quit },
+    { "export", "[-file file] path", "file:", 1, 1, false, command_export },
     { "get", "[-s] [-w] [-b] [-x] path | -file file path", "s w b x file:", 1, 2, false,
       command_get },
     { "getAcl", "[-s] path", "s", 1, 1, false, command_get_acl },
@@ -26,6 +33,8 @@ const struct command command_table[] = {
     { "getEphemerals", "path", "", 0, 1, false, command_get_ephemerals },
     { "help", "[command]", "", 0, 1, true, command_help },
     { "history", "", "", 0, 0, true, command_history },
+    { "import", "[-file file] " IMPORT_USAGE " path", "file: " IMPORT_OPTIONS, 1, 1, false,
+      command_import },
     { "listquota", "path", "", 1, 1, false, command_listquota },
     { "ls", "[-s] [-w] [-R] path", "s w R", 1, 2, false, command_ls },
     { "printwatches", "on|off", "", 0, 1, true, command_printwatches },

@@ -13,7 +13,7 @@ struct command {
     const char *options; /* command_args_parse's */
     size_t operands_min;
     size_t operands_max; /* more are ignored, as in zkCli, but with a warning */
-    bool is_local; /* works without a session */
+    bool is_local;       /* works without a session */
     command_fn *run;
 };
 
@@ -28,6 +28,8 @@ command_fn command_get, command_get_acl, command_get_all_children_number, comman
     command_ls, command_stat;
 /* write_commands.c */
 command_fn command_create, command_delete, command_deleteall, command_set, command_set_acl;
+/* subtree_commands.c */
+command_fn command_cp, command_diff, command_export, command_import;
 /* quota_commands.c */
 command_fn command_delquota, command_listquota, command_setquota;
 /* session_commands.c */

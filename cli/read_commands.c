@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/proto/acl_reader.h"
+#include "common/proto/metadata.h"
 #include "cli/client_extra.h"
 #include "cli/command_table.h"
 #include "cli/data_file.h"
@@ -168,15 +169,40 @@ enum cli_status command_ls(struct cli *cli, const struct command_args *args)
 
 /* ---- ACL ------------------------------------------------------------------------------------- */
 
+/* False for other entries than a mount's metadata. */
+static bool describe_metadata(const struct ACL *entry, char out[METADATA_TEXT_SIZE])
+{
+    if (!metadata_is_entry(entry->id.scheme, entry->id.id)) {
+        return false;
+    }
+    struct metadata m = metadata_parse(entry->id.id, entry->perms);
+    metadata_describe(&m, out);
+    return true;
+}
+
+/* On standard error, since scripts parse standard output as zkCli's. */
+static void print_metadata(const struct ACL_vector *acl)
+{
+    char text[METADATA_TEXT_SIZE];
+    for (int32_t i = 0; i < acl->count; i++) {
+        if (describe_metadata(&acl->data[i], text)) {
+            fflush(stdout);
+            fprintf(stderr, "zkcli: POSIX metadata: %s\n", text);
+        }
+    }
+}
+
 static void print_acl_json(const char *path, const struct answer *a)
 {
     json_t *list = json_array();
     char perms[ACL_PERMS_BYTES];
     for (int32_t i = 0; i < a->acl.count; i++) {
         const struct ACL *entry = &a->acl.data[i];
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "scheme", entry->id.scheme, "id",
-                                              entry->id.id, "perms",
-                                              acl_perms_format(entry->perms, perms)));
+        char text[METADATA_TEXT_SIZE];
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s*}", "scheme", entry->id.scheme,
+                                              "id", entry->id.id, "perms",
+                                              acl_perms_format(entry->perms, perms), "metadata",
+                                              describe_metadata(entry, text) ? text : NULL));
     }
     print_json(
         json_pack("{s:s, s:o, s:o}", "path", path, "acl", list, "stat", print_stat_json(&a->stat)));
@@ -208,6 +234,7 @@ enum cli_status command_get_acl(struct cli *cli, const struct command_args *args
         if (command_args_has(args, "s")) {
             print_stat(&a->stat);
         }
+        print_metadata(&a->acl);
     }
     answer_free(a);
     return CLI_OK;

@@ -106,6 +106,7 @@ static bool decode_base64(struct value *value)
 struct creation {
     int mode;
     int64_t ttl_ms; /* 0: none */
+    bool with_parents;
 };
 
 static bool forbid(bool is_wrong, const char *why)
@@ -130,6 +131,7 @@ static bool read_creation(const struct command_args *args, struct creation *crea
         !forbid(ttl && c, "TTLs cannot be used with Container znodes")) {
         return false;
     }
+    creation->with_parents = command_args_has(args, "p");
     creation->ttl_ms = 0;
     if (ttl && !cli_read_number(ttl, "-t", 1, (1LL << TTL_BITS) - 1, &creation->ttl_ms)) {
         return false;
@@ -162,12 +164,43 @@ static bool read_acl(const char *text, struct ACL_vector *acl)
     return fault == NULL;
 }
 
+/* Goes up to the first ancestor that exists, and down again: the session may have no permissions further up. */
+static enum cli_status create_parents(struct cli *cli, const char *path)
+{
+    for (const char *end = strrchr(path, '/'); end > path;) {
+        char *parent = xstrndup(path, (size_t)(end - path));
+        struct answer *a =
+            client_create(&cli->client, parent, NULL, -1, &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT, 0);
+        int rc = client_wait(&cli->client, a, 0);
+        bool exists = rc == ZOK || rc == ZNODEEXISTS;
+        end = exists ? strchr(end + 1, '/') : memrchr(path, '/', (size_t)(end - path));
+        enum cli_status status =
+            exists || (rc == ZNONODE && end > path) ? CLI_OK : cli_refuse(cli, rc, parent);
+        answer_free(a);
+        free(parent);
+        if (status != CLI_OK || !end) {
+            return status;
+        }
+    }
+    return CLI_OK;
+}
+
 static enum cli_status create(struct cli *cli, const char *path, const struct creation *creation,
                               const struct value *value, const struct ACL_vector *acl)
 {
     struct answer *a = client_create(&cli->client, path, value->data, value->len, acl,
                                      creation->mode, creation->ttl_ms);
     int rc = client_wait(&cli->client, a, 0);
+    if (rc == ZNONODE && creation->with_parents) {
+        answer_free(a);
+        enum cli_status status = create_parents(cli, path);
+        if (status != CLI_OK) {
+            return status;
+        }
+        a = client_create(&cli->client, path, value->data, value->len, acl, creation->mode,
+                          creation->ttl_ms);
+        rc = client_wait(&cli->client, a, 0);
+    }
     bool is_ephemeral =
         creation->mode == ZOO_EPHEMERAL || creation->mode == ZOO_EPHEMERAL_SEQUENTIAL;
     if (is_ephemeral && (rc == ZOK || creation->mode == ZOO_EPHEMERAL)) {

@@ -145,6 +145,8 @@ def test_bash_completes_znodes_of_the_server_that_is_named(bench, new_server, au
     assert complete("getE") == ["getEphemerals"]
     assert complete("get", "/ap") == ["/app", "/apple"]
     assert complete("get", "-s", "/app/") == ["/app/port"]
+    assert complete("import", "-d") == ["-delete", "-dryrun"]
+    assert complete("import", "-file", script) == [str(script)]
     files = ["tls,tls_ca", "=", f"{authority.pem},tls_cert", "=", authority.folder / "client.pem"]
     assert complete("-o", *files, "get", "/app/", port=secure) == ["/app/port"]
 

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/export_acl.h"
+
+#include <stdlib.h>
+
+#include "common/proto/export.h"
+#include "common/proto/metadata.h"
+#include "common/proto/opcode.h"
+#include "common/xalloc.h"
+
+/* Grants nothing. Servers mask what follows the colon. */
+#define TEMPORARY_ID "zkcli-import:x"
+
+static struct wire entries_of(struct vec acl)
+{
+    struct wire w;
+    wire_init_vec(&w, acl);
+    return w;
+}
+
+static bool next_entry(struct wire *w, struct acl *entry)
+{
+    return wire_left(w) > 0 && acl_decode(w, entry);
+}
+
+static struct acl make_entry(int32_t perms, const char *scheme, const char *id)
+{
+    return (struct acl){ perms, slice_of_str(scheme), slice_of_str(id) };
+}
+
+/* The state is METADATA_NONE for other entries. */
+static struct metadata parse_metadata(struct acl entry)
+{
+    struct metadata m = { .state = METADATA_NONE };
+    if (slice_eq_str(entry.scheme, METADATA_SCHEME)) {
+        char *id = xstrndup((const char *)entry.id.data, slice_size(entry.id));
+        m = metadata_is_entry(METADATA_SCHEME, id) ? metadata_parse(id, entry.perms) : m;
+        free(id);
+    }
+    return m;
+}
+
+static bool is_metadata_entry(struct acl entry)
+{
+    return parse_metadata(entry).state != METADATA_NONE;
+}
+
+/* ---- building -------------------------------------------------------------------------------- */
+
+void acl_builder_reset(struct acl_builder *b)
+{
+    buf_reset(&b->raw);
+    b->count = 0;
+}
+
+void acl_builder_add(struct acl_builder *b, struct acl entry)
+{
+    struct buf scratch = BUF_EMPTY;
+    entry = export_normalize_entry(entry, &scratch);
+    entry.perms &= PERM_ALL;
+    acl_encode(&b->raw, &entry);
+    b->count++;
+    buf_fini(&scratch);
+}
+
+void acl_builder_add_all(struct acl_builder *b, struct vec acl, bool is_metadata)
+{
+    struct acl entry;
+    for (struct wire w = entries_of(acl); next_entry(&w, &entry);) {
+        if (is_metadata_entry(entry) == is_metadata) {
+            acl_builder_add(b, entry);
+        }
+    }
+}
+
+struct vec acl_builder_vec(const struct acl_builder *b)
+{
+    return (struct vec){ b->count, { b->raw.data, (int32_t)b->raw.len } };
+}
+
+/* ---- comparing ------------------------------------------------------------------------------- */
+
+static bool is_mask_of(struct slice mask, struct slice id)
+{
+    return mask.len >= 2 && id.len >= mask.len - 1 &&
+           memcmp(mask.data + mask.len - 2, ":x", 2) == 0 &&
+           memcmp(mask.data, id.data, (size_t)mask.len - 1) == 0;
+}
+
+static bool has_same_id(struct acl a, struct acl b)
+{
+    return slice_eq(a.scheme, b.scheme) &&
+           (slice_eq(a.id, b.id) || (slice_eq_str(a.scheme, "digest") &&
+                                     (is_mask_of(a.id, b.id) || is_mask_of(b.id, a.id))));
+}
+
+static bool contains(struct vec acl, struct acl wanted)
+{
+    struct acl entry;
+    for (struct wire w = entries_of(acl); next_entry(&w, &entry);) {
+        if (entry.perms == wanted.perms && has_same_id(entry, wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_subset(struct vec a, struct vec b, bool is_metadata_only)
+{
+    struct acl entry;
+    for (struct wire w = entries_of(a); next_entry(&w, &entry);) {
+        if ((!is_metadata_only || is_metadata_entry(entry)) && !contains(b, entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool export_acl_is_equal(struct vec a, struct vec b)
+{
+    return slice_eq(a.raw, b.raw) || (is_subset(a, b, false) && is_subset(b, a, false));
+}
+
+bool export_acl_has_equal_metadata(struct vec a, struct vec b)
+{
+    return is_subset(a, b, true) && is_subset(b, a, true);
+}
+
+static int32_t perms_of(struct vec acl, struct acl identity)
+{
+    int32_t perms = 0;
+    struct acl entry;
+    for (struct wire w = entries_of(acl); next_entry(&w, &entry);) {
+        perms |= has_same_id(entry, identity) ? entry.perms : 0;
+    }
+    return perms;
+}
+
+bool export_acl_grants_world(struct vec acl, int32_t perms)
+{
+    return (perms_of(acl, make_entry(0, "world", "anyone")) & perms) == perms;
+}
+
+bool export_acl_has_auth(struct vec acl)
+{
+    struct acl entry;
+    for (struct wire w = entries_of(acl); next_entry(&w, &entry);) {
+        if (slice_eq_str(entry.scheme, "auth")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- during an import ------------------------------------------------------------------------ */
+
+static struct metadata find_metadata(struct vec acl)
+{
+    struct metadata m = { .state = METADATA_NONE };
+    struct acl entry;
+    for (struct wire w = entries_of(acl); m.state == METADATA_NONE && next_entry(&w, &entry);) {
+        m = parse_metadata(entry);
+    }
+    return m;
+}
+
+/* Where owners or types differ, only root has access. */
+static void add_common_metadata(struct acl_builder *out, struct metadata old, struct metadata new)
+{
+    struct metadata both = { .state = METADATA_VALID };
+    if (old.state == METADATA_VALID && new.state == METADATA_VALID &&
+        old.uid == new.uid &&old.gid == new.gid &&old.is_link == new.is_link) {
+        both = old;
+        both.mode &= new.mode;
+    }
+    char id[METADATA_TEXT_SIZE];
+    metadata_format(&both, id);
+    acl_builder_add(out, make_entry(0, METADATA_SCHEME, id));
+}
+
+void export_acl_build_intersection(struct acl_builder *out, struct vec old, struct vec new)
+{
+    struct acl entry;
+    acl_builder_reset(out);
+    for (struct wire w = entries_of(old); next_entry(&w, &entry);) {
+        if (!export_acl_grants_world(new, PERM_READ) && !(perms_of(new, entry) & PERM_READ)) {
+            entry.perms &= ~PERM_READ;
+        }
+        if (!is_metadata_entry(entry)) {
+            acl_builder_add(out, entry);
+        }
+    }
+    if (export_acl_grants_world(old, PERM_READ) && !export_acl_grants_world(new, PERM_READ)) {
+        for (struct wire w = entries_of(new); next_entry(&w, &entry);) {
+            entry.perms &= PERM_READ;
+            if (entry.perms != 0) {
+                acl_builder_add(out, entry);
+            }
+        }
+    }
+    if (export_acl_has_equal_metadata(old, new)) {
+        acl_builder_add_all(out, old, true);
+    } else {
+        add_common_metadata(out, find_metadata(old), find_metadata(new));
+    }
+}
+
+void export_acl_build_temporary(struct acl_builder *out, struct vec acl, bool is_authenticated)
+{
+    const int32_t perms = PERM_ALL & ~PERM_WRITE;
+    acl_builder_reset(out);
+    acl_builder_add_all(out, acl, false);
+    acl_builder_add_all(out, acl, true);
+    acl_builder_add(out, is_authenticated ? make_entry(perms, "auth", "")
+                                          : make_entry(perms, "world", "anyone"));
+    acl_builder_add(out, make_entry(0, "digest", TEMPORARY_ID));
+}
+
+bool export_acl_is_temporary(struct vec acl)
+{
+    return contains(acl, make_entry(0, "digest", TEMPORARY_ID));
+}
