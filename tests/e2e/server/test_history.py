@@ -1,16 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""zkserver history and zkserver export, beside a running server."""
+"""zkserver history and zkserver export, beside a running server. HISTORY_SEEDS=N runs more random histories."""
 import json
+import os
+import random
 import re
+import shutil
 from datetime import datetime, timezone
 
 import pytest
 
 from harness import rawzk as z
-from harness.bench import ZKSERVER
+from harness.bench import ZKCLI, ZKSERVER
+from harness.ensemble import SESSION_MS
 from harness.servers import NEVER_MS
 from harness.waiting import wait_for
 
+SEEDS = range(int(os.environ.get("HISTORY_SEEDS", 1)))
 TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"
 LOCAL_ACL = [(31, "ip", "127.0.0.1")]
 
@@ -143,6 +148,95 @@ def test_retain_time_keeps_history(bench, own):
     server.write_config()
     tool(bench, server.config, "cleanup", "-n3")
     assert len(files(server.data, "snapshot")) == 3
+
+
+# ---- random histories ---------------------------------------------------------------------------
+
+
+def random_op(rng):
+    """Many fail, which is logged too. No container or TTL expires, since that would race with the live export."""
+    path = "/t" + "".join(rng.choice(["/a", "/a-b"]) for _ in range(rng.randint(1, 3)))
+    data = rng.choice([None, b"", rng.randbytes(4), f"é {rng.random()}\n".encode()])
+    acl = rng.choice([z.OPEN_ACL, LOCAL_ACL, [*LOCAL_ACL, (rng.randint(1, 31), "world", "anyone")]])
+    return rng.choice(
+        [
+            *[(z.CREATE, z.create_body(path, data, acl))] * 4,
+            (z.CREATE, z.create_body("/t/q/n-", data, acl, rng.choice([2, 3]))),
+            (z.CREATE, z.create_body(path, data, acl, 1)),
+            *[(z.DELETE, z.versioned(path))] * 4,
+            *[(z.SET_DATA, z.set_body(path, data))] * 2,
+            (z.SET_ACL, z.jstr(path) + z.jacl(acl) + z.jint(-1)),
+        ]
+    )
+
+
+def write_randomly(rng, conn, count):
+    """Pipelined, so that the tree changes while a snapshot is written. Returns the last zxid."""
+    for _ in range(count):
+        if rng.random() < 0.3:
+            ops = [random_op(rng) for _ in range(rng.randint(1, 3))]
+            conn.request(z.MULTI, z.multi_body([op for op in ops if op[0] != z.SET_ACL] or [(z.CHECK, z.versioned("/"))]))
+        else:
+            conn.request(*random_op(rng))
+    return max(conn.answer().zxid for _ in range(count))
+
+
+def play_history(bench, ensemble, rng):
+    """Returns the live export of /t for some zxids, and a member that ran throughout. Each round has another leader."""
+    live, stopped = {}, []
+    for number in range(3):
+        leader = ensemble.leader()
+        conn = leader.raw(timeout=SESSION_MS)
+        if number == 0:
+            # Apache's server writes these before /t, which changes meanwhile.
+            ballast = ["/a", *(f"/a/{i}" for i in range(5000 if leader.kind == "apache" else 0))]
+            write(conn, z.MULTI, z.multi_body([(z.CREATE, z.create_body(path)) for path in ballast]))
+            write(conn, z.CREATE, z.create_body("/t"))
+            write(conn, z.CREATE, z.create_body("/t/q"))
+        for _ in range(3):
+            zxid = write_randomly(rng, conn, 120)
+            live[zxid] = bench.run([ZKCLI, "-server", leader.hosts, "export", "/t"]).stdout
+        write(conn, z.CLOSE, b"")
+        ensemble.wait_until_applied()
+        if number < 2:
+            leader.stop()
+            stopped.append(leader)
+            if leader.kind == "apache":  # 3.8 may fail to start from its own fuzzy snapshot: "ACL not available"
+                shutil.rmtree(leader.data / "version-2")
+            ensemble.leader()
+            leader.start()
+            ensemble.wait_until_serving()
+    return live, next(server for server in ensemble.servers if server not in stopped)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("kind", ["zkserver", "apache", pytest.param("apache-without-digests", marks=pytest.mark.apache)])
+def test_export_at_equals_the_live_export(bench, new_ensemble, kind, seed):
+    digests = "false" if "without" in kind else "true"
+    ensemble = new_ensemble([kind.split("-")[0]] * 3, snapCount=150, autopurge__purgeInterval=0, digest__enabled=digests)
+    ensemble.start()
+    rng = random.Random(seed)
+    live, server = play_history(bench, ensemble, rng)
+    assert len({zxid >> 32 for zxid in live}) >= 3 and len(set(live.values())) == len(live)
+
+    # A member that has received a snapshot lacks the earlier points. No member may be wrong.
+    for zxid, expected in live.items():
+        runs = [bench.run([ZKSERVER, "export", f"--at={zxid:#x}", "/t", s.config], check=False) for s in ensemble.servers]
+        assert {run.stdout for run in runs if run.returncode == 0} == {expected}
+        assert all(run.returncode == 0 or (run.returncode == 1 and run.stdout == "") for run in runs)
+
+    # Just after its zxid a snapshot of Apache's has later changes. The log alone gives the reference.
+    snapshots = [zxid for zxid, _ in files(server.data, "snapshot")]
+    reference = bench.path("reference")
+    (reference / "version-2").mkdir(parents=True)
+    for _, path in [files(server.data, "snapshot")[0], *files(server.data, "log")]:
+        shutil.copy(path, reference / "version-2")
+    (reference / "zoo.cfg").write_text(f"dataDir={reference}\nclientPort={server.port}\n")
+    first_epoch = [zxid for zxid in snapshots if min(live) - 120 <= zxid < min(live) + 240]
+    assert first_epoch
+    for zxid in (snapshot + later for snapshot in first_epoch for later in (0, 1, 3)):
+        at = f"--at={zxid:#x}"
+        assert tool(bench, server.config, "export", at, "/t").stdout == tool(bench, reference / "zoo.cfg", "export", at, "/t").stdout
 
 
 def test_export_at_a_time(bench, own):
