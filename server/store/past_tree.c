@@ -144,21 +144,6 @@ static bool has_later_change(struct replay *r, const char *root)
 
 /* ---- replaying ------------------------------------------------------------------------------- */
 
-enum { UNSUITABLE = 1 };
-
-/* False if a delete met children from later in a fuzzy snapshot, which leaves the znode with a wrong state. */
-static bool apply(struct data_tree *tree, const struct txn *txn)
-{
-    struct apply_result result = { .subs = NULL };
-    data_tree_apply(tree, txn, &result);
-    bool ok = result.top.type != OP_DELETE || result.top.err != ZK_NOT_EMPTY;
-    for (int32_t i = 0; i < result.sub_count; i++) {
-        ok &= result.subs[i].type != OP_DELETE || result.subs[i].err != ZK_NOT_EMPTY;
-    }
-    apply_result_fini(&result);
-    return ok;
-}
-
 /* Applies txns until one is at or after zxid. */
 static int replay_to(struct replay *r, int64_t zxid)
 {
@@ -167,9 +152,8 @@ static int replay_to(struct replay *r, int64_t zxid)
         struct txn txn;
         rc = replay_read(r, &txn);
         if (rc == 1) {
-            rc = apply(r->tree, &txn)
-                     ? replay_check(r, &txn)
-                     : replay_fail(r, UNSUITABLE, "the oldest snapshot has later changes");
+            data_tree_apply(r->tree, &txn, NULL);
+            rc = replay_check(r, &txn);
         } else if (rc == 0 && replay_count_snapshots(r, r->zxid) < r->snapshots.count) {
             rc = replay_fail(r, -ENODATA, "the log in %s has a gap after zxid 0x%" PRIx64,
                              r->log_dir, (uint64_t)r->zxid);
@@ -180,6 +164,8 @@ static int replay_to(struct replay *r, int64_t zxid)
     }
     return rc;
 }
+
+enum { UNSUITABLE = 1 };
 
 /* 0, UNSUITABLE if an older snapshot may do, or an error. */
 static int load_from(struct replay *r, size_t index, int64_t zxid, const char *root,

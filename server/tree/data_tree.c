@@ -358,11 +358,32 @@ static void delete_node(struct data_tree *t, struct znode *n, struct slice path,
     acl_table_unref(&t->acls, acl_id);
 }
 
+/* Replay over a fuzzy snapshot: a node that was deleted at zxid and then created again may already have its later
+ * children. They go first; their own txns follow (L6). */
+static void delete_later_descendants(struct data_tree *t, struct znode *top, int64_t zxid)
+{
+    struct buf path = BUF_EMPTY;
+    for (struct znode *n = top; top->first_child && top->first_child->stat.czxid >= zxid;) {
+        while (n->first_child) {
+            n = n->first_child;
+        }
+        struct znode *parent = n->parent;
+        buf_reset(&path);
+        znode_append_path(n, &path);
+        delete_node(t, n, (struct slice){ path.data, (int32_t)path.len }, zxid);
+        n = parent;
+    }
+    buf_fini(&path);
+}
+
 static enum zk_err apply_delete(struct data_tree *t, int64_t zxid, struct slice path)
 {
     struct znode *n = data_tree_find(t, path);
     if (n == t->root) {
         return ZK_BAD_ARGUMENTS;
+    }
+    if (n && n->first_child) {
+        delete_later_descendants(t, n, zxid);
     }
     if (n && n->first_child) {
         return ZK_NOT_EMPTY;

@@ -218,11 +218,11 @@ static void test_every_point_is_exact_or_refused(void **state)
         for (int txn = 0; txn < TXNS; txn++) {
             assert_int_equal(seed % 4 < 2 ? load_zxid(&w, txn) : load_time(&w, txn), 0);
         }
-        /* Now the oldest snapshot is fuzzy. */
+        /* Now the oldest snapshot is fuzzy, over at most 2 * PATHS txns. */
         fake_fs_remove(w.fs, DIR "/snapshot.0");
         for (int txn = 0; txn < TXNS; txn++) {
             int rc = load_zxid(&w, txn);
-            assert_true(rc == 0 || rc == -ERANGE);
+            assert_true(rc == 0 || (rc == -ERANGE && txn < SNAPSHOT_EVERY + 2 * PATHS));
             refused[seed % 2] += rc != 0 && txn >= SNAPSHOT_EVERY;
         }
         world_fini(&w);
@@ -259,6 +259,30 @@ static void test_a_point_in_a_missing_log_file_is_refused(void **state)
         world_fini(&w);
     }
     assert_true(between_epochs > 0);
+}
+
+static void apply(struct data_tree *t, int64_t zxid, int32_t type, union txn_body body)
+{
+    data_tree_apply(t, &(struct txn){ .hdr = { .zxid = zxid, .type = type }, .body = body }, NULL);
+}
+
+static void test_L6_delete_of_a_znode_that_has_later_children(void **state)
+{
+    (void)state;
+    struct data_tree *t = data_tree_new(&(struct data_tree_config){ 0 });
+    for (int i = 1; i <= 4; i++) {
+        const struct create_txn create = { slice_of_str(paths[i]), SLICE_EMPTY, acl_open(), false,
+                                           -1 };
+        apply(t, 10 + i, OP_CREATE, (union txn_body){ .create = create });
+    }
+    const union txn_body delete = { .delete = { slice_of_str("/t") } };
+    apply(t, 20, OP_DELETE, delete);
+    assert_non_null(find(t, 4));
+    t->last_zxid = 4; /* the snapshot's name */
+    apply(t, 5, OP_DELETE, delete);
+    assert_null(find(t, 1));
+    assert_int_equal(data_tree_count(t), 4);
+    data_tree_free(t);
 }
 
 static void test_the_ends_of_the_history(void **state)
@@ -324,6 +348,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_point_is_exact_or_refused),
         cmocka_unit_test(test_a_point_in_a_missing_log_file_is_refused),
+        cmocka_unit_test(test_L6_delete_of_a_znode_that_has_later_children),
         cmocka_unit_test(test_the_ends_of_the_history),
         cmocka_unit_test(test_points_as_text),
     };
