@@ -78,7 +78,8 @@ def send(conn: Any, bursts: list[Burst]) -> None:
 
 
 def shell(command: str, folder: Path) -> None:
-    subprocess.run(["sh", "-c", command], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    """The shell changes the directory: with cwd=, Python would block the relay's threads until the mount has replied."""
+    subprocess.run(["sh", "-c", f'cd "$0" && {command}', folder], check=True, stdout=subprocess.DEVNULL)
 
 
 def measure(relay: Relay, job: Callable[[], None]) -> dict[str, int]:

@@ -43,7 +43,8 @@ def far(bench, server, new_mount):
         mounts.append(mount)
         mount.sync()
         mount.relay = relay
-        mount.cost = lambda command: relay.measure(lambda: bench.sh(command, cwd=mount.path))
+        # With cwd=, Python would block the relay's threads until the mount has replied.
+        mount.cost = lambda command: relay.measure(lambda: bench.sh(f"cd {mount.path} && {command}"))
         return mount
 
     with Relay(server.port, RTT) as relay:
