@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from harness import rawzk as z
 from harness.bench import Bench
 from harness.mounts import Mount
-from harness.relay import SFTP, Relay
+from harness.latency import SFTP, Relay
 from harness.servers import Server
 from programs import say
 

@@ -1,95 +1,107 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A TCP relay that adds a round-trip time and counts sequential round trips.
-
-A request's depth is one more than that of the deepest reply that its sender had received. The greatest depth is the number of
-round trips that could not overlap. Unlike a job's time, it hardly depends on the machine's load."""
-import contextlib
-import queue
+"""A recording relay in front of the quorum ports of an ensemble whose servers have hosts of their
+own: what each says as a learner, and what it is told, is written down. The servers do not know."""
 import socket
 import threading
 import time
-from collections import namedtuple
 
-Cost = namedtuple("Cost", "round_trips requests received_bytes seconds")
+from .namespaces import NAMESPACES, enter
+from .ports import free_port
+from .waiting import TIMEOUT
 
-# Where a frame has its request id, after the length.
-ZOOKEEPER, SFTP = slice(4, 8), slice(5, 9)
-_PING = (-2).to_bytes(4, "big", signed=True)
+# What comes from other hosts; the relay is on the server's own.
+REDIRECT = """
+table ip relay {{
+    chain arriving {{
+        type nat hook prerouting priority dstnat;
+        iifname eth0 tcp dport {quorum_port} redirect to :{relay_port}
+    }}
+}}
+"""
 
 
-def _start(function, *arguments):
-    threading.Thread(target=function, args=arguments, daemon=True).start()
+class Conversation:
+    """One connection: what each side has said."""
+
+    def __init__(self, learner, leader):
+        self.learner, self.leader = learner, leader  # servers
+        self.by_learner, self.by_leader = bytearray(), bytearray()
 
 
-class Relay:
-    def __init__(self, target_port, rtt, protocol=ZOOKEEPER):
-        self._target_port, self._rtt, self._protocol = target_port, rtt, protocol
-        self._depth = self._requests = self._received_bytes = 0
-        self._sockets = []
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self._listener.getsockname()[1]
-        self.hosts = f"127.0.0.1:{self.port}"
-        _start(self._accept)
+class Relays:
+    """For an ensemble that is not started yet."""
 
-    def __enter__(self):
-        return self
+    def __init__(self, ensemble):
+        self.conversations = []
+        self._listeners, self._sockets = [], []
+        self._by_address = {server.host.address: server for server in ensemble.servers}
+        for leader in ensemble.servers:
+            self._put_before(leader)
 
-    def __exit__(self, *_):
-        for sock in [self._listener, *self._sockets]:
-            with contextlib.suppress(OSError):
+    def _put_before(self, leader):
+        host, relay_port = leader.host, free_port()
+        quorum_port = int(leader.settings[f"server.{leader.sid}"].split(":")[1])
+        host.filter(REDIRECT.format(quorum_port=quorum_port, relay_port=relay_port))
+        with open("/proc/thread-self/ns/net", "rb") as home:
+            with open(NAMESPACES / host.namespace, "rb") as there:
+                enter(there)
+            try:
+                listener = socket.create_server((host.address, relay_port))
+                self._listeners.append(listener)
+                threading.Thread(
+                    target=self._accept, args=(listener, leader, quorum_port), daemon=True
+                ).start()
+            finally:
+                enter(home)
+
+    def _accept(self, listener, leader, quorum_port):
+        while True:
+            try:
+                near, (address, _) = listener.accept()
+            except OSError:  # closed
+                return
+            far = self._reach((leader.host.address, quorum_port))
+            if not far:
+                near.close()
+                continue
+            self._sockets += [near, far]
+            talk = Conversation(self._by_address[address], leader)
+            self.conversations.append(talk)
+            for source, sink, record in (
+                (near, far, talk.by_learner),
+                (far, near, talk.by_leader),
+            ):
+                threading.Thread(
+                    target=self._copy, args=(source, sink, record), daemon=True
+                ).start()
+
+    @staticmethod
+    def _reach(target):
+        """A server listens on its quorum port a moment after it was elected. Until then it would
+        refuse, and the learner try again; here the learner is accepted and waits."""
+        deadline = time.monotonic() + TIMEOUT
+        while time.monotonic() < deadline:
+            try:
+                return socket.create_connection(target)
+            except ConnectionRefusedError:
+                time.sleep(0.01)
+            except OSError:  # the test is over, and its network gone
+                return None
+        return None
+
+    def _copy(self, source, sink, record):
+        try:
+            while piece := source.recv(65536):
+                record += piece
+                sink.sendall(piece)
+        except OSError:
+            pass
+        for sock in (source, sink):
+            try:
                 sock.shutdown(socket.SHUT_RDWR)
+            except OSError:
+                pass
+
+    def close(self):
+        for sock in (*self._listeners, *self._sockets):
             sock.close()
-
-    def measure(self, job):
-        before = self._totals()
-        job()
-        return Cost(*(now - then for now, then in zip(self._totals(), before)))
-
-    def _totals(self):
-        return self._depth, self._requests, self._received_bytes, time.monotonic()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                client = self._listener.accept()[0]
-                server = socket.create_connection(("127.0.0.1", self._target_port))
-                self._sockets += [client, server]
-                depths = {}
-                for source, sink in ((client, server), (server, client)):
-                    sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                    in_transit = queue.SimpleQueue()
-                    _start(self._receive, source, in_transit, depths, source is client)
-                    _start(self._deliver, sink, in_transit)
-
-    def _receive(self, source, in_transit, depths, is_request):
-        rest = b""
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 20):
-                due, depth = time.monotonic() + self._rtt / 2, 0
-                ids, rest = self._split(rest + data)
-                for request_id in ids:
-                    if not is_request:
-                        depth = max(depth, depths.pop(request_id, 0))
-                    elif request_id != _PING:
-                        depths[request_id] = self._depth + 1
-                        self._requests += 1
-                self._received_bytes += 0 if is_request else len(data)
-                in_transit.put((due, data, depth))
-        in_transit.put(None)
-
-    def _split(self, data):
-        """Returns the ids of the complete frames, and the remaining bytes."""
-        ids, at = [], 0
-        while len(data) >= (end := at + 4 + int.from_bytes(data[at : at + 4], "big")):
-            ids.append(data[at : at + 9][self._protocol])
-            at = end
-        return ids, data[at:]
-
-    def _deliver(self, sink, in_transit):
-        with contextlib.suppress(OSError):
-            for due, data, depth in iter(in_transit.get, None):
-                time.sleep(max(0.0, due - time.monotonic()))
-                if depth > self._depth:
-                    self._depth = depth
-                sink.sendall(data)
-            sink.shutdown(socket.SHUT_WR)

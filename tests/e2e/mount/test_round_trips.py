@@ -7,7 +7,7 @@ import threading
 import pytest
 
 from harness import rawzk as z
-from harness.relay import Relay
+from harness.latency import Relay
 from harness.waiting import wait_for
 
 from .timeouts import LONG_SESSION, long_sessions
