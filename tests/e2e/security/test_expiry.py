@@ -149,7 +149,7 @@ def test_a_mount_keeps_its_valid_certificate(bench, files, new_server):
 
     files.issue("client", **EXPIRED)
     assert expiry_after_reconnect() == first.not_after
-    assert re.search(f"client.pem: the certificate expired on {DATE}; renew it; going on with", mount.process.log())
+    assert re.search(f"client.pem: the certificate expired on {DATE}; renew it; keeping the", mount.process.log())
     renewed = files.issue("client")
     assert expiry_after_reconnect() == renewed.not_after
     assert mount.process.log().count("the certificate expires on") == 1

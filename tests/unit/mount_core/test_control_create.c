@@ -26,7 +26,9 @@ static void on_created(void *arg, int rc, struct inode *take_node)
 /* Creates /n, which is answered with rc. */
 static void create(enum inode_kind kind, int rc)
 {
-    const struct control_spec spec = { kind, -1, core->cache.table.root, "n", NULL, { 0 } };
+    const struct control_spec spec = {
+        .kind = kind, .ttl_ms = -1, .dir = core->cache.table.root, .name = "n"
+    };
     outcome = NO_END;
     control_create(core, &spec, NULL, on_created, NULL);
     answer_rc("create /n", rc);
