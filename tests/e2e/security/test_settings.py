@@ -40,7 +40,8 @@ def test_status_page_admits_whom_the_client_port_admits(bench, new_server, setti
         return json.loads(port.get(f"/znode?path={path}", **headers).text)
 
     for path in ("/", "/missing"):
-        assert ask(path).keys() == {"path", "is_editor", "error"} and "requires a login" in ask(path)["error"]
+        assert ask(path).keys() == {"path", "is_editor", "login", "error"}
+        assert "requires a login" in ask(path)["error"]
     assert ("children" in ask("/", **PASSWORD)) == admits_digest
     assert (port.edit("PUT", "/new", b"v")[0] == 200) == admits_digest
 
