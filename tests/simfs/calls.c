@@ -10,6 +10,8 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 #include "common/xalloc.h"
 #include "tests/simfs/device.h"
@@ -154,10 +156,11 @@ static int open_known(struct vnode *dir, const char *name, struct vnode *v, int 
     int withheld = O_CREAT | O_EXCL | (v->machine->has_atomic_o_trunc ? 0 : O_TRUNC);
     struct fuse_open_in in = { .flags = (uint32_t)(flags & ~withheld) };
     struct fuse_open_out out;
-    if (vnode_is_dir(v)) {
-        return -EISDIR;
+    if (!S_ISREG(v->attr.mode)) {
+        return vnode_is_dir(v) ? -EISDIR : -ELOOP;
     }
-    int rc = ask(v, FUSE_OPEN, &in, sizeof(in), NULL, &out, sizeof(out));
+    int rc = vnode_permit(v, flags & O_ACCMODE ? W_OK : R_OK);
+    rc = rc ? rc : ask(v, FUSE_OPEN, &in, sizeof(in), NULL, &out, sizeof(out));
     if (rc < 0) {
         return rc;
     }
@@ -180,9 +183,9 @@ struct created {
 };
 
 /* The directory is locked. */
-static int create(struct vnode *dir, const char *name, int flags)
+static int create(struct vnode *dir, const char *name, int flags, mode_t mode)
 {
-    struct fuse_create_in in = { .flags = (uint32_t)flags, .mode = S_IFREG | 0644 };
+    struct fuse_create_in in = { .flags = (uint32_t)flags, .mode = S_IFREG | mode };
     struct created out;
     int rc = ask(dir, FUSE_CREATE, &in, sizeof(in), name, &out, sizeof(out));
     if (rc < 0) {
@@ -199,7 +202,7 @@ static int create(struct vnode *dir, const char *name, int flags)
 }
 
 /* again: LOOK_ANEW, if what the kernel knows has been found wrong. */
-static int open_path(struct machine *m, const char *path, int flags, unsigned again)
+static int open_path(struct machine *m, const char *path, int flags, mode_t mode, unsigned again)
 {
     const char *name;
     struct vnode *dir;
@@ -215,7 +218,7 @@ static int open_path(struct machine *m, const char *path, int flags, unsigned ag
     unsigned look = (may_create ? LOOK_LOCKED : 0) | (flags & O_EXCL ? LOOK_ANEW : again);
     rc = vnode_look_up(dir, name, look, &v);
     if (may_create && rc == -ENOENT) {
-        rc = create(dir, name, flags);
+        rc = create(dir, name, flags, mode);
     } else if (rc == 0 && flags & O_EXCL) {
         rc = -EEXIST;
     }
@@ -232,11 +235,16 @@ static int open_path(struct machine *m, const char *path, int flags, unsigned ag
     return rc;
 }
 
-int call_open(const char *path, int flags)
+int call_open_mode(const char *path, int flags, mode_t mode)
 {
     struct machine *m = enter(SYS_openat);
-    int rc = open_path(m, path, flags, 0);
-    return rc == -ESTALE ? open_path(m, path, flags, LOOK_ANEW) : rc;
+    int rc = open_path(m, path, flags, mode, 0);
+    return rc == -ESTALE ? open_path(m, path, flags, mode, LOOK_ANEW) : rc;
+}
+
+int call_open(const char *path, int flags)
+{
+    return call_open_mode(path, flags, 0644);
 }
 
 /* ---- read ---------------------------------------------------------------------------------------------------------------- */
@@ -447,25 +455,67 @@ int call_stat(const char *path, struct fuse_attr *out)
     return rc;
 }
 
-int call_chmod(const char *path)
+/* Calls fn with the inode of the path. After ESTALE it looks the last name up again, once. */
+static int with_inode(long syscall, const char *path, int (*fn)(struct vnode *v, void *arg),
+                      void *arg)
 {
-    struct vnode *v;
-    int rc = vnode_walk(enter(SYS_fchmodat), path, NULL, &v);
+    const char *name = NULL;
+    struct vnode *dir;
+    int rc = vnode_walk(enter(syscall), path, &name, &dir);
     if (rc) {
         return rc;
     }
-    const struct fuse_setattr_in in = { .valid = FATTR_MODE, .mode = v->attr.mode };
-    rc = set_attr(v, &in);
-    vnode_unref(v);
+    rc = name ? -ESTALE : fn(dir, arg);
+    for (int tries = 0; name && tries < 2 && rc == -ESTALE; tries++) {
+        struct vnode *v;
+        rc = vnode_look_up(dir, name, tries ? LOOK_ANEW : 0, &v);
+        if (rc == 0) {
+            rc = fn(v, arg);
+            vnode_unref(v);
+        }
+    }
+    vnode_unref(dir);
     return rc;
 }
 
-int call_mkdir(const char *path)
+static int change_attr(struct vnode *v, void *arg)
+{
+    struct fuse_setattr_in in = *(struct fuse_setattr_in *)arg;
+    in.mode |= v->attr.mode & S_IFMT;
+    return set_attr(v, &in);
+}
+
+int call_chmod(const char *path, mode_t mode)
+{
+    struct fuse_setattr_in in = { .valid = FATTR_MODE, .mode = mode };
+    return with_inode(SYS_fchmodat, path, change_attr, &in);
+}
+
+int call_chown(const char *path, uid_t uid)
+{
+    struct fuse_setattr_in in = { .valid = FATTR_UID, .uid = uid };
+    return with_inode(SYS_fchownat, path, change_attr, &in);
+}
+
+static int read_target(struct vnode *v, void *arg)
+{
+    const struct iovec *out = arg;
+    return S_ISLNK(v->attr.mode) ? ask(v, FUSE_READLINK, NULL, 0, NULL, out->iov_base, out->iov_len)
+                                 : -EINVAL;
+}
+
+ssize_t call_readlink(const char *path, char *out, size_t size)
+{
+    return with_inode(SYS_readlinkat, path, read_target, &(struct iovec){ out, size });
+}
+
+/* Makes a link to the target, or a directory if that is NULL. */
+static int make_name(const char *path, const char *target)
 {
     const char *name;
     struct vnode *dir;
     struct vnode *known = NULL;
-    int rc = vnode_walk(enter(SYS_mkdirat), path, &name, &dir);
+    int rc = vnode_walk(enter(target ? SYS_symlinkat : SYS_mkdirat), path, &name, &dir);
     if (rc) {
         return rc;
     }
@@ -474,12 +524,14 @@ int call_mkdir(const char *path)
     if (rc == -ENOENT) {
         struct fuse_mkdir_in in = { .mode = 0755 };
         struct fuse_entry_out out;
-        rc = ask(dir, FUSE_MKDIR, &in, sizeof(in), name, &out, sizeof(out));
+        rc = target ? device_ask(dir->machine, FUSE_SYMLINK, dir->nodeid, NULL, 0, name, target,
+                                 &out, sizeof(out))
+                    : ask(dir, FUSE_MKDIR, &in, sizeof(in), name, &out, sizeof(out));
         if (rc >= 0) {
             known = vnode_take(dir->machine, &out, 0);
             name_put(dir, name, known, valid_until(out.entry_valid, out.entry_valid_nsec));
             vnode_doubt(dir);
-            inotify_tell(dir, IN_CREATE | IN_ISDIR, name);
+            inotify_tell(dir, IN_CREATE | (target ? 0 : IN_ISDIR), name);
             rc = 0;
         }
     } else if (rc == 0) {
@@ -491,6 +543,16 @@ int call_mkdir(const char *path)
     }
     vnode_unref(dir);
     return rc;
+}
+
+int call_mkdir(const char *path)
+{
+    return make_name(path, NULL);
+}
+
+int call_symlink(const char *target, const char *path)
+{
+    return make_name(path, target);
 }
 
 static int remove_name(const char *path, uint32_t opcode, uint32_t kind)

@@ -15,7 +15,9 @@
 struct inotify;
 struct process;
 
+/* No call follows a symbolic link. */
 int call_open(const char *path, int flags);
+int call_open_mode(const char *path, int flags, mode_t mode);
 ssize_t call_read(int fd, void *out, size_t size);
 /* lseek to the beginning */
 void call_rewind(int fd);
@@ -33,8 +35,10 @@ int call_mkdir(const char *path);
 int call_unlink(const char *path);
 int call_rmdir(const char *path);
 int call_rename(const char *from, const char *to);
-/* Sets the mode that the node has. */
-int call_chmod(const char *path);
+int call_symlink(const char *target, const char *path);
+ssize_t call_readlink(const char *path, char *out, size_t size);
+int call_chmod(const char *path, mode_t mode);
+int call_chown(const char *path, uid_t uid);
 /* Calls fn for each name but "." and "..". */
 int call_list(const char *path, void (*fn)(void *arg, const char *name), void *arg);
 /* For /proc: where the process is in a file that it has open, and the file's number. */

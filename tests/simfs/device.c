@@ -92,7 +92,7 @@ static const char *name_of(uint32_t opcode)
         [FUSE_FLUSH] = "FLUSH",         [FUSE_INIT] = "INIT",     [FUSE_OPENDIR] = "OPENDIR",
         [FUSE_READDIR] = "READDIR",     [FUSE_CREATE] = "CREATE", [FUSE_RELEASEDIR] = "RELEASEDIR",
         [FUSE_FALLOCATE] = "FALLOCATE", [FUSE_SETLK] = "SETLK",   [FUSE_SETLKW] = "SETLKW",
-        [FUSE_FSYNC] = "FSYNC",
+        [FUSE_FSYNC] = "FSYNC",         [FUSE_SYMLINK] = "SYMLINK", [FUSE_READLINK] = "READLINK",
     };
     return opcode < sizeof(names) / sizeof(names[0]) && names[opcode] ? names[opcode] : "?";
 }
@@ -350,6 +350,7 @@ static struct question *new_question(struct device *d, uint32_t opcode, uint64_t
                                  .opcode = opcode,
                                  .unique = d->unique += UNIQUE_STEP,
                                  .nodeid = nodeid,
+                                 .uid = q->caller->uid,
                                  .pid = q->caller->is_hidden ? 0 : (uint32_t)q->caller->pid };
     char *at = (char *)(q->request + 1);
     if (in_len) {

@@ -25,7 +25,10 @@ static struct {
     bool is_trying;
     bool is_discreet;
     bool refuses_add_watch;
+    void (*observer)(const struct entry *e);
 } tree;
+
+static const struct metadata no_metadata = { .state = METADATA_NONE };
 
 static const int64_t first_zxid = 0x100000000;
 
@@ -51,6 +54,14 @@ static void note_moment(struct entry *e)
     int len = e->stat.dataLength;
     e->moments[e->count++] =
         (struct moment){ tree.zxid, e->is_there, ensemble_hash(e->data, len), len };
+    if (tree.observer) {
+        tree.observer(e);
+    }
+}
+
+void ensemble_observe(void (*fn)(const struct entry *e))
+{
+    tree.observer = fn;
 }
 
 static struct entry *find_entry(const char *path, uint64_t hash)
@@ -144,6 +155,7 @@ void ensemble_begin(void)
     struct entry *root = ensemble_entry("/");
     root->is_there = true;
     root->perms = ZOO_PERM_ALL;
+    root->metadata = no_metadata;
     root->count = 0;
     note_moment(root);
 }
@@ -281,16 +293,27 @@ static void change_children(struct entry *parent, int by)
     parent->stat.pzxid = tree.zxid;
 }
 
-void ensemble_set_perms(const char *path, int perms)
+int ensemble_set_acl(const char *path, int perms, struct metadata metadata, int aversion)
 {
     struct entry *e = ensemble_entry(path);
-    if (e->is_there) {
-        tree.zxid++;
-        e->perms = perms;
-        e->stat.aversion++;
-        timeline_note("ensemble  %llx  grants %d at %s", (unsigned long long)tree.zxid, perms,
-                      path);
+    if (!e->is_there || (aversion != -1 && aversion != e->stat.aversion)) {
+        return e->is_there ? ZBADVERSION : ZNONODE;
     }
+    e->acl_zxid = ++tree.zxid;
+    e->perms = perms;
+    e->metadata = metadata;
+    e->stat.aversion++;
+    timeline_note("ensemble  %llx  grants %d at %s, mode %o, uid %u", (unsigned long long)tree.zxid,
+                  perms, path, metadata.mode, metadata.uid);
+    if (tree.observer) {
+        tree.observer(e);
+    }
+    return ZOK;
+}
+
+void ensemble_set_perms(const char *path, int perms)
+{
+    ensemble_set_acl(path, perms, ensemble_entry(path)->metadata, -1);
 }
 
 bool ensemble_is_discreet(void)
@@ -309,7 +332,8 @@ int ensemble_may(const char *path, int perm)
     return !e->is_there || e->perms & perm ? ZOK : ZNOAUTH;
 }
 
-static int create(const char *path, const void *data, int len, int64_t owner, int perms)
+static int create(const char *path, const void *data, int len, int64_t owner, int perms,
+                  struct metadata metadata)
 {
     struct entry *e = ensemble_entry(path);
     struct entry *parent = parent_of(path);
@@ -322,12 +346,14 @@ static int create(const char *path, const void *data, int len, int64_t owner, in
     tree.zxid++;
     e->is_there = true;
     e->perms = perms;
+    e->metadata = metadata;
     e->stat = (struct Stat){ .czxid = tree.zxid, .pzxid = tree.zxid, .ephemeralOwner = owner };
     put_data(e, data, len);
     e->stat.ctime = e->stat.mtime;
     change_children(parent, 1);
     note_moment(e);
-    timeline_note("ensemble  %llx  created %s, %d bytes", (unsigned long long)tree.zxid, path, len);
+    timeline_note("ensemble  %llx  created %s, %d bytes, mode %o", (unsigned long long)tree.zxid,
+                  path, len, metadata.mode);
     fire(path, WATCH_DATA, ZOO_CREATED_EVENT);
     fire(parent->path, WATCH_KIDS, ZOO_CHILD_EVENT);
     return ZOK;
@@ -335,12 +361,18 @@ static int create(const char *path, const void *data, int len, int64_t owner, in
 
 int ensemble_create(const char *path, const void *data, int len, int64_t owner)
 {
-    return create(path, data, len, owner, ZOO_PERM_ALL);
+    return create(path, data, len, owner, ZOO_PERM_ALL, no_metadata);
+}
+
+int ensemble_create_with(const char *path, const void *data, int len, int64_t owner,
+                         struct metadata metadata)
+{
+    return create(path, data, len, owner, ZOO_PERM_ALL, metadata);
 }
 
 int ensemble_create_unreadable(const char *path)
 {
-    return create(path, "x", 1, 0, ZOO_PERM_ALL & ~ZOO_PERM_READ);
+    return create(path, "x", 1, 0, ZOO_PERM_ALL & ~ZOO_PERM_READ, no_metadata);
 }
 
 int ensemble_number(const char *path)
@@ -431,6 +463,7 @@ void ensemble_try_end(void)
         e->is_there = copy->is_there;
         e->stat = copy->stat;
         e->perms = copy->perms;
+        e->metadata = copy->metadata;
         e->is_saved = false;
         free(copy);
         if (e->is_of_try) {

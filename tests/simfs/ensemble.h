@@ -15,6 +15,7 @@
 
 #include "common/htable.h"
 #include "common/list.h"
+#include "common/proto/metadata.h"
 
 enum { ENSEMBLE_PATH_BYTES = 112, CHILDREN_MAX = 64 };
 
@@ -34,6 +35,8 @@ struct entry {
     bool is_saved;  /* was touched in that time */
     struct Stat stat;
     int perms;              /* ZOO_PERM_ bits that everybody has */
+    struct metadata metadata;
+    int64_t acl_zxid;       /* of the last setACL */
     char *data;             /* owned; NULL: null data */
     int64_t changed_us;
     struct moment *moments; /* owned; what it has been, the first first */
@@ -68,6 +71,8 @@ uint64_t ensemble_hash(const void *data, int len);
  * is a container. */
 enum { OWNER_CONTAINER = -1 };
 int ensemble_create(const char *path, const void *data, int len, int64_t owner);
+int ensemble_create_with(const char *path, const void *data, int len, int64_t owner,
+                         struct metadata metadata);
 int ensemble_create_unreadable(const char *path);
 /* The number that the name of the next sequential one beside this path gets. */
 int ensemble_number(const char *path);
@@ -78,6 +83,9 @@ int ensemble_delete(const char *path, int version);
 int ensemble_check(const char *path, int version);
 /* No watch tells of it. */
 void ensemble_set_perms(const char *path, int perms);
+int ensemble_set_acl(const char *path, int perms, struct metadata metadata, int aversion);
+/* fn sees each znode after each of its changes. */
+void ensemble_observe(void (*fn)(const struct entry *e));
 /* Servers since 3.8.4 tell nobody of a change who may not read the znode, and forget his watch; nor do they give him its Stat.
  * Those of some runs do. */
 bool ensemble_is_discreet(void);

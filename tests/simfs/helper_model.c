@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "common/xalloc.h"
 #include "tests/simfs/calls.h"
@@ -75,11 +76,21 @@ static int write_nothing(int fd)
     return rc;
 }
 
+static int raise_attrib(const char *path)
+{
+    struct fuse_attr attr;
+    int rc = call_stat(path, &attr);
+    if (rc) {
+        return rc;
+    }
+    return S_ISLNK(attr.mode) ? call_chown(path, attr.uid) : call_chmod(path, attr.mode & 07777);
+}
+
 static int raise_event(enum event_kind kind, const char *path, const char *from)
 {
     switch (kind) {
     case EVENT_LINK_CREATED:
-        return -EPERM; /* the simulated mounts have no links */
+        return call_symlink(".", path);
     case EVENT_FILE_CHANGED:
         return write_nothing(call_open(path, O_WRONLY));
     case EVENT_FILE_CREATED:
@@ -91,7 +102,7 @@ static int raise_event(enum event_kind kind, const char *path, const char *from)
     case EVENT_DIR_DELETED:
         return call_rmdir(path);
     case EVENT_ATTRIB:
-        return call_chmod(path);
+        return raise_attrib(path);
     case EVENT_FILE_MOVED_IN:
         return call_rename("/" EVENT_HELPER_DIR "/" EVENT_HELPER_FILE, path);
     case EVENT_FILE_MOVED:

@@ -43,6 +43,8 @@ static void daemon_main(void *arg)
     /* Where it is not needed it would hide what else goes wrong. */
     options.recheck_time_ms = ensemble_is_discreet() ? 500 : 0;
     options.page_cache = m->has_page_cache;
+    options.posix = options.default_permissions = m->has_posix;
+    options.uid = options.gid = 0;
     options.tree_watch = chance_one_in(2) ? 2 : 0;
     options.child_watches = ensemble_is_discreet() ? 2 : options.child_watches;
     snprintf(device, sizeof(device), "/dev/fd/%d", device_fd(m));
@@ -75,10 +77,10 @@ static void begin_fuse(struct machine *m)
     m->has_atomic_o_trunc = out.flags & FUSE_ATOMIC_O_TRUNC;
 }
 
-struct machine *machine_begin(void)
+struct machine *machine_begin(bool has_posix)
 {
     struct machine *m = &machines[machine_count];
-    *m = (struct machine){ .index = machine_count };
+    *m = (struct machine){ .index = machine_count, .has_posix = has_posix };
     m->has_page_cache = chance_one_in(4);
     m->has_containers = chance_one_in(3);
     list_init(&m->vnodes);

@@ -22,6 +22,7 @@ struct machine {
     struct device *device; /* owned */
     struct process *daemon;
     bool has_page_cache; /* the mount option */
+    bool has_posix;      /* the mount option */
     bool has_containers; /* most programs are hidden from the daemon */
     bool is_ready;
     bool is_over; /* the daemon is to end */
@@ -39,7 +40,7 @@ extern struct machine machines[MACHINES_MAX];
 extern int machine_count;
 
 /* Starts a host, and mounts. */
-struct machine *machine_begin(void);
+struct machine *machine_begin(bool has_posix);
 /* Unmounts; the fiber that runs waits for it. */
 void machine_end(struct machine *m);
 

@@ -11,6 +11,7 @@ struct machine;
 
 struct process {
     pid_t pid;
+    uid_t uid;
     struct machine *machine;
     long syscall;   /* that it is in */
     int fd;         /* the first argument of that, if it is a descriptor */

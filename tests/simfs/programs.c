@@ -20,6 +20,7 @@
 #include "tests/simfs/ledger.h"
 #include "tests/simfs/locks.h"
 #include "tests/simfs/machine.h"
+#include "tests/simfs/modes.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/queue.h"
 #include "tests/simfs/saves.h"
@@ -142,6 +143,24 @@ static void bystander(int arg)
     while (goes_on()) {
         saves_visit();
         fiber_pause(chance_below(30000));
+    }
+}
+
+static void mode_changer(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        modes_change();
+        fiber_pause(chance_below(chance_one_in(3) ? 60000 : 2000));
+    }
+}
+
+static void mode_reader(int uid)
+{
+    process_current()->uid = (uid_t)uid;
+    while (goes_on()) {
+        modes_read();
+        fiber_pause(chance_below(chance_one_in(4) ? 20000 : 500));
     }
 }
 
@@ -389,6 +408,11 @@ static void start_programs(struct machine *m)
     if (chance_one_in(2)) {
         start(m, "a bystander", bystander, 0);
     }
+    if (m->has_posix) {
+        start(m, "a mode changer", mode_changer, 0);
+        start(m, "root", mode_reader, 0);
+        start(m, "another user", mode_reader, MODES_OTHER_UID);
+    }
     start(m, "ls", looker, 0);
     if (chance_one_in(2)) {
         start(m, "the kernel", pressure, 0);
@@ -404,9 +428,11 @@ void programs_run(void)
     services_begin();
     diaries_begin();
     saves_begin();
+    modes_begin();
+    bool has_posix = chance_one_in(3);
     int count = 1 + (int)chance_below(MACHINES_MAX);
     for (int i = 0; i < count; i++) {
-        start_programs(machine_begin());
+        start_programs(machine_begin(has_posix));
     }
     start(&machines[0], "somebody else", stranger, 0);
     start(&machines[0], "a remote renamer", renamer, 0);
@@ -432,6 +458,9 @@ void programs_run(void)
         fiber_set_context(process_new(&machines[i]));
         files_check_calm();
         saves_check_calm();
+        if (has_posix) {
+            modes_check_calm();
+        }
         ledger_check(&machines[i]);
         machine_end(&machines[i]);
     }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/xalloc.h"
 #include "tests/simfs/device.h"
@@ -101,6 +102,9 @@ void vnode_set_size(struct vnode *v, int64_t size)
 void vnode_learn(struct vnode *v, const struct fuse_attr *attr, uint64_t valid_s, uint32_t valid_ns,
                  uint64_t attr_version)
 {
+    if (v->attr.mode && ((v->attr.mode ^ attr->mode) & S_IFMT)) {
+        timeline_fail("inode %llu changes its type", (unsigned long long)v->nodeid);
+    }
     if (attr_version != 0 && v->attr_version > attr_version) {
         return;
     }
@@ -159,6 +163,29 @@ int vnode_update(struct vnode *v, const uint64_t *fh, struct fuse_attr *seen)
     *seen = out.attr;
     vnode_learn(v, &out.attr, out.attr_valid, out.attr_valid_nsec, attr_version);
     return 0;
+}
+
+static bool is_granted(const struct vnode *v, unsigned wanted)
+{
+    uid_t uid = process_current()->uid;
+    unsigned granted = v->attr.uid == uid ? v->attr.mode >> 6 : v->attr.mode;
+    return uid == 0 || (granted & wanted) == wanted;
+}
+
+/* As in Linux, the inode's attributes decide, even if a newer reply was discarded. Cached ones are fetched again before they
+ * refuse. */
+int vnode_permit(struct vnode *v, unsigned wanted)
+{
+    if (!v->machine->has_posix) {
+        return 0;
+    }
+    if (timeline_now_us() < v->attr_until_us && is_granted(v, wanted)) {
+        return 0;
+    }
+    struct fuse_attr seen;
+    vnode_doubt(v);
+    int rc = vnode_update(v, NULL, &seen);
+    return rc ? rc : is_granted(v, wanted) ? 0 : -EACCES;
 }
 
 /* ---- a directory's lock --------------------------------------------------------------------------------------------------------- */
@@ -312,12 +339,13 @@ int vnode_walk(struct machine *m, const char *path, const char **last, struct vn
         size_t len = strcspn(next, "/");
         bool is_last = next[len] == '\0';
         snprintf(text, sizeof(text), "%.*s", (int)len, next);
-        if (is_last && last) {
+        int rc = vnode_permit(at, X_OK);
+        if (rc == 0 && is_last && last) {
             *last = next;
             break;
         }
-        struct vnode *below;
-        int rc = vnode_look_up(at, text, 0, &below);
+        struct vnode *below = NULL;
+        rc = rc ? rc : vnode_look_up(at, text, 0, &below);
         vnode_unref(at);
         if (rc) {
             return rc;

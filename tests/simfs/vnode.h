@@ -68,6 +68,9 @@ void vnode_set_size(struct vnode *v, int64_t size);
 /* Asks for the attributes if they are not valid any more. fh: NULL, or by which descriptor. *seen is what stat(2) reports: the
  * reply, even if that is too old to be cached. 0 or -errno. */
 int vnode_update(struct vnode *v, const uint64_t *fh, struct fuse_attr *seen);
+/* The check of default_permissions, which only mounts with the option posix have. wanted: R_OK, W_OK and X_OK bits. 0 or
+ * -errno. */
+int vnode_permit(struct vnode *v, unsigned wanted);
 
 /* A directory's lock: many may look names up in it at a time, one may change them. */
 void vnode_lock(struct vnode *dir, bool is_shared);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
+#include "client/base/acl_metadata.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/options/options.h"
@@ -77,8 +78,14 @@ void call_answer(struct call *c, int rc)
 {
     struct String_vector names = { c->name_count, c->names };
     bool is_own = rc == c->rc;
-    struct ACL granted = { c->perms, ZOO_ANYONE_ID_UNSAFE };
-    const struct ACL_vector acl = { 1, &granted };
+    char scheme[] = METADATA_SCHEME;
+    char id[METADATA_TEXT_SIZE];
+    struct ACL entries[] = { { c->perms, ZOO_ANYONE_ID_UNSAFE }, { 0, { scheme, id } } };
+    struct ACL_vector acl = { 1, entries };
+    if (c->metadata.state == METADATA_VALID) {
+        metadata_format(&c->metadata, id);
+        acl.count++;
+    }
     struct zkc_result result = { .rc = rc, .value_len = -1 };
     if (is_own) {
         result.stat = c->has_stat ? &c->stat : NULL;
@@ -234,44 +241,44 @@ void call_trees(struct zkc *z, enum op op, const char *path, const char *const *
     }
 }
 
-static void change(struct zkc *z, enum op op, struct step step, uint64_t errand, zkc_done_fn done,
-                   void *arg)
+static void change(struct zkc *z, enum op op, struct step step, const struct ACL_vector *acl,
+                   uint64_t errand, zkc_done_fn done, void *arg)
 {
     struct call *c = new_call(z, op, 0, 1, errand, done, arg);
     set_step(&c->steps[0], step.type, step.path, step.data, step.len, step.version, step.mode);
+    c->steps[0].metadata = acl_metadata(acl);
+    c->perms = op == SET_ACL ? acl->data[0].perms : 0;
     submit(c);
 }
 
 void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
              uint64_t errand, zkc_done_fn done, void *arg)
 {
-    struct step s = { ZKC_STEP_SET, (char *)path, (char *)data, len, version, 0 };
-    change(z, SET, s, errand, done, arg);
+    struct step s = { ZKC_STEP_SET, (char *)path, (char *)data, len, version, 0, { 0 } };
+    change(z, SET, s, NULL, errand, done, arg);
 }
 
 void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
                  uint64_t errand, zkc_done_fn done, void *arg)
 {
-    (void)acl;
-    struct step s = { ZKC_STEP_CHECK, (char *)path, NULL, -1, version, 0 };
-    change(z, SET_ACL, s, errand, done, arg);
+    struct step s = { ZKC_STEP_CHECK, (char *)path, NULL, -1, version, 0, { 0 } };
+    change(z, SET_ACL, s, acl, errand, done, arg);
 }
 
 void zkc_create(struct zkc *z, const char *path, const void *data, int len,
                 const struct ACL_vector *acl, int mode, int64_t ttl_ms, uint64_t errand,
                 zkc_done_fn done, void *arg)
 {
-    (void)acl;
     (void)ttl_ms;
-    struct step s = { ZKC_STEP_CREATE, (char *)path, (char *)data, len, -1, mode };
-    change(z, CREATE, s, errand, done, arg);
+    struct step s = { ZKC_STEP_CREATE, (char *)path, (char *)data, len, -1, mode, { 0 } };
+    change(z, CREATE, s, acl, errand, done, arg);
 }
 
 void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
                 void *arg)
 {
-    struct step s = { ZKC_STEP_DELETE, (char *)path, NULL, -1, version, 0 };
-    change(z, DELETE, s, errand, done, arg);
+    struct step s = { ZKC_STEP_DELETE, (char *)path, NULL, -1, version, 0, { 0 } };
+    change(z, DELETE, s, NULL, errand, done, arg);
 }
 
 void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
@@ -282,6 +289,7 @@ void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t 
         const struct zkc_step *s = &steps[i];
         set_step(&c->steps[i], s->type, s->path, s->data, s->data ? s->len : -1, s->version,
                  s->mode);
+        c->steps[i].metadata = acl_metadata(s->acl);
     }
     submit(c);
 }

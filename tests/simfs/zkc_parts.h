@@ -45,6 +45,7 @@ struct step {
     int len;
     int version;
     int mode;
+    struct metadata metadata; /* of a create or setACL */
 };
 
 struct call {
@@ -71,7 +72,8 @@ struct call {
     int value_len;
     char *names[CHILDREN_MAX]; /* owned */
     int name_count;
-    int perms;                /* that the ACL gives to everybody */
+    int perms;                /* that the ACL gives to everybody; also of a setACL */
+    struct metadata metadata;
     zoo_op_result_t *results; /* owned; of a multi */
     struct Stat *stats;       /* owned; theirs */
 };

@@ -42,6 +42,7 @@ static int read_entry(struct call *c)
         return ZNOAUTH;
     }
     c->perms = e->perms;
+    c->metadata = e->metadata;
     c->has_stat = e->is_there;
     c->stat = e->stat;
     if (!e->is_there) {
@@ -64,7 +65,7 @@ static int create(const struct zkc *z, struct step *s, bool is_trial)
     int64_t owner = s->mode == ZOO_CONTAINER ? OWNER_CONTAINER : is_ephemeral ? z->session_id : 0;
     char path[ENSEMBLE_PATH_BYTES];
     snprintf(path, sizeof(path), is_numbered ? "%s%010d" : "%s", s->path, ensemble_number(s->path));
-    int rc = ensemble_create(path, s->data, s->len, owner);
+    int rc = ensemble_create_with(path, s->data, s->len, owner, s->metadata);
     if (rc == ZOK && !is_trial) {
         free(s->path);
         s->path = xstrdup(path);
@@ -139,7 +140,7 @@ int server_serve(struct call *c)
     case MULTI:
         return carry_out_all(c);
     case SET_ACL:
-        return ZUNIMPLEMENTED;
+        return ensemble_set_acl(first->path, c->perms, first->metadata, first->version);
     default:
         rc = carry_out(c->z, first, false);
         c->has_stat = rc == ZOK && c->op != DELETE;
