@@ -186,9 +186,7 @@ uint64_t hash_bytes(const void *data, size_t len, uint64_t seed)
         left -= 8;
     }
     uint64_t tail = 0;
-    if (left > 0 && len >= 8) {
-        memcpy(&tail, p + left - 8, 8); /* a fixed size is one load; the overlap is harmless */
-    } else if (left > 0) {
+    if (left > 0) {
         memcpy(&tail, p, left);
     }
     h = mix(h ^ tail, 0xa0761d6478bd642fu);

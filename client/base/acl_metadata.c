@@ -43,9 +43,10 @@ static bool has_same_part(const struct ACL_vector *a, const struct ACL_vector *b
         if (!x || !y) {
             return !x && !y;
         }
-        size_t compared = (is_metadata ? strcspn(x->id.id, ":") : strlen(x->id.id)) + 1;
+        const char *end = is_metadata ? ":" : "";
+        size_t len = strcspn(x->id.id, end);
         if (x->perms != y->perms || strcmp(x->id.scheme, y->id.scheme) != 0 ||
-            strncmp(x->id.id, y->id.id, compared) != 0) {
+            len != strcspn(y->id.id, end) || strncmp(x->id.id, y->id.id, len) != 0) {
             return false;
         }
     }

@@ -37,14 +37,21 @@ static void count_undelivered(const struct fs_notification *n, int by)
     }
 }
 
-static struct fs_notification *push(struct core *core, enum notification_type type,
-                                    struct inode *inode)
+static struct fs_notification *push_empty(struct core *core, enum notification_type type)
 {
     struct fs_notification *n = xmalloc(sizeof(*n));
-    *n = (struct fs_notification){ .type = type, .inode = inode ? inode_ref(inode) : NULL };
+    *n = (struct fs_notification){ .type = type };
     list_init(&n->end.link);
     list_push_back(&core->notifications.queue, &n->link);
     core->notifications.count++;
+    return n;
+}
+
+static struct fs_notification *push(struct core *core, enum notification_type type,
+                                    struct inode *inode)
+{
+    struct fs_notification *n = push_empty(core, type);
+    n->inode = inode_ref(inode);
     count_undelivered(n, 1);
     return n;
 }
@@ -198,7 +205,7 @@ void notify_forget_everything(struct core *core)
 
 void notify_after(struct core *core, void (*fn)(struct core *core, uint64_t id), uint64_t id)
 {
-    struct fs_notification *n = push(core, NOTIFICATION_AFTER, NULL);
+    struct fs_notification *n = push_empty(core, NOTIFICATION_AFTER);
     n->after = fn;
     n->id = id;
 }

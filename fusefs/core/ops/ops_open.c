@@ -63,11 +63,17 @@ static bool has_current_value(const struct core *core, const struct inode *node)
            (watch_has_data(node->watch) || !core->session.is_connected);
 }
 
+/* A file that was replaced after its lookup keeps its bytes for that reader, as on a local disk. */
+static bool is_replaced(const struct inode *node)
+{
+    return node && node->notify.is_replaced && node->value;
+}
+
 /* NULL if the value has gone meanwhile. A directory's null data read as empty. */
 static struct handle *make_reader(struct request *r, struct inode *inode, struct fuse_file_info *fi)
 {
     struct inode *node = inode_owner(inode);
-    if (node->dead || (inode == node && !node->value)) {
+    if ((node->dead && !is_replaced(node)) || (inode == node && !node->value)) {
         return NULL;
     }
     struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
@@ -183,7 +189,12 @@ static void truncate_first(struct request *r, const struct op *op, struct inode 
 void ops_open(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
-    struct inode *inode = ops_find(r, op->ino, 0);
+    struct inode *inode = inode_find(&core->cache.table, op->ino);
+    if (is_replaced(inode) && !open_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC)) {
+        reply_opened(r, inode, op->file);
+        return;
+    }
+    inode = ops_find(r, op->ino, 0);
     if (!inode) {
         return;
     }

@@ -106,7 +106,7 @@ static void test_advice_fits_the_command(void **state)
     (void)state;
     assert_non_null(strstr(advice_find(ZUNIMPLEMENTED, "create"), "extendedTypesEnabled=true"));
     assert_non_null(strstr(advice_find(ZUNIMPLEMENTED, "whoami"), "too old"));
-    assert_non_null(strstr(advice_find(ZNONODE, "create"), "above it"));
+    assert_non_null(strstr(advice_find(ZNONODE, "create"), "parent"));
     assert_null(advice_find(ZNONODE, "get"));
     assert_null(advice_find(ZNODEEXISTS, "create"));
 }
