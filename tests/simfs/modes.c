@@ -181,7 +181,9 @@ static void check_result(const char *path, int rc)
     bool is_offline = rc == -ETIMEDOUT || rc == -EHOSTDOWN || rc == -EINTR;
     bool is_refused = rc == -EACCES && process_current()->uid != 0 && path != link_path;
     bool is_other_type = path == shared_path && (rc == -ELOOP || rc == -EINVAL);
-    if (rc < 0 && !is_offline && !is_refused && !is_other_type) {
+    /* The kernel repeats a call only once, and this file can be replaced twice meanwhile. */
+    bool is_overtaken = path == shared_path && rc == -ESTALE;
+    if (rc < 0 && !is_offline && !is_refused && !is_other_type && !is_overtaken) {
         timeline_fail("machine %d cannot read %s: %s", machine_index(), path, strerror(-rc));
     }
 }

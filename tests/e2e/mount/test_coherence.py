@@ -245,6 +245,7 @@ def test_every_way_of_reading_sees_the_current_version(new_mount, zk, read):
         wait_for("the new value", lambda v=value: mount.read("f") == v)
         assert read(mount / "f") == value
         value += b"local"
+        mount.sync()  # an event that is raised during the write can reset the kernel's size: docs/semantics.md
         mount.write("f", value)
         assert read(mount / "f") == value
 

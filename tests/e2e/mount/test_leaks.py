@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from harness import rawzk
 from harness.bench import ZKFS
 from harness.mounts import Mount
 from harness.servers import Host
@@ -238,14 +239,14 @@ def test_walk_through_a_large_tree_leaves_few_watches(server, zk, new_mount):
 
 @pytest.mark.own_server()
 @pytest.mark.slow
-def test_eviction_keeps_the_files_that_were_read_last(server, zk, new_mount):
+def test_eviction_keeps_the_files_that_were_read_last(server, zk, new_mount, tap):
     folders, kept = 11, 10_000
     for folder in range(folders):
         zk.create(f"/{folder}", None)
         created = [zk.create_async(f"/{folder}/f{n}", b"x") for n in range(1000)]
         assert all(one.get(timeout=TIMEOUT) for one in created)
     zk.create("/app/config", b"v", makepath=True)
-    mount = new_mount(options=["idle_time=0.3,log_level=debug"])
+    mount = new_mount(hosts=tap.hosts, options=["idle_time=0.3,log_level=debug"])
 
     def wait_for_rounds(count):
         before = mount.process.log().count("znodes held")
@@ -258,9 +259,9 @@ def test_eviction_keeps_the_files_that_were_read_last(server, zk, new_mount):
         wait_for_rounds(2)
     wait_for_rounds(3)
     wait_for("the rest is evicted", lambda: metric(mount, "zkfs_inodes") < kept + 100)
-    requests = metric(mount, 'zkfs_zookeeper_requests_total{op="get"}')
+    tap.forget()
     assert mount.read("app/config") == b"v"
-    assert metric(mount, 'zkfs_zookeeper_requests_total{op="get"}') == requests
+    assert (rawzk.GET_DATA, "/app/config") not in tap.asked
 
 
 @pytest.mark.own_server()
