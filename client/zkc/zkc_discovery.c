@@ -40,7 +40,7 @@ struct zkc_discovery {
     unsigned users;                 /* by lock: the owner, and each thread; the last one frees */
     void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
     void *owner;
-    struct security security;     /* owned; threads may outlive whoever has given the options */
+    struct security security;     /* owned; its threads may outlive the caller's options */
     struct list servers;          /* by lock; owned; the given ones first */
     bool is_seeking;              /* by lock */
     char writable[ADDRESS_BYTES]; /* by lock; "": none was found */

@@ -4,7 +4,7 @@
 
 /*
  * The thread that works libzookeeper's handle; private to zkc*.c. The library has no threads of its own
- * (libzookeeper/adaptor.c), to which each request and each answer would have to be handed over. So whoever calls it has to
+ * (libzookeeper/adaptor.c), to which each request and each answer would have to be handed over. So the calling thread has to
  * be alone with it:
  *
  *      it waits for the server   whoever holds zkc's lock; a FUSE worker sends its request itself

@@ -4,8 +4,8 @@
 
 /*
  * Lines of the audit log: who has changed what, or tried to. Apache 3.8's form, `key=value` with
- * tabs between them; control characters in values are shown as \xNN, so that nobody can write
- * lines of his own. The last key, zxid, is an addition: `zkserver history` finds the line of a txn by it.
+ * tabs between them; control characters in values are shown as \xNN, so that a client cannot forge
+ * lines. The last key, zxid, is an addition: `zkserver history` finds the line of a txn by it.
  * Each line ends with a newline. Any thread.
  */
 #include "common/buf.h"

@@ -50,7 +50,7 @@ struct deferred_create {
     bool is_rival_unlike;     /* the znode that was read back has other metadata */
     bool has_acl;             /* it is known what it gets */
     bool is_strange;          /* the znode's Stat or ACL is not known */
-    bool sets;                /* somebody else has made a znode of the name */
+    bool sets;                /* another client has created a znode of that name */
     bool owes_acl;            /* acl is yet to be set, since no create has had it */
     struct in_doubt_write change;
     int tries;

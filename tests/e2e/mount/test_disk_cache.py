@@ -210,14 +210,14 @@ def test_unmount_stores_the_last_changes(host):
 
 def test_named_subtrees(host, zk):
     """What is not in the copy fails. It must not look deleted."""
-    create(zk, {"/root/a/kept/f": b"1", "/root/a/keptnot/f": b"2", "/root/other": b"3"})
+    create(zk, {"/tenant/a/kept/f": b"1", "/tenant/a/keptnot/f": b"2", "/tenant/other": b"3"})
     paths = "cache_paths=/a/kept:/later/dir"
-    mount = host.online(paths, chroot="/root")
-    create(zk, {"/root/later/dir/f": b"4"})
+    mount = host.online(paths, chroot="/tenant")
+    create(zk, {"/tenant/later/dir/f": b"4"})
     wait_until_current(mount)
     assert mount.unmount() == 0
     assert host.paths() == {"/", "/a", "/a/kept", "/a/kept/f", "/later", "/later/dir", "/later/dir/f"}
-    mount = host.boot(paths, chroot="/root")
+    mount = host.boot(paths, chroot="/tenant")
     assert (mount.read("a/kept/f"), mount.read("later/dir/f")) == (b"1", b"4")
     assert os.listdir(mount / "a/kept") == ["f"]
     fails_with(errno.ENOENT, os.stat, mount / "a/kept/missing")
