@@ -11,6 +11,7 @@
 #include "server/tree/image.h"
 #include "common/proto/path.h"
 #include "server/tree/quota.h"
+#include "server/tree/txn_ops.h"
 
 /* Up to here a tree that is loaded takes memory as it comes. */
 enum { SMALL_TREE_BYTES = 4 << 20 };
@@ -524,20 +525,6 @@ static void apply_op(struct data_tree *t, const struct txn_header *hdr, int32_t 
 
 /* ---- multi ----------------------------------------------------------------------------------------- */
 
-static bool has_failed_op(struct vec txns)
-{
-    struct wire w;
-    wire_init_vec(&w, txns);
-    for (int32_t i = 0; i < txns.count; i++) {
-        struct sub_txn sub;
-        sub_txn_decode(&w, &sub);
-        if (sub.type == OP_ERROR) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct txn_result *push_sub(struct apply_result *r)
 {
     if (r->sub_count == r->sub_cap) {
@@ -551,7 +538,7 @@ static struct txn_result *push_sub(struct apply_result *r)
 static void apply_multi(struct data_tree *t, const struct txn_header *hdr, struct vec txns,
                         struct apply_result *result)
 {
-    bool failed = has_failed_op(txns);
+    bool failed = txn_ops_have_failed(txns);
     struct wire w;
     wire_init_vec(&w, txns);
     for (int32_t i = 0; i < txns.count; i++) {

@@ -46,7 +46,7 @@ static void visit(const struct txn *txn, txn_op_fn *fn, void *arg)
     fn(arg, &op);
 }
 
-static bool has_failed(struct vec txns)
+bool txn_ops_have_failed(struct vec txns)
 {
     struct wire w;
     wire_init_vec(&w, txns);
@@ -67,7 +67,7 @@ void txn_for_each_op(const struct txn *txn, txn_op_fn *fn, void *arg)
         return;
     }
     struct vec txns = txn->body.multi.txns;
-    if (has_failed(txns)) {
+    if (txn_ops_have_failed(txns)) {
         return;
     }
     struct wire w;

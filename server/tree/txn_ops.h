@@ -22,4 +22,7 @@ typedef void txn_op_fn(void *arg, const struct txn_op *op);
 /* Calls fn for each change, in order. A failed multi has none. Nor has closeSession, whose effect depends on the tree. */
 void txn_for_each_op(const struct txn *txn, txn_op_fn *fn, void *arg);
 
+/* Whether one of the operations of a multi is an error, so that none of them applies. */
+bool txn_ops_have_failed(struct vec txns);
+
 #endif
