@@ -2,8 +2,10 @@
 #include "fusefs/fusefs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -100,19 +102,64 @@ static struct core *new_core(struct fusefs *fs)
     bool has_chance = getrandom(&setup.seed, sizeof(setup.seed), 0) == sizeof(setup.seed) &&
                       getrandom(setup.secret, sizeof(setup.secret), 0) == sizeof(setup.secret);
     zk_assert(has_chance);
+    struct journal_header *saved = fs->takeover.journal.header;
+    if (saved) { /* inode numbers depend on it */
+        setup.seed = saved->seed = fs->takeover.is_inherited ? saved->seed : setup.seed;
+    }
     return mount_new(&setup);
 }
 
-static int start_threads(struct fusefs *fs)
+static int attach(struct fusefs *fs, const char *place, const char *mountpoint)
+{
+    fs->se = new_session(fs);
+    if (!fs->se) {
+        return -EINVAL;
+    }
+    if (fuse_session_mount(fs->se, place) != 0) {
+        fuse_session_destroy(fs->se);
+        fs->se = NULL;
+        return -EIO;
+    }
+    fs->mountpoint = xstrdup(mountpoint);
+    session_io_attach(fs->se);
+    return 0;
+}
+
+/* libfuse takes this name for a file system that is mounted already. */
+static int inherit(struct fusefs *fs, const struct fusefs_setup *setup)
+{
+    char device[32];
+    snprintf(device, sizeof(device), "/dev/fd/%d", setup->device_fd);
+    fs->is_notifier_held = true; /* until the event helper is attached */
+    int err = attach(fs, device, setup->mountpoint);
+    return err ? err : takeover_load(fs);
+}
+
+static int start_threads(struct fusefs *fs, const struct fusefs_setup *setup)
 {
     struct identity identity;
     transport_get_identity(&fs->options.security, &identity);
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_START, .identity = &identity });
-    int err = notifier_start(fs);
+    int err = fs->takeover.is_inherited ? inherit(fs, setup) : 0;
+    if (err) {
+        return err;
+    }
+    err = notifier_start(fs);
     err = err ? err : disk_cache_start(fs->cache);
     err = err ? err : zkc_start(fs->zkc);
     if (err) {
         log_error("fusefs", "cannot start the notifier thread or the session: %s", strerror(-err));
+    }
+    return err;
+}
+
+static int start_helper(struct fusefs *fs)
+{
+    int err = fs->stop_fd < 0 ? -errno : event_helper_start(&fs->helper);
+    if (err) {
+        log_error("fusefs", "cannot start the event helper: %s", strerror(-err));
+    } else {
+        takeover_set_helper(fs, event_helper_pid(fs->helper));
     }
     return err;
 }
@@ -142,7 +189,8 @@ static int new_disk_cache(struct fusefs *fs)
                                                             .security = &o->security });
 }
 
-int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
+int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *setup,
+               struct fusefs **out)
 {
     struct fusefs *fs = xcalloc(1, sizeof(*fs));
     const struct zkc_callbacks callbacks = ensemble_callbacks(fs);
@@ -155,17 +203,15 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
     sem_init(&fs->receiving, 0, 1);
     fs->zkc_options = zkc_options_of(&fs->options);
     fs->zkc = zkc_new(&fs->zkc_options, &callbacks);
+    fs->on_unmount = setup->on_unmount;
+    fs->unmount_arg = setup->arg;
+    int err = takeover_init(fs, setup);
     fs->core = new_core(fs);
 
     fs->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int err = fs->stop_fd < 0 ? -errno : event_helper_start(&fs->helper);
-    if (err) {
-        log_error("fusefs", "cannot start the event helper: %s", strerror(-err));
-    } else {
-        atomic_store(&fs->helper_pid, event_helper_pid(fs->helper));
-        err = new_disk_cache(fs);
-        err = err ? err : start_threads(fs);
-    }
+    err = err ? err : start_helper(fs);
+    err = err ? err : new_disk_cache(fs);
+    err = err ? err : start_threads(fs, setup);
     if (err) {
         fusefs_free(fs);
         return err;
@@ -176,18 +222,12 @@ int fusefs_new(const struct fusefs_options *options, struct fusefs **out)
 
 int fusefs_mount(struct fusefs *fs, const char *mountpoint)
 {
-    fs->se = new_session(fs);
-    if (!fs->se) {
-        return -EINVAL;
-    }
-    if (fuse_session_mount(fs->se, mountpoint) != 0) {
-        fuse_session_destroy(fs->se);
-        fs->se = NULL;
-        return -EIO;
-    }
-    fs->mountpoint = xstrdup(mountpoint);
-    session_io_attach(fs->se);
-    return 0;
+    return attach(fs, mountpoint, mountpoint);
+}
+
+int fusefs_device_fd(const struct fusefs *fs)
+{
+    return fuse_session_fd(fs->se);
 }
 
 struct ready {
@@ -235,6 +275,7 @@ static void *wait_ready(void *arg)
         log_warn("fusefs", "no inotify events: the event helper cannot reach the mount at %s: %s",
                  fs->mountpoint, strerror(-err));
     }
+    notifier_release(fs);
     if (ready->on_ready) {
         ready->on_ready(ready->arg);
     }
@@ -275,16 +316,35 @@ static void wind_down(void *arg)
     step(fs, MOUNT_ON_CLOSED);
 }
 
+/* What still waits for us gets an error from the kernel. */
+static void unmount(struct fusefs *fs)
+{
+    if (fs->takeover.is_inherited) {
+        int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+        dup3(null_fd, fuse_session_fd(fs->se), O_CLOEXEC); /* libfuse closes it only at its end */
+        close(null_fd);
+    }
+    if (fs->on_unmount) {
+        fs->on_unmount(fs->unmount_arg, !atomic_load(&fs->is_detached));
+    }
+    fuse_session_unmount(fs->se);
+}
+
 int fusefs_serve(struct fusefs *fs, void (*on_ready)(void *arg), void *arg)
 {
     struct ready ready = { fs, on_ready, arg, 0 };
     pthread_t thread;
+    if (fs->takeover.is_inherited) {
+        takeover_replay(fs);
+    }
     int err = pthread_create(&thread, NULL, wait_ready, &ready);
     if (err) {
+        wind_down(fs);
+        unmount(fs);
         return -err;
     }
     err = serve_requests(fs, fs->stop_fd, wind_down, fs);
-    fuse_session_unmount(fs->se); /* what still waits for us gets an error from the kernel */
+    unmount(fs);
     pthread_join(thread, NULL);
     return err ? err : ready.error;
 }
@@ -314,6 +374,7 @@ void fusefs_free(struct fusefs *fs)
     mount_free(fs->core);
     disk_cache_free(fs->cache);
     zkc_free(fs->zkc);
+    takeover_fini(fs);
     fusefs_options_fini(&fs->options);
     pthread_cond_destroy(&fs->settled_wake);
     pthread_cond_destroy(&fs->notifier_wake);

@@ -13,6 +13,8 @@
  *
  *      fusefs_new -> [fusefs_connect] -> fusefs_mount -> fusefs_serve (blocks) -> fusefs_free
  *
+ * A mount that is taken over goes from fusefs_new to fusefs_serve.
+ *
  * fusefs_new forks the event helper, so it must run before the process has threads or holds /dev/fuse,
  * and after it has become a daemon.
  */
@@ -21,9 +23,26 @@
 struct fusefs;
 struct fusefs_options;
 
+struct fusefs_setup {
+    const char *
+        ensemble; /* HOSTS[/CHROOT], or another name of the tree that is the same for a successor */
+    /* To take a mount over: its /dev/fuse and its state, which fusefs_new takes, and its path. Else the descriptors are -1. */
+    int device_fd;
+    int state_fd;
+    const char *mountpoint;
+    /* Called when serving has ended, so that other processes close /dev/fuse. is_mounted: the kernel has not ended the mount.
+     * One that was taken over is left dead for this function to remove. May be NULL. */
+    void (*on_unmount)(void *arg, bool is_mounted);
+    void *arg;
+};
+
+/* Returns why a mount with this state cannot be taken over, for the caller to free; NULL if it can. */
+char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble);
+
 /* Takes a copy of what it needs of the options. Starts the event helper and the ZooKeeper client; does
  * not wait for the connection. 0 or -errno. */
-int fusefs_new(const struct fusefs_options *options, struct fusefs **out);
+int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *setup,
+               struct fusefs **out);
 
 /* Waits until the ensemble has given a session and the root znode (the chroot) was seen, so that a
  * mount at boot neither shows an empty place nor fails because the servers start a little later.
@@ -45,6 +64,13 @@ int fusefs_serve(struct fusefs *fs, void (*on_ready)(void *arg), void *arg);
 
 /* Ends fusefs_serve soon. Any thread, and safe in a signal handler. */
 void fusefs_stop(struct fusefs *fs);
+
+/* What a successor needs, both borrowed: /dev/fuse once it is mounted, and the state, which is -1 if none is kept. */
+int fusefs_device_fd(const struct fusefs *fs);
+int fusefs_state_fd(const struct fusefs *fs);
+/* Waits a moment for writes in flight, and stops the file system for good. The process must _exit next, which leaves mount and
+ * session to a successor. Any thread. */
+void fusefs_leave(struct fusefs *fs);
 
 /* Unmounts if still mounted, closes the ZooKeeper session, ends the event helper. NULL is fine. */
 void fusefs_free(struct fusefs *fs);

@@ -46,6 +46,7 @@ int daemonise_init(struct daemonise *d, const char *log_file)
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigaddset(&set, SIGHUP);
+    sigaddset(&set, SIGUSR2);
     *d = (struct daemonise){
         .report_fd = -1, .signal_fd = -1, .journal_fd = -1, .log_file = log_file
     };
@@ -53,6 +54,7 @@ int daemonise_init(struct daemonise *d, const char *log_file)
     signal(SIGTERM, SIG_DFL);
     signal(SIGINT, SIG_DFL);
     signal(SIGHUP, SIG_DFL);
+    signal(SIGUSR2, SIG_DFL);
     signal(SIGCHLD, SIG_DFL);
     signal(SIGPIPE, SIG_IGN);
     if (sigprocmask(SIG_BLOCK, &set, NULL) != 0) {

@@ -4,17 +4,22 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/helper_process.h"
 #include "common/xalloc.h"
 #include "mountd/find_program.h"
@@ -31,15 +36,23 @@ struct identity {
     uint32_t dev_minor;
 };
 
-/* The one packet that the guard gets. */
+/* The packet that arms the guard. The daemon's only other one is the byte LEAVING. */
 struct order {
     struct identity mount;
+    int timeout_ms;
+    bool auto_unmount;
     char path[PATH_MAX];
 };
 
+enum { LEAVING = 'L' };
+
+/* LEAVE_MS: a daemon that has not left by then is killed, which a successor copes with. LINGER_MS: see on_main_thread_end. */
+enum { LEAVE_MS = 15000, LINGER_MS = 1000 };
+
 struct guard {
-    pid_t pid;
+    pid_t pid; /* 0: it has been stopped */
     int socket_fd;
+    bool is_holding;
     char *fusermount; /* owned; NULL: not there */
 };
 
@@ -91,22 +104,183 @@ static void take_away(struct order *order, const char *fusermount)
     execl(fusermount, fusermount, "-u", "-z", "-q", "--", order->path, (char *)NULL);
 }
 
-_Noreturn static void child_main(int socket_fd, const char *fusermount)
+/* Fails all calls although a thread of the dead daemon still has /dev/fuse open. */
+static void abort_connection(const struct order *order)
 {
-    helper_process_isolate("zkfs-guard", socket_fd);
-    struct order order = { .path = "" };
-    struct order next;
-    ssize_t got;
-    while ((got = recv(HELPER_PROCESS_FD, &next, sizeof(next), 0)) > 0 ||
-           (got < 0 && errno == EINTR)) {
-        if (got > 0) {
-            memcpy(&order, &next, (size_t)got); /* the path's NUL is the packet's end */
-        }
+    struct identity now;
+    char name[64];
+    snprintf(name, sizeof(name), "/sys/fs/fuse/connections/%u/abort", order->mount.dev_minor);
+    int fd = open(name, O_WRONLY | O_CLOEXEC);
+    if (fd >= 0 && write(fd, "1", 1) == 1) {
+        return;
     }
-    if (order.path[0] != '\0') {
-        take_away(&order, fusermount);
+    /* The descriptor keeps the mount busy, so that it is aborted and stays. */
+    if (open(order->path, O_PATH | O_CLOEXEC) >= 0 && identify(order->path, &now) &&
+        is_same(&now, &order->mount)) {
+        umount2(order->path, MNT_FORCE | UMOUNT_NOFOLLOW);
+    }
+}
+
+struct watch {
+    struct order order;    /* path is empty until it is armed */
+    struct holder_fds fds; /* the connection is a successor's */
+    pid_t daemon;
+    int daemon_fd; /* -1: all its threads have exited */
+    int signal_fd; /* readable when its main thread has */
+    bool is_vacant;
+    bool is_planned;
+    bool is_taken;  /* by the successor that is connected */
+    int64_t due_ms; /* monotonic, see on_due; INT64_MAX: never */
+    bool is_dying;
+    const char *fusermount;
+};
+
+_Noreturn static void finish(struct watch *w, bool unmounts)
+{
+    bool is_stuck = w->is_vacant && w->daemon_fd >= 0 && !w->is_taken;
+    if (is_stuck && w->order.path[0] != '\0') {
+        abort_connection(&w->order);
+    }
+    holder_close(&w->fds);
+    if (unmounts) {
+        take_away(&w->order, w->fusermount);
     }
     _exit(0);
+}
+
+static void note_vacant(struct watch *w)
+{
+    if (w->is_vacant) {
+        return;
+    }
+    bool waits = w->fds.fd[HOLDER_LISTENER] >= 0 && (w->is_planned || !w->order.auto_unmount);
+    w->is_vacant = true;
+    w->due_ms = clock_now_ms() + (waits ? w->order.timeout_ms : 0);
+    if (waits || w->is_taken) {
+        holder_say(w->fds.fd[HOLDER_CONNECTION], HOLDER_VACANT);
+    }
+}
+
+static void on_daemon(struct watch *w)
+{
+    struct order next = { .path = "" };
+    struct holder_fds fds = HOLDER_NO_FDS;
+    size_t len = holder_receive(w->daemon_fd, &next, sizeof(next) - 1, &fds);
+    if (len == 0) {
+        w->daemon_fd = -1;
+        note_vacant(w);
+    } else if (len == 1) {
+        w->is_planned = true;
+    } else {
+        w->order = next;
+        w->fds = fds;
+        if (fds.fd[HOLDER_CONNECTION] >= 0) {
+            holder_say(fds.fd[HOLDER_CONNECTION], HOLDER_RELEASE);
+            close(fds.fd[HOLDER_CONNECTION]);
+            w->fds.fd[HOLDER_CONNECTION] = -1;
+        }
+    }
+}
+
+/* The other threads follow at once, but for one that is notifying the kernel: that can wait for an unanswered request. */
+static void on_main_thread_end(struct watch *w)
+{
+    struct signalfd_siginfo info;
+    bool is_parent =
+        read(w->signal_fd, &info, sizeof(info)) > 0 && (pid_t)info.ssi_pid == w->daemon;
+    if (is_parent && !w->is_vacant) {
+        w->is_dying = true;
+        w->due_ms = clock_now_ms() + LINGER_MS;
+    }
+}
+
+static void on_connection(struct watch *w)
+{
+    int fd = holder_accept(w->fds.fd[HOLDER_LISTENER]);
+    const char greeting = w->is_vacant ? HOLDER_VACANT : HOLDER_SERVED;
+    if (fd >= 0) {
+        holder_send(fd, &greeting, 1, &w->fds);
+        w->fds.fd[HOLDER_CONNECTION] = fd;
+    }
+}
+
+static void on_successor(struct watch *w)
+{
+    int fd = w->fds.fd[HOLDER_CONNECTION];
+    enum holder_message message = holder_hear(fd, 0);
+    if (message == HOLDER_RELEASE && w->is_vacant) {
+        finish(w, false);
+    } else if (message != HOLDER_TAKE) {
+        close(fd);
+        w->fds.fd[HOLDER_CONNECTION] = -1;
+        w->is_taken = false;
+    } else if (w->is_vacant) {
+        w->is_taken = true;
+        holder_say(fd, HOLDER_VACANT);
+    } else {
+        w->is_taken = w->is_planned = true;
+        w->due_ms = w->is_dying ? w->due_ms : clock_now_ms() + LEAVE_MS;
+        holder_say(w->daemon_fd, HOLDER_TAKE);
+    }
+}
+
+static void on_due(struct watch *w)
+{
+    if (w->is_vacant) {
+        finish(w, w->order.auto_unmount);
+    } else if (w->is_dying) {
+        note_vacant(w);
+    } else {
+        kill(w->daemon, SIGKILL);
+        w->due_ms = INT64_MAX;
+    }
+}
+
+static void await_event(struct watch *w)
+{
+    int connection = w->fds.fd[HOLDER_CONNECTION];
+    /* The device is not polled while it is served, because each request would wake this process. */
+    struct pollfd fds[] = {
+        { .fd = w->daemon_fd, .events = POLLIN },
+        { .fd = w->signal_fd, .events = POLLIN },
+        { .fd = connection >= 0 ? connection : w->fds.fd[HOLDER_LISTENER], .events = POLLIN },
+        { .fd = w->is_vacant && !w->is_taken ? w->fds.fd[HOLDER_DEVICE] : -1 },
+    };
+    bool is_timed = w->due_ms != INT64_MAX && !(w->is_vacant && w->is_taken);
+    int64_t left_ms = is_timed ? w->due_ms - clock_now_ms() : -1;
+    if (is_timed && left_ms <= 0) {
+        on_due(w);
+    } else if (poll(fds, 4, (int)left_ms) <= 0) {
+        return;
+    } else if (fds[0].revents != 0) {
+        on_daemon(w);
+    } else if (fds[1].revents != 0) {
+        on_main_thread_end(w);
+    } else if (fds[2].revents != 0) {
+        (connection >= 0 ? on_successor : on_connection)(w);
+    } else {
+        w->daemon_fd = -1; /* unmounted or aborted: there is nothing to abort */
+        finish(w, w->order.auto_unmount);
+    }
+}
+
+_Noreturn static void child_main(int socket_fd, pid_t daemon, const char *fusermount)
+{
+    sigset_t set;
+    helper_process_isolate("zkfs-guard", socket_fd);
+    sigemptyset(&set);
+    sigaddset(&set, SIGRTMIN);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGRTMIN);
+    struct watch w = { .fds = HOLDER_NO_FDS,
+                       .daemon = daemon,
+                       .daemon_fd = HELPER_PROCESS_FD,
+                       .signal_fd = signalfd(-1, &set, SFD_CLOEXEC),
+                       .due_ms = INT64_MAX,
+                       .fusermount = fusermount };
+    for (;;) {
+        await_event(&w);
+    }
 }
 
 /* ---- the daemon's side ---------------------------------------------------------------------- */
@@ -118,9 +292,10 @@ int guard_start(struct guard **out)
         return -errno;
     }
     char *fusermount = find_program("fusermount3");
+    pid_t daemon = getpid();
     pid_t pid = fork();
     if (pid == 0) {
-        child_main(pair[1], fusermount);
+        child_main(pair[1], daemon, fusermount);
     }
     int err = pid < 0 ? -errno : 0;
     close(pair[1]);
@@ -135,29 +310,60 @@ int guard_start(struct guard **out)
     return 0;
 }
 
-int guard_arm(struct guard *g, const char *mountpoint)
+int guard_arm(struct guard *g, const struct guard_orders *orders)
 {
     struct order order;
-    size_t len = strlen(mountpoint);
-    if (len >= sizeof(order.path)) {
+    size_t len = strlen(orders->mountpoint);
+    memset(&order, 0, sizeof(order));
+    if (len + 1 >= sizeof(order.path)) {
         return -ENAMETOOLONG;
     }
-    memcpy(order.path, mountpoint, len + 1);
-    if (!identify(mountpoint, &order.mount)) {
+    memcpy(order.path, orders->mountpoint, len);
+    order.timeout_ms = orders->timeout_ms;
+    order.auto_unmount = orders->auto_unmount;
+    if (!identify(order.path, &order.mount)) {
         return -ENOENT;
     }
-    size_t bytes = offsetof(struct order, path) + len + 1;
-    return send(g->socket_fd, &order, bytes, MSG_NOSIGNAL) >= 0 ? 0 : -errno;
+    bool holds = orders->fds.fd[HOLDER_LISTENER] >= 0;
+    size_t bytes = offsetof(struct order, path) + len;
+    if (!holder_send(g->socket_fd, &order, bytes, holds ? &orders->fds : NULL)) {
+        return -errno;
+    }
+    g->is_holding = holds;
+    return 0;
+}
+
+int guard_fd(const struct guard *g)
+{
+    return g->socket_fd;
+}
+
+bool guard_take_request(struct guard *g)
+{
+    return holder_hear(g->socket_fd, 0) == HOLDER_TAKE;
+}
+
+bool guard_note_leaving(struct guard *g)
+{
+    const char leaving = LEAVING;
+    return g->is_holding && holder_send(g->socket_fd, &leaving, 1, NULL);
 }
 
 void guard_stop(struct guard *g)
 {
-    if (g == NULL) {
-        return;
+    if (g != NULL && g->pid != 0) {
+        kill(g->pid, SIGKILL); /* before the end of its socket can be taken for our death */
+        waitpid(g->pid, NULL, 0);
+        g->pid = 0;
     }
-    kill(g->pid, SIGKILL); /* before the end of its socket can be taken for our death */
-    waitpid(g->pid, NULL, 0);
-    close(g->socket_fd);
-    free(g->fusermount);
-    free(g);
+}
+
+void guard_free(struct guard *g)
+{
+    if (g != NULL) {
+        guard_stop(g);
+        close(g->socket_fd);
+        free(g->fusermount);
+        free(g);
+    }
 }

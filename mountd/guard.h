@@ -3,24 +3,42 @@
 #define MOUNTD_GUARD_H
 
 /*
- * Takes the mount away when the daemon is killed: a small process that waits for the end of a
- * pipe. Else every call in the mount would fail with ENOTCONN until somebody unmounts it by hand.
+ * The guard is a small process that outlives the daemon. It keeps /dev/fuse and the mount's state open, so that calls wait
+ * while there is no daemon, and offers both to a successor (holder.h). If none comes in time it closes them, and calls fail
+ * with ENOTCONN.
  *
- * libfuse has an auto_unmount of its own, in fusermount3. It looks whether the mount is dead when
- * its pipe ends, and the pipe of a dying process may end a moment before /dev/fuse does: then it
- * leaves the mount alone for good (seen with a slow daemon under use). We unmount whatever is
- * still there with the id of our mount. As root that is one system call; ordinary users need
- * fusermount3 to mount anyhow.
+ * With auto_unmount it then unmounts, and after a crash it does not wait. libfuse's own auto_unmount is not used: it tests
+ * whether the mount is dead when its pipe ends, which can be just before /dev/fuse is closed, and then leaves the mount for good.
  */
+#include <stdbool.h>
+
+#include "mountd/holder.h"
+
 struct guard;
 
-/* Forks the process; before there are threads. 0 or -errno. */
+struct guard_orders {
+    const char *mountpoint; /* absolute */
+    int timeout_ms;         /* for a successor */
+    bool auto_unmount;
+    /* Borrowed. Without a listener no successor is awaited. The connection is to the predecessor's guard, which is released. */
+    struct holder_fds fds;
+};
+
+/* Forks the process; from the main thread, before there are others. 0 or -errno. */
 int guard_start(struct guard **out);
 
-/* From now on the mount at this absolute path is taken away when we die. 0 or -errno. */
-int guard_arm(struct guard *g, const char *mountpoint);
+/* From now on the guard acts if the daemon ends. 0 or -errno. */
+int guard_arm(struct guard *g, const struct guard_orders *orders);
 
-/* Ends the process and leaves the mount alone. NULL is fine. */
+/* Polls readable when a successor asks the daemon to leave, or the guard has ended. */
+int guard_fd(const struct guard *g);
+/* Reads that: true if it is a successor. */
+bool guard_take_request(struct guard *g);
+/* Announces that the daemon is about to exit for a successor. False if the guard will not keep the mount. */
+bool guard_note_leaving(struct guard *g);
+
+/* Ends the process, and leaves the mount alone. guard_fd stays open. NULL is fine for both. */
 void guard_stop(struct guard *g);
+void guard_free(struct guard *g);
 
 #endif

@@ -83,8 +83,8 @@ static int run(struct mountd_options *o)
     if (security_begin(&o->fs.security, &error) != 0) {
         return complain(EXIT_USAGE, error);
     }
-    char *mountpoint = NULL;
-    if (mountpoint_check(o->mountpoint, &mountpoint, &error) != 0) {
+    char *mountpoint = o->takeover ? mountpoint_find_guarded(o->mountpoint) : NULL;
+    if (mountpoint == NULL && mountpoint_check(o->mountpoint, &mountpoint, &error) != 0) {
         return complain(EXIT_MOUNT_FAILED, error);
     }
     if (mountpoint_check_means(&o->fs, &error) != 0) {

@@ -25,6 +25,7 @@
 #include "mountd/guard.h"
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
+#include "mountd/successor.h"
 
 #define MODULE "mount"
 
@@ -36,7 +37,10 @@ struct mount {
     const char *mountpoint;         /* borrowed */
     struct daemonise *daemon;       /* borrowed */
     struct embedded *embedded;      /* owned, by the watcher once that runs; NULL: none */
-    struct guard *guard;            /* owned; NULL: none */
+    struct guard *guard;            /* owned; by lock once the watcher runs */
+    char *ensemble;                 /* owned; see fusefs_setup */
+    bool is_inherited;              /* the mount was taken over */
+    struct holder_fds inherited;    /* by lock; until the guard is armed */
     struct fusefs *fs;              /* owned; set before the watcher starts */
     pthread_t watcher;
     bool has_watcher;
@@ -113,11 +117,43 @@ static void fail(struct mount *m, int exit_code)
 
 /* ---- the watcher thread --------------------------------------------------------------------- */
 
+/* Exits and leaves the mount and the session to a successor, if a guard keeps them. Holding the lock keeps the other threads
+ * from ending the mount meanwhile. */
+static void try_to_leave(struct mount *m)
+{
+    pthread_mutex_lock(&m->lock);
+    bool is_mounted = m->state == MOUNT_MOUNT || m->state == MOUNT_READY;
+    if (!is_mounted || (m->inherited.fd[HOLDER_CONNECTION] < 0 && !guard_note_leaving(m->guard))) {
+        pthread_mutex_unlock(&m->lock);
+        return;
+    }
+    log_info(MODULE, "leaving %s to a new daemon", m->mountpoint);
+    fusefs_leave(m->fs);
+    embedded_stop(m->embedded);
+    if (m->options->pid_file != NULL) {
+        pid_file_remove(m->options->pid_file);
+    }
+    _exit(EXIT_OK);
+}
+
+/* Returns whether the guard still runs. */
+static bool on_guard(struct mount *m)
+{
+    bool is_asked = guard_take_request(m->guard);
+    if (is_asked) {
+        try_to_leave(m);
+    }
+    return is_asked;
+}
+
 static void on_signal(struct mount *m)
 {
     int signal_number = daemonise_take_signal(m->daemon);
     if (signal_number == 0) {
         return;
+    }
+    if (signal_number == SIGUSR2) {
+        try_to_leave(m);
     }
     log_info(MODULE, "%s, unmounting %s", strsignal(signal_number), m->mountpoint);
     pthread_mutex_lock(&m->lock);
@@ -171,20 +207,24 @@ static void *watcher_main(void *arg)
 {
     struct mount *m = arg;
     struct respawn r = { .started_ms = clock_now_ms(), .delay_ms = RESPAWN_DELAY_MS };
+    bool has_guard = true;
     for (;;) {
         bool has_server = m->embedded != NULL && r.due_ms == 0;
         struct pollfd fds[] = {
             { .fd = m->watcher_end_fd, .events = POLLIN },
             { .fd = m->daemon->signal_fd, .events = POLLIN },
             { .fd = has_server ? embedded_pid_fd(m->embedded) : -1, .events = POLLIN },
+            { .fd = has_guard ? guard_fd(m->guard) : -1, .events = POLLIN },
         };
-        int n = poll(fds, 3, respawn_wait_ms(&r));
+        int n = poll(fds, 4, respawn_wait_ms(&r));
         if (n == 0) {
             respawn_server(m, &r);
         } else if (n > 0 && fds[0].revents != 0) {
             break;
         } else if (n > 0 && fds[1].revents != 0) {
             on_signal(m);
+        } else if (n > 0 && fds[3].revents != 0) {
+            has_guard = on_guard(m);
         } else if (n > 0) {
             on_server_end(m, &r);
         }
@@ -287,6 +327,39 @@ static void log_no_server(struct mount *m)
     free(trouble);
 }
 
+/* Has the guards close /dev/fuse. libfuse unmounts only what it has mounted. */
+static void on_unmount(void *arg, bool is_mounted)
+{
+    struct mount *m = arg;
+    pthread_mutex_lock(&m->lock);
+    guard_stop(m->guard);
+    successor_release(&m->inherited);
+    pthread_mutex_unlock(&m->lock);
+    if (m->is_inherited && is_mounted) {
+        mountpoint_clear_dead(m->mountpoint);
+    }
+}
+
+static int start_file_system(struct mount *m)
+{
+    int device_fd = fcntl(m->inherited.fd[HOLDER_DEVICE], F_DUPFD_CLOEXEC, 0);
+    int state_fd = fcntl(m->inherited.fd[HOLDER_STATE], F_DUPFD_CLOEXEC, 0);
+    if (m->is_inherited && (device_fd < 0 || state_fd < 0)) {
+        return -errno;
+    }
+    const struct fusefs_setup setup = { .ensemble = m->ensemble,
+                                        .device_fd = device_fd,
+                                        .state_fd = state_fd,
+                                        .mountpoint = m->mountpoint,
+                                        .on_unmount = on_unmount,
+                                        .arg = m };
+    int err = fusefs_new(&m->options->fs, &setup, &m->fs);
+    if (err == 0 && m->is_inherited) {
+        enter(m, MOUNT_MOUNT);
+    }
+    return err;
+}
+
 /* Everything that forks comes first, while there is one thread. */
 static int prepare(struct mount *m)
 {
@@ -294,11 +367,9 @@ static int prepare(struct mount *m)
     if (err != 0) {
         return err;
     }
-    if (m->options->auto_unmount) {
-        err = guard_start(&m->guard);
-    }
+    err = guard_start(&m->guard);
     if (err == 0) {
-        err = fusefs_new(&m->options->fs, &m->fs);
+        err = start_file_system(m);
     }
     if (err == 0) {
         err = watcher_start(m);
@@ -311,9 +382,18 @@ static int prepare(struct mount *m)
 
 static void step_wait(struct mount *m)
 {
+    m->ensemble = successor_name_ensemble(m->options);
+    if (!successor_inherit(m->options, m->mountpoint, m->ensemble, &m->inherited)) {
+        fail(m, EXIT_MOUNT_FAILED);
+        return;
+    }
+    m->is_inherited = m->inherited.fd[HOLDER_DEVICE] >= 0;
     int err = prepare(m);
     if (err != 0) {
         fail(m, m->embedded == NULL && m->options->is_embedded ? EXIT_MOUNT_FAILED : EXIT_SYSTEM);
+        return;
+    }
+    if (m->is_inherited) {
         return;
     }
     if (m->options->mount_timeout_ms > 0) {
@@ -349,10 +429,39 @@ static void make_read_only(const struct mount *m)
     }
 }
 
+/* A mount that the guard does not know is still a mount. */
+static void arm_guard(struct mount *m)
+{
+    pthread_mutex_lock(&m->lock);
+    struct guard_orders orders = { m->mountpoint, m->options->takeover_timeout_ms,
+                                   m->options->auto_unmount, m->inherited };
+    int listener = -1;
+    if (!m->is_inherited && fusefs_state_fd(m->fs) >= 0) {
+        listener = holder_listen(m->mountpoint);
+        orders.fds = (struct holder_fds){ { fusefs_device_fd(m->fs), fusefs_state_fd(m->fs),
+                                            listener, -1 } };
+    }
+    int err = m->state == MOUNT_MOUNT ? guard_arm(m->guard, &orders) : 0;
+    if (listener >= 0) {
+        close(listener);
+    }
+    if (err != 0 || listener < -1) {
+        log_warn(MODULE, "cannot guard %s: %s; the mount ends with this daemon", m->mountpoint,
+                 strerror(err != 0 ? -err : -listener));
+        successor_release(&m->inherited);
+    } else if (m->state == MOUNT_MOUNT) {
+        holder_close(&m->inherited);
+    }
+    pthread_mutex_unlock(&m->lock);
+}
+
 static void on_ready(void *arg)
 {
     struct mount *m = arg;
-    if (m->options->fs.ro) {
+    if (m->is_inherited) {
+        arm_guard(
+            m); /* not earlier, or a series of failing successors would make calls wait for ever */
+    } else if (m->options->fs.ro) {
         make_read_only(m);
     }
     if (!enter(m, MOUNT_READY)) {
@@ -366,24 +475,8 @@ static void on_ready(void *arg)
     }
     daemonise_report(m->daemon, EXIT_OK);
     log_set_level(m->options->log_level);
-    log_info(MODULE, "%s mounted on %s", m->options->fs.hosts, m->mountpoint);
-}
-
-/* A mount that the guard does not know is still a mount. */
-static void arm_guard(struct mount *m)
-{
-    int err = m->guard != NULL ? guard_arm(m->guard, m->mountpoint) : 0;
-    if (err != 0) {
-        log_warn(MODULE,
-                 "cannot set up auto_unmount for %s: %s; the mount stays if the daemon is killed",
-                 m->mountpoint, strerror(-err));
-    }
-}
-
-static void stop_guard(struct mount *m)
-{
-    guard_stop(m->guard);
-    m->guard = NULL;
+    log_info(MODULE, "%s mounted on %s%s", m->options->fs.hosts, m->mountpoint,
+             m->is_inherited ? ", taken over from the previous daemon" : "");
 }
 
 /* Immediately before the new mount, because programs must not find the bare directory while the ensemble is awaited. */
@@ -399,7 +492,7 @@ static int clear_dead_mounts(const struct mount *m)
     return count < 0 ? count : 0;
 }
 
-static void step_mount(struct mount *m)
+static int mount_anew(struct mount *m)
 {
     int err = clear_dead_mounts(m);
     if (err == 0) {
@@ -407,8 +500,15 @@ static void step_mount(struct mount *m)
     }
     if (err == 0) {
         arm_guard(m);
+    }
+    return err;
+}
+
+static void step_mount(struct mount *m)
+{
+    int err = m->is_inherited ? 0 : mount_anew(m);
+    if (err == 0) {
         err = fusefs_serve(m->fs, on_ready, m);
-        stop_guard(m); /* the mount is gone, and another may come to its place */
     }
     /* Unmounted by somebody else is an end like any other; before READY it is a failure. */
     switch (current(m)) {
@@ -434,10 +534,12 @@ static void step_unmount(struct mount *m)
 {
     fusefs_free(m->fs);
     m->fs = NULL;
-    stop_guard(m);
     watcher_stop(m); /* and the server: last, closing the session needs it */
     embedded_stop(m->embedded);
     m->embedded = NULL;
+    guard_free(m->guard);
+    holder_close(&m->inherited);
+    free(m->ensemble);
     if (m->options->pid_file != NULL) {
         pid_file_remove(m->options->pid_file);
     }
@@ -461,6 +563,7 @@ int mount_run(struct mountd_options *o, const char *mountpoint, struct daemonise
                        .mountpoint = mountpoint,
                        .daemon = d,
                        .watcher_end_fd = -1,
+                       .inherited = HOLDER_NO_FDS,
                        .state = MOUNT_WAIT };
     pthread_mutex_init(&m.lock, NULL);
     for (;;) {

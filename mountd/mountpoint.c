@@ -18,6 +18,7 @@
 #include "common/xalloc.h"
 #include "fusefs/options/options.h"
 #include "mountd/find_program.h"
+#include "mountd/holder.h"
 
 /* mountinfo writes blank, tab, newline and backslash as three octal digits. In place. */
 static void unescape_octal(char *s)
@@ -216,9 +217,25 @@ static char *resolve(const char *path)
     return absolute;
 }
 
-static int check_mounted(const char *path, char **error)
+char *mountpoint_find_guarded(const char *path)
 {
-    int err = probe_daemon(AT_FDCWD, path);
+    char *absolute = resolve(path);
+    struct holder_fds fds = HOLDER_NO_FDS;
+    if (absolute != NULL && holder_connect(absolute, &fds) == HOLDER_NONE) {
+        free(absolute);
+        absolute = NULL;
+    }
+    holder_close(&fds);
+    return absolute;
+}
+
+static int check_mounted(const char *path, const char *absolute, char **error)
+{
+    enum holder_message guarded = holder_probe(absolute);
+    if (guarded == HOLDER_VACANT) {
+        return 0;
+    }
+    int err = guarded == HOLDER_SERVED ? 0 : probe_daemon(AT_FDCWD, path);
     if (err == 0) {
         *error = xasprintf("%s: already mounted; unmount it with `fusermount3 -u %s`", path, path);
         return -EBUSY;
@@ -251,7 +268,7 @@ int mountpoint_check(const char *path, char **resolved, char **error)
     if (absolute == NULL) {
         return check_error(path, -errno, error);
     }
-    int err = mountpoint_is_zkfs(absolute, NULL) ? check_mounted(path, error)
+    int err = mountpoint_is_zkfs(absolute, NULL) ? check_mounted(path, absolute, error)
                                                  : check_directory(path, error);
     if (err != 0) {
         free(absolute);

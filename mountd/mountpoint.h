@@ -15,6 +15,9 @@ struct fusefs_options;
  * accepted and left in place. 0, or -errno with *error set; the caller frees both. */
 int mountpoint_check(const char *path, char **resolved, char **error);
 
+/* Returns that name if a mount is there whose guard offers it to a successor, else NULL. The caller frees it. */
+char *mountpoint_find_guarded(const char *path);
+
 /* Lazily unmounts the zkfs mounts on an absolute path whose daemons have exited. Returns their number, or -errno. */
 int mountpoint_clear_dead(const char *path);
 

@@ -62,8 +62,11 @@ static const struct option_row o_rows[] = {
           "0: mount without waiting"),
     FLAG("nofail", nofail, "mount even if no server answers, and keep trying"),
     UNFLAG("fail", nofail),
-    FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed (on)"),
+    FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed"),
     UNFLAG("no_auto_unmount", auto_unmount),
+    FLAG("takeover", takeover, "replace the running daemon of MOUNTPOINT"),
+    VALUE("takeover_timeout=", OPTION_TIME, takeover_timeout_ms, TIME_MS_MAX, "SECONDS",
+          "how long calls wait for a new daemon (15)"),
     VALUE("pid_file=", OPTION_STRING, pid_file, 0, "FILE", "write the daemon's process id to FILE"),
     VALUE("log_file=", OPTION_STRING, log_file, 0, "FILE", "log to FILE instead of syslog"),
     { "log_level=", OPTION_CHOICE, AT(log_level), 0, 0, "error|warn|info|debug|trace",
@@ -175,7 +178,7 @@ static void mountd_options_init(struct mountd_options *o)
 {
     *o = (struct mountd_options){
         .mount_timeout_ms = MOUNT_TIMEOUT_UNSET,
-        .auto_unmount = true,
+        .takeover_timeout_ms = 15000,
         .log_level = LOG_INFO,
     };
     fusefs_options_init(&o->fs);

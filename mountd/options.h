@@ -30,6 +30,8 @@ struct mountd_options {
     int mount_timeout_ms; /* how long to wait for the ensemble before mounting; 0: not at all */
     bool nofail;          /* mount even if that wait times out */
     bool auto_unmount;    /* unmount when the daemon is killed */
+    bool takeover;        /* replace a daemon that is running */
+    int takeover_timeout_ms; /* how long calls wait for a successor */
     char *pid_file;       /* owned or NULL */
     char *log_file;       /* owned; NULL: syslog once in the background */
     int log_level;        /* enum log_level */

@@ -110,6 +110,7 @@ struct op {
     struct flock range;           /* OP_GETLK, OP_SETLK */
     struct fuse_pollhandle *poll; /* OP_POLL: the core takes ownership; may be NULL */
     uint64_t poll_id;             /* OP_POLL: the kernel's number for that */
+    void *source;                 /* for the I/O layer, during the step */
     bool is_begun;                /* a predecessor has had ACTION_BEGUN for it */
 };
 

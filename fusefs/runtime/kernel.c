@@ -12,6 +12,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/runtime/runtime.h"
+#include "fusefs/runtime/wire_reply.h"
 #include "client/zkc/zkc.h"
 
 /* ---- operations -------------------------------------------------------------------------------------------------------- */
@@ -30,6 +31,7 @@ static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
         op->has_file = true;
         op->file = *fi;
     }
+    takeover_describe(op);
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_OP, .op = op });
 }
 
@@ -335,8 +337,13 @@ static int notify(struct fusefs *fs, const struct action *m)
     return invalidate_inode(fs, m->ino, m->kind == ACTION_INVAL_PAGES);
 }
 
-static int end_poll(const struct action *m)
+static int end_poll(const struct fusefs *fs, const struct action *m)
 {
+    if (!m->poll) {
+        const struct fuse_notify_poll_wakeup_out wakeup = { .kh = m->number };
+        return wire_reply_send(fuse_session_fd(fs->se), 0, FUSE_NOTIFY_POLL, &wakeup,
+                               sizeof(wakeup));
+    }
     int err = m->kind == ACTION_WAKE_POLL ? fuse_lowlevel_notify_poll(m->poll) : 0;
     fuse_pollhandle_destroy(m->poll);
     return err;
@@ -369,7 +376,7 @@ int kernel_carry_out(struct fusefs *fs, const struct action *m)
         return fuse_reply_lock(m->req, &m->range);
     case ACTION_WAKE_POLL:
     case ACTION_FREE_POLL:
-        return end_poll(m);
+        return end_poll(fs, m);
     default:
         return notify(fs, m);
     }

@@ -20,15 +20,16 @@
 static bool wait_until_due(struct fusefs *fs)
 {
     pthread_mutex_lock(&fs->lock);
-    while (!fs->is_notifier_done && clock_now_ms() < fs->notify_ms) {
-        if (fs->notify_ms == INT64_MAX) {
+    fs->is_notifying = false;
+    while (!fs->is_notifier_done && (fs->is_notifier_held || clock_now_ms() < fs->notify_ms)) {
+        if (fs->is_notifier_held || fs->notify_ms == INT64_MAX) {
             pthread_cond_wait(&fs->notifier_wake, &fs->lock);
         } else {
             struct timespec until = clock_deadline(fs->notify_ms - clock_now_ms());
             pthread_cond_timedwait(&fs->notifier_wake, &fs->lock, &until);
         }
     }
-    bool goes_on = !fs->is_notifier_done;
+    bool goes_on = fs->is_notifying = !fs->is_notifier_done;
     pthread_mutex_unlock(&fs->lock);
     return goes_on;
 }
@@ -46,6 +47,14 @@ int notifier_start(struct fusefs *fs)
     int err = pthread_create(&fs->notifier, NULL, notifier_main, fs);
     fs->notifier_runs = err == 0;
     return -err;
+}
+
+void notifier_release(struct fusefs *fs)
+{
+    pthread_mutex_lock(&fs->lock);
+    fs->is_notifier_held = fs->is_notifier_held && atomic_load(&fs->takeover.is_leaving);
+    pthread_cond_signal(&fs->notifier_wake);
+    pthread_mutex_unlock(&fs->lock);
 }
 
 void notifier_stop(struct fusefs *fs)
@@ -86,10 +95,10 @@ static int revive_helper(struct fusefs *fs)
 {
     log_warn("notify", "the event helper exited; restarting it pid=%d",
              atomic_load(&fs->helper_pid));
-    atomic_store(&fs->helper_pid, 0);
+    takeover_set_helper(fs, 0);
     int err = event_helper_restart(fs->helper);
     if (err == 0) {
-        atomic_store(&fs->helper_pid, event_helper_pid(fs->helper));
+        takeover_set_helper(fs, event_helper_pid(fs->helper));
         err = event_helper_attach(fs->helper, fs->mountpoint);
     }
     return err;

@@ -25,6 +25,7 @@
 #include "common/list.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/options/options.h"
+#include "fusefs/runtime/takeover.h"
 #include "fusefs/runtime/worker_pool.h"
 #include "client/zkc/zkc.h"
 
@@ -54,6 +55,8 @@ struct fusefs {
     bool is_sending;              /* by lock: a thread is sending them */
     int64_t notify_ms;            /* by lock: mount_moves.notify_ms of the last step */
     bool is_notifier_done;        /* by lock: it is to end */
+    bool is_notifier_held;        /* by lock: it begins no delivery */
+    bool is_notifying;            /* by lock: it has begun one */
     pthread_cond_t notifier_wake; /* one of those two has changed */
     bool is_settled;              /* by lock: ACTION_DRAINED has come */
     pthread_cond_t settled_wake;  /* ... just now */
@@ -74,6 +77,10 @@ struct fusefs {
     struct event_helper *helper;
     atomic_int helper_pid;    /* 0: none; identifies its FUSE requests */
     struct revivals revivals; /* the notifier's */
+
+    struct takeover_io takeover;
+    void (*on_unmount)(void *arg, bool is_mounted); /* see fusefs_setup */
+    void *unmount_arg;
 
     int stop_fd;             /* eventfd, readable when serving is to end */
     atomic_bool is_detached; /* the kernel has closed the connection */
@@ -99,6 +106,8 @@ void ensemble_send(struct fusefs *fs);
 
 /* notifier.c: starts the thread; 0 or -errno. */
 int notifier_start(struct fusefs *fs);
+/* notifier.c: ends is_notifier_held, unless the daemon is leaving. */
+void notifier_release(struct fusefs *fs);
 /* notifier.c: stops it after the current notification. */
 void notifier_stop(struct fusefs *fs);
 /* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */

@@ -16,7 +16,7 @@
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/worker_pool.h"
 
-enum { WORKER_COUNT = 4 };
+enum { WORKER_COUNT = JOURNAL_SLOTS };
 
 /* The release barrier. close(2) does not wait for RELEASE, which stores data and ends locks and ephemeral znodes, so the
  * process's next request must not overtake it. One worker at a time reads the device, and a worker that has read a RELEASE lets
@@ -41,6 +41,7 @@ struct worker {
     struct server *server;
     uint32_t caller; /* the thread whose request it had last */
     pthread_t thread;
+    int slot; /* of the journal, which is its buffer */
     struct fuse_buf buf;
 };
 
@@ -48,7 +49,6 @@ static void worker_end(void *arg)
 {
     struct worker *w = arg;
     serve_allow_next(w->server->fs);
-    free(w->buf.mem);
 }
 
 /* Waits for the worker's next request, parked while it is not needed. The end comes to it here, never while it has one. */
@@ -100,7 +100,7 @@ static void *worker_main(void *arg)
         int got = receive(w);
         if (got > 0) {
             call_if_busy(w);
-            fuse_session_process_buf(s->fs->se, &w->buf);
+            takeover_dispatch(s->fs, &w->buf, w->slot);
             serve_allow_next(s->fs); /* libfuse may have answered without a step */
         } else if (got != -EINTR) {
             if (got < 0) {
@@ -132,7 +132,9 @@ static int serve_with_workers(struct server *s, int stop_fd, void (*wind_down)(v
     int count = 0;
     while (count < WORKER_COUNT) {
         struct worker *w = &workers[count];
-        *w = (struct worker){ .server = s };
+        *w = (struct worker){ .server = s,
+                              .slot = count,
+                              .buf.mem = journal_slot(&s->fs->takeover.journal, count) };
         if (pthread_create(&w->thread, NULL, worker_main, w) != 0) {
             break;
         }

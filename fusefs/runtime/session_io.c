@@ -8,16 +8,12 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/xalloc.h"
 #include "fusefs/runtime/runtime.h"
-
-/* Beside what is written: the header, and what stands before the data. */
-enum { BUFFER_BYTES = SESSION_WRITE_BYTES_MAX + 4096 };
 
 /* FUSE_DIRECT_IO_ALLOW_MMAP of Linux 6.6, as a bit of flags2. */
 enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
 
-static void note_init(struct fusefs *fs, const struct fuse_buf *buf)
+void session_io_note_init(struct fusefs *fs, const struct fuse_buf *buf)
 {
     const struct fuse_in_header *header = buf->mem;
     const struct fuse_init_in *init = (const void *)(header + 1);
@@ -29,10 +25,9 @@ static void note_init(struct fusefs *fs, const struct fuse_buf *buf)
 
 int session_io_receive(struct fusefs *fs, struct fuse_buf *buf)
 {
-    buf->mem = buf->mem ? buf->mem : xcalloc(1, BUFFER_BYTES);
     ssize_t got = 0;
     do {
-        got = read(fuse_session_fd(fs->se), buf->mem, BUFFER_BYTES);
+        got = read(fuse_session_fd(fs->se), buf->mem, SESSION_REQUEST_BYTES_MAX);
     } while (got < 0 && errno == ENOENT); /* the request was given up meanwhile */
     /* The second one if a request was on its way just then. */
     if (got < 0 && (errno == ENODEV || errno == ECONNABORTED)) {
@@ -41,7 +36,7 @@ int session_io_receive(struct fusefs *fs, struct fuse_buf *buf)
         return 0;
     }
     buf->size = got > 0 ? (size_t)got : 0;
-    note_init(fs, buf);
+    session_io_note_init(fs, buf);
     return got < 0 ? -errno : (int)got;
 }
 

@@ -22,12 +22,16 @@ struct fusefs;
 
 /* What one WRITE may bring: INIT has to tell the kernel, since a request that is larger than the buffer for it is lost. */
 enum { SESSION_WRITE_BYTES_MAX = 1 << 20 };
+/* With the headers that precede the data. */
+enum { SESSION_REQUEST_BYTES_MAX = SESSION_WRITE_BYTES_MAX + 4096 };
 
 /* After fuse_session_mount and before the first request is read; the session's userdata is a struct fusefs. */
 void session_io_attach(struct fuse_session *se);
 
-/* Waits for a request. Returns its length, 0 when the file system is unmounted, or -errno;
- * buf->mem is the caller's to free, and to give again. */
+/* Waits for a request, and reads it into buf->mem, of SESSION_REQUEST_BYTES_MAX. Returns its length, 0 when the file system
+ * is unmounted, or -errno. */
 int session_io_receive(struct fusefs *fs, struct fuse_buf *buf);
+/* Notes what the kernel offers, if the request is FUSE_INIT. */
+void session_io_note_init(struct fusefs *fs, const struct fuse_buf *buf);
 
 #endif

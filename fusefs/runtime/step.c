@@ -88,6 +88,7 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct moun
     zkc_get_state(fs->zkc, &ev->state);
     ev->state.is_cached = disk_cache_is_serving(fs->cache, &ev->state);
     mount_step(fs->core, ev, actions);
+    takeover_save_step(fs, ev, actions);
 
     uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;
     bool wakes_notifier = actions->notify_ms < fs->notify_ms;
@@ -111,6 +112,9 @@ void runtime_step(struct fusefs *fs, struct mount_event *ev)
     for (size_t i = 0; i < actions.count; i++) {
         struct action *m = &actions.all[i];
         int err = carry_out(fs, m);
+        if (m->req) {
+            takeover_note_sent(fs);
+        }
         if (is_reported(fs, m, err, step)) {
             runtime_step(fs,
                          &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });

@@ -17,6 +17,7 @@
 #include "fusefs/runtime/session_io.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
+#include "tests/simfs/takeovers.h"
 #include "tests/simfs/timeline.h"
 
 void __wrap_fuse_req_interrupt_func(fuse_req_t req, fuse_interrupt_func_t func, void *data);
@@ -27,7 +28,7 @@ ssize_t __real_read(int fd, void *out, size_t size);
 ssize_t __wrap_write(int fd, const void *data, size_t len);
 ssize_t __real_write(int fd, const void *data, size_t len);
 
-enum { WORKERS = 4, WAY_US_MAX = 60 };
+enum { WORKERS = JOURNAL_SLOTS, WAY_US_MAX = 60 };
 
 /* The kernel counts requests by two; an odd number means the INTERRUPT of one. */
 enum { UNIQUE_STEP = 2 };
@@ -63,6 +64,7 @@ struct device {
     struct list queue; /* not read by the daemon yet */
     struct list asked;
     struct waiters work;
+    int workers;                  /* started so far, by this daemon */
     const struct fiber *releaser; /* the worker whose RELEASE has not had its step; or NULL */
     bool is_over;
 };
@@ -206,7 +208,14 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
     if (!d) {
         return syscall(SYS_writev, fd, parts, count);
     }
-    size_t len = ((const struct fuse_out_header *)parts[0].iov_base)->len;
+    const struct fuse_out_header *header = parts[0].iov_base;
+    size_t len = header->len;
+    takeover_may_kill();
+    take_answers(d);
+    if (d->machine->is_starting && !find_asked(d, header->unique - header->unique % UNIQUE_STEP)) {
+        errno = ENOENT;
+        return -1;
+    }
     struct written *w = xcalloc(1, sizeof(*w));
     char *at = xmalloc(len);
     w->answer = (void *)at;
@@ -215,6 +224,7 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
         at += parts[i].iov_len;
     }
     list_push_back(&d->written, &w->link);
+    takeover_may_kill();
     return (ssize_t)len;
 }
 
@@ -224,16 +234,18 @@ ssize_t __wrap_write(int fd, const void *data, size_t len)
     return find_device(fd) ? writev(fd, &whole, 1) : __real_write(fd, data, len);
 }
 
-static void pass_on(struct device *d, const struct fuse_in_header *request, struct fuse_buf *buf)
+static void pass_on(struct device *d, const struct fuse_in_header *request, int slot)
 {
     struct fusefs *fs = d->machine->fs;
+    struct fuse_buf buf = { .mem = journal_slot(&fs->takeover.journal, slot) };
     d->passed = request;
-    if (session_io_receive(fs, buf) > 0) {
-        fuse_session_process_buf(fs->se, buf);
+    if (session_io_receive(fs, &buf) > 0) {
+        takeover_may_kill();
+        takeover_dispatch(fs, &buf, slot);
     }
 }
 
-static void tell_of_signal(struct device *d, const struct question *q, struct fuse_buf *buf)
+static void tell_of_signal(struct device *d, const struct question *q, int slot)
 {
     struct {
         struct fuse_in_header header;
@@ -244,7 +256,7 @@ static void tell_of_signal(struct device *d, const struct question *q, struct fu
     };
     note(d, q, "interrupt", 0);
     fiber_count_locks(1); /* libfuse has one of its own while it tells the daemon */
-    pass_on(d, &request.header, buf);
+    pass_on(d, &request.header, slot);
     fiber_count_locks(-1);
 }
 
@@ -272,7 +284,7 @@ void serve_allow_next(struct fusefs *fs)
 static void work(void *arg)
 {
     struct device *d = arg;
-    struct fuse_buf buf = { 0 };
+    int slot = d->workers++ % WORKERS;
     while (!d->is_over) {
         if (d->releaser) {
             fiber_wait(&d->work, -1);
@@ -280,7 +292,7 @@ static void work(void *arg)
         }
         struct list *l = list_pop_front(&d->interrupts);
         if (l) {
-            tell_of_signal(d, list_entry(l, struct question, interrupt), &buf);
+            tell_of_signal(d, list_entry(l, struct question, interrupt), slot);
             continue;
         }
         l = list_pop_front(&d->queue);
@@ -290,7 +302,7 @@ static void work(void *arg)
         }
         struct question *q = list_entry(l, struct question, link);
         if (q->request->opcode == FUSE_FORGET) {
-            pass_on(d, q->request, &buf);
+            pass_on(d, q->request, slot);
             free_question(q);
             continue;
         }
@@ -300,9 +312,8 @@ static void work(void *arg)
             queue_interrupt(d, q);
         }
         d->releaser = q->request->opcode == FUSE_RELEASE ? fiber_current() : NULL;
-        pass_on(d, q->request, &buf);
+        pass_on(d, q->request, slot);
     }
-    free(buf.mem);
 }
 
 /* fusefs/runtime/serve.h, for as long as the machine runs. */
@@ -313,6 +324,7 @@ int serve_requests(struct fusefs *fs, int stop_fd, void (*wind_down)(void *arg),
     struct machine *m = process_current()->machine;
     struct device *d = m->device;
     struct fiber *workers[WORKERS];
+    m->is_serving = true;
     for (int i = 0; i < WORKERS; i++) {
         workers[i] = fiber_start("a FUSE worker", fiber_context(), work, d);
     }
@@ -459,6 +471,13 @@ void device_begin(struct machine *m)
     list_init(&d->asked);
     waiters_init(&d->work);
     fiber_set_hook(take_answers_of);
+}
+
+void device_note_kill(struct machine *m)
+{
+    take_answers(m->device);
+    m->device->releaser = NULL;
+    m->device->workers = 0;
 }
 
 int device_fd(const struct machine *m)

@@ -13,6 +13,8 @@ struct machine;
 struct process;
 
 void device_begin(struct machine *m);
+/* The daemon's threads have ended. */
+void device_note_kill(struct machine *m);
 /* For the daemon. */
 int device_fd(const struct machine *m);
 

@@ -90,6 +90,8 @@ void diaries_hear(const struct inotify_news *news)
                           : news->mask & IN_DELETE ? DELETED
                                                    : WRITTEN;
     int most = author == machine ? failures[author] : count_in_ensemble(paths[author], what);
+    /* The event that a daemon was raising when it ended is raised again. */
+    most += process_current()->machine->takeovers;
     if (++heard[machine][author][what] > most) {
         timeline_fail("machine %d tells %d times that %s was %s, and %d would be the most", machine,
                       heard[machine][author][what], paths[author], words[what], most);

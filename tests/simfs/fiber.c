@@ -28,12 +28,17 @@ struct fiber {
     bool is_waiting;
     bool is_told;
     bool is_over;
+    bool is_killed;
+    bool is_in_system_call;
+    const void *owner;   /* its first context */
+    struct fiber *older; /* of all fibers */
     struct waiters joiners;
 };
 
 static void (*hook)(void *context);
 static jmp_buf outside;
 static struct fiber *running;
+static struct fiber *newest;
 
 struct fiber *fiber_current(void)
 {
@@ -112,6 +117,10 @@ static void enter(struct fiber *f)
 
 static void go_on(void *arg)
 {
+    const struct fiber *next = arg;
+    if (next->is_killed && !next->is_in_system_call) {
+        return;
+    }
     running = arg;
     if (_setjmp(outside) == 0) {
         leave_for(running);
@@ -159,7 +168,10 @@ struct fiber *fiber_start(const char *name, void *context, void (*fn)(void *arg)
 {
     struct fiber *f = xcalloc(1, sizeof(*f));
     f->name = name;
+    f->owner = context;
     f->of = context;
+    f->older = newest;
+    newest = f;
     f->fn = fn;
     f->arg = arg;
     f->stack = xmalloc(STACK_BYTES);
@@ -173,6 +185,30 @@ void fiber_pause(int64_t us)
 {
     timeline_after(us, go_on, running);
     yield();
+}
+
+void fiber_kill_all(const void *context)
+{
+    for (struct fiber *f = newest; f; f = f->older) {
+        f->is_killed = f->is_killed || f->owner == context;
+        if (f->owner == context && !f->is_in_system_call) {
+            list_remove(&f->link);
+            f->is_waiting = false;
+        }
+    }
+}
+
+void fiber_begin_system_call(void)
+{
+    running->is_in_system_call = true;
+}
+
+void fiber_end_if_killed(void)
+{
+    running->is_in_system_call = false;
+    if (running->is_killed) {
+        yield();
+    }
 }
 
 /* ---- waiting for others ------------------------------------------------------------------------------------------------ */

@@ -29,6 +29,12 @@ void fiber_set_context(void *context);
 /* Called whenever a fiber has begun to wait, or has ended. */
 void fiber_set_hook(void (*fn)(void *context));
 
+/* Kills the fibers that were started with this context. One that is in a system call finishes that first. */
+void fiber_kill_all(const void *context);
+void fiber_begin_system_call(void);
+/* Ends the system call, if any. Does not return if the fiber has been killed. */
+void fiber_end_if_killed(void);
+
 /* All that follows may let others run. */
 void fiber_pause(int64_t us);
 void fiber_join(struct fiber *f);

@@ -7,6 +7,7 @@
 
 #include "common/xalloc.h"
 #include "tests/simfs/fiber.h"
+#include "tests/simfs/takeovers.h"
 #include "tests/simfs/timeline.h"
 
 /* A thread may lose the processor whenever it takes a lock. */
@@ -83,6 +84,7 @@ int __wrap_pthread_mutex_unlock(pthread_mutex_t *lock)
 {
     lock_of(lock)->owner = NULL;
     fiber_count_locks(-1);
+    takeover_may_kill();
     return 0;
 }
 

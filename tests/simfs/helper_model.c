@@ -28,6 +28,7 @@ int event_helper_start(struct event_helper **out)
     struct event_helper *h = xcalloc(1, sizeof(*h));
     h->process = process_new(process_current()->machine);
     h->process->is_helper = true;
+    h->process->machine->helper = h->process;
     *out = h;
     return 0;
 }
@@ -118,11 +119,13 @@ static int raise_as_helper(struct event_helper *h, enum event_kind kind, const c
     int64_t begin_us = timeline_now_us();
     char *whole = xasprintf("/%s", path);
     char *whole_from = xasprintf("/%s", from);
+    fiber_begin_system_call();
     fiber_set_context(h->process);
     int rc = raise_event(kind, whole, whole_from);
     fiber_set_context(caller);
     timeline_note("event     %s of %s on machine %d: %d", event_kind_name(kind), whole,
                   caller->machine->index, rc);
+    fiber_end_if_killed();
     if (timeline_now_us() - begin_us > CALL_US_MAX) {
         timeline_fail("the event helper had to wait with %s", whole);
     }

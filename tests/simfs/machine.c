@@ -45,11 +45,22 @@ static void daemon_main(void *arg)
     options.page_cache = m->has_page_cache;
     options.posix = options.default_permissions = m->has_posix;
     options.uid = options.gid = 0;
-    options.tree_watch = chance_one_in(2) ? 2 : 0;
+    options.tree_watch = m->tree_watch;
     options.child_watches = ensemble_is_discreet() ? 2 : options.child_watches;
     snprintf(device, sizeof(device), "/dev/fd/%d", device_fd(m));
-    int err = fusefs_new(&options, &m->fs);
-    err = err ? err : fusefs_mount(m->fs, device);
+    bool inherits = m->fs != NULL;
+    const struct fusefs_setup setup = { .ensemble = options.hosts,
+                                        .device_fd = inherits ? device_fd(m) : -1,
+                                        .state_fd = inherits ? fusefs_state_fd(m->fs) : -1,
+                                        .mountpoint = device };
+    char *obstacle = inherits ? fusefs_check_state(setup.state_fd, &options, setup.ensemble) : NULL;
+    if (obstacle) {
+        timeline_fail("cannot take over: %s", obstacle);
+    }
+    m->is_starting = inherits;
+    int err = fusefs_new(&options, &setup, &m->fs);
+    m->is_starting = false;
+    err = err || inherits ? err : fusefs_mount(m->fs, device);
     err = err ? err : fusefs_serve(m->fs, on_ready, m);
     if (err) {
         timeline_fail("the daemon ends: %s", strerror(-err));
@@ -77,18 +88,25 @@ static void begin_fuse(struct machine *m)
     m->has_atomic_o_trunc = out.flags & FUSE_ATOMIC_O_TRUNC;
 }
 
+void machine_start_daemon(struct machine *m)
+{
+    m->is_vacant = m->is_serving = false;
+    m->main = fiber_start("the daemon's main thread", m->daemon, daemon_main, m);
+}
+
 struct machine *machine_begin(bool has_posix)
 {
     struct machine *m = &machines[machine_count];
     *m = (struct machine){ .index = machine_count, .has_posix = has_posix };
     m->has_page_cache = chance_one_in(4);
     m->has_containers = chance_one_in(3);
+    m->tree_watch = chance_one_in(2) ? 2 : 0;
     list_init(&m->vnodes);
     waiters_init(&m->end);
     device_begin(m);
     machine_count++;
     m->daemon = process_new(m);
-    m->main = fiber_start("the daemon's main thread", m->daemon, daemon_main, m);
+    machine_start_daemon(m);
     while (!m->is_ready) {
         fiber_wait(&m->end, -1);
     }

@@ -15,16 +15,25 @@ struct device;
 struct fusefs;
 struct process;
 struct vnode;
+struct zkc;
 
 struct machine {
     int index;
     struct fusefs *fs;
     struct device *device; /* owned */
-    struct process *daemon;
+    struct process *daemon; /* the same for each successor */
+    struct process *helper;
+    struct zkc *zkc;     /* the same for each successor */
     bool has_page_cache; /* the mount option */
     bool has_posix;      /* the mount option */
     bool has_containers; /* most programs are hidden from the daemon */
+    int tree_watch;      /* the mount option */
     bool is_ready;
+    bool is_starting;    /* a successor may send replies that the kernel has had */
+    bool is_serving;     /* its workers run */
+    bool is_vacant;      /* there is no daemon */
+    int64_t points_left; /* until the daemon is killed, see takeovers.h; 0: it is not */
+    int takeovers;
     bool is_over; /* the daemon is to end */
     struct waiters end;
     struct fiber *main; /* the daemon's */
@@ -41,6 +50,8 @@ extern int machine_count;
 
 /* Starts a host, and mounts. */
 struct machine *machine_begin(bool has_posix);
+/* Starts the first daemon, or a successor. */
+void machine_start_daemon(struct machine *m);
 /* Unmounts; the fiber that runs waits for it. */
 void machine_end(struct machine *m);
 

@@ -6,9 +6,11 @@
 #include <string.h>
 #include <sys/inotify.h>
 
-#include "fusefs/runtime/runtime.h"
+#include <fuse_lowlevel.h>
+
 #include "tests/simfs/inotify_model.h"
 #include "tests/simfs/machine.h"
+#include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/vnode.h"
 
@@ -20,15 +22,23 @@ int __wrap_fuse_lowlevel_notify_delete(struct fuse_session *se, fuse_ino_t paren
                                        const char *name, size_t len);
 int __wrap_fuse_lowlevel_notify_poll(struct fuse_pollhandle *ph);
 
+/* Begins the system call, unless it returns NULL. */
 static struct vnode *find(const struct fuse_session *se, fuse_ino_t ino)
 {
-    for (int i = 0; i < machine_count; i++) {
-        if (machines[i].fs && machines[i].fs->se == se) {
-            struct vnode *v = vnode_find(&machines[i], ino);
-            return v ? vnode_ref(v) : NULL;
-        }
+    struct vnode *v = vnode_find(process_current()->machine, ino);
+    (void)se;
+    if (!v) {
+        return NULL;
     }
-    return NULL;
+    fiber_begin_system_call();
+    return vnode_ref(v);
+}
+
+static int end_call(struct vnode *take, int rc)
+{
+    vnode_unref(take);
+    fiber_end_if_killed();
+    return rc;
 }
 
 int __wrap_fuse_lowlevel_notify_inval_inode(struct fuse_session *se, fuse_ino_t ino, off_t off,
@@ -48,8 +58,7 @@ int __wrap_fuse_lowlevel_notify_inval_inode(struct fuse_session *se, fuse_ino_t 
     if (off >= 0) {
         vnode_drop_pages(v);
     }
-    vnode_unref(v);
-    return 0;
+    return end_call(v, 0);
 }
 
 int __wrap_fuse_lowlevel_notify_inval_entry(struct fuse_session *se, fuse_ino_t parent,
@@ -68,8 +77,7 @@ int __wrap_fuse_lowlevel_notify_inval_entry(struct fuse_session *se, fuse_ino_t 
     int rc = name_find(dir, name) ? 0 : -ENOENT;
     name_drop(dir, name);
     vnode_unlock(dir, false);
-    vnode_unref(dir);
-    return rc;
+    return end_call(dir, rc);
 }
 
 int __wrap_fuse_lowlevel_notify_delete(struct fuse_session *se, fuse_ino_t parent, fuse_ino_t child,
@@ -89,8 +97,7 @@ int __wrap_fuse_lowlevel_notify_delete(struct fuse_session *se, fuse_ino_t paren
     }
     vnode_doubt(dir);
     vnode_unlock(dir, false);
-    vnode_unref(dir);
-    return rc;
+    return end_call(dir, rc);
 }
 
 int __wrap_fuse_lowlevel_notify_poll(struct fuse_pollhandle *ph)

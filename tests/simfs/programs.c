@@ -25,6 +25,7 @@
 #include "tests/simfs/queue.h"
 #include "tests/simfs/saves.h"
 #include "tests/simfs/services.h"
+#include "tests/simfs/takeovers.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/vnode.h"
 #include "tests/simfs/zkc_model.h"
@@ -329,6 +330,18 @@ static void breaker(int arg)
     }
 }
 
+static void replacer(int arg)
+{
+    (void)arg;
+    for (;;) {
+        fiber_pause(chance_below(chance_one_in(3) ? 5000 : pace->break_us_max / 3));
+        if (is_ending()) {
+            return;
+        }
+        takeover_play(&machines[chance_below(machine_count)]);
+    }
+}
+
 /* Of children, timers, and users. */
 static void signaller(int arg)
 {
@@ -441,6 +454,9 @@ void programs_run(void)
     }
     if (chance_one_in(2)) {
         start(&machines[0], "whoever sends signals", signaller, 0);
+    }
+    if (chance_one_in(2)) {
+        start(&machines[0], "the service manager", replacer, 0);
     }
     fiber_pause(pace->life_us);
     ending_us = timeline_now_us();

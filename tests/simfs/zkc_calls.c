@@ -333,7 +333,7 @@ static void end_timer(void *arg)
 static void on_timer(void *arg)
 {
     struct timer *t = arg;
-    if (t->z->is_stopping) {
+    if (t->z->is_stopping || t->is_dropped) {
         return; /* zkc_stop ends it */
     }
     list_remove(&t->link);

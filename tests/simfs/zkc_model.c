@@ -64,6 +64,10 @@ static void on_up(void *arg)
     if (is_new) {
         z->session_id = ++session_count;
         z->is_expired = false;
+    }
+    is_new = is_new || z->has_no_watches;
+    z->has_no_watches = false;
+    if (is_new) {
         watcher_end(&z->own);
         watcher_begin(&z->own, NULL, NULL);
     }
@@ -133,7 +137,9 @@ static void on_down(void *arg)
 
 static void notice_loss(struct zkc *z)
 {
-    runner_do(&z->io, on_down, z);
+    if (!z->has_no_watches) {
+        runner_do(&z->io, on_down, z);
+    }
 }
 
 static void on_expired(void *arg)
@@ -147,13 +153,15 @@ static void end_session(struct zkc *z)
 {
     timeline_note("ensemble  session %lld ends", (long long)z->session_id);
     z->is_ended = true;
+    z->ended_id = z->session_id;
     ensemble_end_session(z->session_id);
 }
 
 static void back(void *arg)
 {
     struct zkc *z = arg;
-    if (z->is_stopping) {
+    z->is_coming_back = false;
+    if (z->is_stopping || z->is_away) {
         return;
     }
     if (z->is_ended) {
@@ -166,17 +174,62 @@ static void back(void *arg)
     runner_do(&z->io, on_up, z);
 }
 
+/* Returns the session's timeout. */
+static int64_t cut_line(struct zkc *z)
+{
+    int64_t session_us = call_session_us(z);
+    z->line++;
+    z->through_us = timeline_now_us() + chance_below(WAY_US_MAX);
+    /* The server counts from the last word that it has heard. */
+    line_after(z, z->through_us - timeline_now_us() + session_us, end_session);
+    return session_us;
+}
+
+static void drop_calls(struct list *calls)
+{
+    for (struct list *l = list_pop_front(calls); l; l = list_pop_front(calls)) {
+        list_entry(l, struct call, link)->is_answered = true;
+    }
+}
+
+void zkc_model_kill(struct zkc *z)
+{
+    if (line_is_up(z)) {
+        cut_line(z);
+    }
+    drop_calls(&z->parked);
+    drop_calls(&z->sent);
+    for (struct list *l = list_pop_front(&z->timers); l; l = list_pop_front(&z->timers)) {
+        list_entry(l, struct timer, link)->is_dropped = true;
+    }
+    z->is_away = z->has_no_watches = true;
+    z->is_connected = z->is_offline = false;
+    z->last_zxid = 0;
+}
+
+void zkc_resume(struct zkc *z, const clientid_t *session)
+{
+    if (session->client_id != z->session_id) {
+        end_session(z); /* it was not saved, and would expire */
+    }
+    z->session_id = session->client_id;
+    z->is_ended = z->session_id != 0 && z->session_id <= z->ended_id;
+    z->is_expired = false;
+}
+
+void zkc_get_session(struct zkc *z, clientid_t *out)
+{
+    *out = (clientid_t){ .client_id = z->session_id };
+}
+
 void zkc_model_break(struct zkc *z, int64_t us)
 {
     if (!line_is_up(z) || z->is_stopping) {
         return;
     }
-    int64_t session_us = call_session_us(z);
-    z->line++;
-    z->through_us = timeline_now_us() + chance_below(WAY_US_MAX);
-    /* The server counts from the last word that it has heard. So does the library, which gives a silent server up when two
-     * thirds of the time are over. */
-    line_after(z, z->through_us - timeline_now_us() + session_us, end_session);
+    int64_t session_us = cut_line(z);
+    z->is_coming_back = true;
+    /* The library gives a silent server up when two thirds of the time are over. */
     if (us > session_us && chance_one_in(2)) {
         line_after(z, session_us * 2 / 3, notice_loss);
     } else {
@@ -210,9 +263,16 @@ int64_t zkc_model_connected_us(const struct zkc *z)
 
 struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callbacks *callbacks)
 {
-    struct zkc *z = xcalloc(1, sizeof(*z));
+    struct machine *m = process_current()->machine;
+    bool is_first = !m->zkc;
+    struct zkc *z = m->zkc = is_first ? xcalloc(1, sizeof(*z)) : m->zkc;
     z->options = options;
     z->callbacks = *callbacks;
+    runner_begin(&z->io, "the session's thread", fiber_context());
+    runner_begin(&z->keeper, "the keeper", fiber_context());
+    if (!is_first) {
+        return z;
+    }
     list_init(&z->parked);
     list_init(&z->sent);
     list_init(&z->timers);
@@ -225,10 +285,12 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
 
 int zkc_start(struct zkc *z)
 {
-    runner_begin(&z->io, "the session's thread", fiber_context());
-    runner_begin(&z->keeper, "the keeper", fiber_context());
     z->lost_us = timeline_now_us();
-    timeline_after(1000, back, z);
+    z->is_away = false;
+    if (!z->is_coming_back) {
+        z->is_coming_back = true;
+        timeline_after(1000, back, z);
+    }
     return 0;
 }
 

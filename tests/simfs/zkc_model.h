@@ -23,4 +23,7 @@ int64_t zkc_model_connected_us(const struct zkc *z);
 /* Calls fn for each watch that the server has of the connection; kinds as in ensemble.h. */
 void zkc_model_each_watch(struct zkc *z, void (*fn)(void *arg, const char *path, int kinds), void *arg);
 
+/* The daemon ends without closing its session. Its successor gets the same object from zkc_new. */
+void zkc_model_kill(struct zkc *z);
+
 #endif

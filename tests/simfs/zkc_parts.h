@@ -84,6 +84,7 @@ struct timer {
     zkc_after_fn fn;
     void *arg;
     bool is_due;
+    bool is_dropped; /* with its daemon */
 };
 
 struct zkc {
@@ -109,6 +110,10 @@ struct zkc {
     bool is_stopping;
     bool is_ended; /* the session, at the server */
     bool is_expired;
+    int64_t ended_id;    /* the last session that has ended at the server */
+    bool is_away;        /* the daemon has been killed, and no successor has started */
+    bool has_no_watches; /* a successor has not been connected yet */
+    bool is_coming_back; /* the outage will end by itself */
     int64_t connected_us;
     int64_t lost_us; /* when the client has noticed */
 };

@@ -10,6 +10,7 @@
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/in_doubt.h"
+#include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/step/action.h"
@@ -106,8 +107,9 @@ bool control_is_held(struct core *core, const char *path)
 
 struct sweep {
     struct core *core;
+    struct inode *dir; /* referenced, so that a successor finishes the sweep */
     char *dir_path; /* owned, as the next ones */
-    char *prefix;
+    char *prefix;   /* NULL: any name */
     char **paths; /* candidates */
     size_t count;
     size_t at;
@@ -122,6 +124,8 @@ static void sweep_end(struct sweep *s, int rc)
     for (size_t i = 0; s->paths && i < s->count; i++) {
         free(s->paths[i]);
     }
+    s->dir->made.sweeps--;
+    core_unref(s->core, s->dir);
     free(s->paths);
     free(s->dir_path);
     free(s->prefix);
@@ -189,8 +193,9 @@ static void on_names(void *arg, const struct zkc_result *result)
         return;
     }
     for (int i = 0; i < result->names->count; i++) {
-        if (has_sequence_number(result->names->data[i], s->prefix)) {
-            s->paths[s->count++] = name_join(s->dir_path, result->names->data[i]);
+        const char *name = result->names->data[i];
+        if (s->prefix ? has_sequence_number(name, s->prefix) : !lock_name_is_hidden(name)) {
+            s->paths[s->count++] = name_join(s->dir_path, name);
         }
     }
     sweep_next(s);
@@ -201,7 +206,9 @@ static struct sweep *sweep_new(struct core *core, struct inode *dir, const char 
 {
     struct sweep *s = xcalloc(1, sizeof(*s));
     s->core = core;
-    s->prefix = xstrdup(name);
+    s->dir = inode_ref(dir);
+    dir->made.sweeps++;
+    s->prefix = name ? xstrdup(name) : NULL;
     s->done = done;
     s->arg = arg;
     s->dir_path = xstrdup(dir->path);
@@ -225,7 +232,7 @@ void control_forsake(struct core *core, struct inode *dir, const char *name, boo
 {
     struct sweep *s = sweep_new(core, dir, name, on_forsaken, NULL);
     s->flags = ZKC_PATIENT;
-    if (is_sequential) {
+    if (is_sequential || !name) {
         zk_request_children(core, s->dir_path, s->flags, on_names, s);
     } else {
         s->paths = xcalloc(1, sizeof(*s->paths));

@@ -27,7 +27,7 @@ bool control_is_held(struct core *core, const char *path);
 void control_sweep(struct core *core, struct inode *dir, const char *name, done_fn done, void *arg);
 
 /* Does the same in the background, however long the ensemble takes, for the create of an ephemeral that nobody waits for any
- * more. */
+ * more. Without a name it deletes every unheld ephemeral of the session in dir, but for those of locks. */
 void control_forsake(struct core *core, struct inode *dir, const char *name, bool is_sequential);
 
 #endif

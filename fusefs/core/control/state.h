@@ -11,6 +11,8 @@ struct service;
 /* control_made.h: a znode that was created through the control directory, or the control file that stands for it. */
 struct inode_made {
     unsigned holders;        /* of the znode: open control files that stand for it */
+    unsigned
+        sweeps; /* of a directory: searches for remains that are under way, see control_gone.h */
     struct service *service; /* of the file: see control_service.h; NULL: not recreated */
 };
 

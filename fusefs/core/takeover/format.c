@@ -98,6 +98,10 @@ void format_node_head(struct record *r, struct node_head *head)
     head->acl = record_text(r, head->acl);
     FIELD(head->create_flags);
     FIELD(head->is_create_sent);
+    FIELD(head->is_sweeping);
+    FIELD(head->has_perms);
+    FIELD(head->perms);
+    FIELD(head->value);
 }
 
 static void format_times(struct record *r, struct times *t)

@@ -40,6 +40,11 @@ struct node_head {
     const char *acl;  /* of the memfile, as text; NULL: none */
     int create_flags; /* of a new file: those of its open(2) */
     bool is_create_sent;
+    uint64_t
+        value; /* id of a RECORD_VALUE while it is open, since its znode may be deleted; 0: none */
+    bool is_sweeping;
+    bool has_perms; /* of a directory; without them a create could not be deferred */
+    unsigned perms;
 };
 
 struct file_head {

@@ -4,10 +4,44 @@
 #include "fusefs/core/control/control_resume.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/takeover/takeover.h"
+
+/* The cache may have the change already as this mount's own, and the kernel raises no event for a call that fails. */
+static void announce(struct core *core, uint64_t ino, const char *name, bool was_to_exist)
+{
+    struct inode_table *t = &core->cache.table;
+    struct inode *dir = inode_find(t, ino);
+    if (!dir || dir->dead || dir->kind != INODE_DIR) {
+        return;
+    }
+    struct inode *child = inode_find_child(t, dir, name);
+    if (was_to_exist && child && child->kind != INODE_UNKNOWN) {
+        notify_entry(core, child);
+        notify_on_change(core, CHANGE_CREATED, child);
+    } else if (!was_to_exist && !child) {
+        child = inode_ref(inode_get_child(t, dir, name, INODE_FILE));
+        inode_kill(t, child);
+        notify_entry(core, child);
+        notify_on_change(core, CHANGE_DELETED, child);
+        core_unref(core, child);
+    }
+}
+
+static void announce_names(struct core *core, const struct op *op)
+{
+    if (op->kind == OP_UNLINK || op->kind == OP_RMDIR || op->kind == OP_RENAME) {
+        announce(core, op->ino, op->name, false);
+    } else if (op->name && op->kind != OP_SETXATTR && op->kind != OP_REMOVEXATTR) {
+        announce(core, op->ino, op->name, true);
+    }
+    if (op->new_name) {
+        announce(core, op->new_dir, op->new_name, true);
+    }
+}
 
 /* The outcome is unknown, as after a connection loss that a read cannot resolve. */
 static void fail(struct request *r, const struct op *op)
@@ -20,6 +54,7 @@ static void fail(struct request *r, const struct op *op)
                "a change was in flight when the daemon ended, and fails with EIO path=%s%s%s",
                inode ? inode->path : "?", op->name ? " name=" : "", op->name ? op->name : "");
     reply_err(r, EIO);
+    announce_names(r->core, op);
 }
 
 /* The handle of a file knows what has been sent, and has resumed it (commit_resume). */

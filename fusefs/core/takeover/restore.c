@@ -22,6 +22,7 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/takeover/format.h"
@@ -139,12 +140,20 @@ static void build_node(struct restore *x, struct saved_object *o)
     }
     o->restored = inode_ref(inode);
     inode_set_stat(t, inode, &head.stat);
-    inode->perms_known = head.is_refused;
+    inode->perms_known = head.is_refused || head.has_perms;
+    inode->perms = head.has_perms ? head.perms : 0;
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
     format_node(&r, inode);
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
+    }
+    inode->value = get_value(x, head.value);
+    if (inode->value) {
+        inode->value->mzxid = head.stat.mzxid;
+        inode->value->version = head.stat.version;
+        t->value_bytes += inode->value->len;
+        list_push_back(&t->lru, &inode->lru);
     }
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
     inode->dir.is_listing_used = true; /* it may have been */
@@ -332,7 +341,14 @@ static void resume_node(struct restore *x, struct saved_object *o)
     if (inode->dead) {
         return;
     }
-    if (head_of(o).arming == SAVED_TO_ARM) {
+    const struct node_head head = head_of(o);
+    if (head.is_sweeping) {
+        control_forsake(core, inode, NULL, false);
+    }
+    if (head.has_perms) {
+        fetch_perms(core, inode, NULL, NULL); /* this daemon may have another identity */
+    }
+    if (head.arming == SAVED_TO_ARM) {
         refetch_note_unarmed(core, inode);
     }
     if (inode->local.leaving_session_id) {

@@ -116,8 +116,11 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
                               .is_refused = inode->perms_known && !inode->stat_known,
                               .arming = arming_of(inode),
                               .undelivered = notify_undelivered(inode),
+                              .is_sweeping = inode->made.sweeps > 0,
+                              .has_perms = inode->kind == INODE_DIR && inode->perms_known,
+                              .perms = inode->perms,
                               .has_times = inode->times != NULL };
-    (void)core;
+    head.value = save_value(core, log, list_is_empty(&inode->open.handles) ? NULL : inode->value);
     if (inode->memfile) {
         save_memfile(log, inode->memfile, &head, &acl);
     }

@@ -12,7 +12,7 @@
  *      restore.c   records to objects; resumes what was in flight
  *      repeat.c    FUSE requests that the predecessor had begun
  *
- * Cached values, ACLs and watches are not saved. The successor reads them again, as after a lost session.
+ * Watches, ACLs and the values of closed files are not saved. The successor reads them again, as after a lost session.
  */
 #include <stdbool.h>
 #include <stddef.h>

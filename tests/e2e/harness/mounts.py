@@ -90,8 +90,11 @@ class Mount:
     def remove_dead(self):
         """After the daemon was killed: auto_unmount takes the mount away, or else the user does."""
         self.stop_watching()
-        if "no_auto_unmount" in self.options:
-            self.bench.run(["fusermount3", "-u", self.path])
+        if "auto_unmount" not in self.options:
+            self.bench.run(["umount", "-l", self.path])
+            with contextlib.suppress(OSError):  # see _wait_for_exit
+                self.path.rmdir()
+                self.path.mkdir()
         wait_for("the dead mount is removed", lambda: not self.is_mounted())
 
     def close(self):

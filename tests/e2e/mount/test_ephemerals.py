@@ -213,7 +213,7 @@ def test_unmount_takes_it_along_at_once(new_mount, zk, held):
 @pytest.mark.apache_ci
 @pytest.mark.slow
 def test_killed_daemon_takes_it_along_in_a_session_timeout(new_mount, zk, held):
-    mount = new_mount(options=[SHORT_SESSION])
+    mount = new_mount(options=[SHORT_SESSION, "auto_unmount"])
     held(mount / ".zk/ephemeral/e")
     mount.kill9()
     mount.remove_dead()

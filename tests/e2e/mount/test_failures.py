@@ -251,7 +251,7 @@ def test_lazy_unmount_lets_open_files_go_on(bench, new_mount, zk):
 def test_daemon_that_crashes_under_all_kinds_of_use(bench, server, new_mount, zk):
     """ENOTCONN for everybody, nobody in D state, and the mount point is free again."""
     zk.create("/f", b"v")
-    mount = new_mount()
+    mount = new_mount(options=["takeover_timeout=0"])
     loops = ["cat f", "ls -l", "echo x > g; rm g", "mkdir d; rmdir d", "stat f nothing"]
     users = [
         bench.spawn(["sh", "-c", f"while {what}; cat .zk/stat; do :; done"], "user", cwd=mount.path)
@@ -493,7 +493,7 @@ def test_no_stranger_is_taken_for_the_helper(bench, new_mount, zk):
 
 def test_daemon_and_helper_killed_together_leave_nothing(bench, new_mount, zk):
     zk.create("/f", b"0")
-    mount = new_mount()
+    mount = new_mount(options=["auto_unmount"])
     mount.read("f")
     helper = helper_of(mount)
     mount.process.killed_by_test = True

@@ -78,7 +78,7 @@ def test_chroot_counts_where_the_length_of_a_request_does(server, tap, new_mount
 @pytest.mark.parametrize("moment", ["idle", "while it is used", "while events are raised"])
 def test_kill_9_of_the_daemon(bench, server, new_mount, zk, moment):
     zk.create("/f", b"v")
-    mount = new_mount()
+    mount = new_mount(options=["auto_unmount"])
     mount.read("f")
     if moment == "while it is used":
         loop = "while cat f >/dev/null 2>&1 && echo x >> g; do :; done"
@@ -109,7 +109,7 @@ def test_kill_9_of_the_daemon(bench, server, new_mount, zk, moment):
 
 def test_stopped_daemon_and_a_forced_unmount(bench, new_mount, zk):
     """An operator's way out when the daemon itself hangs."""
-    mount = new_mount()
+    mount = new_mount(options=["takeover_timeout=0"])
     mount.process.signal(signal.SIGSTOP)
     wait_for("all its threads stand still", mount.process.stands_still)
     reader = bench.spawn(["cat", mount / "f"], "cat")
@@ -316,7 +316,7 @@ def test_embedded_server_keeps_its_data_under_the_state_directory(bench):
 
 
 def test_embedded_server_does_not_outlive_a_killed_daemon(bench):
-    mount = Mount(bench, None, arguments=[f"--embedded={bench.path('data')}"]).start()
+    mount = Mount(bench, None, options=["auto_unmount"], arguments=[f"--embedded={bench.path('data')}"]).start()
     mount.kill9()
     mount.remove_dead()
     wait_for("the server ends too", lambda: not any_running(bench, "zkfs", "zkserver"))

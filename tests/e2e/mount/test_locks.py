@@ -395,7 +395,7 @@ def test_killed_holder_gives_way_at_once(bench, hosts, opened):
 @pytest.mark.slow
 def test_killed_daemon_gives_way_with_its_session(bench, new_mount, zk, opened):
     zk.create("/f", b"value")
-    dying = new_mount("dying", options=[SHORT_SESSION])
+    dying = new_mount("dying", options=[SHORT_SESSION, "auto_unmount"])
     other = new_mount("other")
     process = python(bench, HOLD + "signal.pause()", dying / "f")
     says(process, "held")

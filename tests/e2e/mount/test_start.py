@@ -151,11 +151,11 @@ def test_mounted_twice(bench, server, point):
 
 def test_dead_mount_is_replaced(bench, server, zk, point):
     zk.create("/f", b"v")
-    bench.run([ZKFS, server.hosts, point, "-o", "no_auto_unmount"])
+    bench.run([ZKFS, server.hosts, point, "-o", "no_auto_unmount,takeover_timeout=0"])
     assert (point / "f").read_bytes() == b"v"
     daemon = next(p for p in pids_of(bench, "zkfs"))
     os.kill(daemon, signal.SIGKILL)
-    wait_for("it has gone", lambda: not pids_of(bench, "zkfs"))
+    wait_for("it has gone", lambda: not pids_of(bench, "zkfs") + pids_of(bench, "zkfs-guard"))
     assert bench.run([ZKFS, server.hosts + "/none", point], check=False).returncode == 32
     assert mounted_types(point), "a start that fails does not expose the bare directory"
     bench.run([ZKFS, server.hosts, f"{point}/"])
@@ -174,7 +174,7 @@ def test_an_ordinary_user_replaces_a_dead_mount(bench):
         set -e
         cd {home}
         mkdir mnt
-        ./zkfs 127.0.0.1:1 mnt -o mount_timeout=0,no_auto_unmount,pid_file=pid
+        ./zkfs 127.0.0.1:1 mnt -o mount_timeout=0,takeover_timeout=0,pid_file=pid
         kill -9 $(cat pid)
         while stat -f mnt >/dev/null 2>&1; do sleep 0.02; done
         ./zkfs 127.0.0.1:1 mnt -o mount_timeout=0
@@ -188,7 +188,7 @@ def test_an_ordinary_user_replaces_a_dead_mount(bench):
 
 
 def test_killed_daemon_is_unmounted_by_itself(bench, server, point):
-    bench.run([ZKFS, server.hosts, point])
+    bench.run([ZKFS, server.hosts, point, "-o", "auto_unmount"])
     os.kill(next(p for p in pids_of(bench, "zkfs")), signal.SIGKILL)
     wait_for("auto_unmount", lambda: not mounted_types(point))
 

@@ -79,6 +79,11 @@ static void assert_mounts(const struct fixture *f, const char *want)
     assert_string_equal(found, want);
 }
 
+static int arm(struct guard *g, const char *dir)
+{
+    return guard_arm(g, &(struct guard_orders){ dir, 0, true, HOLDER_NO_FDS });
+}
+
 /* Starts a daemon with a guard; returns when it is armed, if it is to be. */
 static pid_t start_daemon(const char *dir, int arms)
 {
@@ -89,7 +94,7 @@ static pid_t start_daemon(const char *dir, int arms)
         struct guard *g;
         int err = guard_start(&g);
         if (err == 0 && arms) {
-            err = guard_arm(g, dir);
+            err = arm(g, dir);
         }
         ssize_t ignored = write(report[1], &err, sizeof(err));
         (void)ignored;
@@ -164,8 +169,8 @@ static void test_a_clean_end_leaves_the_mount_to_the_daemon(void **state)
     skip_if_not_allowed(f);
     struct guard *g;
     assert_int_equal(guard_start(&g), 0);
-    assert_int_equal(guard_arm(g, f->dir), 0);
-    guard_stop(g);
+    assert_int_equal(arm(g, f->dir), 0);
+    guard_free(g);
     assert_mounts(f, "ours ");
 }
 

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/runtime/journal.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/list.h"
+#include "common/log.h"
+#include "fusefs/runtime/session_io.h"
+
+#define MAGIC "zkfs-tko"
+
+/* Offsets are multiples of every page size. */
+enum {
+    UNIT_BYTES = 64 << 10,
+    SLOT_BYTES = (1 << 20) + UNIT_BYTES,
+    LOG_OFFSET = UNIT_BYTES + JOURNAL_SLOTS * SLOT_BYTES,
+    SLACK_BYTES = 256 << 10, /* that the log grows by, at least, between compactions */
+    RETRY_MS = 1000,
+};
+
+_Static_assert(sizeof(struct journal_header) <= UNIT_BYTES, "the header fits");
+_Static_assert((int)SESSION_REQUEST_BYTES_MAX <= (int)SLOT_BYTES, "a request fits");
+
+/* Exceeding RLIMIT_FSIZE would raise SIGXFSZ. 0 or -errno. */
+static int set_file_size(int fd, size_t size)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && size > limit.rlim_cur) {
+        return -EFBIG;
+    }
+    return ftruncate(fd, (off_t)size) == 0 ? 0 : -errno;
+}
+
+/* The session's password is in it, so core dumps and forked helpers do not get it. NULL with errno. */
+static void *map(int fd, size_t offset, size_t len)
+{
+    int flags = fd < 0 ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED;
+    void *at = mmap(NULL, len, PROT_READ | PROT_WRITE, flags, fd, (off_t)offset);
+    if (at == MAP_FAILED) {
+        return NULL;
+    }
+    madvise(at, len, MADV_DONTDUMP);
+    madvise(at, len, MADV_DONTFORK);
+    return at;
+}
+
+static bool resize(struct journal *j, size_t cap)
+{
+    cap = (cap + UNIT_BYTES - 1) / UNIT_BYTES * UNIT_BYTES;
+    if (cap > UINT32_MAX || set_file_size(j->fd, LOG_OFFSET + cap) != 0) {
+        return false;
+    }
+    void *at = j->log.bytes ? mremap(j->log.bytes, j->log.cap, cap, MREMAP_MAYMOVE)
+                            : map(j->fd, LOG_OFFSET, cap);
+    if (!at || at == MAP_FAILED) {
+        return false;
+    }
+    j->log.bytes = at;
+    j->log.cap = cap;
+    return true;
+}
+
+static bool grow(struct record_log *log, size_t cap)
+{
+    return resize(list_entry(log, struct journal, log), cap + cap / 4);
+}
+
+/* ---- life -------------------------------------------------------------------------------------------------------------- */
+
+int journal_create(struct journal *j)
+{
+    *j = (struct journal){ .log.grow = grow, .fd = memfd_create("zkfs-state", MFD_CLOEXEC) };
+    int err = j->fd < 0 || fchmod(j->fd, 0600) != 0 ? -errno : set_file_size(j->fd, LOG_OFFSET);
+    if (err) {
+        log_warn("takeover", "cannot create the state, so this mount cannot be taken over: %s",
+                 strerror(-err));
+        journal_close(j);
+    }
+    j->header = map(j->fd, 0, LOG_OFFSET);
+    if (!j->header) {
+        return -errno;
+    }
+    memcpy(j->header->magic, MAGIC, sizeof(j->header->magic));
+    j->header->version = RECORD_VERSION;
+    return 0;
+}
+
+int journal_open(struct journal *j, int take_fd)
+{
+    struct stat st;
+    *j = (struct journal){ .log.grow = grow, .fd = take_fd };
+    if (fstat(j->fd, &st) != 0 || !(j->header = map(j->fd, 0, LOG_OFFSET))) {
+        return -errno;
+    }
+    uint64_t range = st.st_size >= LOG_OFFSET ? atomic_load(&j->header->range) : 0;
+    j->start = range >> 32;
+    j->log.len = range & UINT32_MAX;
+    if (j->start >= j->log.len || j->log.len > (size_t)st.st_size - LOG_OFFSET) {
+        return -ENODATA;
+    }
+    return resize(j, j->log.len) ? 0 : -ENOMEM;
+}
+
+void journal_close(struct journal *j)
+{
+    if (j->log.bytes) {
+        munmap(j->log.bytes, j->log.cap);
+    }
+    if (j->header) {
+        munmap(j->header, LOG_OFFSET);
+    }
+    if (j->fd >= 0) {
+        close(j->fd);
+    }
+    *j = (struct journal){ .fd = -1 };
+}
+
+int journal_read_header(int fd, struct journal_header *out)
+{
+    ssize_t got = pread(fd, out, sizeof(*out), 0);
+    if (got < 0) {
+        return -errno;
+    }
+    out->fixed_options[sizeof(out->fixed_options) - 1] = '\0';
+    out->ensemble[sizeof(out->ensemble) - 1] = '\0';
+    bool is_known = got == sizeof(*out) && memcmp(out->magic, MAGIC, sizeof(out->magic)) == 0 &&
+                    out->version == RECORD_VERSION && out->init_len <= sizeof(out->init);
+    return is_known ? 0 : -EPROTO;
+}
+
+void *journal_slot(const struct journal *j, int slot)
+{
+    return (char *)j->header + UNIT_BYTES + (size_t)slot * SLOT_BYTES;
+}
+
+/* ---- transactions ------------------------------------------------------------------------------------------------------ */
+
+bool journal_wants_whole(const struct journal *j, int64_t now_ms)
+{
+    return j->log.has_failed ? now_ms - j->failed_ms >= RETRY_MS : j->log.len >= j->limit;
+}
+
+void journal_begin(struct journal *j, bool is_whole)
+{
+    if (is_whole) {
+        j->log.len = j->log.has_failed ? 0 : j->log.len;
+        j->log.has_failed = false;
+        j->start = j->log.len;
+    }
+}
+
+static void publish(struct journal *j)
+{
+    atomic_store_explicit(&j->header->range, (uint64_t)j->start << 32 | j->log.len,
+                          memory_order_release);
+}
+
+/* Moves the whole state to the start of the log, unless the two copies would overlap, and frees what the log will not need. */
+static void compact(struct journal *j)
+{
+    size_t size = j->log.len - j->start;
+    if (size <= j->start) {
+        atomic_signal_fence(memory_order_seq_cst); /* the old records are unused by now */
+        memcpy(j->log.bytes, j->log.bytes + j->start, size);
+        j->start = 0;
+        j->log.len = size;
+        publish(j);
+    }
+    j->limit = j->log.len + size + SLACK_BYTES;
+    if (j->log.cap / 4 > j->limit) {
+        resize(j, j->limit);
+    }
+}
+
+void journal_commit(struct journal *j, bool is_whole, int64_t now_ms)
+{
+    if (!j->log.has_failed) {
+        publish(j);
+        j->failed_ms = 0;
+        if (is_whole) {
+            compact(j);
+        }
+    } else if (is_whole || j->failed_ms == 0) {
+        atomic_store(&j->header->range, 0);
+        if (j->failed_ms == 0) {
+            log_info("takeover", "no memory for the state; no takeover is possible until it fits");
+        }
+        j->failed_ms = now_ms;
+    }
+}

@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/runtime/takeover.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "common/log.h"
+#include "common/process.h"
+#include "common/xalloc.h"
+#include "fusefs/fusefs.h"
+#include "fusefs/runtime/runtime.h"
+#include "fusefs/runtime/session_io.h"
+#include "fusefs/runtime/takeover_check.h"
+#include "fusefs/runtime/wire_reply.h"
+
+/* How long a handover waits for writes in flight, and then for the notification that is being delivered. */
+enum { CHANGES_MS = 2000, NOTIFICATION_MS = 200, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
+
+static __thread struct inflight_source *dispatched;
+
+/* ---- life -------------------------------------------------------------------------------------------------------------- */
+
+int takeover_init(struct fusefs *fs, const struct fusefs_setup *setup)
+{
+    struct takeover_io *t = &fs->takeover;
+    inflight_init(&t->inflight);
+    t->is_inherited = setup->state_fd >= 0;
+    t->is_saving = !t->is_inherited;
+    int err =
+        t->is_inherited ? journal_open(&t->journal, setup->state_fd) : journal_create(&t->journal);
+    if (err) {
+        log_error("takeover", "cannot map the mount's state: %s", strerror(-err));
+        t->is_saving = false;
+        return err;
+    }
+    struct journal_header *header = t->journal.header;
+    for (int i = 0; i < JOURNAL_HELPERS; i++) {
+        atomic_init(&t->old_helpers[i], header->helpers[i]);
+    }
+    takeover_check_describe(header, &fs->options, setup->ensemble);
+    return 0;
+}
+
+void takeover_fini(struct fusefs *fs)
+{
+    inflight_fini(&fs->takeover.inflight);
+    journal_close(&fs->takeover.journal);
+}
+
+void takeover_set_helper(struct fusefs *fs, pid_t pid)
+{
+    struct journal_header *header = fs->takeover.journal.header;
+    if (pid != 0) {
+        header->helpers[header->next_helper++ % JOURNAL_HELPERS] = pid;
+    }
+    atomic_store(&fs->helper_pid, pid);
+}
+
+/* ---- saving ------------------------------------------------------------------------------------------------------------ */
+
+static void format_session(struct record *r, clientid_t *session)
+{
+    size_t len = sizeof(session->passwd);
+    RECORD_FIELD(r, session->client_id);
+    const void *password = record_bytes(r, session->passwd, &len);
+    if (!r->log && len == sizeof(session->passwd)) {
+        memcpy(session->passwd, password, len);
+    }
+}
+
+void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
+                        const struct mount_actions *actions)
+{
+    struct takeover_io *t = &fs->takeover;
+    struct journal *j = &t->journal;
+    bool is_new_session = ev->kind == MOUNT_ON_SESSION && ev->session == ZKC_NEW_SESSION;
+    if (is_new_session) {
+        zkc_get_session(fs->zkc, &t->session);
+        t->has_connected = true;
+        pthread_cond_broadcast(&fs->settled_wake);
+    }
+    t->is_saving = t->is_saving || (ev->kind == MOUNT_ON_RESTORE && ev->saved->is_restored);
+    if (!t->is_saving || j->fd < 0) {
+        return;
+    }
+    bool is_whole = journal_wants_whole(j, ev->now.ms) && atomic_load(&t->inflight.unsent) == 0;
+    journal_begin(j, is_whole);
+    mount_save(fs->core, &j->log, is_whole);
+    if (is_whole || is_new_session) {
+        struct record r = record_begin(&j->log, RECORD_SESSION, 0);
+        format_session(&r, &t->session);
+        record_end(&r);
+    }
+    if (is_whole) {
+        inflight_save_all(&t->inflight, &j->log);
+    }
+    inflight_save_step(&t->inflight, &j->log, ev->kind == MOUNT_ON_OP ? ev->op : NULL, actions);
+    journal_commit(j, is_whole, ev->now.ms);
+}
+
+void takeover_note_sent(struct fusefs *fs)
+{
+    atomic_fetch_sub(&fs->takeover.inflight.unsent, 1);
+}
+
+/* ---- requests ---------------------------------------------------------------------------------------------------------- */
+
+static bool may_be_event_helper(pid_t pid)
+{
+    char name[32];
+    return !process_read(pid, "comm", name, sizeof(name)) || strncmp(name, "zkfs-events", 11) == 0;
+}
+
+/* Run as a program's, the request of an old helper would really create, rename or delete a znode. */
+static bool is_old_helper(struct fusefs *fs, pid_t pid)
+{
+    for (int i = 0; pid != 0 && pid != atomic_load(&fs->helper_pid) && i < JOURNAL_HELPERS; i++) {
+        if (atomic_load(&fs->takeover.old_helpers[i]) != pid) {
+            continue;
+        }
+        if (may_be_event_helper(pid)) {
+            return true;
+        }
+        atomic_store(&fs->takeover.old_helpers[i], 0);
+    }
+    return false;
+}
+
+static void run(struct fusefs *fs, struct inflight_source *source)
+{
+    const struct fuse_in_header *header = source->header;
+    if (is_old_helper(fs, (pid_t)header->pid)) {
+        wire_reply_send(fuse_session_fd(fs->se), header->unique, EIO, NULL, 0);
+        return;
+    }
+    dispatched = source;
+    fuse_session_process_buf(fs->se,
+                             &(struct fuse_buf){ .mem = (void *)header, .size = header->len });
+}
+
+void takeover_describe(struct op *op)
+{
+    const struct fuse_in_header *header = dispatched->header;
+    op->source = dispatched;
+    op->is_begun = dispatched->saved && dispatched->saved->is_begun;
+    if (op->kind == OP_POLL) {
+        op->poll_id = ((const struct fuse_poll_in *)(header + 1))->kh;
+    }
+}
+
+static void leave_to_successor(struct fusefs *fs, const struct fuse_in_header *header)
+{
+    struct journal *j = &fs->takeover.journal;
+    pthread_mutex_lock(&fs->lock);
+    inflight_defer(&fs->takeover.inflight, &j->log, header);
+    journal_commit(j, false, clock_now_ms());
+    pthread_mutex_unlock(&fs->lock);
+}
+
+void takeover_dispatch(struct fusefs *fs, struct fuse_buf *buf, int slot)
+{
+    const struct fuse_in_header *header = buf->mem;
+    struct journal_header *saved = fs->takeover.journal.header;
+    bool is_helpers = (pid_t)header->pid == atomic_load(&fs->helper_pid);
+    if (atomic_load(&fs->takeover.is_leaving) && !is_helpers && header->opcode != FUSE_INTERRUPT) {
+        leave_to_successor(fs, header);
+        return;
+    }
+    run(fs, &(struct inflight_source){ .header = header, .slot = slot });
+    if (header->opcode == FUSE_INIT && header->len <= sizeof(saved->init)) {
+        memcpy(saved->init, header, header->len);
+        saved->uses_page_cache = fs->options.page_cache;
+        saved->init_len = header->len;
+    }
+}
+
+/* ---- the successor ----------------------------------------------------------------------------------------------------- */
+
+/* libfuse refuses all requests until it has seen FUSE_INIT. The kernel ignores the second reply. */
+static void repeat_init(struct fusefs *fs)
+{
+    const struct journal_header *header = fs->takeover.journal.header;
+    struct fuse_buf buf = { .mem = (void *)header->init, .size = header->init_len };
+    session_io_note_init(fs, &buf);
+    fuse_session_process_buf(fs->se, &buf);
+    fs->options.page_cache = header->uses_page_cache;
+}
+
+int takeover_load(struct fusefs *fs)
+{
+    struct takeover_io *t = &fs->takeover;
+    struct journal *j = &t->journal;
+    struct mount_saved saved = { j->log.bytes + j->start, j->log.len - j->start, false };
+    struct record r;
+    for (const uint8_t *at = saved.log; record_next(&at, saved.log + saved.len, &r);) {
+        if (r.type == RECORD_SESSION) {
+            format_session(&r, &t->session);
+        }
+    }
+    zkc_resume(fs->zkc, &t->session);
+    repeat_init(fs);
+    inflight_load(&t->inflight, j, fuse_session_fd(fs->se));
+    runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_RESTORE, .saved = &saved });
+    if (!saved.is_restored) {
+        log_error("takeover", "cannot restore the mount's state: it is damaged");
+    }
+    return saved.is_restored ? 0 : -EBADMSG;
+}
+
+static void wait_briefly(struct fusefs *fs, int ms)
+{
+    const struct timespec until = clock_deadline(ms);
+    pthread_cond_timedwait(&fs->settled_wake, &fs->lock, &until);
+}
+
+/* Until the session is confirmed, I/O under a lock would fail. */
+static void await_session(struct fusefs *fs)
+{
+    int64_t deadline_ms = clock_now_ms() + fs->options.session_timeout_ms;
+    struct pollfd stop = { .fd = fs->stop_fd, .events = POLLIN };
+    pthread_mutex_lock(&fs->lock);
+    while (!fs->takeover.has_connected && clock_now_ms() < deadline_ms && poll(&stop, 1, 0) == 0) {
+        wait_briefly(fs, STOP_CHECK_MS);
+    }
+    bool has_connected = fs->takeover.has_connected;
+    pthread_mutex_unlock(&fs->lock);
+    if (!has_connected) {
+        fusefs_use_disk_cache(fs);
+    }
+}
+
+/* Returns the oldest request that the core has not had, and moves it to the end; NULL if there is none. */
+static struct inflight_request *next_inherited(struct fusefs *fs)
+{
+    struct list *all = &fs->takeover.inflight.all;
+    struct inflight_request *q = list_entry(all->next, struct inflight_request, link);
+    if (list_is_empty(all) || q->req || atomic_load(&fs->takeover.is_leaving)) {
+        return NULL;
+    }
+    list_push_back(all, list_take_front(all));
+    return q;
+}
+
+void takeover_replay(struct fusefs *fs)
+{
+    await_session(fs);
+    pthread_mutex_lock(&fs->lock);
+    for (struct inflight_request *q; (q = next_inherited(fs)) != NULL;) {
+        /* libfuse and the step read it after the entry may have been freed. */
+        struct inflight_source source = { .slot = -1, .saved = q };
+        void *copy = xmemdup(q->bytes, inflight_header(q)->len);
+        source.header = copy;
+        pthread_mutex_unlock(&fs->lock);
+        run(fs, &source);
+        free(copy);
+        pthread_mutex_lock(&fs->lock);
+        if (source.saved) { /* it was answered without a step */
+            inflight_remove(&fs->takeover.inflight, source.saved);
+        }
+    }
+    pthread_mutex_unlock(&fs->lock);
+}
+
+/* ---- the predecessor --------------------------------------------------------------------------------------------------- */
+
+static bool has_changes(struct fusefs *fs)
+{
+    struct zkc_state state;
+    zkc_get_state(fs->zkc, &state);
+    return state.is_connected && (fs->takeover.inflight.begun > 0 || mount_is_changing(fs->core));
+}
+
+void fusefs_leave(struct fusefs *fs)
+{
+    atomic_store(&fs->takeover.is_leaving, true);
+    runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_LEAVE });
+    int64_t deadline_ms = clock_now_ms() + CHANGES_MS;
+    pthread_mutex_lock(&fs->lock);
+    while (has_changes(fs) && clock_now_ms() < deadline_ms) {
+        wait_briefly(fs, QUIET_CHECK_MS);
+    }
+    fs->is_notifier_held = true;
+    deadline_ms = clock_now_ms() + NOTIFICATION_MS;
+    while ((fs->is_notifying || has_changes(fs)) && clock_now_ms() < deadline_ms) {
+        wait_briefly(fs, QUIET_CHECK_MS);
+    }
+}
+
+int fusefs_state_fd(const struct fusefs *fs)
+{
+    return fs->takeover.journal.fd;
+}

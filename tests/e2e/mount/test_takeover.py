@@ -1,0 +1,460 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Running programs do not notice that the daemon was replaced."""
+import errno
+import fcntl
+import os
+import random
+import select
+import signal
+import struct
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from harness import rawzk
+from harness.bench import BROKEN_LINE, ZKFS
+from harness.mounts import Mount
+from harness.ports import free_port
+from harness.sasl import DIGEST, kazoo, section, server_of
+from harness.servers import NEVER_MS
+from harness.waiting import TIMEOUT, wait_for
+
+# Neither the session nor the guard gives up on a loaded machine.
+PATIENT = ["session_timeout=300", f"takeover_timeout={TIMEOUT}"]
+HOW = ["kill", "restart", "reload"]
+
+pytestmark = pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
+
+
+@pytest.fixture
+def server_kind():
+    return "zkserver"
+
+
+@pytest.fixture
+def mount(new_mount):
+    return new_mount(options=PATIENT)
+
+
+def prepare_successor(mount):
+    """Returns a function that starts it. A child of the test closes the test's descriptors, which needs a daemon."""
+    argv = ["sh", "-c", 'kill -STOP $$; exec "$@"', "sh", *mount.command()]
+    successor = mount.bench.spawn(argv, f"zkfs-{mount.name}", ours=True)
+    wait_for("it is stopped", successor.stands_still)
+
+    def start():
+        mount.process = successor
+        successor.signal(signal.SIGCONT)
+        wait_for(successor.log, mount.answers)
+        return "taken over" in successor.log()
+
+    return start
+
+
+def replace(mount, how, meanwhile=lambda: None):
+    old = mount.process
+    mount.options += ["takeover"] * (how == "reload")
+    start = prepare_successor(mount)
+    if how == "kill":
+        mount.kill9()
+    elif how == "restart":
+        old.signal(signal.SIGUSR2)
+        old.wait()
+    meanwhile()
+    assert start()
+    assert old.wait() == (-signal.SIGKILL if how == "kill" else 0)
+
+
+def guards(bench):
+    return [pid for pid in bench.tagged_pids() if name_of(pid) == "zkfs-guard"]
+
+
+def name_of(pid):
+    try:
+        return Path(f"/proc/{pid}/comm").read_text().strip()
+    except OSError:
+        return ""
+
+
+def errno_of(call, *args):
+    with pytest.raises(OSError) as raised:
+        call(*args)
+    return raised.value.errno
+
+
+def is_locked(path):
+    with open(path, "rb") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True
+    return False
+
+
+# ---- what survives -------------------------------------------------------------------------------
+
+
+@pytest.mark.threads
+@pytest.mark.old_kernel
+@pytest.mark.parametrize("how", HOW)
+def test_descriptors_locks_and_services_survive(bench, mount, new_mount, zk, how):
+    other = new_mount("other")
+    zk.create("/app/old", b"first version", makepath=True)
+    for name in ("job", "log", "polled"):
+        zk.create(f"/app/{name}", b"")
+    session = mount.session_id()
+    names = ["old", "job", "log", "polled"]
+    reader, job, log, polled = (os.open(mount / "app" / n, os.O_RDWR | os.O_APPEND * (n == "log")) for n in names)
+    new = os.open(mount / "app/new", os.O_CREAT | os.O_WRONLY | os.O_TRUNC)
+    service = os.open(mount / "app/.zk/service/web", os.O_CREAT | os.O_WRONLY)
+    directory = os.open(mount / "app", os.O_RDONLY)
+    try:
+        assert os.read(reader, 5) == b"first"
+        fcntl.flock(job, fcntl.LOCK_EX)
+        os.write(log, b"half a ")
+        os.write(new, b"written before, ")
+        os.write(service, b"host:80")
+        number = os.fstat(reader).st_ino
+        poller = select.poll()
+        poller.register(polled, select.POLLPRI)
+        zk.set("/app/old", b"2")
+
+        with ThreadPoolExecutor() as pool:
+            change = pool.submit(poller.poll, TIMEOUT * 1000)
+            replace(mount, how)
+            zk.set("/app/polled", b"changed")
+            assert change.result() == [(polled, select.POLLPRI)]
+
+        assert mount.session_id() == session
+        assert os.read(reader, 100) == b" version", "a pass continues in its version"
+        assert os.fstat(reader).st_ino == number
+        assert sorted(os.listdir(directory)) == sorted([*names, "new", "web"])
+        assert is_locked(other / "app/job")
+        assert zk.get("/app/web")[0] == b"host:80"
+        os.write(service, b"host:81")
+        assert zk.get("/app/web")[0] == b"host:81"
+        os.write(log, b"line\n")
+        os.write(new, b"and after")
+    finally:
+        for fd in (reader, job, log, polled, new, service, directory):
+            os.close(fd)
+    assert zk.get("/app/log")[0] == b"half a line\n"
+    assert zk.get("/app/new")[0] == b"written before, and after"
+    wait_for("the lock and the service end", lambda: not is_locked(other / "app/job") and not zk.exists("/app/web"))
+    wait_for("the old guard has exited", lambda: len(guards(bench)) == 2)
+
+
+@pytest.mark.parametrize("options", [[], ["page_cache"], ["child_watches=2", "tree_watch=2"]], ids=",".join)
+def test_changes_during_the_gap_raise_their_events(new_mount, zk, options):
+    for name in ("same", "changed", "cached", "deleted"):
+        zk.create(f"/app/{name}", b"1", makepath=True)
+    mount = new_mount(options=PATIENT + options)
+    watcher = mount.watch("app", events=["create", "delete", "close_write"])
+    assert mount.read("app/cached") == b"1" and not (mount / "app/created").exists()
+    mount.sync()
+
+    def change():
+        zk.set("/app/changed", b"2")
+        zk.set("/app/cached", b"22")
+        zk.delete("/app/deleted")
+        zk.create("/app/created", b"3")
+
+    replace(mount, "kill", change)
+    mount.sync()
+    assert sorted(watcher.story()) == [
+        "app/cached:CLOSE,CLOSE_WRITE",
+        "app/changed:CLOSE,CLOSE_WRITE",
+        "app/created:CLOSE,CLOSE_WRITE",
+        "app/created:CREATE",
+        "app/deleted:DELETE",
+    ]
+    assert (mount.read("app/cached"), mount.read("app/created")) == (b"22", b"3")
+
+
+def test_scratch_files_and_deleted_files_keep_their_bytes(mount, zk):
+    zk.create("/gone", b"still readable")
+    with open(mount / "gone", "rb") as gone, open(mount / ".f.swp", "xb+", buffering=0) as swap:
+        os.unlink(mount / "gone")
+        swap.write(b"x" * 300_000)
+        os.pwrite(swap.fileno(), b"head", 0)
+        replace(mount, "kill")
+        assert gone.read() == b"still readable"
+        assert mount.read(".f.swp") == b"head" + b"x" * 299_996
+        os.unlink(mount / ".f.swp")
+    assert zk.get_children("/") == ["zookeeper"]
+
+
+def test_a_process_that_waits_for_a_lock_gets_it(bench, mount, new_mount, zk):
+    zk.create("/job", b"")
+    with open(new_mount("other") / "job") as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        waiter = bench.spawn(["flock", mount / "job", "true"], "waiter")
+        wait_for("it is in the queue", lambda: len(zk.get_children("/.zklock.job")) == 2)
+        replace(mount, "kill")
+        assert waiter.is_running()
+    assert waiter.wait() == 0
+
+
+def test_a_lock_ends_with_a_session_that_expired_during_the_gap(bench, new_mount, zk):
+    bench.expect_log(BROKEN_LINE, r"WARN +lock lost")
+    zk.create("/job", b"")
+    mount = new_mount(options=["session_timeout=4", f"takeover_timeout={TIMEOUT}"])
+    with open(mount / "job", "rb", buffering=0) as job:
+        fcntl.flock(job, fcntl.LOCK_EX)
+        queue = "/.zklock.job"
+        replace(mount, "kill", lambda: wait_for("it expires", lambda: not zk.exists(queue).numChildren))
+        assert errno_of(job.read) == errno.EIO
+
+
+def test_with_tls_and_sasl(bench, new_server, authority):
+    jaas, auth, port = bench.path("jaas.conf"), bench.path("auth"), free_port()
+    jaas.write_text(section("Server", DIGEST, user_bob="secret"))
+    auth.write_text("sasl:bob:secret\n")
+    auth.chmod(0o600)
+    stores = authority.stores("ssl", authority.folder / "server.pem")
+    server = server_of(new_server, "zkserver", jaas, secureClientPort=port, maxSessionTimeout=NEVER_MS, **stores).start()
+    tls = ["tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder}/client.pem"]
+    mount = Mount(bench, f"localhost:{port}", options=[*PATIENT, *tls, f"auth_file={auth}", "acl=sasl:bob:cdrwa"]).start()
+    with open(mount / ".zk/ephemeral/leader", "wb", buffering=0) as leader:
+        replace(mount, "kill")
+        leader.write(b"bob")
+        assert server.client(**kazoo("bob", "secret")).get("/leader")[0] == b"bob"
+    mount.close()
+
+
+@pytest.mark.parametrize("how", ["kill", "reload"])
+def test_with_an_embedded_server(bench, how):
+    mount = Mount(bench, None, options=PATIENT, arguments=[f"--embedded={bench.path('data')}"]).start()
+    with open(mount / ".zk/ephemeral/leader", "wb", buffering=0) as leader:
+        replace(mount, how)
+        leader.write(b"me")
+        assert mount.read("leader") == b"me"
+    mount.close()
+
+
+# ---- writes in flight ----------------------------------------------------------------------------
+
+
+def kill_under(mount, tap, call, op, meanwhile=lambda: None):
+    """Kills the daemon when the server has applied a request, whose reply is lost. Returns the call's future."""
+    start = prepare_successor(mount)
+    with ThreadPoolExecutor() as pool:
+        killed = tap.lose_answer(op, then=mount.kill9)
+        future = pool.submit(call)
+        wait_for("the daemon is killed", killed.is_set)
+        meanwhile()
+        assert start()
+    return future
+
+
+def test_an_append_in_flight_is_stored_once(new_mount, tap, zk):
+    zk.create("/log", b"1\n")
+    mount = new_mount(hosts=tap.hosts, options=PATIENT)
+    log = os.open(mount / "log", os.O_WRONLY | os.O_APPEND)
+    kill_under(mount, tap, lambda: (os.write(log, b"2\n"), os.close(log)), rawzk.SET_DATA).result()
+    value, stat = zk.get("/log")
+    assert (value, stat.version) == (b"1\n2\n", 1)
+
+
+def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(new_mount, tap, zk):
+    zk.create("/f", b"old")
+    mount = new_mount(hosts=tap.hosts, options=PATIENT)
+    file = os.open(mount / "f", os.O_WRONLY | os.O_TRUNC)
+    os.write(file, b"mine")
+    synced = kill_under(mount, tap, lambda: os.fsync(file), rawzk.SET_DATA, lambda: zk.set("/f", b"later"))
+    assert synced.exception().errno == errno.EIO
+    assert errno_of(os.write, file, b"more") == errno.EIO
+    assert errno_of(os.close, file) == errno.EIO
+    assert zk.get("/f")[0] == b"later"
+
+
+def test_an_election_in_flight_fails_and_leaves_no_znode(new_mount, tap, zk):
+    mount = new_mount(hosts=tap.hosts, options=PATIENT)
+    elected = kill_under(mount, tap, lambda: open(mount / ".zk/ephemeral/leader", "wb"), rawzk.CREATE2)
+    assert elected.exception().errno == errno.EIO
+    wait_for("the znode is deleted", lambda: not zk.exists("/leader"))
+
+
+# ---- no takeover ---------------------------------------------------------------------------------
+
+
+def test_without_a_successor_calls_fail_and_the_mount_stays(bench, new_mount):
+    mount = new_mount(options=["takeover_timeout=0.3"])
+    mount.kill9()
+    assert errno_of(mount.write, "f", b"1") in (errno.ENOTCONN, errno.ECONNABORTED)
+    wait_for("the guard has exited", lambda: not guards(bench))
+    assert mount.is_mounted()
+    assert "taken over" not in mount.start().process.log()
+
+
+def state_of(mount):
+    (fd,) = [fd for fd in Path(f"/proc/{mount.process.pid}/fd").iterdir() if "zkfs-state" in os.readlink(fd)]
+    return fd
+
+
+def set_format(mount, version):
+    with open(state_of(mount), "r+b") as state:
+        state.seek(8)
+        state.write(struct.pack("=I", version))
+
+
+def test_a_successor_that_cannot_continue_leaves_the_daemon_serving(bench, mount, server):
+    def refusal(hosts, options):
+        done = bench.run([ZKFS, hosts, mount.path, "-o", options], check=False)
+        assert done.returncode == 32
+        return done.stderr
+
+    assert "already mounted" in refusal(server.hosts, "rw")
+    assert "cannot change to rw,allow_other" in refusal(server.hosts, "takeover,allow_other")
+    assert f"it shows {server.hosts}" in refusal(server.hosts + "/other", "takeover")
+    assert f"it shows {server.hosts}" in refusal("127.0.0.1:1", "takeover")
+    set_format(mount, 99)
+    assert "has format 99" in refusal(server.hosts, "takeover")
+    mount.write("f", b"1")
+    assert mount.process.is_running()
+
+
+def test_after_a_crash_such_a_successor_mounts_anew(bench, mount):
+    bench.expect_log(r"WARN +takeover cannot take over .* has format 99")
+    with open(mount / ".zk/session", "rb", buffering=0) as old:
+        set_format(mount, 99)
+        mount.kill9()
+        mount.start().write("f", b"1")
+        assert errno_of(old.read) == errno.ENOTCONN
+
+
+KNOCK = """
+import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+s.connect("\\0" + sys.argv[1])
+print(len(socket.recv_fds(s, 1, 4)[1]))
+"""
+
+
+def test_the_state_is_private(bench, mount):
+    device = os.stat(mount.path).st_dev
+    prefix = f"@zkfs/{os.major(device)}:{os.minor(device)}/"
+    (name,) = {word[1:] for word in Path("/proc/net/unix").read_text().split() if word.startswith(prefix)}
+    knock = [sys.executable, "-IS", "-c", KNOCK, name]
+    assert bench.run(knock).stdout == "3\n"
+    assert bench.run(["setpriv", "--reuid=65534", *knock], cwd="/").stdout == "0\n"
+    assert os.stat(state_of(mount)).st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("end", ["SIGTERM", "umount", "auto_unmount"])
+def test_a_successor_ends_as_any_daemon(bench, new_mount, zk, end):
+    mount = new_mount(options=PATIENT + ["auto_unmount"] * (end == "auto_unmount"))
+    replace(mount, "restart")
+    if end == "SIGTERM":
+        with open(mount / ".zk/ephemeral/leader", "wb"):
+            assert mount.process.terminate() == 0
+        assert not zk.exists("/leader")
+    elif end == "umount":
+        assert mount.unmount() == 0
+    else:
+        mount.kill9()
+    wait_for("mount and guard are gone", lambda: not mount.is_mounted() and not guards(bench))
+
+
+def test_the_guard_exits_when_a_mount_without_a_daemon_is_removed(bench, mount):
+    mount.kill9()
+    bench.run(["umount", "-l", mount.path])
+    mount.path.rmdir()  # and its copies in other tests' mount namespaces
+    wait_for("the guard has exited", lambda: not guards(bench))
+
+
+# ---- under load ----------------------------------------------------------------------------------
+
+
+class Load:
+    """Programs on a mount whose daemon is killed, and a rival for its lock on another mount."""
+
+    def __init__(self, mount, other, zk):
+        self.mount, self.other, self.zk = mount, other, zk
+        self.is_over = threading.Event()
+        self.acknowledged, self.in_doubt = [], []
+        self.rounds = {}
+        self.holder = None
+        self.version = 0
+
+    def repeat(self, name, action, *args):
+        while not self.is_over.is_set():
+            action(*args)
+            self.rounds[name] = self.rounds.get(name, 0) + 1
+
+    def read(self):
+        value = self.mount.read("app/config")
+        assert value == value[:8] * 1000, "one version"
+
+    def change(self):
+        self.version += 1
+        self.zk.set("/app/config", b"%08d" % self.version * 1000)
+        self.is_over.wait(0.01)
+
+    def append(self, name):
+        line = f"{name} {self.rounds.get(name, 0)}"
+        try:
+            with open(self.mount / "app/log", "a") as log:
+                log.write(line + "\n")
+            self.acknowledged.append(line)
+        except OSError as error:
+            assert error.errno == errno.EIO
+            self.in_doubt.append(line)
+        self.is_over.wait(0.002)
+
+    def lock(self, mount):
+        with open(mount / "app/job", "rb") as job:
+            fcntl.flock(job, fcntl.LOCK_EX)
+            assert self.holder is None, "two hold the lock"
+            self.holder = mount
+            job.read()
+            self.is_over.wait(0.005)
+            assert self.holder is mount, "two hold the lock"
+            self.holder = None
+
+    def start(self, pool):
+        programs = {
+            "reader 1": [self.read],
+            "reader 2": [self.read],
+            "changer": [self.change],
+            "a": [self.append, "a"],
+            "b": [self.append, "b"],
+            "holder": [self.lock, self.mount],
+            "rival": [self.lock, self.other],
+        }
+        self.futures = {name: pool.submit(self.repeat, name, *program) for name, program in programs.items()}
+
+    def await_progress(self):
+        before = dict(self.rounds)
+        for name, future in self.futures.items():
+            wait_for(f"{name} continues", lambda: future.done() or self.rounds.get(name, 0) > before.get(name, 0))
+            assert not future.done(), future.result()
+
+
+@pytest.mark.parametrize("kills", [8, pytest.param(100, marks=pytest.mark.slow)])
+def test_kills_under_load(mount, new_mount, zk, kills):
+    zk.create("/app/config", b"0" * 8000, makepath=True)
+    zk.create("/app/log", b"")
+    zk.create("/app/job", b"")
+    load = Load(mount, new_mount("other", options=PATIENT), zk)
+    watcher = mount.watch("app", events=["create"])
+    with open(mount / "app/.zk/service/web", "wb", buffering=0) as service, ThreadPoolExecutor(8) as pool:
+        service.write(b"host:80")
+        registered = zk.exists("/app/web")
+        load.start(pool)
+        try:
+            for kill in range(kills):
+                load.await_progress()
+                load.is_over.wait(random.random() / 100)
+                replace(mount, "kill", lambda: zk.create(f"/app/gap-{kill}", b"1"))
+                watcher.wait(f"app/gap-{kill}", "CREATE")
+        finally:
+            load.is_over.set()
+        for future in load.futures.values():
+            future.result()
+        assert zk.exists("/app/web") == registered
+    lines = zk.get("/app/log")[0].decode().splitlines()
+    assert sorted(lines) == sorted(load.acknowledged) and not load.in_doubt

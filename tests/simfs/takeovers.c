@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/simfs/takeovers.h"
+
+#include <signal.h>
+
+#include "fusefs/fusefs.h"
+#include "fusefs/runtime/runtime.h"
+#include "tests/simfs/device.h"
+#include "tests/simfs/fiber.h"
+#include "tests/simfs/machine.h"
+#include "tests/simfs/process_model.h"
+#include "tests/simfs/timeline.h"
+#include "tests/simfs/zkc_model.h"
+
+enum { POINTS_MAX = 60, IDLE_US = 20000, GAP_US_MAX = 20000, LONG_GAP_US_MAX = 2500000 };
+
+static void kill_daemon(struct machine *m)
+{
+    timeline_note("daemon    of machine %d ends", m->index);
+    m->points_left = 0;
+    m->is_vacant = true;
+    m->takeovers++;
+    fiber_kill_all(m->daemon);
+    device_note_kill(m);
+    zkc_model_kill(m->zkc);
+    process_signal(m->helper, SIGKILL);
+    fiber_wake_all(&m->end);
+}
+
+void takeover_may_kill(void)
+{
+    if (!fiber_current() || fiber_locks() > 0) {
+        return;
+    }
+    struct machine *m = process_current()->machine;
+    if (m && process_current() == m->daemon && m->points_left > 0 && --m->points_left == 0) {
+        kill_daemon(m);
+        fiber_end_if_killed();
+    }
+}
+
+static void leave(void *arg)
+{
+    struct machine *m = arg;
+    fusefs_leave(m->fs);
+    fiber_count_locks(-1);
+    kill_daemon(m);
+}
+
+void takeover_play(struct machine *m)
+{
+    bool is_planned = m->fs->takeover.has_connected && m->is_serving && chance_one_in(4);
+    if (is_planned) {
+        fiber_start("the daemon's watcher", m->daemon, leave, m);
+    } else {
+        m->points_left = 1 + chance_below(POINTS_MAX);
+    }
+    while (!m->is_vacant) {
+        if (!fiber_wait(&m->end, IDLE_US) && !is_planned && !m->is_vacant) {
+            kill_daemon(m);
+        }
+    }
+    fiber_pause(1000 + chance_below(chance_one_in(12) ? LONG_GAP_US_MAX : GAP_US_MAX));
+    machine_start_daemon(m);
+}
