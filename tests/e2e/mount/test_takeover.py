@@ -147,6 +147,7 @@ def test_descriptors_locks_and_services_survive(bench, mount, new_mount, zk, how
     wait_for("the old guard has exited", lambda: len(guards(bench)) == 2)
 
 
+@pytest.mark.old_kernel
 @pytest.mark.parametrize("options", [[], ["page_cache"], ["child_watches=2", "tree_watch=2"]], ids=",".join)
 def test_changes_during_the_gap_raise_their_events(new_mount, zk, options):
     for name in ("same", "changed", "cached", "deleted"):
@@ -187,6 +188,7 @@ def test_scratch_files_and_deleted_files_keep_their_bytes(mount, zk):
     assert zk.get_children("/") == ["zookeeper"]
 
 
+@pytest.mark.old_kernel
 def test_a_process_that_waits_for_a_lock_gets_it(bench, mount, new_mount, zk):
     zk.create("/job", b"")
     with open(new_mount("other") / "job") as held:
@@ -250,6 +252,7 @@ def kill_under(mount, tap, call, op, meanwhile=lambda: None):
     return future
 
 
+@pytest.mark.old_kernel
 def test_an_append_in_flight_is_stored_once(new_mount, tap, zk):
     zk.create("/log", b"1\n")
     mount = new_mount(hosts=tap.hosts, options=PATIENT)
@@ -259,6 +262,7 @@ def test_an_append_in_flight_is_stored_once(new_mount, tap, zk):
     assert (value, stat.version) == (b"1\n2\n", 1)
 
 
+@pytest.mark.old_kernel
 def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(new_mount, tap, zk):
     zk.create("/f", b"old")
     mount = new_mount(hosts=tap.hosts, options=PATIENT)
@@ -281,6 +285,7 @@ def test_an_election_in_flight_fails_and_leaves_no_znode(new_mount, tap, zk):
 # ---- no takeover ---------------------------------------------------------------------------------
 
 
+@pytest.mark.old_kernel
 def test_without_a_successor_calls_fail_and_the_mount_stays(bench, new_mount):
     mount = new_mount(options=["takeover_timeout=0.3"])
     mount.kill9()
@@ -344,6 +349,7 @@ def test_the_state_is_private(bench, mount):
     assert os.stat(state_of(mount)).st_mode & 0o077 == 0
 
 
+@pytest.mark.old_kernel
 @pytest.mark.parametrize("end", ["SIGTERM", "umount", "auto_unmount"])
 def test_a_successor_ends_as_any_daemon(bench, new_mount, zk, end):
     mount = new_mount(options=PATIENT + ["auto_unmount"] * (end == "auto_unmount"))
@@ -359,6 +365,7 @@ def test_a_successor_ends_as_any_daemon(bench, new_mount, zk, end):
     wait_for("mount and guard are gone", lambda: not mount.is_mounted() and not guards(bench))
 
 
+@pytest.mark.old_kernel
 def test_the_guard_exits_when_a_mount_without_a_daemon_is_removed(bench, mount):
     mount.kill9()
     bench.run(["umount", "-l", mount.path])
@@ -434,6 +441,7 @@ class Load:
             assert not future.done(), future.result()
 
 
+@pytest.mark.old_kernel
 @pytest.mark.parametrize("kills", [8, pytest.param(100, marks=pytest.mark.slow)])
 def test_kills_under_load(mount, new_mount, zk, kills):
     zk.create("/app/config", b"0" * 8000, makepath=True)
