@@ -107,14 +107,3 @@ int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out)
     }
     return err;
 }
-
-bool acl_is_equal(const struct ACL_vector *a, const struct ACL_vector *b)
-{
-    bool is_equal = a->count == b->count;
-    for (int i = 0; is_equal && i < a->count; i++) {
-        is_equal = a->data[i].perms == b->data[i].perms &&
-                   strcmp(a->data[i].id.scheme, b->data[i].id.scheme) == 0 &&
-                   strcmp(a->data[i].id.id, b->data[i].id.id) == 0;
-    }
-    return is_equal;
-}

@@ -3,7 +3,6 @@
 #define CLIENT_BASE_ACL_TEXT_H
 
 /* Converts between libzookeeper's ACLs and text, whose syntax is in common/proto/acl_reader.h. Pure. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <zookeeper/zookeeper.h>
 
@@ -18,7 +17,5 @@ void acl_free(struct ACL_vector *acl);
 struct ACL_vector acl_take(struct ACL_vector *acl);
 /* Makes a deep copy; 0 or -ENOMEM. */
 int acl_copy(const struct ACL_vector *acl, struct ACL_vector *out);
-/* Whether both have the same entries in the same order. */
-bool acl_is_equal(const struct ACL_vector *a, const struct ACL_vector *b);
 
 #endif

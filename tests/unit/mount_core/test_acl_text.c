@@ -100,19 +100,17 @@ static void test_copies_are_equal(void **state)
 {
     (void)state;
     struct ACL_vector a;
-    struct ACL_vector other;
-    const char two[] = "digest:bob:hash:r\nworld:anyone:w";
-    assert_int_equal(acl_parse(two, strlen(two), &a), 0);
     struct ACL_vector copy;
+    struct buf text = BUF_EMPTY;
+    const char two[] = "digest:bob:hash:r\nworld:anyone:w\n";
+    assert_int_equal(acl_parse(two, strlen(two), &a), 0);
     assert_int_equal(acl_copy(&a, &copy), 0);
-    assert_true(acl_is_equal(&a, &copy));
-    copy.data[1].perms = 1;
-    assert_false(acl_is_equal(&a, &copy));
-    assert_int_equal(acl_parse(two, strlen("digest:bob:hash:r"), &other), 0);
-    assert_false(acl_is_equal(&a, &other));
     acl_free(&a);
+    assert_int_equal(acl_print(&copy, &text), 0);
+    assert_int_equal(text.len, strlen(two));
+    assert_memory_equal(text.data, two, text.len);
     acl_free(&copy);
-    acl_free(&other);
+    buf_fini(&text);
 }
 
 static void test_each_allocation_may_fail(void **state)
