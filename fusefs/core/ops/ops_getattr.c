@@ -143,14 +143,13 @@ static void getattr_read(struct getattr *g, bool is_current)
     }
 }
 
-/* Returns 0, or why there are no attributes. An open file that was deleted still has them, and the way to .zk/session can be
- * looked at even if nothing else can. */
+/* Returns 0, or why there are no attributes. An open file that was deleted still has them. */
 static int getattr_gate(const struct core *core, const struct inode *inode, const struct handle *h)
 {
     if (!inode || (inode->dead && list_is_empty(&inode->open.handles))) {
         return ESTALE;
     }
-    int err = inode_is_control(inode) || !inode->parent ? 0 : precheck_read(core);
+    int err = precheck_attributes(core, inode);
     return !err && h && !handle_is_lock_in_order(h) ? EIO : err;
 }
 

@@ -190,11 +190,10 @@ void ops_open(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
     struct inode *inode = inode_find(&core->cache.table, op->ino);
-    if (is_replaced(inode) && !open_is_for_writing(&op->file) && !(op->file.flags & O_TRUNC)) {
-        reply_opened(r, inode, op->file);
-        return;
-    }
-    inode = ops_find(r, op->ino, 0);
+    bool truncates = op->file.flags & O_TRUNC;
+    bool writes = open_is_for_writing(&op->file);
+    bool reads_replaced = is_replaced(inode) && !writes && !truncates;
+    inode = reads_replaced ? inode : ops_find(r, op->ino, 0);
     if (!inode) {
         return;
     }
@@ -202,20 +201,21 @@ void ops_open(struct request *r, const struct op *op)
         control_open(r, op, inode);
         return;
     }
-    if (memfile_is(inode)) {
+    bool is_local = reads_replaced || memfile_is(inode);
+    int err = (writes || truncates) && !is_local ? precheck_open_write(core) : precheck_read(core);
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
+    if (is_local) {
         reply_opened(r, inode, op->file);
         return;
     }
     struct inode *node = inode_owner(inode);
-    bool truncates = op->file.flags & O_TRUNC;
-    bool writes = open_is_for_writing(&op->file);
-    int err = writes || truncates ? precheck_open_write(core) : precheck_read(core);
-    if (!err && !writes && !truncates && inode == node) {
+    if (!writes && !truncates && inode == node) {
         readahead_note(core, r->thread, node->path, READAHEAD_READ);
     }
-    if (err) {
-        reply_err(r, err);
-    } else if (truncates && !writes) {
+    if (truncates && !writes) {
         truncate_first(r, op, node);
     } else if (writes ? write_check_must_ask(core, node, truncates)
                       : !has_current_value(core, node)) {

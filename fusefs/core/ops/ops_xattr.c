@@ -251,6 +251,11 @@ void ops_getxattr(struct request *r, const struct op *op)
 void ops_listxattr(struct request *r, const struct op *op)
 {
     struct inode *inode = ops_find(r, op->ino, 0);
+    int err = inode ? precheck_attributes(r->core, inode) : 0;
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
     bool has_data = false;
     if (!inode || (inode->kind == INODE_DIR && !xattr_data_exists(r, op, inode, &has_data))) {
         return;

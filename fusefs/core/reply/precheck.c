@@ -4,12 +4,18 @@
 #include <errno.h>
 
 #include "fusefs/core/core.h"
+#include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
 int precheck_read(const struct core *core)
 {
     bool needs_server = core->options->offline == FUSEFS_OFFLINE_ERROR;
     return needs_server && (core->session.is_offline || core->session.is_uncertain) ? EHOSTDOWN : 0;
+}
+
+int precheck_attributes(const struct core *core, const struct inode *inode)
+{
+    return inode_is_control(inode) || !inode->parent ? 0 : precheck_read(core);
 }
 
 int precheck_write(const struct core *core)

@@ -9,9 +9,13 @@
 #include <fuse_lowlevel.h>
 
 struct core;
+struct inode;
 
 /* Returns why nothing can be done now: EHOSTDOWN with offline=error and no server; else 0. */
 int precheck_read(const struct core *core);
+
+/* Returns the same for stat and listxattr, except on the root and control files: `ls -l .zk/session` always works. */
+int precheck_attributes(const struct core *core, const struct inode *inode);
 
 /* Returns the same for a change, which is EROFS on a read-only mount. */
 int precheck_write(const struct core *core);

@@ -173,6 +173,28 @@ static void test_a_file_that_has_just_become_readable_is_read_directly(void **st
     assert_true(replied.file.direct_io);
 }
 
+static void test_offline_error_also_refuses_what_needs_no_request(void **state)
+{
+    (void)state;
+    const struct Stat next = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 3 };
+    uint64_t scratch;
+    create(FUSE_ROOT_ID, "f.tmp", &scratch);
+    call_on(OP_RELEASE, file, open_file(O_RDONLY), NULL);
+    core->cache.has_metadata = true;
+    cache_learn_stat(&core->cache, core_find_path(core, "/f"), &next, now_ms);
+    open_file(O_RDONLY); /* although it has been replaced */
+    options.offline = FUSEFS_OFFLINE_ERROR;
+    session.is_offline = true;
+    set_connected(false);
+    call((struct op){ .kind = OP_OPEN, .ino = file, .has_file = true });
+    assert_int_equal(reply, EHOSTDOWN);
+    call((struct op){ .kind = OP_OPEN, .ino = scratch, .has_file = true });
+    assert_int_equal(reply, EHOSTDOWN);
+    call((struct op){ .kind = OP_LISTXATTR, .ino = scratch });
+    assert_int_equal(reply, EHOSTDOWN);
+    close_session();
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -186,6 +208,7 @@ int main(void)
         TEST(test_old_pages_are_told_of_until_new_ones_are_read),
         TEST(test_who_reads_on_in_a_file_that_has_grown_gets_the_rest),
         TEST(test_a_file_that_has_just_become_readable_is_read_directly),
+        TEST(test_offline_error_also_refuses_what_needs_no_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
