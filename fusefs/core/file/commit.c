@@ -161,7 +161,9 @@ static void learn_settled(struct commit *c, const struct commit_event *ev,
         out->rc = c->value ? ZOK : ZKC_NO_MEMORY;
     }
     if (c->handle) {
+        /* Unstored bytes are always either sent or dirty; a successor has nothing else. */
         c->handle->commit.sent = (struct commit_sent){ .value = NULL };
+        c->handle->writer.is_dirty = c->handle->writer.is_dirty || out->rc != ZOK;
     }
     node->local.writing--;
     if (out->rc == ZOK) {

@@ -28,14 +28,15 @@ def unshare_mounts(shared):
         if kind != b"fuse.zkfs" and point != shared:
             libc.mount(None, point, None, MS_PRIVATE, None)
     for point, kind in mounts:
-        if kind == b"fuse.zkfs":
+        if kind == b"fuse.zkfs" and os.path.dirname(point) != shared:
             libc.umount2(point, MNT_DETACH)
 
 
 def become_user(shared):
     with open(shared + b"/fuse.conf", "w", encoding="ascii") as file:
         file.write("user_allow_other\n")
-    os.mknod(shared + b"/fuse", stat.S_IFCHR, os.stat("/dev/fuse").st_rdev)
+    if not os.path.exists(shared + b"/fuse"):
+        os.mknod(shared + b"/fuse", stat.S_IFCHR, os.stat("/dev/fuse").st_rdev)
     os.chmod(shared + b"/fuse", 0o666)
     check(libc.mount(shared + b"/fuse.conf", b"/etc/fuse.conf", None, MS_BIND, None))
     check(libc.mount(shared + b"/fuse", b"/dev/fuse", None, MS_BIND, None))

@@ -211,6 +211,52 @@ def test_a_lock_ends_with_a_session_that_expired_during_the_gap(bench, new_mount
         assert errno_of(job.read) == errno.EIO
 
 
+@pytest.mark.parametrize("how", ["kill", "reload"])
+@pytest.mark.settings("user")
+def test_as_an_ordinary_user(mount, zk, how):
+    with open(mount / ".zk/ephemeral/leader", "wb", buffering=0) as leader:
+        replace(mount, how)
+        leader.write(b"me")
+        assert zk.get("/leader")[0] == b"me"
+
+
+def test_a_service_is_recreated_if_its_session_expired_during_the_gap(bench, new_mount, zk):
+    bench.expect_log(BROKEN_LINE)
+    mount = new_mount(options=["session_timeout=4", f"takeover_timeout={TIMEOUT}"])
+    with open(mount / ".zk/service/web", "wb", buffering=0) as service:
+        service.write(b"host:80")
+        replace(mount, "kill", lambda: wait_for("it expires", lambda: not zk.exists("/web")))
+        wait_for("it is back", lambda: zk.exists("/web"))
+        assert zk.get("/web")[0] == b"host:80"
+
+
+def test_modes_and_links(new_mount, zk):
+    mount = new_mount(options=[*PATIENT, "posix"])
+    secret = os.open(mount / "secret", os.O_CREAT | os.O_WRONLY, 0o600)
+    os.write(secret, b"key")
+    os.symlink("secret", mount / "link")
+    replace(mount, "kill")
+    os.close(secret)
+    for place in (mount, new_mount("other", options=["posix"])):
+        assert (place.read("link"), os.stat(place / "link").st_mode) == (b"key", 0o100600)
+
+
+def test_during_an_outage_the_successor_serves_the_cache_dir(bench, new_mount, tap, zk):
+    bench.expect_log(BROKEN_LINE, r"WARN +cache no server answers")
+    zk.create("/app/config", b"1", makepath=True)
+    mount = new_mount(hosts=tap.hosts, options=[*PATIENT, f"cache_dir={bench.path('cache')}"])
+    mount.options += ["session_timeout=1"]  # how long the successor waits for a server
+    wait_for("the copy is current", lambda: mount.session()["cache"] == "current")
+    watcher = mount.watch("app", events=["close_write"])
+    tap.cut()
+    replace(mount, "kill")
+    assert mount.read("app/config") == b"1"
+    zk.set("/app/config", b"2")
+    tap.mend()
+    watcher.wait("app/config", "CLOSE_WRITE")
+    assert mount.read("app/config") == b"2"
+
+
 def test_with_tls_and_sasl(bench, new_server, authority):
     jaas, auth, port = bench.path("jaas.conf"), bench.path("auth"), free_port()
     jaas.write_text(section("Server", DIGEST, user_bob="secret"))
