@@ -2,7 +2,8 @@
 """A TCP relay that adds a round-trip time and counts sequential round trips.
 
 A request's depth is one more than that of the deepest reply that its sender had received. The greatest depth is the number of
-round trips that could not overlap. Unlike a job's time, it hardly depends on the machine's load."""
+round trips that could not overlap. It is too high where sending a burst takes longer than the round-trip time; tests use
+lockstep.py, which has no such error."""
 import contextlib
 import queue
 import socket
@@ -17,7 +18,7 @@ ZOOKEEPER, SFTP = slice(4, 8), slice(5, 9)
 _PING = (-2).to_bytes(4, "big", signed=True)
 
 
-def _start(function, *arguments):
+def start_thread(function, *arguments):
     threading.Thread(target=function, args=arguments, daemon=True).start()
 
 
@@ -29,7 +30,7 @@ class Relay:
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.port = self._listener.getsockname()[1]
         self.hosts = f"127.0.0.1:{self.port}"
-        _start(self._accept)
+        start_thread(self._accept)
 
     def __enter__(self):
         return self
@@ -54,12 +55,27 @@ class Relay:
                 client = self._listener.accept()[0]
                 server = socket.create_connection(("127.0.0.1", self._target_port))
                 self._sockets += [client, server]
-                depths = {}
-                for source, sink in ((client, server), (server, client)):
-                    sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                    in_transit = queue.SimpleQueue()
-                    _start(self._receive, source, in_transit, depths, source is client)
-                    _start(self._deliver, sink, in_transit)
+                for sock in (client, server):
+                    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self._start_forwarding(client, server)
+
+    def _start_forwarding(self, client, server):
+        depths = {}
+        for source, sink in ((client, server), (server, client)):
+            in_transit = queue.SimpleQueue()
+            start_thread(self._receive, source, in_transit, depths, source is client)
+            start_thread(self._deliver, sink, in_transit)
+
+    def _count_requests(self, ids, depths):
+        for request_id in ids:
+            if request_id != _PING:
+                depths[request_id] = self._depth + 1
+                self._requests += 1
+
+    def _count_replies(self, ids, depths, size):
+        """Returns the greatest depth among them."""
+        self._received_bytes += size
+        return max((depths.pop(request_id, 0) for request_id in ids), default=0)
 
     def _receive(self, source, in_transit, depths, is_request):
         rest = b""
@@ -67,13 +83,10 @@ class Relay:
             while data := source.recv(1 << 20):
                 due, depth = time.monotonic() + self._rtt / 2, 0
                 ids, rest = self._split(rest + data)
-                for request_id in ids:
-                    if not is_request:
-                        depth = max(depth, depths.pop(request_id, 0))
-                    elif request_id != _PING:
-                        depths[request_id] = self._depth + 1
-                        self._requests += 1
-                self._received_bytes += 0 if is_request else len(data)
+                if is_request:
+                    self._count_requests(ids, depths)
+                else:
+                    depth = self._count_replies(ids, depths, len(data))
                 in_transit.put((due, data, depth))
         in_transit.put(None)
 

@@ -7,14 +7,13 @@ import threading
 import pytest
 
 from harness import rawzk as z
-from harness.latency import Relay
+from harness.lockstep import LockstepRelay
 from harness.waiting import wait_for
 
 from .timeouts import LONG_SESSION, long_sessions
 
 pytestmark = long_sessions
 
-RTT = 0.004
 DIRS = [f"d{n}" for n in range(40)]
 FILES = [f"{d}/f{n}" for d in DIRS for n in range(10)]
 
@@ -41,23 +40,30 @@ def far(bench, server, new_mount):
     def make(*options):
         mount = new_mount(hosts=relay.hosts, options=[LONG_SESSION, "recheck_time=0", *options])
         mounts.append(mount)
-        mount.sync()
-        mount.relay = relay
-        # With cwd=, Python would block the relay's threads until the mount has replied.
-        mount.cost = lambda command: relay.measure(lambda: bench.sh(f"cd {mount.path} && {command}"))
+
+        def cost(command):
+            mount.sync()
+            # With cwd=, Python would block the relay's thread until the mount has replied.
+            return relay.measure(lambda: bench.sh(f"cd {mount.path} && {command}"))
+
+        mount.relay, mount.cost = relay, cost
         return mount
 
-    with Relay(server.port, RTT) as relay:
+    with LockstepRelay(server) as relay:
         yield make
         for mount in mounts:
             mount.close()
+
+
+def runs(cost):
+    """Returns how often the mount may have started anew: a stall of 1 s ends a run of creates, and one of 2 s read-ahead."""
+    return 1 + int(cost.stalled_seconds / 0.7)
 
 
 def test_cold_path_takes_one_round_trip_a_level(server, far):
     create(server, ["/a", "/a/b", "/a/b/c", "/a/b/c/d", "/a/b/c/d/e"], ["/a/b/c/d/e/f"])
     mount = far()
     assert mount.cost("cat a/b/c/d/e/f").round_trips <= 8
-    mount.sync()
     assert mount.cost("cat a/b/c/d/e/f").requests == 0
 
 
@@ -74,7 +80,8 @@ def test_cold_path_takes_one_round_trip_a_level(server, far):
 def test_walk_reads_ahead(server, far, command, most, options):
     """Without read-ahead each of the 40 directories takes two round trips, and each file one."""
     create_tree(server)
-    assert far(*options).cost(command).round_trips <= most
+    cost = far(*options).cost(command)
+    assert cost.round_trips <= most * runs(cost)
 
 
 def test_read_ahead_in_a_directory_of_too_many_files(server, far):
@@ -82,13 +89,16 @@ def test_read_ahead_in_a_directory_of_too_many_files(server, far):
     mount = far("child_watches=100")
     assert mount.cost("cat d/f0700").requests < 20
     assert mount.cost("cat d/f0900 d/f0100 d/f0500 d/f0300").requests < 50
-    assert mount.cost("cat d/f000?").requests < 400  # the window grows with use
-    assert mount.cost("test $(cat d/* | wc -l) = 1500").round_trips < 60
+    cost = mount.cost("cat d/f000?")
+    assert cost.requests < 400 * runs(cost)  # the window grows with use
+    cost = mount.cost("test $(cat d/* | wc -l) = 1500")
+    assert cost.round_trips <= 25 * runs(cost)
 
 
 def test_read_ahead_is_bounded_in_bytes(server, far):
     create(server, ["/d"], [f"/d/f{n:04}" for n in range(200)], bytes(60_000))
-    assert far().cost("cat d/f00[0-4]? >/dev/null").received_bytes < 50 * 60_000 + (4 << 20) + 100_000
+    cost = far().cost("cat d/f00[0-4]? >/dev/null")
+    assert cost.received_bytes < 50 * 60_000 + (4 << 20) * runs(cost) + 100_000
 
 
 def test_copy_takes_two_round_trips_a_file_and_removal_one(bench, far, zk):
@@ -97,9 +107,14 @@ def test_copy_takes_two_round_trips_a_file_and_removal_one(bench, far, zk):
         bench.path("local", name).parent.mkdir(parents=True, exist_ok=True)
         bench.path("local", name).write_text(name)
     mount = far()
-    assert mount.cost(f"cp -r {bench.path('local')} t").round_trips < 2.6 * len(files)
-    assert all(zk.get(f"/t/{name}")[0] == name.encode() for name in files)
-    assert mount.cost("rm -r t").round_trips < 1.5 * len(files)
+    cost = mount.cost(f"cp -r {bench.path('local')} t")
+    stored = [zk.get(f"/t/{name}") for name in files]
+    assert [value for value, _ in stored] == [name.encode() for name in files]
+    # A file that stays open for some milliseconds is created empty, and then written.
+    delays = sum(stat.version for _, stat in stored) + 10 * (runs(cost) - 1)
+    assert cost.round_trips < 2.6 * len(files) + delays
+    cost = mount.cost("rm -r t")
+    assert cost.round_trips < 1.5 * len(files) + 10 * (runs(cost) - 1)
 
 
 def test_run_of_creates_sees_what_came_before_its_last_one(mount, zk):
@@ -149,7 +164,6 @@ def test_job_from_a_long_queue_takes_few_requests(server, far):
     create(server, ["/q"], [f"/q/job-{n:010}" for n in range(2000)])
     mount = far("child_watches=100")
     mount.cost("ls q")
-    mount.sync()
     assert mount.cost('for i in 1 2 3 4 5; do rm "q/$(ls q | sed -n 1p)"; done').requests < 100
 
 
