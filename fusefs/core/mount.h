@@ -238,7 +238,7 @@ enum action_kind {
     ACTION_PRINT, /* print the struct report in more: make text its lines and number their length */
     ACTION_LOG,   /* write text to the log: number is the enum log_level, module the module */
     ACTION_BEGUN, /* save that the pending request begun has had effects */
-    ACTION_TRIM,  /* return the heap's free pages to the system */
+    ACTION_TRIM,  /* return free memory to the system; number bytes have been freed */
     ACTION_DRAINED, /* after MOUNT_ON_STOP: nothing is left to be stored */
     ACTION_NOTHING, /* a barrier: reports that the preceding actions are complete */
 };

@@ -140,6 +140,12 @@ void *journal_slot(const struct journal *j, int slot)
 
 /* ---- transactions ------------------------------------------------------------------------------------------------------ */
 
+/* A compaction still copies at most a constant factor of what was appended or freed. */
+void journal_note_freed(struct journal *j, size_t bytes)
+{
+    j->limit = j->limit / 4 > bytes ? j->limit - 4 * bytes : 0;
+}
+
 bool journal_wants_whole(const struct journal *j, int64_t now_ms)
 {
     return j->log.has_failed ? now_ms - j->failed_ms >= RETRY_MS : j->log.len >= j->limit;

@@ -52,6 +52,8 @@ int journal_read_header(int fd, struct journal_header *out);
 /* Returns one of the request buffers, of SESSION_REQUEST_BYTES_MAX. */
 void *journal_slot(const struct journal *j, int slot);
 
+/* Brings the next compaction forward, because about that many bytes of the log are obsolete. */
+void journal_note_freed(struct journal *j, size_t bytes);
 /* Whether the next transaction should hold the whole state. */
 bool journal_wants_whole(const struct journal *j, int64_t now_ms);
 /* A transaction is what is appended to j->log between these two. A whole one replaces all earlier ones. */

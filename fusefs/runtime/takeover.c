@@ -87,6 +87,11 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
     if (!t->is_saving || j->fd < 0) {
         return;
     }
+    for (size_t i = 0; i < actions->count; i++) {
+        if (actions->all[i].kind == ACTION_TRIM) {
+            journal_note_freed(j, actions->all[i].number);
+        }
+    }
     bool is_whole = journal_wants_whole(j, ev->now.ms) && atomic_load(&t->inflight.unsent) == 0;
     journal_begin(j, is_whole);
     mount_save(fs->core, &j->log, is_whole);

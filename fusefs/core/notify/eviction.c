@@ -148,10 +148,11 @@ static void on_trim_due(void *arg, bool is_due)
 {
     struct core *core = arg;
     core->eviction.has_trim_timer = false;
-    core->cache.table.freed_bytes = 0;
     if (is_due) {
-        action_add(core, &(struct action){ .kind = ACTION_TRIM });
+        action_add(
+            core, &(struct action){ .kind = ACTION_TRIM, .number = core->cache.table.freed_bytes });
     }
+    core->cache.table.freed_bytes = 0;
 }
 
 void eviction_trim(struct core *core)
