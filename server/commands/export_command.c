@@ -18,6 +18,7 @@ struct export_run {
     struct point at;
     int64_t znode_count;
     int64_t ephemeral_count;
+    int64_t typed_count; /* containers and TTL znodes */
     bool is_inexact;
 };
 
@@ -96,6 +97,7 @@ static void put_znode(struct export_run *e, const struct znode *n, struct slice 
     const struct export_znode record = { path, znode_data(n), data_tree_acl(tree, n),
                                          export_sequence(stat.cversion, stat.num_children) };
     e->znode_count++;
+    e->typed_count += n->stat.ephemeral_owner != 0;
     if (!export_put_znode(&e->tool.out, &record)) {
         e->is_inexact = true;
         history_tool_note(&e->tool,
@@ -143,6 +145,10 @@ static bool run(struct export_run *e)
         return false;
     }
     put_subtree(e, top);
+    if (e->typed_count > 0) {
+        history_tool_note(t, "%" PRId64 " container or TTL znode%s exported as persistent",
+                          e->typed_count, e->typed_count == 1 ? " is" : "s are");
+    }
     if (t->out_errno == 0) {
         char time[32];
         clock_format_utc(past.time_ms, time);

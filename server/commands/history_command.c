@@ -167,17 +167,18 @@ static void list_ephemerals(struct history_run *h, const struct txn *txn)
     buf_fini(&path);
 }
 
-/* Lists from the loaded snapshot to the end of the log or to --until. 0 or an error of replay.h. */
+/* Lists from the loaded snapshot to the end of the log or to --until, and reads on until no gap can precede that point. 0 or
+ * an error of replay.h. */
 static int list_txns(struct history_run *h)
 {
     struct replay *r = &h->tool.replay;
     struct txn txn;
+    bool is_past = false;
     int rc;
     while ((rc = replay_read(r, &txn)) == 1) {
-        if (point_precedes(h->until, &txn.hdr) || !history_tool_drain(&h->tool)) {
-            return 0;
-        }
+        is_past |= point_precedes(h->until, &txn.hdr);
         h->is_listing |= h->since.kind == POINT_NONE || point_precedes(h->since, &txn.hdr);
+        h->is_listing &= !is_past;
         if (txn.hdr.type == OP_CLOSE_SESSION) {
             list_ephemerals(h, &txn);
             data_tree_apply(r->tree, &txn, NULL);
@@ -189,9 +190,11 @@ static int list_txns(struct history_run *h)
             replay_seek(r, r->previous_zxid);
             return rc;
         }
-    }
-    if (h->until.kind == POINT_ZXID && r->zxid >= h->until.value) {
-        return 0;
+        is_past |= h->until.kind == POINT_ZXID && r->zxid == h->until.value;
+        if (!history_tool_drain(&h->tool) ||
+            (is_past && r->digest != REPLAY_DIFFERS && !replay_awaits_digest(r))) {
+            return 0;
+        }
     }
     if (rc == 0 && replay_count_snapshots(r, r->zxid) < r->snapshots.count) {
         return replay_fail(r, -ENODATA, "the log in %s has a gap after zxid 0x%" PRIx64, r->log_dir,
@@ -244,13 +247,37 @@ static bool list_changes(struct history_run *h, size_t oldest)
     }
 }
 
+static bool is_before_history(const struct history_run *h, struct point p, int64_t oldest_zxid)
+{
+    int64_t oldest_ms = h->tool.oldest_ms;
+    return p.kind == POINT_ZXID
+               ? p.value < oldest_zxid
+               : p.kind == POINT_TIME && (oldest_ms == 0 || p.value + 1 < oldest_ms);
+}
+
+/* False after a message if --since or --until asks for changes that have been purged. */
+static bool check_range(struct history_run *h, size_t oldest)
+{
+    int64_t zxid = h->tool.replay.snapshots.files[oldest].zxid;
+    bool is_early =
+        zxid > 0 && is_before_history(h, h->since.kind != POINT_NONE ? h->since : h->until, zxid);
+    if (is_early) {
+        history_tool_note(&h->tool, "changes may be missing: %s is before the start of the history",
+                          h->since.kind != POINT_NONE ? "--since" : "--until");
+    }
+    return !is_early;
+}
+
 static int run(struct history_run *h, const struct config *cfg)
 {
     size_t oldest;
     h->root = strcmp(h->tool.path, "/") == 0 ? "" : h->tool.path;
     htable_init(&h->identities);
-    bool ok = history_tool_begin(&h->tool, cfg, &oldest) && read_audit_logs(h, cfg) &&
-              list_changes(h, oldest);
+    bool ok = history_tool_begin(&h->tool, cfg, &oldest) && read_audit_logs(h, cfg);
+    if (ok) {
+        bool is_in_range = check_range(h, oldest);
+        ok = list_changes(h, oldest) && is_in_range;
+    }
     if (ok && !h->has_listed) {
         history_tool_note(&h->tool, "no change of %s found", h->tool.path);
     }

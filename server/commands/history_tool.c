@@ -58,13 +58,12 @@ bool history_tool_begin(struct history_tool *t, const struct config *cfg, size_t
         history_tool_note(t, "%s", t->replay.error);
         return false;
     }
-    int64_t time_ms;
     char time[32];
-    *oldest = replay_find_oldest(&t->replay, &time_ms);
-    clock_format_utc(time_ms, time);
+    *oldest = replay_find_oldest(&t->replay, &t->oldest_ms);
+    clock_format_utc(t->oldest_ms, time);
     history_tool_note(t, "history reaches back to zxid 0x%" PRIx64 "%s%s",
-                      (uint64_t)t->replay.snapshots.files[*oldest].zxid, time_ms ? ", " : "",
-                      time_ms ? time : "");
+                      (uint64_t)t->replay.snapshots.files[*oldest].zxid, t->oldest_ms ? ", " : "",
+                      t->oldest_ms ? time : "");
     return true;
 }
 

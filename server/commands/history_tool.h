@@ -11,6 +11,7 @@ struct history_tool {
     struct tool_target target;
     const char *path; /* valid */
     int64_t now_ms;
+    int64_t oldest_ms; /* the time of the first txn in the history; 0: it has none */
     struct file_progress progress;
     struct replay replay;
     struct buf out; /* for standard output */

@@ -167,6 +167,27 @@ static int replay_to(struct replay *r, int64_t zxid)
 
 enum { UNSUITABLE = 1 };
 
+static int fail_mismatch(struct replay *r, size_t index)
+{
+    return replay_fail(r, UNSUITABLE,
+                       "digest mismatch at zxid 0x%" PRIx64
+                       ": %s was still being written then, or the log after it has a gap",
+                       (uint64_t)r->zxid, r->snapshots.files[index].name);
+}
+
+/* Applies the txns after zxid up to the epoch's first digest, if the log has one. Returns as load_from. */
+static int check_epoch_start(struct replay *r, size_t index, int64_t zxid)
+{
+    struct txn txn;
+    int rc = 0;
+    replay_seek(r, zxid);
+    while (rc == 0 && replay_awaits_digest(r) && (rc = replay_read(r, &txn)) == 1) {
+        data_tree_apply(r->tree, &txn, NULL);
+        rc = replay_check(r, &txn);
+    }
+    return rc == 0 && r->digest == REPLAY_DIFFERS ? fail_mismatch(r, index) : rc;
+}
+
 /* 0, UNSUITABLE if an older snapshot may do, or an error. */
 static int load_from(struct replay *r, size_t index, int64_t zxid, const char *root,
                      struct past_tree *out)
@@ -180,16 +201,12 @@ static int load_from(struct replay *r, size_t index, int64_t zxid, const char *r
         return rc;
     }
     *out = (struct past_tree){ r->zxid, r->time_ms };
-    const char *name = r->snapshots.files[index].name;
     if (r->digest == REPLAY_DIFFERS) {
-        return replay_fail(r, UNSUITABLE,
-                           "digest mismatch at zxid 0x%" PRIx64
-                           ": %s was still being written then, or the log after it has a gap",
-                           (uint64_t)r->zxid, name);
+        return fail_mismatch(r, index);
     }
     if (r->digest == REPLAY_UNVERIFIED && r->zxid == zxid && has_later_change(r, root)) {
         return replay_fail(r, UNSUITABLE, "%s was still being written then, and has later changes",
-                           name);
+                           r->snapshots.files[index].name);
     }
     return 0;
 }
@@ -203,9 +220,11 @@ static int load_target(struct replay *r, struct target t, const char *root, stru
             rc = replay_fail(r, -ERANGE,
                              "the log has no such txn: zxid 0x%" PRIx64 " follows 0x%" PRIx64,
                              (uint64_t)r->zxid, (uint64_t)r->previous_zxid);
-        } else if (rc == 0 && out->zxid > t.zxid) {
+        } else if (rc == 0 && (out->zxid > t.zxid || replay_awaits_digest(r))) {
             /* Between two epochs. No txn is missing there if this snapshot leads to both sides. */
-            rc = load_from(r, i - 1, r->previous_zxid, root, out);
+            int64_t zxid = out->zxid > t.zxid ? r->previous_zxid : t.zxid;
+            rc = check_epoch_start(r, i - 1, out->zxid);
+            rc = rc != 0 ? rc : load_from(r, i - 1, zxid, root, out);
         }
         if (rc != UNSUITABLE) {
             break;

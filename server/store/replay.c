@@ -87,6 +87,7 @@ int replay_load(struct replay *r, size_t index)
                            rc == -EBADMSG ? r->info.reason : strerror(-rc));
     }
     r->digest = REPLAY_UNVERIFIED;
+    r->epoch_end_zxid = -1;
     replay_seek(r, file->zxid);
     return 0;
 }
@@ -155,20 +156,24 @@ int replay_read(struct replay *r, struct txn *txn)
 
 int replay_check(struct replay *r, const struct txn *txn)
 {
+    bool begins_epoch = r->zxid != r->previous_zxid + 1;
+    int64_t checked_zxid = replay_awaits_digest(r) ? r->epoch_end_zxid : r->previous_zxid;
+    bool awaits_digest = txn->hdr.type == OP_ERROR && (begins_epoch || replay_awaits_digest(r));
+    r->epoch_end_zxid = awaits_digest ? checked_zxid : -1;
     bool is_comparable =
         txn->has_digest && txn->digest.version == TXN_DIGEST_VERSION && !r->options.ignores_digests;
     if (is_comparable && (uint64_t)txn->digest.digest == r->tree->digest) {
         r->digest = REPLAY_AGREES;
         return 0;
     }
-    if (r->zxid != r->previous_zxid + 1 && skips_snapshot(r)) {
+    if (begins_epoch && skips_snapshot(r)) {
         return fail_gap(r, r->previous_zxid);
     }
     if (is_comparable && r->digest == REPLAY_AGREES) {
         return replay_fail(r, -ENODATA,
                            "the log in %s has a gap after zxid 0x%" PRIx64
                            ", or continues another history (digest mismatch)",
-                           r->log_dir, (uint64_t)r->previous_zxid);
+                           r->log_dir, (uint64_t)checked_zxid);
     }
     r->digest = is_comparable ? REPLAY_DIFFERS : r->digest;
     return 0;

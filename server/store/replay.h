@@ -51,9 +51,10 @@ struct replay {
     struct snapshot_info info; /* of the loaded snapshot */
     enum replay_digest digest;
     struct txnlog_reader *reader;
-    int64_t zxid;          /* of the last txn read; at first, where reading starts */
-    int64_t time_ms;       /* of that txn; 0: none was read */
-    int64_t previous_zxid; /* zxid before that txn */
+    int64_t zxid;           /* of the last txn read; at first, where reading starts */
+    int64_t time_ms;        /* of that txn; 0: none was read */
+    int64_t previous_zxid;  /* zxid before that txn */
+    int64_t epoch_end_zxid; /* of the last epoch, while only failed writes have followed; else -1 */
     char *error;
 };
 
@@ -78,5 +79,11 @@ void replay_seek(struct replay *r, int64_t zxid);
 int replay_read(struct replay *r, struct txn *txn);
 /* After the txn was applied: updates r->digest, and finds a gap at the start of an epoch, where zxids do not show it. */
 int replay_check(struct replay *r, const struct txn *txn);
+/* Whether only later txns can show a gap before this one: it is among the failed writes, which have no digest, at the start
+ * of an epoch. */
+static inline bool replay_awaits_digest(const struct replay *r)
+{
+    return r->epoch_end_zxid >= 0;
+}
 
 #endif

@@ -136,6 +136,36 @@ def test_points_outside_the_files_are_refused(bench, own):
     tool(bench, server.config, "cleanup", "-n3")
     said = refusal(f"--at={zxids[1]}", "/a")
     assert f"reaches back to zxid {zxids[3] + 1:#x}" in said and "before the start" in said
+    for since in ("1d", zxids[3]):
+        assert [change["data"] for change in changes(bench, server, f"--since={since}", "/a", status=1)] == ["v4"]
+    assert "before the start" in tool(bench, server.config, "history", "--until=1d", "/a", status=1).stderr
+    assert len(changes(bench, server, f"--since={zxids[4]}", "/a")) == 1
+
+
+def test_a_log_file_missing_at_the_end_of_an_epoch(bench, new_ensemble):
+    """The zxids do not show that gap."""
+    ensemble = new_ensemble(autopurge__purgeInterval=0)
+    ensemble.start()
+    server = ensemble.leader()
+    conn = server.raw(timeout=SESSION_MS)
+    created = write(conn, z.CREATE, z.create_body("/a"))
+    tool(bench, server.config, "snapshot")
+    lost = write(conn, z.SET_DATA, z.set_body("/a", b"lost"))
+    write(conn, z.CLOSE, b"")
+    ensemble.wait_until_applied()
+    server.stop()
+    ensemble.leader()
+    server.start()
+    ensemble.wait_until_serving()
+    write(server.raw(timeout=SESSION_MS), z.CREATE, z.create_body("/b"))
+    server.stop()
+    until = f"--until={changes(bench, server, '/a')[-1]['time']}"
+    assert len(changes(bench, server, until, "/a")) == 2
+
+    dict(files(server.data, "log"))[lost].unlink()
+    for point in (until, f"--until={lost}"):
+        assert f"gap after zxid {created:#x}" in tool(bench, server.config, "history", point, "/a", status=1).stderr
+    assert len(changes(bench, server, f"--until={created}", "/a")) == 1
 
 
 def test_retain_time_keeps_history(bench, own):
@@ -237,6 +267,15 @@ def test_export_at_equals_the_live_export(bench, new_ensemble, kind, seed):
     for zxid in (snapshot + later for snapshot in first_epoch for later in (0, 1, 3)):
         at = f"--at={zxid:#x}"
         assert tool(bench, server.config, "export", at, "/t").stdout == tool(bench, reference / "zoo.cfg", "export", at, "/t").stdout
+
+
+def test_export_counts_the_znodes_that_lose_their_type(bench, own):
+    server = own(extendedTypesEnabled="true")
+    conn = server.raw(timeout=NEVER_MS)
+    write(conn, z.CREATE_CONTAINER, z.create_body("/a", flags=4))
+    write(conn, z.CREATE_TTL, z.create_body("/a/ttl", flags=5) + z.jlong(NEVER_MS))
+    write(conn, z.CREATE, z.create_body("/a/plain"))
+    assert "2 container or TTL znodes are exported as persistent" in tool(bench, server.config, "export", "/a").stderr
 
 
 def test_export_at_a_time(bench, own):

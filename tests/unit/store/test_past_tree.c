@@ -94,6 +94,12 @@ static void add_op(struct world *w, struct txn_header hdr, struct buf *multi)
     buf_fini(&acl);
 }
 
+/* Such txns change nothing, like createSession: the digest misses a lost change that is overwritten at once. */
+static bool begins_epoch(int64_t zxid)
+{
+    return (uint32_t)zxid <= 2;
+}
+
 static void add_txn(struct world *w)
 {
     int64_t last = w->tree->last_zxid;
@@ -101,14 +107,17 @@ static void add_txn(struct world *w)
     struct txn txn = { .hdr = { 0x1000, 1, zxid, START_MS + w->count * TXN_MS, OP_MULTI } };
     struct buf ops = BUF_EMPTY;
     struct buf entry = BUF_EMPTY;
-    /* An epoch begins with no change, as with createSession: the digest misses a lost change that is overwritten at once. */
-    int32_t op_count = zxid != last + 1 ? 0 : 1 + (int32_t)prng_below(&w->rng, 4);
+    int32_t op_count = begins_epoch(zxid) ? 0 : 1 + (int32_t)prng_below(&w->rng, 4);
     for (int32_t i = 0; i < op_count; i++) {
         add_op(w, txn.hdr, &ops);
     }
     txn.body.multi.txns = (struct vec){ op_count, { ops.data, (int32_t)ops.len } };
     txn.has_digest = w->has_digests;
     txn.digest = (struct txn_digest){ TXN_DIGEST_VERSION, (int64_t)w->tree->digest };
+    if (zxid != last + 1 && prng_below(&w->rng, 2)) { /* a failed write has no digest */
+        txn = (struct txn){ .hdr = txn.hdr };
+        txn.hdr.type = OP_ERROR;
+    }
     txn_encode(&entry, &txn);
     if (zxid != last + 1) {
         assert_int_equal(txnlog_roll(w->log), 0);
@@ -245,7 +254,7 @@ static void test_a_point_in_a_missing_log_file_is_refused(void **state)
         fake_fs_remove(w.fs, path);
         between_epochs += (uint32_t)lost[1].zxid == 1;
         for (int txn = 0; w.zxids[txn] < lost[1].zxid; txn++) {
-            if (w.zxids[txn] >= lost->zxid && (uint32_t)w.zxids[txn] != 1) {
+            if (w.zxids[txn] >= lost->zxid && !begins_epoch(w.zxids[txn])) {
                 assert_int_not_equal(load_time(&w, txn), 0);
             } else if (w.zxids[txn] < lost->zxid && txn < SNAPSHOT_EVERY) {
                 assert_int_equal(load_zxid(&w, txn), 0);
