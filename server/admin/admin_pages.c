@@ -358,7 +358,10 @@ static int export_status(const struct question *q)
     if (v->err != ZK_OK) {
         return v->err == ZK_NO_NODE ? HTTP_NOT_FOUND : HTTP_FORBIDDEN;
     }
-    return v->subtree->is_too_large ? HTTP_TOO_LARGE : 0;
+    if (v->subtree->is_too_large) {
+        return HTTP_TOO_LARGE;
+    }
+    return v->subtree->record_count == 0 ? HTTP_CONFLICT : 0; /* the znode is ephemeral */
 }
 
 static void answer_export(struct question *q)

@@ -249,7 +249,8 @@ json_t *znode_to_json(const struct question *q)
     } else if (v->search) {
         put_matches(out, v->search);
     } else if (v->subtree) {
-        put(out, "error", too_large_to_json());
+        put(out, "error",
+            v->subtree->is_too_large ? too_large_to_json() : json_string("the znode is ephemeral"));
     } else {
         put(out, "stat", stat_to_json(&v->stat));
         put_data(out, v);

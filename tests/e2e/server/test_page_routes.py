@@ -4,6 +4,7 @@ import json
 
 import pytest
 from harness.admin import AdminPort
+from harness.bench import ZKCLI, ZKSERVER
 from kazoo.security import make_acl, make_digest_acl
 
 BOB = make_digest_acl("bob", "pw", all=True)
@@ -89,6 +90,24 @@ def test_export(site):
     assert [json.loads(line)["path"] for line in lines] == paths.split()
     assert get(port, "/znode/export?path=/app/secret").status == 403
     assert get(port, "/znode/export?path=/missing").status == 404
+    page = get(port, "/znode/export?path=/app/lock")
+    assert page.status == 409 and "ephemeral" in page.text
+
+
+def test_export_equals_that_of_zkcli(bench, site):
+    server, port, zk = site
+    metadata = make_acl("digest", "zkfs1;mode=0640;uid=0;gid=33:-")
+    zk.create("/app/é \"x\"", "é\t\r\n".encode(), acl=[READABLE, metadata])
+    zk.create("/app/secret-lock", ephemeral=True, acl=[BOB])
+    zk.delete(zk.create("/key/n-", sequence=True))
+    login = bench.path("bob")
+    login.write_text("digest:bob:pw\n")
+    login.chmod(0o600)
+    for path in ("/", "/app", "/key", "/zookeeper"):
+        for user, options in [(None, []), ("bob:pw", ["-o", f"auth_file={login}"])]:
+            done = bench.run([ZKCLI, "-server", server.hosts, *options, "export", path], check=False)
+            assert get(port, f"/znode/export?path={path}", user).text == done.stdout, (path, user)
+    assert bench.run([ZKSERVER, "export", "/", server.config]).stdout == get(port, "/znode/export?path=/", "bob:pw").text
 
 
 def test_export_limits(site):
