@@ -232,6 +232,10 @@ enum export_line export_parser_feed(struct export_parser *p, const char *line, s
     if (is_blank(line + mark, len - mark)) {
         return EXPORT_LINE_OTHER;
     }
+    if (p->line == 1 && byte_order_mark_is_utf16(line, len)) {
+        fail(p, "the file is in UTF-16; convert it to UTF-8");
+        return EXPORT_LINE_ERROR;
+    }
     json_error_t error;
     json_t *value =
         json_loadb(line + mark, len - mark, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);

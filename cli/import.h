@@ -11,6 +11,9 @@
 #include "cli/subtree.h"
 #include "common/htable.h"
 
+/* The name of a child that exists only within a multi. */
+#define IMPORT_CHILD ".zkcli-import"
+
 struct import_options {
     bool overwrites;
     bool deletes;

@@ -16,8 +16,6 @@ enum {
     IN_FLIGHT_BYTES = 2 * MULTI_BYTES,
 };
 
-#define COUNTER_CHILD ".zkcli-import"
-
 struct batch {
     struct buf ops;
     int32_t count;
@@ -130,7 +128,7 @@ static void add(struct writer *w, const struct import_op *op)
 /* A pair stays in one multi, so the child is never visible. */
 static void add_count(struct writer *w, const struct import_op *op)
 {
-    char *path = tree_path_join((const char *)op->path.data, COUNTER_CHILD);
+    char *path = tree_path_join((const char *)op->path.data, IMPORT_CHILD);
     struct acl_builder acl = { .raw = BUF_EMPTY };
     acl_builder_add(&acl,
                     (struct acl){ ZOO_PERM_ALL, slice_of_str("world"), slice_of_str("anyone") });

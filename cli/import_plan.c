@@ -4,6 +4,7 @@
 
 #include "cli/import.h"
 #include "cli/print.h"
+#include "cli/tree_walk.h"
 #include "common/proto/opcode.h"
 #include "common/xalloc.h"
 
@@ -36,6 +37,7 @@ struct planner {
     bool holds_create;
     struct buf held;
     struct acl_probe probe;
+    struct acl_probe update_probe; /* separate, because its creates may lack permission */
     struct acl_builder acl;
     struct acl_builder scratch;
     struct buf encoded;
@@ -83,6 +85,7 @@ static void conflict(struct planner *p, const char *text)
 
 #define MASKED_SOURCE                                                                              \
     "the source's ACL is masked (digest:USER:x); read it with the admin permission, or pass -acl"
+#define INVALID_ACL "the server rejects the ACL; enable its scheme there, or pass -acl"
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
@@ -114,7 +117,7 @@ static bool check_acl(struct planner *p, struct vec acl, bool is_parent)
     }
     int rc = probe(p, access, &may_fill);
     if (rc == ZINVALIDACL) {
-        conflict(p, "the server rejects the ACL; enable its scheme there, or pass -acl");
+        conflict(p, INVALID_ACL);
     }
     return rc != ZOK || may_fill;
 }
@@ -185,6 +188,24 @@ static void plan_create(struct planner *p, const struct export_znode *source)
 
 /* ---- update ---------------------------------------------------------------------------------- */
 
+/* Else the last setACL would fail, and leave top with the narrowed ACL. Servers validate the ACL of a create before they
+ * check the permission. */
+static void check_new_acl(struct planner *p, struct vec acl)
+{
+    if (p->options->is_dry_run || p->update_probe.results.count >= LEAF_PROBES_MAX) {
+        return;
+    }
+    bool may_fill;
+    char *child = tree_path_join(p->top->path, IMPORT_CHILD);
+    int rc = acl_probe_run(&p->update_probe, child, acl, &may_fill);
+    free(child);
+    if (rc == ZINVALIDACL) {
+        conflict(p, INVALID_ACL);
+    } else if (rc == CLIENT_INTERRUPTED) {
+        p->status = subtree_job_refuse(p->target->job, rc, p->top->path);
+    }
+}
+
 /* Neither the old nor the new data are ever readable under the other's ACL. */
 static void plan_acl(struct planner *p, const struct export_record *target, struct vec acl)
 {
@@ -220,6 +241,7 @@ static void plan_update(struct planner *p, const struct export_znode *source,
     if (sets_acl && !export_acl_is_exact(acl)) {
         conflict(p, MASKED_SOURCE);
     } else if (sets_acl) {
+        check_new_acl(p, acl);
         plan_acl(p, target, acl);
     } else if (p->options->acl.count == 0 &&
                !(export_acl_is_exact(acl) && export_acl_is_exact(target->znode.acl))) {
@@ -310,6 +332,7 @@ enum cli_status import_plan(struct import_plan *plan, struct subtree *source,
 {
     struct planner p = { .plan = plan, .source = source, .target = target, .options = options };
     acl_probe_init(&p.probe, &target->job->cli->client);
+    acl_probe_init(&p.update_probe, &target->job->cli->client);
     target->keeps_ephemerals = true;
     p.status = subtree_join(source, target, plan_pair, &p);
     while (p.top) {
@@ -324,6 +347,7 @@ enum cli_status import_plan(struct import_plan *plan, struct subtree *source,
         fprintf(stderr, "zkcli: and %zu more\n", p.conflicts - CONFLICTS_SHOWN);
     }
     acl_probe_fini(&p.probe);
+    acl_probe_fini(&p.update_probe);
     buf_fini(&p.held);
     buf_fini(&p.acl.raw);
     buf_fini(&p.scratch.raw);

@@ -63,6 +63,9 @@ enum cli_status command_export(struct cli *cli, const struct command_args *args)
     const char *path = args->operand[0];
     const char *name = command_args_value(args, "file");
     struct output_file out;
+    if (args->operand_count != 1) {
+        return cli_show_usage("export");
+    }
     if (!cli_check_path(path) || !output_file_open(&out, name ? name : "-")) {
         return CLI_MISUSED;
     }

@@ -64,6 +64,7 @@ def test_a_subtree_survives_export_and_import(zkcli, zk, server):
     assert zk.exists("/new").czxid == zk.exists("/new/q").pzxid, "one multi"
     assert zk.create("/new/q/n-", sequence=True) == "/new/q/n-0000000004"
     assert zkcli("import", "/new", stdin=expected)[:2] == (OK, "0 created, 0 updated, 0 deleted\n")
+    assert zkcli("export", "/app", "/new")[:2] == (MISUSED, "")
     assert '"/zookeeper' not in zkcli("export", "/")[1]
     assert zkcli("cp", "-r", "-nocounters", "/app", "/copy")[:2] == (OK, summary)
     assert zkcli("diff", "/new/q/bin", "/copy/q/bin") == (OK, "", "")
@@ -112,6 +113,12 @@ def test_a_refused_import_writes_nothing(zkcli, zk):
     assert zkcli("import", "-dryrun", "/app", stdin=export_of(*good))[0] == OK
     assert zkcli(stdin="import /app\n")[0] == MISUSED
     assert not zk.exists("/app")
+
+    zk.create("/old", b"1", acl=[ACL(31, Id("ip", "127.0.0.1"))])
+    before = zk.get("/old")
+    status, _, err = zkcli("import", "-overwrite", "/old", stdin=export_of(record("/", "2", ["wrld:anyone:r"])))
+    assert status == FAILED and err.startswith("zkcli: /old: the server rejects the ACL")
+    assert zk.get("/old") == before
 
 
 def test_overwrites_and_deletes_only_when_asked(zkcli, zk):

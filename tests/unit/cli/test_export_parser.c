@@ -45,6 +45,7 @@ static void test_errors_have_line_and_cause(void **state)
     static const char *const cases[][2] = {
         { "", "1: the input is empty" },
         { "hello\n", "1: invalid JSON at column" },
+        { "\xff\xfe{", "1: the file is in UTF-16" },
         { "[]\n", "1: expected a JSON object" },
         { ZNODE("/"), "1: not an export" },
         { "{'format':'zkfs-export','version':2,'new':1}\n", "1: unsupported format version" },
