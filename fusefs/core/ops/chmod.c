@@ -73,6 +73,10 @@ static void end_request(struct chmod *c, int err)
 static void chmod_end(struct chmod *c, int err)
 {
     end_request(c, err);
+    if (c->has_changed) {
+        c->inode->metadata.unannounced--;
+        dirty_note(&c->inode->dirty);
+    }
     core_unref(c->core, c->inode);
     free(c);
 }
@@ -160,6 +164,16 @@ static void notify_mounts(struct chmod *c)
     free(child);
 }
 
+void chmod_resume(struct core *core, struct inode *inode)
+{
+    if (inode->metadata.unannounced > 0) {
+        struct chmod *c = xmalloc(sizeof(*c));
+        *c = (struct chmod){ .core = core, .inode = inode_ref(inode), .has_changed = true };
+        inode->metadata.unannounced = 1;
+        notify_mounts(c);
+    }
+}
+
 /* ---- storing it ---------------------------------------------------------------------------------------------------------- */
 
 static void on_stored(void *arg, int err)
@@ -191,7 +205,11 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
     const struct metadata stored = acl_metadata(now->acl);
     c->wanted = changed(posix_effective(c->core, stored, is_dir), &c->deferred->op, is_dir);
     c->wanted.is_link = !is_dir && c->inode->metadata.stored.is_link;
-    c->has_changed = c->has_changed || !metadata_is_equal(&stored, &c->wanted);
+    if (!c->has_changed && !metadata_is_equal(&stored, &c->wanted)) {
+        c->has_changed = true;
+        c->inode->metadata.unannounced++;
+        dirty_note(&c->inode->dirty);
+    }
     return -acl_with_metadata(now->acl, &c->wanted, out);
 }
 

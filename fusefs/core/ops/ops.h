@@ -59,6 +59,8 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
 enum { OPS_SET_METADATA = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID };
 /* chmod.c: applies those bits. True: the request has been answered, or is restarted without them later. */
 bool chmod_defers(struct request *r, const struct op *op, struct inode *inode);
+/* Fires the watch for the chmods that a predecessor has left unannounced, if any. */
+void chmod_resume(struct core *core, struct inode *inode);
 
 /* delete.c: deletes the znode of op->name in dir, and answers. One that has children stays, and not_empty is the errno. */
 void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty);

@@ -159,6 +159,7 @@ void format_node(struct record *r, struct inode *inode)
     if (inode->memfile) {
         format_memfile(r, inode->memfile);
     }
+    FIELD(inode->metadata.unannounced);
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

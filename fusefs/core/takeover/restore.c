@@ -22,6 +22,7 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
@@ -351,6 +352,7 @@ static void resume_node(struct restore *x, struct saved_object *o)
     if (head.arming == SAVED_TO_ARM) {
         refetch_note_unarmed(core, inode);
     }
+    chmod_resume(core, inode);
     if (inode->local.leaving_session_id) {
         control_gone(core, inode, inode->local.leaving_session_id);
     }

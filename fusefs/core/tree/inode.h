@@ -80,7 +80,8 @@ struct inode_next_acl {
 struct inode_metadata {
     struct metadata stored; /* of an in-memory file: what its znode is to get */
     struct inode_next_acl next;
-    bool is_unseen; /* it has changed since the kernel got the attributes */
+    bool is_unseen;       /* it has changed since the kernel got the attributes */
+    unsigned unannounced; /* chmods that may be stored, and have not fired a watch yet */
 };
 
 struct inode {
@@ -150,9 +151,9 @@ struct inode_table {
     uint64_t seed;
     uint64_t root_hash; /* st_ino_walk of what the mount shows as its root */
     size_t count;
-    struct inode *root;  /* always there, a directory */
-    struct htable times; /* struct times, of znodes that have no inode */
-    struct list dropped; /* struct dropped_watch; unwatch.c consumes them */
+    struct inode *root;     /* always there, a directory */
+    struct htable times;    /* struct times, of znodes that have no inode */
+    struct list dropped;    /* struct dropped_watch; unwatch.c consumes them */
     struct dirty_set dirty; /* of inodes, and of the objects that refer to them */
     /* Frees inode->memfile, which is not NULL, and sets it to NULL. */
     void (*free_memfile)(struct inode_table *t, struct inode *inode);

@@ -321,6 +321,15 @@ def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(new_mount, tap, zk
     assert zk.get("/f")[0] == b"later"
 
 
+def test_a_chmod_in_flight_reaches_other_mounts(new_mount, tap):
+    mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "posix"])
+    other = new_mount("other", options=["posix", "recheck_time=0"])
+    mount.write("f", b"1")
+    other.announces("f")
+    kill_under(mount, tap, lambda: os.chmod(mount / "f", 0o600), rawzk.SET_ACL)
+    wait_for("the new mode", lambda: os.stat(other / "f").st_mode == 0o100600)
+
+
 def test_an_election_in_flight_fails_and_leaves_no_znode(new_mount, tap, zk):
     mount = new_mount(hosts=tap.hosts, options=PATIENT)
     elected = kill_under(mount, tap, lambda: open(mount / ".zk/ephemeral/leader", "wb"), rawzk.CREATE2)
