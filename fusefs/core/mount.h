@@ -237,8 +237,8 @@ enum action_kind {
     ACTION_PROC_QUERY, /* fill in the result of query */
     ACTION_PRINT, /* print the struct report in more: make text its lines and number their length */
     ACTION_LOG,   /* write text to the log: number is the enum log_level, module the module */
-    ACTION_BEGUN, /* save that the pending request begun has had effects */
-    ACTION_TRIM,  /* return free memory to the system; number bytes have been freed */
+    ACTION_BEGUN, /* save that the pending request begun has had effects; with number, that it has succeeded */
+    ACTION_TRIM,    /* return free memory to the system; number bytes have been freed */
     ACTION_DRAINED, /* after MOUNT_ON_STOP: nothing is left to be stored */
     ACTION_NOTHING, /* a barrier: reports that the preceding actions are complete */
 };

@@ -83,6 +83,9 @@ static void save_request(struct record_log *log, const struct inflight_request *
     if (q->is_begun) {
         save_mark(log, RECORD_BEGUN, header->unique);
     }
+    if (q->has_succeeded) {
+        save_mark(log, RECORD_REPLY, header->unique);
+    }
 }
 
 static void save_reply(struct record_log *log, const struct fuse_in_header *header,
@@ -156,6 +159,9 @@ static void save_action(struct inflight *f, struct record_log *log, const struct
     if (m->req) {
         save_reply(log, inflight_header(q), m);
         inflight_remove(f, q);
+    } else if (m->number) {
+        q->has_succeeded = true;
+        save_mark(log, RECORD_REPLY, inflight_header(q)->unique); /* no error, no body */
     } else if (!q->is_begun) {
         q->is_begun = true;
         f->begun++;

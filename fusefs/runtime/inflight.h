@@ -33,6 +33,7 @@ struct inflight_request {
     struct hlink by_key; /* by req; while the journal is loaded, by its unique id */
     fuse_req_t req;      /* NULL: the core does not have it */
     bool is_begun;
+    bool has_succeeded; /* its reply is saved, but not sent yet */
     uint64_t bytes[]; /* from its struct fuse_in_header on */
 };
 

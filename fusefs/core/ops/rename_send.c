@@ -127,7 +127,7 @@ static void rename_apply(struct rename *n)
         rename_end(n, 0); /* the watches tell */
         return;
     }
-    n->r.is_done = true;
+    request_note_succeeded(&n->r);
     struct renamed *rn = xcalloc(1, sizeof(*rn));
     rn->rename = n;
     rn->pending = 1;

@@ -67,7 +67,7 @@ static void on_invalidation_timeout(void *arg, bool is_due)
 static void invalidate_then_end(struct turn *t, struct inode *file)
 {
     enum { INVALIDATION_TIMEOUT_MS = 1000 };
-    t->r.is_done = true;
+    request_note_succeeded(&t->r);
     notify_entry(t->r.core, file);
     notify_after(t->r.core, end_invalidation, t->r.id);
     zk_request_timer(t->r.core, INVALIDATION_TIMEOUT_MS, on_invalidation_timeout, t);

@@ -152,6 +152,15 @@ void request_note_begun(struct request *r)
     }
 }
 
+void request_note_succeeded(struct request *r)
+{
+    r->is_done = true;
+    if (request_is_open(r)) {
+        action_add(r->core,
+                   &(struct action){ .kind = ACTION_BEGUN, .begun = r->req, .number = true });
+    }
+}
+
 uint64_t request_begin_change(struct request *r)
 {
     request_note_begun(r);

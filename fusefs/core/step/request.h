@@ -115,6 +115,9 @@ void request_on_signal(struct core *core, uint64_t id);
 
 /* Records that the request has had effects, so that a successor must not simply run it again. */
 void request_note_begun(struct request *r);
+/* Records that a request whose reply is only an errno has succeeded, and that the reply follows in a later step. The core shows
+ * the change from now on, so the kernel must be told of success, also after a signal or by a successor. */
+void request_note_succeeded(struct request *r);
 /* Counts a change that is asked for on behalf of the request, and returns the id of its ZooKeeper request. For zk_request.c,
  * as the next one. */
 uint64_t request_begin_change(struct request *r);
