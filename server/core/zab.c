@@ -254,6 +254,17 @@ static bool win_over(struct zab *z, int64_t sid, const struct notification *n)
     return true;
 }
 
+/* ZAB-2: a server that will not lead refuses connections, and its learner would retry until syncLimit. */
+static void on_vote_of_leader(struct zab *z, const struct notification *n)
+{
+    if (learner_is_pausing(z)) {
+        zab_look(z, "the elected leader started a new election");
+    } else if (z->learner.state == LEARNER_CONNECTING && n->leader != z->learner.leader_sid &&
+               n->election_epoch >= z->election.current.election_epoch) {
+        zab_look(z, "the elected leader votes for another server");
+    }
+}
+
 static void on_notification(struct zab *z, const struct zab_event *ev)
 {
     if (z->is_draining) {
@@ -268,9 +279,9 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
          zab_see_other_leader(z, ev->notification.sid, ev->notification.message))) {
         start_election(z); /* among other members */
     }
-    if (is_learner(z) && learner_is_pausing(z) && ev->notification.sid == z->learner.leader_sid &&
+    if (is_learner(z) && ev->notification.sid == z->learner.leader_sid &&
         ev->notification.message->state == STATE_LOOKING) {
-        zab_look(z, "the elected leader started a new election");
+        on_vote_of_leader(z, ev->notification.message);
     }
     if (z->is_draining) {
         return;

@@ -530,9 +530,34 @@ static void test_a_deaf_server_is_given_up_within_sync_limit(void **state)
     fini(&f);
 }
 
+/* The vote of 3 reaches 2 before it decides, and this server after it has decided. */
+static void test_ZAB_2_an_elected_server_that_changes_its_vote_is_not_awaited(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 1, at_4_10);
+    struct notification vote = { STATE_LOOKING, 2, 0x40000000a, 2, 4, 0, SLICE_NULL };
+    hear(&f, 2, vote);
+    tick(&f, 200);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    hear(&f, 2, vote);
+    vote.leader = 3;
+    hear(&f, 3, vote);
+    vote.election_epoch = 1;
+    hear(&f, 2, vote);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    vote.election_epoch = 2;
+    hear(&f, 2, vote);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    follow_again(&f);
+    assert_int_equal(f.z.learner.leader_sid, 3);
+    fini(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_ZAB_2_an_elected_server_that_changes_its_vote_is_not_awaited),
         cmocka_unit_test(test_E1_accepted_epoch_is_durable_before_ackepoch),
         cmocka_unit_test(test_E1_an_epoch_accepted_before_does_not_count_again),
         cmocka_unit_test(test_E1_a_lower_epoch_is_refused),
