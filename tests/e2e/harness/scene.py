@@ -38,6 +38,9 @@ class Scene:
 
     def start(self, session_s=w.SESSION_S):
         self.ensemble.start()
+        return self.start_clients(session_s)
+
+    def start_clients(self, session_s):
         client = self.ensemble.client()
         make_registers(client)
         client.stop()

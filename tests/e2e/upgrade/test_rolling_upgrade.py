@@ -35,7 +35,12 @@ class Deployment:
         self.files = {}  # written through mounts: path -> value
         for server in self.scene.servers:
             server.program = program
-        self.scene.start(session_s=TIMEOUT)
+        # In an election among three, a released server may wait for syncLimit for a leader that follows the third.
+        for group in self.scene.servers[:2], self.scene.servers[2:]:
+            for server in group:
+                server.start(wait=False)
+            self.ensemble.wait_until_serving()
+        self.scene.start_clients(session_s=TIMEOUT)
 
     def restart(self, server, program):
         """The server misses some writes, catches up, and then takes a write from a mount."""
