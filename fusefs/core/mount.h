@@ -184,7 +184,6 @@ enum proc_query_kind {
     PROC_QUERY_IS_ALIVE,        /* whether it still runs */
     PROC_QUERY_IS_UMOUNT,       /* whether it is umount(8) */
     PROC_QUERY_ONLY_READS,      /* whether its system call only reads what it looks up */
-    PROC_QUERY_CANNOT_WATCH,    /* the same, and it has no inotify descriptor */
     PROC_QUERY_IS_SAME_PROCESS, /* whether opener is in its process, or PROC_QUERY_UNKNOWN */
     PROC_QUERY_COUNT,
 };

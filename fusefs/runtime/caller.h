@@ -18,7 +18,7 @@ enum caller caller_read(const char *status);
 /* The thread with this number in our PID namespace. One that cannot be seen is taken to ask: it had a signal. */
 enum caller caller_look(pid_t thread);
 
-/* Whether it only looks at what it has FUSE look up, as programs do that walk through a tree: from the text of
+/* Whether it only looks at what it has FUSE look up: from the text of
  * /proc/TID/syscall, while it waits for the answer. Who is about to watch a directory is in another call; and who could
  * watch it later without another look-up has changed into it, bound it elsewhere or opened it with O_PATH. */
 bool caller_read_call(const char *syscall);

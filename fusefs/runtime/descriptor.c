@@ -10,8 +10,6 @@
 
 /* Descriptors of a process that are searched for a reader's offset, which is rarely needed. */
 enum { SEARCHED_MAX = 4096 };
-/* Descriptors that are looked at for a look-up. */
-enum { LOOKED_AT_MAX = 256 };
 
 enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
 
@@ -92,18 +90,4 @@ struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_b
         d.offset = s.offset;
     }
     return d;
-}
-
-static bool note_inotify(void *arg, int fd, const char *target)
-{
-    bool *is_found = arg;
-    (void)fd;
-    *is_found = strcmp(target, "anon_inode:inotify") == 0;
-    return !*is_found;
-}
-
-bool descriptor_may_have_inotify(pid_t thread)
-{
-    bool is_found = false;
-    return !process_each_descriptor(thread, LOOKED_AT_MAX, note_inotify, &is_found) || is_found;
 }

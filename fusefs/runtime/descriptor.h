@@ -19,7 +19,4 @@ struct descriptor {
  * has opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
 
-/* False only if all its descriptors could be inspected, and none is an inotify instance. */
-bool descriptor_may_have_inotify(pid_t thread);
-
 #endif

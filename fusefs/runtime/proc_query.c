@@ -39,8 +39,6 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
         return process_is_named(p->thread, "umount");
     case PROC_QUERY_ONLY_READS:
         return caller_only_reads(p->thread);
-    case PROC_QUERY_CANNOT_WATCH:
-        return caller_only_reads(p->thread) && !descriptor_may_have_inotify(p->thread);
     case PROC_QUERY_IS_SAME_PROCESS:
         return is_same_process(p);
     default:

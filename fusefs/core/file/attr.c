@@ -16,7 +16,6 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/times.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
@@ -51,7 +50,7 @@ static nlink_t dir_links(const struct inode *dir)
         return 2 + dir->dir.subdirs;
     }
     /* 1 is how file systems say that they do not count. */
-    return dir->dir.unwatched_listing ? 2 + dir->dir.unwatched_listing->subdirs : 1;
+    return dir->dir.summary.names ? 2 + dir->dir.summary.subdirs : 1;
 }
 
 static void set_size(struct stat *out, size_t len)

@@ -16,7 +16,6 @@
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
-#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -57,7 +56,6 @@ static void lose(struct lock *l)
 static void hold(struct lock *l)
 {
     lockers_note(&l->core->lockers, l->pid);
-    readahead_outdate(l->core);
     if (l->handle && handle_start_over(l->handle)) {
         notify_pages(l->core, l->handle->inode);
     }

@@ -12,7 +12,6 @@
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
@@ -52,9 +51,6 @@ struct dir_handle *dir_handle_new(struct core *core, struct inode *dir)
     d->dir = inode_ref(dir);
     dir->dir.is_listing_used = true;
     refetch_note_used(dir);
-    d->unwatched_listing = watch_is_armed(dir->watch) || !dir->dir.unwatched_listing
-                               ? NULL
-                               : unwatched_listing_ref(dir->dir.unwatched_listing);
     d->shows_control = d->names && core->options->control == FUSEFS_CONTROL_VISIBLE;
     return d;
 }
@@ -91,7 +87,6 @@ void dir_handle_unref(struct core *core, struct dir_handle *d)
         return;
     }
     listing_unref(d->names);
-    unwatched_listing_unref(d->unwatched_listing);
     core_unref(core, d->dir);
     free(d);
 }

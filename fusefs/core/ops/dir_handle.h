@@ -14,20 +14,17 @@
 struct core;
 struct inode;
 struct listing;
-struct unwatched_listing;
 
 struct dir_handle {
-    struct list link;      /* in core->dirs until released */
-    struct hlink by_fh;    /* in core->dirs_by_fh, likewise */
-    uint64_t fh;           /* the kernel's number for it */
+    struct list link;   /* in core->dirs until released */
+    struct hlink by_fh; /* in core->dirs_by_fh, likewise */
+    uint64_t fh;        /* the kernel's number for it */
     struct dirty_mark dirty;
     unsigned refs;         /* the kernel's, and each request's */
     struct inode *dir;     /* referenced */
     struct listing *names; /* counted; NULL: a control directory */
-    /* counted; tells what they are until the directory is armed; or NULL */
-    struct unwatched_listing *unwatched_listing;
-    bool shows_control; /* lists the control directory too */
-    bool was_read;      /* from its beginning, at least once */
+    bool shows_control;    /* lists the control directory too */
+    bool was_read;         /* from its beginning, at least once */
 };
 
 /* Opens the directory. Returns a handle with one reference, or NULL without memory. */

@@ -23,7 +23,6 @@
 #include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
-#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
@@ -146,7 +145,6 @@ static void learn_new(struct make *m, const struct Stat *stat)
     m->node->metadata.stored = m->metadata;
     if (m->change.kind == IN_DOUBT_CLAIM && request_is_open(&m->r)) {
         lockers_note(&core->lockers, m->r.thread);
-        readahead_outdate(core);
         create_run_note_created(core, m->r.thread, m->node,
                                 m->is_in_run && !m->change.was_in_doubt);
     }

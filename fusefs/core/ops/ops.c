@@ -22,7 +22,6 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 
 /* ---- operations that need no file of their own ------------------------------------------------------------------------- */
@@ -174,7 +173,7 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
         return false;
     }
     bool is_covered = inode->kind == INODE_DIR ? watch_is_armed(inode->watch) ||
-                                                     unwatched_listing_lasts(inode, core->now.ms)
+                                                     dir_summary_is_current(inode, core->now.ms)
                                                : cache_is_watched(inode);
     return is_covered || !core->session.is_connected;
 }

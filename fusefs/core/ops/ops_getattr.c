@@ -18,6 +18,7 @@
 #include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/action.h"
@@ -139,7 +140,8 @@ static void getattr_read(struct getattr *g, bool is_current)
         if (!inode->perms_known) {
             fetch_perms(core, inode, NULL, NULL);
         }
-        fetch_dir(core, inode, on_fetched, g);
+        bool is_entry = readahead_lists_only(core, g->r.thread);
+        (is_entry ? fetch_summary : fetch_arm)(core, inode, on_fetched, g);
     }
 }
 

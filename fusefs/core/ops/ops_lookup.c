@@ -25,7 +25,6 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
@@ -35,7 +34,6 @@ struct lookup {
     struct inode *child; /* referenced; what was read last, or NULL */
     bool was_read;
     bool was_armed;
-    bool was_dir_armed;
     bool arms_dir; /* it has begun to arm its directory */
     bool had_readahead;
     bool had_perms_read;
@@ -79,11 +77,10 @@ static struct inode *hold_child(struct lookup *l, struct inode *child)
 
 /* ---- a directory that is not armed ------------------------------------------------------------------------------------- */
 
-static void on_walker_seen(void *arg, const struct proc_query *p)
+static void arm_child(struct lookup *l)
 {
-    struct lookup *l = arg;
-    readahead_stream(l->r.core, l->r.thread)->may_watch = !p->found;
-    (p->found ? fetch_unwatched : fetch_arm)(l->r.core, l->child, on_fetched, l);
+    readahead_note_arming(l->r.core, l->r.thread);
+    fetch_arm(l->r.core, l->child, on_fetched, l);
 }
 
 static bool is_small(const struct inode *dir)
@@ -97,7 +94,7 @@ static void on_passer_seen(void *arg, const struct proc_query *p)
     struct inode *dir = l->child;
     dir->fetch.arms_on_lookup = p->found && is_small(dir);
     if (!p->found) {
-        fetch_arm(l->r.core, dir, on_fetched, l);
+        arm_child(l);
     } else if (dir->fetch.arms_on_lookup && !dir->dir.listing) {
         fetch_node(l->r.core, dir, on_fetched, l);
     } else {
@@ -105,39 +102,23 @@ static void on_passer_seen(void *arg, const struct proc_query *p)
     }
 }
 
-/* Arms the directory that is looked up, unless the caller only walks or passes through. A walk begins when a thread that has
- * read one directory looks up the next. The first pass through a small directory arms it together with the next lookup, so a
- * path costs one round trip for each level. */
-static void arm_child(struct lookup *l)
+/* inotify_add_watch reaches the daemon only as a lookup, so a lookup arms its directory. The first few are exempt if their
+ * system call cannot set a watch, and so are those that follow a summary. The first pass through a small directory arms it
+ * together with the next lookup, so a path costs one round trip for each level. */
+static void prepare_child(struct lookup *l)
 {
     struct core *core = l->r.core;
     struct inode *dir = l->child;
-    const struct readahead_stream *s = readahead_stream(core, l->r.thread);
-    struct proc_query question = { .kind = PROC_QUERY_CANNOT_WATCH, .thread = l->r.thread };
     int64_t passes = is_small(dir) ? 1 : dir->stat.numChildren / FETCH_NAMES_PER_PASS;
-    if (s->has_listed && !s->uses_files) {
-        question.kind = unwatched_listing_lasts(dir, core->now.ms) ? PROC_QUERY_ONLY_READS
-                                                                   : PROC_QUERY_CANNOT_WATCH;
-        action_proc_query(core, question, on_walker_seen, l);
-    } else if (dir->fetch.unarmed_lookups < passes && !(is_small(dir) && s->has_listed)) {
-        dir->fetch.unarmed_lookups++;
-        /* To open the directory itself arms it, unless a walk has been there. */
-        question.kind =
-            dir->dir.unwatched_listing ? PROC_QUERY_CANNOT_WATCH : PROC_QUERY_ONLY_READS;
-        action_proc_query(core, question, on_passer_seen, l);
-    } else {
-        fetch_arm(core, dir, on_fetched, l);
+    bool is_summarized = dir_summary_is_recent(&dir->dir.summary, core->now.ms);
+    if (readahead_is_walking(core, l->r.thread) ||
+        (dir->fetch.unarmed_lookups >= passes && !is_summarized)) {
+        arm_child(l);
+        return;
     }
-}
-
-/* Whether the directory was only walked through so far, and this name in it is used: so others will be. */
-static bool ends_walk(const struct lookup *l)
-{
-    const struct inode *dir = l->dir;
-    const struct unwatched_entry *seen =
-        unwatched_listing_find(dir->dir.unwatched_listing, l->name);
-    return dir->dir.unwatched_listing && !watch_is_armed(dir->watch) && !l->was_dir_armed &&
-           !(seen && seen->kind == INODE_DIR);
+    dir->fetch.unarmed_lookups += !is_summarized;
+    const struct proc_query query = { .kind = PROC_QUERY_ONLY_READS, .thread = l->r.thread };
+    action_proc_query(core, query, on_passer_seen, l);
 }
 
 /* ---- answering --------------------------------------------------------------------------------------------------------- */
@@ -173,7 +154,7 @@ static void go_on_found(struct lookup *l, struct inode *child)
         l->was_armed = true;
         hold_child(l, child);
         if (is_connected) {
-            arm_child(l);
+            prepare_child(l);
         } else {
             fetch_arm(core, child, on_fetched_from_disk, l);
         }
@@ -205,13 +186,6 @@ static void lookup_go_on(struct lookup *l)
         end_absent(l, false);
         return;
     }
-    if (is_connected && ends_walk(l)) {
-        l->was_dir_armed = true;
-        /* Its next directory is armed at once. */
-        readahead_stream(core, l->r.thread)->uses_files = true;
-        fetch_arm(core, dir, on_fetched, l);
-        return;
-    }
     struct inode *child = inode_find_child(&core->cache.table, dir, l->name);
     bool is_listed = !dir->dir.listing || listing_has(dir->dir.listing, l->name);
     bool is_unknown = !child || child->kind == INODE_UNKNOWN;
@@ -231,9 +205,6 @@ static void lookup_go_on(struct lookup *l)
     }
     if (!child) {
         child = inode_get_child(&core->cache.table, dir, l->name, INODE_UNKNOWN);
-        if (!is_connected) {
-            fetch_recall(core, child);
-        }
     }
     if (l->was_read || ops_is_current(core, child) ||
         (child->kind == INODE_DIR && child->stat_known)) {

@@ -27,8 +27,6 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/times.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
@@ -57,14 +55,11 @@ static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file
                                     .done = on_opendir_unheard });
 }
 
-static bool has_current_names(struct core *core, const struct inode *dir, pid_t thread)
+static bool has_current_names(const struct core *core, const struct inode *dir)
 {
-    bool is_fresh =
-        unwatched_listing_is_fresh(dir, core->now.ms) || readahead_has_listed(core, thread, dir);
     return inode_is_control(dir) ||
            (watch_is_armed(dir->watch) && watch_has_children(dir->watch)) ||
-           (dir->dir.listing && !core->session.is_connected) ||
-           (is_fresh && !dir->dir.unwatched_listing->is_used);
+           (dir->dir.listing && !core->session.is_connected);
 }
 
 struct opendir {
@@ -92,19 +87,18 @@ void ops_opendir(struct request *r, const struct op *op)
     if (!dir) {
         return;
     }
-    if (has_current_names(core, dir, op->thread)) {
+    if (has_current_names(core, dir)) {
         reply_opendir(r, dir, op->file);
         return;
     }
-    if (unwatched_listing_lasts(dir, core->now.ms) && dir->dir.unwatched_listing->is_used) {
-        /* A caller that opens each directory twice, as rm does, arms them all. */
-        readahead_stream(core, op->thread)->uses_files = true;
+    if (!watch_is_armed(dir->watch)) {
+        readahead_note_arming(core, op->thread);
     }
     struct opendir *o = request_keep(r, sizeof(*o), REQUEST_READS);
     if (o) {
         o->dir = inode_ref(dir);
         o->fi = op->file;
-        (watch_is_armed(dir->watch) ? fetch_node : fetch_dir)(core, dir, on_opendir_fetched, o);
+        (watch_is_armed(dir->watch) ? fetch_node : fetch_arm)(core, dir, on_opendir_fetched, o);
     }
 }
 
@@ -163,20 +157,6 @@ static struct inode *entry_inode(struct core *core, const struct dir_handle *d, 
     return inode && inode->stat_known && inode->kind != INODE_UNKNOWN ? inode : NULL;
 }
 
-/* What a walk is told of a name that has no inode. */
-static void fill_seen(const struct core *core, const struct dir_handle *d, const char *name,
-                      struct stat *out)
-{
-    const struct unwatched_entry *seen = unwatched_listing_find(d->unwatched_listing, name);
-    if (seen && seen->kind != INODE_UNKNOWN) {
-        bool is_dir = seen->kind == INODE_DIR;
-        char *path = name_join(d->dir->path, name);
-        out->st_ino = times_find_st_ino(&core->cache.table, path, seen->stat.czxid) | is_dir;
-        out->st_mode = is_dir ? S_IFDIR : seen->is_link ? S_IFLNK : S_IFREG;
-        free(path);
-    }
-}
-
 /* Adds one entry; the size that it needs. What the kernel is told of an inode, and counts a reference for,
  * goes to told, whose ino is 0 otherwise. */
 static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, const char *name,
@@ -195,8 +175,6 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
         inode->notify.was_shown = true;
     } else if (inode) {
         attr_fill_entry(core, inode, told);
-    } else {
-        fill_seen(core, rd->d, name, &told->attr);
     }
     char alias[ALIAS_SIZE];
     name = alias_show(name, alias);
@@ -296,8 +274,7 @@ static void fill_buffer(struct readdir *rd)
 {
     struct core *core = rd->r.core;
     const struct dir_handle *d = rd->d;
-    bool is_walk = d->unwatched_listing && !watch_is_armed(d->dir->watch);
-    bool reads = rd->plus && d->names && !d->dir->dead && core->session.is_connected && !is_walk;
+    bool reads = rd->plus && d->names && !d->dir->dead && core->session.is_connected;
     size_t from = rd->offset < FIRST_NAME ? 0 : (size_t)(rd->offset - FIRST_NAME);
     size_t end = from + rd->size / ENTRY_BYTES_MIN;
     rd->awaited = 1;
@@ -327,10 +304,10 @@ static void rewind_names(struct readdir *rd)
 {
     struct core *core = rd->r.core;
     struct inode *dir = rd->d->dir;
-    if (has_current_names(core, dir, rd->r.thread)) {
+    if (has_current_names(core, dir)) {
         on_names_read(rd, ZOK);
     } else {
-        (dir->dir.unwatched_listing ? fetch_arm : fetch_node)(core, dir, on_names_read, rd);
+        fetch_node(core, dir, on_names_read, rd);
     }
 }
 
@@ -346,8 +323,5 @@ void ops_readdir(struct request *r, const struct op *op)
     rd->offset = op->offset;
     rd->plus = op->kind == OP_READDIRPLUS;
     d->was_read = true;
-    if (d->unwatched_listing) {
-        d->unwatched_listing->is_used = true;
-    }
     (is_rewound ? rewind_names : fill_buffer)(rd);
 }

@@ -13,7 +13,6 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/refresh_plan.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
@@ -147,8 +146,7 @@ static void on_armed(void *arg, int rc)
     enum watch_action action =
         watch_state_step(&dir->watch, is_known ? WATCH_ARMING_DONE : WATCH_ARMING_FAILED);
     if (watch_is_armed(dir->watch)) {
-        unwatched_listing_unref(dir->dir.unwatched_listing);
-        dir->dir.unwatched_listing = NULL;
+        dir_summary_clear(&dir->dir.summary);
         tree_watch_later(core, dir);
     }
     if (action == WATCH_READ_EACH) {

@@ -39,19 +39,8 @@ void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_re
  * it is missed. */
 void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Reads enough of a directory for a program that only walks through it (unwatched_listing.h). Arms it for one that comes
- * back. done must be given, here and for fetch_dir. */
-void fetch_unwatched(struct core *core, struct inode *dir, done_fn done, void *arg);
-
-/* Does the same even if there is an unwatched listing that is still valid. */
-void fetch_scan(struct core *core, struct inode *dir, done_fn done, void *arg);
-
-/* Prepares a directory that has been looked up and is used now: renews the expired unwatched listing of a traversal, or else
- * arms it. */
-void fetch_dir(struct core *core, struct inode *dir, done_fn done, void *arg);
-
-/* Gives a new inode what an unwatched listing has seen of its znode, for a time without a server. */
-void fetch_recall(struct core *core, struct inode *inode);
+/* Reads a directory's summary (dir_summary.h), or arms it if that is cheaper. done must be given. */
+void fetch_summary(struct core *core, struct inode *dir, done_fn done, void *arg);
 
 /* For read-ahead, whose requests are sent together: reads what is not known yet of Stat, kind and ACL. */
 void fetch_attributes(struct core *core, struct inode *inode, done_fn done, void *arg);

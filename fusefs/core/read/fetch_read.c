@@ -22,7 +22,6 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/refresh_plan.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 
 /* Until what there was no memory for is tried again. */
@@ -209,8 +208,7 @@ static struct fetch_read *look_new(struct core *core, struct inode *inode,
 
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch)
 {
-    const struct unwatched_entry *seen = unwatched_listing_find_inode(inode);
-    bool wants_perms = !inode->perms_known && !(seen && seen->perms_known);
+    bool wants_perms = !inode->perms_known;
     if (wants_stat && wants_perms && inode->parent && inode->parent->tree_watch.is_requested) {
         /* An ACL comes with the Stat, and the directory's watch covers it. */
         struct fetch_read *r = look_new(core, inode, batch);
@@ -363,7 +361,6 @@ static struct inode *note_read(struct core *core, struct inode *inode,
         note_listed(core, inode, result, is_kept);
     }
     child_watch_ensure(core, inode); /* it may have turned out to be a directory */
-    fetch_use_unwatched(core, inode);
     return inode;
 }
 

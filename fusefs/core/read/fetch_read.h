@@ -89,9 +89,4 @@ void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *ar
  * looks at are let go. */
 bool fetch_is_partial(struct core *core, struct inode *dir);
 
-/* ---- fetch_unwatched.c --------------------------------------------------------------------------------------------------- */
-
-/* Takes over what an unwatched listing has seen of the inode's ACL, if its Stat says that this is still right. */
-void fetch_use_unwatched(struct core *core, struct inode *inode);
-
 #endif

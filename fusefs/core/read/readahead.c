@@ -9,7 +9,6 @@
 #include "fusefs/core/read/readahead_window.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 
 enum {
     HITS_MIN = 2,
@@ -30,14 +29,15 @@ static void end_run(struct readahead_stream *s)
     s->reads_values = false;
 }
 
-struct readahead_stream *readahead_stream(struct core *core, pid_t thread)
+/* Returns the thread's stream, which replaces that of another thread with the same hash. */
+static struct readahead_stream *stream_of(struct core *core, pid_t thread)
 {
     struct readahead_stream *s = &core->readahead.streams[(unsigned)thread % READAHEAD_STREAMS];
     bool is_new = !s->core || s->thread != thread;
     if (is_new) {
         s->core = core;
         s->thread = thread;
-        s->has_listed = s->uses_files = s->may_watch = false;
+        s->has_listed = s->is_walking = false;
     }
     if (is_new || core->now.ms - s->used_ms >= READAHEAD_IDLE_MS) {
         end_run(s);
@@ -47,18 +47,15 @@ struct readahead_stream *readahead_stream(struct core *core, pid_t thread)
     return s;
 }
 
-void readahead_outdate(struct core *core)
+bool readahead_is_walking(struct core *core, pid_t thread)
 {
-    for (size_t i = 0; i < READAHEAD_STREAMS; i++) {
-        core->readahead.streams[i].run.id = ++core->readahead.last_run;
-    }
+    return stream_of(core, thread)->is_walking;
 }
 
-bool readahead_has_listed(struct core *core, pid_t thread, const struct inode *dir)
+bool readahead_lists_only(struct core *core, pid_t thread)
 {
-    const struct readahead_run *run = &readahead_stream(core, thread)->run;
-    return run->listings > 0 && dir->readahead.run == run->id &&
-           unwatched_listing_lasts(dir, core->now.ms);
+    const struct readahead_stream *s = stream_of(core, thread);
+    return s->has_listed && !s->is_walking;
 }
 
 /* ---- paths in depth-first order ---------------------------------------------------------------------------------------- */
@@ -204,7 +201,6 @@ static void note_access(struct readahead_stream *s, enum readahead_access access
         run->unread = 0;
         widen(s, &s->reads_values, true);
     } else if (inode && access == READAHEAD_LIST) {
-        run->listings++;
         widen(s, &run->descends, true);
         if (inode->readahead.run != run->id && inode->dir.listed_ms >= run->filled_ms) {
             run->due = 0; /* it was read on demand, so its entries are not in the window */
@@ -212,9 +208,15 @@ static void note_access(struct readahead_stream *s, enum readahead_access access
     }
 }
 
+void readahead_note_arming(struct core *core, pid_t thread)
+{
+    struct readahead_stream *s = stream_of(core, thread);
+    widen(s, &s->is_walking, s->has_listed);
+}
+
 void readahead_note(struct core *core, pid_t thread, const char *path, enum readahead_access access)
 {
-    struct readahead_stream *s = readahead_stream(core, thread);
+    struct readahead_stream *s = stream_of(core, thread);
     size_t size = strlen(path) + 1;
     size_t dir_len = 0;
     enum relation relation = relate(s->at, path, &dir_len);

@@ -44,7 +44,6 @@ enum readahead_access {
 struct readahead_run {
     uint64_t id;
     unsigned hits;
-    unsigned listings; /* directories opened */
     size_t root_len;   /* of the prefix of the position that the run stays below; 0: "/" */
     size_t window;     /* bytes */
     size_t due;        /* bytes to be used before the window is filled again */
@@ -59,8 +58,7 @@ struct readahead_stream {
     struct core *core;
     pid_t thread;
     bool has_listed;   /* it has opened a directory */
-    bool uses_files;   /* it has armed a directory that it was traversing */
-    bool may_watch;    /* its last lookup of a directory might have been for an inotify watch */
+    bool is_walking;   /* after that, it has needed another directory armed */
     bool reads_values; /* it has opened a file lately */
     int64_t used_ms;   /* monotonic */
     unsigned in_flight;
@@ -79,12 +77,17 @@ struct readahead {
 
 void readahead_init(struct readahead *r);
 
-/* Returns the thread's stream, which replaces that of another thread with the same hash. */
-struct readahead_stream *readahead_stream(struct core *core, pid_t thread);
-
 /* Records an access to the znode at the path, and fills the window if that is due. */
 void readahead_note(struct core *core, pid_t thread, const char *path,
                     enum readahead_access access);
+
+/* Records that the thread needs a directory armed. After a listing that begins a walk. */
+void readahead_note_arming(struct core *core, pid_t thread);
+
+/* Whether the thread is in a walk, so that the directories that it reaches are armed at once. */
+bool readahead_is_walking(struct core *core, pid_t thread);
+/* Whether it has listed a directory and entered no other, as ls -l does. Their summaries are enough for it. */
+bool readahead_lists_only(struct core *core, pid_t thread);
 
 /* Reads the attributes of an entry, unless they are known or being read. True: done is called when they have arrived. */
 bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *name, done_fn done,
@@ -93,11 +96,5 @@ bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *nam
 /* True: the inode's attributes, or its value, are being read ahead, and done is called with the result. */
 bool readahead_wait_for_attributes(struct inode *inode, done_fn done, void *arg);
 bool readahead_wait_for_value(struct inode *inode, done_fn done, void *arg);
-
-/* Whether the directory's unwatched listing was read for the traversal that this thread is in. */
-bool readahead_has_listed(struct core *core, pid_t thread, const struct inode *dir);
-
-/* Ends the use of unwatched listings that were read so far: after taking a lock, a process must see all earlier changes. */
-void readahead_outdate(struct core *core);
 
 #endif

@@ -13,7 +13,6 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/refresh_plan.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_state.h"
 
 enum {
@@ -23,7 +22,7 @@ enum {
 };
 
 /* Bits of inode->readahead.requested. */
-enum part { PART_ATTRIBUTES = 1, PART_VALUE = 2, PART_SCAN = 4, PART_ARM = 8 };
+enum part { PART_ATTRIBUTES = 1, PART_VALUE = 2, PART_SUMMARY = 4, PART_ARM = 8 };
 
 /* ---- pinning ----------------------------------------------------------------------------------------------------------- */
 
@@ -132,7 +131,7 @@ static void start_read(struct core *core, struct readahead_stream *s, struct ino
             /* The kernel may get an armed directory without a lookup that would read it. */
             fetch_perms(core, inode, NULL, NULL);
         }
-        (part == PART_SCAN ? fetch_scan : fetch_arm)(core, inode, on_read, r);
+        (part == PART_SUMMARY ? fetch_summary : fetch_arm)(core, inode, on_read, r);
     }
 }
 
@@ -172,10 +171,10 @@ bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *nam
 struct fill {
     struct core *core;
     struct readahead_stream *stream;
-    size_t left;    /* bytes */
-    bool is_scan;   /* directories get an unwatched listing, and are not armed */
-    bool is_full;   /* the stream's end is set */
-    unsigned depth; /* below the position */
+    size_t left;     /* bytes */
+    bool summarizes; /* directories are not armed */
+    bool is_full;    /* the stream's end is set */
+    unsigned depth;  /* below the position */
 };
 
 /* Takes bytes from the window. False: they do not fit. */
@@ -205,14 +204,9 @@ struct readahead_entry readahead_entry(const struct core *core, const struct ino
                                        const char *name)
 {
     const struct inode *inode = inode_find_child(&core->cache.table, dir, name);
-    const struct unwatched_entry *seen = unwatched_listing_find(dir->dir.unwatched_listing, name);
     if (inode && inode->kind != INODE_UNKNOWN) {
         return (struct readahead_entry){ inode->kind, (size_t)inode->stat.numChildren,
                                          (size_t)inode->stat.dataLength };
-    }
-    if (seen) {
-        return (struct readahead_entry){ seen->kind, (size_t)seen->stat.numChildren,
-                                         (size_t)seen->stat.dataLength };
     }
     return (struct readahead_entry){ .kind = INODE_UNKNOWN };
 }
@@ -223,9 +217,8 @@ static bool fill_entries(struct fill *f, struct inode *dir, size_t from);
 static bool fill_dir(struct fill *f, struct inode *dir, size_t children)
 {
     const struct readahead_stream *s = f->stream;
-    bool is_scanned = f->is_scan && dir->readahead.run == s->run.id && dir->dir.unwatched_listing;
-    bool is_read = watch_is_armed(dir->watch) || is_scanned;
-    if (is_read && s->run.descends && f->depth < DEPTH_MAX) {
+    bool is_armed = watch_is_armed(dir->watch);
+    if (is_armed && s->run.descends && f->depth < DEPTH_MAX) {
         f->depth++;
         bool has_room = fill_entries(f, dir, 0);
         f->depth--;
@@ -234,8 +227,8 @@ static bool fill_dir(struct fill *f, struct inode *dir, size_t children)
     if (!take(f, children * READAHEAD_ENTRY_BYTES)) {
         return false;
     }
-    if (!is_read) {
-        request(f, dir, f->is_scan ? PART_SCAN : PART_ARM);
+    if (!is_armed && !(f->summarizes && dir_summary_is_current(dir, f->core->now.ms))) {
+        request(f, dir, f->summarizes ? PART_SUMMARY : PART_ARM);
     }
     return true;
 }
@@ -308,12 +301,12 @@ void readahead_fill(struct readahead_stream *s)
         return;
     }
     struct fill f = { .core = core, .stream = s, .left = s->run.window };
-    f.is_scan = s->has_listed && !s->uses_files && !s->may_watch && !s->reads_values;
+    f.summarizes = s->has_listed && !s->is_walking && !s->reads_values;
     char path[READAHEAD_PATH_SIZE];
     memcpy(path, s->at, sizeof(path));
     const struct inode *at = core_find_path(core, path);
     /* The thread's own request reads the directory at the position. */
-    bool enters = at && s->run.descends && (watch_is_armed(at->watch) || at->dir.unwatched_listing);
+    bool enters = at && s->run.descends && watch_is_armed(at->watch);
 
     s->in_flight++; /* a read may complete at once */
     bool has_room = !enters || fill_after(&f, path, NULL);

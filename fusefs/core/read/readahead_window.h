@@ -13,7 +13,7 @@ struct readahead_stream;
 /* A run ends after this time without an access. */
 enum { READAHEAD_IDLE_MS = 2000 };
 
-/* What the cache knows of a directory entry, from its inode or from an unwatched listing. */
+/* What the cache knows of a directory entry. */
 struct readahead_entry {
     enum inode_kind kind;
     size_t children;

@@ -11,21 +11,21 @@
 
 /* fetch.h, refetch.h */
 struct inode_fetch {
-    struct list perms_waiters; /* wait queue; not empty while the ACL is being read */
-    struct list arm_waiters;   /* wait queue of fetch_arm */
-    struct list scan_waiters;  /* wait queue; not empty while an unwatched listing is being read */
-    struct list to_arm;        /* in core->refetch.to_arm, with a reference */
-    struct list unwatched;     /* in a list of core->refetch until it is watched again */
-    unsigned unarmed_lookups;  /* lookups that did not arm it, see ops_lookup.c */
-    unsigned events;           /* of its watches or its entries', since its last use */
-    bool arms_on_lookup;       /* its arming is left to the first lookup in it */
+    struct list perms_waiters;   /* wait queue; not empty while the ACL is being read */
+    struct list arm_waiters;     /* wait queue of fetch_arm */
+    struct list summary_waiters; /* wait queue of fetch_summary */
+    struct list to_arm;          /* in core->refetch.to_arm, with a reference */
+    struct list unwatched;       /* in a list of core->refetch until it is watched again */
+    unsigned unarmed_lookups;    /* lookups that did not arm it, see ops_lookup.c */
+    unsigned events;             /* of its watches or its entries', since its last use */
+    bool arms_on_lookup;         /* its arming is left to the first lookup in it */
 };
 
 /* refetch.h: this mount's own writes, whose watch events need no read. */
 struct inode_local_writes {
-    unsigned writing;  /* setData requests in flight */
-    unsigned closing;  /* stores in flight for files that are already closed */
-    unsigned deleting; /* deletes in flight */
+    unsigned writing;           /* setData requests in flight */
+    unsigned closing;           /* stores in flight for files that are already closed */
+    unsigned deleting;          /* deletes in flight */
     int64_t leaving_session_id; /* its ephemeral znode of that session is being deleted; 0: none */
     /* Monotonic time of the last write to its data or entries; 0: another client has written since. */
     int64_t changed_ms;

@@ -15,7 +15,6 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/times.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_gap.h"
 
 void cache_init(struct cache *c, uint64_t seed, size_t value_bytes_max,
@@ -751,8 +750,7 @@ void cache_forget(struct cache *c, struct inode *inode)
     listing_unref(inode->dir.listing);
     inode->dir.listing = NULL;
     listing_delta_clear(&inode->dir.delta);
-    unwatched_listing_unref(inode->dir.unwatched_listing);
-    inode->dir.unwatched_listing = NULL;
+    dir_summary_clear(&inode->dir.summary);
 }
 
 void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const char *name)

@@ -8,27 +8,27 @@
 
 #include "common/list.h"
 #include "fusefs/core/tree/deletion_record.h"
+#include "fusefs/core/tree/dir_summary.h"
 #include "fusefs/core/tree/watch_state.h"
 
 struct inode;
 struct listing;
 struct listing_delta;
-struct unwatched_listing;
 
 struct inode_directory {
-    struct inode *control;                       /* its live control directory, or NULL */
-    struct inode *data_file;                     /* that of -o dir_data, or NULL */
-    bool has_null_data;                          /* known, as of stat.mzxid */
-    bool is_pinned; /* a directory on this mount until its first child, although it has data */
-    unsigned subdirs;                            /* live children that are directories */
-    unsigned memfiles;                           /* live children that are in-memory files */
-    struct listing *listing;                     /* counted; NULL: unknown */
-    bool is_listing_used; /* the kernel has opened it, or cached a name as absent */
-    bool is_listing_saved;                       /* the takeover state has it */
-    int64_t listed_ms;                           /* monotonic time of the last listing; 0: never */
-    int64_t listed_pzxid;                        /* the last change that it includes */
-    struct listing_delta *delta;                 /* owned; changes since then; NULL: unknown */
-    struct unwatched_listing *unwatched_listing; /* counted; may be NULL */
+    struct inode *control;   /* its live control directory, or NULL */
+    struct inode *data_file; /* that of -o dir_data, or NULL */
+    bool has_null_data;      /* known, as of stat.mzxid */
+    bool is_pinned;    /* a directory on this mount until its first child, although it has data */
+    unsigned subdirs;  /* live children that are directories */
+    unsigned memfiles; /* live children that are in-memory files */
+    struct listing *listing;     /* counted; NULL: unknown */
+    bool is_listing_used;        /* the kernel has opened it, or cached a name as absent */
+    bool is_listing_saved;       /* the takeover state has it */
+    int64_t listed_ms;           /* monotonic time of the last listing; 0: never */
+    int64_t listed_pzxid;        /* the last change that it includes */
+    struct listing_delta *delta; /* owned; changes since then; NULL: unknown */
+    struct dir_summary summary;
     struct deletion_record deletions;
     struct child_watch child_watch;
     struct list gaps; /* struct watch_gap */

@@ -12,7 +12,6 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/times.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 #include "fusefs/core/tree/watch_gap.h"
 
 static struct inode *from_ino_link(struct hlink *l)
@@ -80,7 +79,7 @@ static void destroy(struct inode_table *t, struct inode *inode)
     listing_unref(inode->dir.listing);
     watch_gap_free_all(&inode->dir.gaps);
     listing_delta_clear(&inode->dir.delta);
-    unwatched_listing_unref(inode->dir.unwatched_listing);
+    dir_summary_clear(&inode->dir.summary);
     free(inode->times);
     free(inode->path);
     free(inode);
@@ -122,7 +121,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->dir.gaps);
     list_init(&inode->fetch.arm_waiters);
     list_init(&inode->fetch.perms_waiters);
-    list_init(&inode->fetch.scan_waiters);
+    list_init(&inode->fetch.summary_waiters);
     list_init(&inode->readahead.link);
     list_init(&inode->readahead.waiters);
     list_init(&inode->open.handles);
@@ -394,8 +393,7 @@ void inode_disarm(struct inode_table *t, struct inode *dir)
     dir->dir.listing = NULL;
     watch_gap_free_all(&dir->dir.gaps);
     listing_delta_clear(&dir->dir.delta);
-    unwatched_listing_unref(dir->dir.unwatched_listing);
-    dir->dir.unwatched_listing = NULL;
+    dir_summary_clear(&dir->dir.summary);
     inode_reap_children(t, dir);
 }
 

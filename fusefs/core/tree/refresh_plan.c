@@ -5,7 +5,6 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/listing_delta.h"
-#include "fusefs/core/tree/unwatched_listing.h"
 
 /* See relist_delay. */
 enum { RELIST_NAMES_PER_MS = 50 };
@@ -14,12 +13,11 @@ static const struct refresh_plan nothing;
 
 struct refresh_plan refresh_plan_at_first(const struct inode *inode)
 {
-    const struct unwatched_entry *seen = unwatched_listing_find_inode(inode);
     bool has_perms = inode->perms_known && inode->stat_known; /* not if it was refused so far */
     return (struct refresh_plan){
         .value = true,
         .children = inode->kind != INODE_FILE || !cache_watches_children(inode),
-        .perms = !has_perms && !(seen && seen->perms_known),
+        .perms = !has_perms,
     };
 }
 

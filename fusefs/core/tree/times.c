@@ -113,17 +113,6 @@ void times_detach(struct inode_table *t, struct inode *inode)
     htable_insert(&t->times, &own->by_znode, znode);
 }
 
-uint64_t times_find_st_ino(const struct inode_table *t, const char *path, int64_t czxid)
-{
-    uint64_t znode = st_ino_of_znode(st_ino_walk(t->root_hash, path), czxid);
-    for (struct hlink *l = htable_first(&t->times, znode); l; l = hlink_next(l, znode)) {
-        if (from_link(l)->znode == znode) {
-            return from_link(l)->st_ino;
-        }
-    }
-    return znode;
-}
-
 static void free_one(struct hlink *l, void *arg)
 {
     (void)arg;

@@ -49,8 +49,6 @@ void times_attach(struct inode_table *t, struct inode *inode);
 /* Keeps the times of an inode that is about to be freed, if they say more than its znode. */
 void times_detach(struct inode_table *t, struct inode *inode);
 void times_fini(struct inode_table *t);
-/* Returns the inode number of a znode that no inode stands for. */
-uint64_t times_find_st_ino(const struct inode_table *t, const char *path, int64_t czxid);
 
 /* Moves the directory's time, because an entry has come or gone at about now_ms. */
 void times_entries_changed(struct inode *dir, int64_t now_ms);

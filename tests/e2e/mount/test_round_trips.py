@@ -33,13 +33,17 @@ def create_tree(server):
 
 
 @pytest.fixture
-def far(bench, server, new_mount):
+def relay(server):
+    with LockstepRelay(server) as relay:
+        yield relay
+
+
+@pytest.fixture
+def far(bench, relay, new_mount):
     """far(*options) returns a mount behind a relay; mount.cost(command) runs a shell command in it."""
-    mounts = []
 
     def make(*options):
         mount = new_mount(hosts=relay.hosts, options=[LONG_SESSION, "recheck_time=0", *options])
-        mounts.append(mount)
 
         def cost(command):
             mount.sync()
@@ -49,10 +53,7 @@ def far(bench, server, new_mount):
         mount.relay, mount.cost = relay, cost
         return mount
 
-    with LockstepRelay(server) as relay:
-        yield make
-        for mount in mounts:
-            mount.close()
+    return make
 
 
 def runs(cost):
@@ -82,6 +83,14 @@ def test_walk_reads_ahead(server, far, command, most, options):
     create_tree(server)
     cost = far(*options).cost(command)
     assert cost.round_trips <= most * runs(cost)
+
+
+@pytest.mark.settings("pid-namespace")
+@pytest.mark.parametrize("command", ["find t", "ls -l t"])
+def test_read_ahead_does_not_need_proc(server, far, command):
+    create_tree(server)
+    cost = far().cost(command)
+    assert cost.round_trips <= 25 * runs(cost)
 
 
 def test_read_ahead_in_a_directory_of_too_many_files(server, far):

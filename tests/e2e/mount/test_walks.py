@@ -47,31 +47,30 @@ def watches(server):
 
 @pytest.mark.own_server()
 @pytest.mark.parametrize(
-    "command, most, leaves_watches",
-    [
-        ("find tree", 1.1, False),
-        ("ls -R tree", 1.1, False),
-        ("find tree -ls", 3.1, True),
-        ("du tree", 3.1, True),
-        ("grep -r nothing tree", 4.1, True),
-    ],
+    "command, most",
+    [("find tree", 3), ("ls -R tree", 3), ("find tree -ls", 3), ("du tree", 3), ("grep -r nothing tree", 4)],
 )
-def test_requests_a_znode(bench, server, new_mount, command, most, leaves_watches):
-    """One where the names are all that is read. Whoever looks at the files gets their attributes, and what tells of
-    their changes; so to do it again costs nothing."""
+def test_requests_a_znode(bench, server, new_mount, command, most):
+    """A walk watches what it reads, so a second one costs nothing."""
     count = create_tree(server)
     mount = new_mount()
     before = requests(mount)
     bench.run(["sh", "-c", f"{command} || true"], cwd=mount.path)
-    # A program that is held up for long between looking a directory up and reading it is taken for two.
-    assert (requests(mount) - before) / count < most + 0.3
-    assert (watches(server) > count) == leaves_watches
-    if not leaves_watches:
-        assert watches(server) < 3 * FOLDERS
-    else:
-        before = requests(mount)
-        bench.run(["sh", "-c", f"{command} || true"], cwd=mount.path)
-        assert requests(mount) - before < count / 100
+    # A directory that is examined before the walk has begun costs one more for each entry.
+    assert (requests(mount) - before) / count < most + 0.6
+    before = requests(mount)
+    bench.run(["sh", "-c", f"{command} || true"], cwd=mount.path)
+    assert requests(mount) - before < count / 100
+
+
+@pytest.mark.own_server()
+def test_long_listing_does_not_watch_the_entries_of_subdirectories(bench, server, new_mount):
+    count = create_tree(server)
+    mount = new_mount()
+    lines = bench.run(["ls", "-l", "tree"], cwd=mount.path).stdout.splitlines()[1:]
+    assert [line.split()[1] for line in lines] == ["3"] * (FOLDERS // 2)
+    assert settled(mount) < 0.7 * count
+    assert watches(server) < 2 * FOLDERS
 
 
 def walk(mount):
@@ -102,14 +101,13 @@ number = os.open(sys.argv[1], os.O_PATH)
 os.set_inheritable(number, True)
 os.execvp("sh", ["sh", "-c", f"{WATCH} /proc/self/fd/{{number}}"])
 """
-# As a server has it: the inotify descriptor is one of many.
-AMONG_MANY = """
+# The second directory that it opens, before it has an inotify descriptor.
+OPENED_IN_A_WALK = """
 import ctypes, os, struct, sys
-others = [os.open("/dev/null", os.O_RDONLY) for _ in range(100)]
+os.listdir(os.path.dirname(sys.argv[1]))
+number = os.open(sys.argv[1], os.O_RDONLY)
 libc = ctypes.CDLL(None)
 inotify = libc.inotify_init()
-os.listdir(os.path.dirname(sys.argv[1]))  # the first directory that it reads is watched anyway
-number = os.open(sys.argv[1], os.O_RDONLY)
 NAMES = {0x8: "CLOSE_WRITE,CLOSE", 0x40000100: "CREATE,ISDIR", 0x200: "DELETE"}
 libc.inotify_add_watch(inotify, b"/proc/self/fd/%d" % number, 0x308)
 print("Watches established", flush=True)
@@ -122,7 +120,7 @@ WAYS = {
     "path": ["sh", "-c", f'{WATCH} "$1"', "sh"],
     "working directory": ["sh", "-c", f'cd "$1" && {WATCH} .', "sh"],
     "descriptor": ["/usr/bin/python3", "-c", BY_DESCRIPTOR],
-    "descriptor among many": ["/usr/bin/python3", "-c", AMONG_MANY],
+    "descriptor from a walk": ["/usr/bin/python3", "-c", OPENED_IN_A_WALK],
 }
 
 
