@@ -367,6 +367,7 @@ static void take_step(struct commit *c, struct commit_event *ev)
     }
     if (c->handle) {
         c->handle->commit.in_flight = true;
+        handle_note_writer(c->handle);
         dirty_note(&c->handle->dirty);
     }
     if (c->is_flush) {

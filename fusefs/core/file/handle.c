@@ -53,11 +53,18 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     list_init(&h->writeback.link);
     list_push_back(&inode->open.handles, &h->link);
     inode->open.writers += h->is_writable;
-    list_init(&h->writable_link);
-    if (h->is_writable) {
-        list_push_back(&inode->open.writable, &h->writable_link);
+    list_init(&h->writer_link);
+    if (inode->memfile) {
+        handle_note_writer(h);
     }
     return h;
+}
+
+void handle_note_writer(struct handle *h)
+{
+    if (h->is_writable && !list_is_empty(&h->link) && list_is_empty(&h->writer_link)) {
+        list_push_back(&h->inode->open.active_writers, &h->writer_link);
+    }
 }
 
 struct handle *handle_from_fh(const struct core *core, uint64_t fh)
@@ -74,7 +81,7 @@ void handle_release(struct handle *h)
 {
     list_remove(&h->link);
     list_remove(&h->writeback.link);
-    list_remove(&h->writable_link);
+    list_remove(&h->writer_link);
     h->inode->open.writers -= h->is_writable;
     if (list_is_empty(&h->inode->open.handles)) {
         h->inode->open.has_cached = h->inode->open.has_locked = false;
@@ -151,8 +158,8 @@ struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct
 
 struct handle *handle_find_writer(const struct inode *inode, bool (*is_it)(const struct handle *h))
 {
-    list_for_each (l, &inode->open.writable) {
-        struct handle *h = list_entry(l, struct handle, writable_link);
+    list_for_each (l, &inode->open.active_writers) {
+        struct handle *h = list_entry(l, struct handle, writer_link);
         if (is_it(h)) {
             return h;
         }
@@ -245,10 +252,10 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
     const struct handle *found = NULL;
     size_t size = memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength;
     bool has_stale = handle_has_unread_stale(inode);
-    const struct list *handles = has_stale ? &inode->open.handles : &inode->open.writable;
+    const struct list *handles = has_stale ? &inode->open.handles : &inode->open.active_writers;
     list_for_each (l, handles) {
         const struct handle *h = has_stale ? list_entry(l, struct handle, link)
-                                           : list_entry(l, struct handle, writable_link);
+                                           : list_entry(l, struct handle, writer_link);
         bool is_writer = handle_has_unstored(h);
         bool has_size = is_writer || handle_is_unread_stale(h);
         pid_t user = is_writer ? h->writer.thread : h->opener.thread;

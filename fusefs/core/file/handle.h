@@ -40,10 +40,10 @@ struct handle_ops {
 };
 
 struct handle {
-    struct list link;   /* in inode->open.handles until released */
-    struct list writable_link; /* in inode->open.writable, likewise */
-    struct hlink by_fh; /* in core->files */
-    uint64_t fh;        /* the kernel's number for it; never reused */
+    struct list link;        /* in inode->open.handles until released */
+    struct list writer_link; /* in inode->open.active_writers, or in none */
+    struct hlink by_fh;      /* in core->files */
+    uint64_t fh;             /* the kernel's number for it; never reused */
     struct dirty_mark dirty;
     struct core *core;
     unsigned refs;       /* the kernel's, and those of operations that wait */
@@ -101,7 +101,9 @@ void handle_unref(struct handle *h);
 /* Returns the inode's first handle that satisfies the predicate, or NULL. */
 struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct handle *h));
 
-/* The same for a predicate that only a handle for writing can satisfy. */
+/* Must be called when handle_has_unstored may become true. Until then a writable handle costs no more than a reader. */
+void handle_note_writer(struct handle *h);
+/* Like handle_find, among those handles. */
 struct handle *handle_find_writer(const struct inode *inode, bool (*is_it)(const struct handle *h));
 /* Whether a handle of the inode is handle_is_unread_stale. */
 bool handle_has_unread_stale(const struct inode *inode);

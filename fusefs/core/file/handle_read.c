@@ -168,8 +168,8 @@ void handle_note_read(const struct handle *h)
     if (inode->open.writers == 0 || inode->open.read_early) {
         return;
     }
-    list_for_each (l, &inode->open.writable) {
-        const struct handle *other = list_entry(l, struct handle, writable_link);
+    list_for_each (l, &inode->open.active_writers) {
+        const struct handle *other = list_entry(l, struct handle, writer_link);
         inode->open.read_early =
             inode->open.read_early || (other != h && handle_has_unstored(other));
     }

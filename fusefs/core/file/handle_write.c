@@ -159,6 +159,7 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
     note_bytes(h, at, at + len);
     h->writer.has_one_write = !h->writer.is_dirty && !h->commit.in_flight;
     h->writer.is_dirty = true;
+    handle_note_writer(h);
     h->writer.is_flushed = false;
     h->writer.only_truncated = false;
     return 0;
@@ -186,6 +187,7 @@ int handle_truncate(struct handle *h, size_t len)
     }
     h->writer.has_one_write = false;
     h->writer.is_dirty = true;
+    handle_note_writer(h);
     h->writer.is_flushed = false;
     return 0;
 }

@@ -192,6 +192,7 @@ static void build_file(struct restore *x, struct saved_object *o)
     inode->notify.poll_state = poll_state;
     o->restored = h;
     format_file(&r, h);
+    handle_note_writer(h);
     h->writer.data = copy_bytes(x, o, &h->writer.len);
     h->writer.cap = h->writer.len;
     h->value = get_value(x, head.value);

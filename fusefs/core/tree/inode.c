@@ -125,7 +125,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->readahead.link);
     list_init(&inode->readahead.waiters);
     list_init(&inode->open.handles);
-    list_init(&inode->open.writable);
+    list_init(&inode->open.active_writers);
     list_init(&inode->open.appends);
     if (parent) {
         list_push_back(&parent->children, &inode->sibling);
