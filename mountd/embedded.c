@@ -238,6 +238,7 @@ _Noreturn static void child_main(const struct embedded *e, const char *program, 
         fcntl(e->lock_fd, F_SETFD, 0) != 0) { /* the lock lives on in the server */
         _exit(126);
     }
+    unsetenv("NOTIFY_SOCKET"); /* systemd would take its READY and STOPPING for the mount's */
     execl(program, program, "start-foreground", e->config, (char *)NULL);
     _exit(127);
 }

@@ -21,6 +21,7 @@
 
 #include "common/clock.h"
 #include "common/helper_process.h"
+#include "common/systemd_notify.h"
 #include "common/xalloc.h"
 #include "mountd/find_program.h"
 
@@ -41,6 +42,7 @@ struct order {
     struct identity mount;
     int timeout_ms;
     bool auto_unmount;
+    bool is_main_process;
     char path[PATH_MAX];
 };
 
@@ -224,12 +226,45 @@ static void on_successor(struct watch *w)
     }
 }
 
+/* systemd restarts a service only when it has reaped the main process, but a stuck thread waits for the successor. So a new
+ * child of systemd declares itself the main process, and has itself aborted. */
+static void report_crash_to_systemd(struct watch *w)
+{
+    pid_t child = fork();
+    if (child != 0) {
+        if (child > 0) {
+            waitpid(child, NULL, 0);
+        }
+        return;
+    }
+    holder_close(&w->fds);
+    pid_t parent = getpid();
+    if (fork() != 0) {
+        _exit(0);
+    }
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGABRT);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    while (getppid() == parent) {
+        poll(NULL, 0, 1);
+    }
+    char state[64];
+    snprintf(state, sizeof(state), "MAINPID=%d\nWATCHDOG=trigger", (int)getpid());
+    systemd_notify(state);
+    sigtimedwait(&set, NULL, &(struct timespec){ .tv_sec = LEAVE_MS / 1000 });
+    _exit(1);
+}
+
 static void on_due(struct watch *w)
 {
     if (w->is_vacant) {
         finish(w, w->order.auto_unmount);
     } else if (w->is_dying) {
         note_vacant(w);
+        if (w->order.is_main_process && !w->is_planned) {
+            report_crash_to_systemd(w);
+        }
     } else {
         kill(w->daemon, SIGKILL);
         w->due_ms = INT64_MAX;
@@ -239,11 +274,13 @@ static void on_due(struct watch *w)
 static void await_event(struct watch *w)
 {
     int connection = w->fds.fd[HOLDER_CONNECTION];
+    /* A successor is not told that a dying daemon serves. */
+    int listener = w->is_dying && !w->is_vacant ? -1 : w->fds.fd[HOLDER_LISTENER];
     /* The device is not polled while it is served, because each request would wake this process. */
     struct pollfd fds[] = {
         { .fd = w->daemon_fd, .events = POLLIN },
         { .fd = w->signal_fd, .events = POLLIN },
-        { .fd = connection >= 0 ? connection : w->fds.fd[HOLDER_LISTENER], .events = POLLIN },
+        { .fd = connection >= 0 ? connection : listener, .events = POLLIN },
         { .fd = w->is_vacant && !w->is_taken ? w->fds.fd[HOLDER_DEVICE] : -1 },
     };
     bool is_timed = w->due_ms != INT64_MAX && !(w->is_vacant && w->is_taken);
@@ -321,6 +358,7 @@ int guard_arm(struct guard *g, const struct guard_orders *orders)
     memcpy(order.path, orders->mountpoint, len);
     order.timeout_ms = orders->timeout_ms;
     order.auto_unmount = orders->auto_unmount;
+    order.is_main_process = orders->is_main_process;
     if (!identify(order.path, &order.mount)) {
         return -ENOENT;
     }

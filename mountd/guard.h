@@ -22,6 +22,7 @@ struct guard_orders {
     bool auto_unmount;
     /* Borrowed. Without a listener no successor is awaited. The connection is to the predecessor's guard, which is released. */
     struct holder_fds fds;
+    bool is_main_process; /* the daemon is that of a systemd service */
 };
 
 /* Forks the process; from the main thread, before there are others. 0 or -errno. */

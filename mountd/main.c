@@ -5,6 +5,7 @@
  * background (daemonise.h) and lives through the states of mount.h. The file system itself is
  * fusefs/fusefs.h.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +63,20 @@ static int serve(struct mountd_options *o, const char *mountpoint)
     return exit_code;
 }
 
+/* Returns its absolute name, or NULL with *error set. The caller frees either. */
+static char *find_mountpoint(const struct mountd_options *o, char **error)
+{
+    char *mountpoint = o->takeover ? mountpoint_find_guarded(o->mountpoint) : NULL;
+    int err = mountpoint != NULL ? 0 : mountpoint_check(o->mountpoint, &mountpoint, error);
+    if (err == -EBUSY && o->takeover) {
+        free(*error);
+        *error = xasprintf("cannot take over %s: it has no guard of this user in this network "
+                           "namespace, or is of an earlier release; its daemon keeps serving",
+                           o->mountpoint);
+    }
+    return mountpoint;
+}
+
 static int run(struct mountd_options *o)
 {
     log_set_level(o->log_level);
@@ -83,9 +98,13 @@ static int run(struct mountd_options *o)
     if (security_begin(&o->fs.security, &error) != 0) {
         return complain(EXIT_USAGE, error);
     }
-    char *mountpoint = o->takeover ? mountpoint_find_guarded(o->mountpoint) : NULL;
-    if (mountpoint == NULL && mountpoint_check(o->mountpoint, &mountpoint, &error) != 0) {
+    char *mountpoint = find_mountpoint(o, &error);
+    if (mountpoint == NULL) {
         return complain(EXIT_MOUNT_FAILED, error);
+    }
+    /* autofs starts a new daemon only once the mount is gone, and never shows the bare directory. */
+    if (!o->has_auto_unmount) {
+        o->auto_unmount = mountpoint_is_automount(mountpoint, NULL);
     }
     if (mountpoint_check_means(&o->fs, &error) != 0) {
         free(mountpoint);

@@ -429,12 +429,20 @@ static void make_read_only(const struct mount *m)
     }
 }
 
+/* systemd sets this variable to the service's PIDFile=. */
+static bool is_main_process(const struct mountd_options *o)
+{
+    const char *pid_file = getenv("PIDFILE");
+    return pid_file != NULL && o->pid_file != NULL && strcmp(pid_file, o->pid_file) == 0;
+}
+
 /* A mount that the guard does not know is still a mount. */
 static void arm_guard(struct mount *m)
 {
     pthread_mutex_lock(&m->lock);
     struct guard_orders orders = { m->mountpoint, m->options->takeover_timeout_ms,
-                                   m->options->auto_unmount, m->inherited };
+                                   m->options->auto_unmount, m->inherited,
+                                   is_main_process(m->options) };
     int listener = -1;
     if (!m->is_inherited && fusefs_state_fd(m->fs) >= 0) {
         listener = holder_listen(m->mountpoint);
@@ -459,8 +467,8 @@ static void on_ready(void *arg)
 {
     struct mount *m = arg;
     if (m->is_inherited) {
-        arm_guard(
-            m); /* not earlier, or a series of failing successors would make calls wait for ever */
+        /* Not earlier, or a series of failing successors would make calls wait for ever. */
+        arm_guard(m);
     } else if (m->options->fs.ro) {
         make_read_only(m);
     }

@@ -52,8 +52,9 @@ static bool mountinfo_split(char *line, char **mountpoint, char **type)
     return *type != NULL;
 }
 
-/* The type of the topmost mount on an absolute path, for the caller to free. NULL: none is seen. */
-static char *mounted_type(const char *path, const char *mountinfo)
+/* The type of the topmost mount on an absolute path, for the caller to free. NULL: none is seen. Unless only_type is NULL,
+ * mounts of other types are ignored. */
+static char *mounted_type(const char *path, const char *mountinfo, const char *only_type)
 {
     FILE *file = fopen(mountinfo != NULL ? mountinfo : "/proc/self/mountinfo", "re");
     if (file == NULL) {
@@ -68,7 +69,7 @@ static char *mounted_type(const char *path, const char *mountinfo)
         if (mountinfo_split(line, &mountpoint, &type)) {
             unescape_octal(mountpoint);
             /* Later lines are mounted over earlier ones. */
-            if (strcmp(mountpoint, path) == 0) {
+            if (strcmp(mountpoint, path) == 0 && (!only_type || strcmp(type, only_type) == 0)) {
                 free(found);
                 found = xstrdup(type);
             }
@@ -81,10 +82,18 @@ static char *mounted_type(const char *path, const char *mountinfo)
 
 bool mountpoint_is_zkfs(const char *path, const char *mountinfo)
 {
-    char *type = mounted_type(path, mountinfo);
+    char *type = mounted_type(path, mountinfo, NULL);
     bool is_zkfs = type != NULL && strcmp(type, "fuse.zkfs") == 0;
     free(type);
     return is_zkfs;
+}
+
+bool mountpoint_is_automount(const char *path, const char *mountinfo)
+{
+    char *type = mounted_type(path, mountinfo, "autofs");
+    bool is_found = type != NULL;
+    free(type);
+    return is_found;
 }
 
 bool mountpoint_covers(const char *mountpoint, const char *path)
@@ -105,7 +114,7 @@ bool mountpoint_covers(const char *mountpoint, const char *path)
 
 bool mountpoint_hides_files(const char *path)
 {
-    char *type = mounted_type(path, NULL);
+    char *type = mounted_type(path, NULL, NULL);
     DIR *dir = type == NULL ? opendir(path) : NULL;
     int names = 0;
     while (dir != NULL && names < 3 && readdir(dir) != NULL) {

@@ -39,6 +39,9 @@ bool mountpoint_has_fusermount(void);
  * process's. */
 bool mountpoint_is_zkfs(const char *path, const char *mountinfo);
 
+/* True if autofs is mounted on that path, also below another mount. */
+bool mountpoint_is_automount(const char *path, const char *mountinfo);
+
 /* True if a fuse.conf file lets ordinary users pass allow_other. */
 bool fuse_conf_allows_other(const char *file);
 

@@ -22,19 +22,20 @@ struct mountd_options {
     bool help;        /* --help: print and end, as the next two */
     bool version;
     bool print_config;
-    bool fake;            /* mount -f: check the arguments only */
-    bool is_remount;      /* mount -o remount: change the mount that is there */
-    bool foreground;      /* stay the child of the caller, log to stderr */
-    bool is_embedded;     /* start a private server */
-    char *embedded_dir;   /* owned; its data; NULL: the default place */
-    int mount_timeout_ms; /* how long to wait for the ensemble before mounting; 0: not at all */
-    bool nofail;          /* mount even if that wait times out */
-    bool auto_unmount;    /* unmount when the daemon is killed */
-    bool takeover;        /* replace a daemon that is running */
+    bool fake;               /* mount -f: check the arguments only */
+    bool is_remount;         /* mount -o remount: change the mount that is there */
+    bool foreground;         /* stay the child of the caller, log to stderr */
+    bool is_embedded;        /* start a private server */
+    char *embedded_dir;      /* owned; its data; NULL: the default place */
+    int mount_timeout_ms;    /* how long to wait for the ensemble before mounting; 0: not at all */
+    bool nofail;             /* mount even if that wait times out */
+    bool auto_unmount;       /* unmount when the daemon is killed */
+    bool has_auto_unmount;   /* that option or its negation was given */
+    bool takeover;           /* replace a daemon that is running */
     int takeover_timeout_ms; /* how long calls wait for a successor */
-    char *pid_file;       /* owned or NULL */
-    char *log_file;       /* owned; NULL: syslog once in the background */
-    int log_level;        /* enum log_level */
+    char *pid_file;          /* owned or NULL */
+    char *log_file;          /* owned; NULL: syslog once in the background */
+    int log_level;           /* enum log_level */
     struct embedded_ports ports;
 };
 

@@ -81,7 +81,7 @@ static void assert_mounts(const struct fixture *f, const char *want)
 
 static int arm(struct guard *g, const char *dir)
 {
-    return guard_arm(g, &(struct guard_orders){ dir, 0, true, HOLDER_NO_FDS });
+    return guard_arm(g, &(struct guard_orders){ dir, 0, true, HOLDER_NO_FDS, false });
 }
 
 /* Starts a daemon with a guard; returns when it is armed, if it is to be. */

@@ -176,11 +176,27 @@ static void test_help_and_version_need_nothing_else(void **state)
     mountd_options_fini(&o);
 }
 
+static void test_auto_unmount_is_known_to_be_given(void **state)
+{
+    (void)state;
+    struct mountd_options o;
+    accept(&o, "zkfs a /mnt");
+    assert_false(o.has_auto_unmount);
+    mountd_options_fini(&o);
+    accept(&o, "zkfs a /mnt -o auto_unmount,no_auto_unmount");
+    assert_true(o.has_auto_unmount && !o.auto_unmount);
+    mountd_options_fini(&o);
+    accept(&o, "zkfs a /mnt -o auto_unmount");
+    assert_true(o.has_auto_unmount && o.auto_unmount);
+    mountd_options_fini(&o);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hosts_and_mountpoint),
         cmocka_unit_test(test_options_go_to_their_part),
+        cmocka_unit_test(test_auto_unmount_is_known_to_be_given),
         cmocka_unit_test(test_embedded),
         cmocka_unit_test(test_as_a_mount_helper),
         cmocka_unit_test(test_help_and_version_need_nothing_else),

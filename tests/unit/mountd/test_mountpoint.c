@@ -46,6 +46,8 @@ static void test_the_topmost_mount_counts(void **state)
     assert_false(mountpoint_is_zkfs("/other", table));
     assert_false(mountpoint_is_zkfs("/", table));
     assert_false(mountpoint_is_zkfs("/zk/below", table));
+    assert_true(mountpoint_is_automount("/auto", table));
+    assert_false(mountpoint_is_automount("/zk", table));
     unlink(table);
     free(table);
 }
