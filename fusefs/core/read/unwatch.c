@@ -81,6 +81,9 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
         if (inode && take->tree) {
             inode->tree_watch.is_requested = true; /* it has come back, and so the watch is its */
         }
+        if (inode && take->children && !watch_has_children(inode->watch)) {
+            watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);
+        }
         dropped_watch_free(take);
         return;
     }

@@ -47,6 +47,19 @@ static void test_who_comes_back_in_time_keeps_them(void **state)
     expect_silence();
 }
 
+static void test_child_watch_of_an_earlier_inode_is_removed_with_the_next(void **state)
+{
+    (void)state;
+    struct inode *file = inode_add(&core->cache.table, core->cache.table.root, "/f", INODE_FILE);
+    file->nlookup = 1;
+    pass_time();
+    expect_silence();
+    inode_forget(&core->cache.table, file, 1);
+    pass_time();
+    pass_time();
+    answer_rc("unwatch /f", ZOK);
+}
+
 /* Its watches go with the old ones, and no change may be missed: it is read once more. */
 static void test_who_comes_back_while_they_are_removed_looks_again(void **state)
 {
@@ -73,6 +86,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_watches_that_nobody_needs_are_removed),
         TEST(test_who_comes_back_in_time_keeps_them),
+        TEST(test_child_watch_of_an_earlier_inode_is_removed_with_the_next),
         TEST(test_who_comes_back_while_they_are_removed_looks_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
