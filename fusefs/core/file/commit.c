@@ -131,6 +131,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
         v->mzxid = stat->mzxid;
         v->version = stat->version;
     }
+    c->node->local.is_superseded = c->node->dead;
     if (!c->is_announced) {
         /* Whoever has read it because of the close may have been too early. */
         c->node->open.read_early =

@@ -66,7 +66,7 @@ static bool has_current_value(const struct core *core, const struct inode *node)
 /* A file that was replaced after its lookup keeps its bytes for that reader, as on a local disk. */
 static bool is_replaced(const struct inode *node)
 {
-    return node && node->notify.is_replaced && node->value;
+    return node && node->notify.is_replaced && node->value && !node->local.is_superseded;
 }
 
 /* NULL if the value has gone meanwhile. A directory's null data read as empty. */

@@ -195,6 +195,24 @@ static void test_offline_error_also_refuses_what_needs_no_request(void **state)
     close_session();
 }
 
+static void test_replaced_file_is_not_served_after_a_write_has_reached_its_successor(void **state)
+{
+    (void)state;
+    const struct Stat next = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 3 };
+    const struct Stat written = { .czxid = 9, .mzxid = 10, .pzxid = 9, .dataLength = 4 };
+    call_on(OP_RELEASE, file, open_file(O_RDONLY), NULL);
+    struct fuse_file_info fi = open_file(O_RDWR | O_TRUNC);
+    call_on(OP_WRITE, file, fi, "mine");
+    call_on(OP_FLUSH, file, fi, NULL);
+    core->cache.has_metadata = true;
+    cache_learn_stat(&core->cache, core_find_path(core, "/f"), &next, now_ms);
+    answer_stat("set /f", &written);
+    assert_int_equal(reply, 0);
+    call((struct op){ .kind = OP_OPEN, .ino = file, .has_file = true });
+    assert_int_equal(reply, ESTALE);
+    close_session();
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -209,6 +227,7 @@ int main(void)
         TEST(test_who_reads_on_in_a_file_that_has_grown_gets_the_rest),
         TEST(test_a_file_that_has_just_become_readable_is_read_directly),
         TEST(test_offline_error_also_refuses_what_needs_no_request),
+        TEST(test_replaced_file_is_not_served_after_a_write_has_reached_its_successor),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
