@@ -52,7 +52,7 @@ int notifier_start(struct fusefs *fs)
 void notifier_release(struct fusefs *fs)
 {
     pthread_mutex_lock(&fs->lock);
-    fs->is_notifier_held = fs->is_notifier_held && atomic_load(&fs->takeover.is_leaving);
+    fs->is_notifier_held = fs->takeover.is_notifier_stopped;
     pthread_cond_signal(&fs->notifier_wake);
     pthread_mutex_unlock(&fs->lock);
 }

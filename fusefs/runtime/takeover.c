@@ -17,8 +17,8 @@
 #include "fusefs/runtime/takeover_check.h"
 #include "fusefs/runtime/wire_reply.h"
 
-/* How long a handover waits for writes in flight, and then for the notification that is being delivered. */
-enum { CHANGES_MS = 2000, NOTIFICATION_MS = 200, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
+/* How long a handover waits for writes in flight, or for the notification that is being delivered. */
+enum { LEAVE_STEP_MS = 2000, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
 
 static __thread struct inflight_source *dispatched;
 
@@ -279,20 +279,33 @@ static bool has_changes(struct fusefs *fs)
     return state.is_connected && (fs->takeover.inflight.begun > 0 || mount_is_changing(fs->core));
 }
 
+static bool is_notifying(struct fusefs *fs)
+{
+    return fs->is_notifying;
+}
+
+static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs))
+{
+    int64_t deadline_ms = clock_now_ms() + LEAVE_STEP_MS;
+    while (is_busy(fs) && clock_now_ms() < deadline_ms) {
+        wait_briefly(fs, QUIET_CHECK_MS);
+    }
+}
+
+/* The notifier stops while requests are still served. Otherwise it could wait in the kernel for one that is left to the
+ * successor, and this process could not exit. Creates below .zk need it, so it stops when no change is in flight, if possible. */
 void fusefs_leave(struct fusefs *fs)
 {
-    atomic_store(&fs->takeover.is_leaving, true);
-    runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_LEAVE });
-    int64_t deadline_ms = clock_now_ms() + CHANGES_MS;
     pthread_mutex_lock(&fs->lock);
-    while (has_changes(fs) && clock_now_ms() < deadline_ms) {
-        wait_briefly(fs, QUIET_CHECK_MS);
-    }
-    fs->is_notifier_held = true;
-    deadline_ms = clock_now_ms() + NOTIFICATION_MS;
-    while ((fs->is_notifying || has_changes(fs)) && clock_now_ms() < deadline_ms) {
-        wait_briefly(fs, QUIET_CHECK_MS);
-    }
+    wait_while(fs, has_changes);
+    fs->takeover.is_notifier_stopped = fs->is_notifier_held = true;
+    wait_while(fs, is_notifying);
+    atomic_store(&fs->takeover.is_leaving, true);
+    pthread_mutex_unlock(&fs->lock);
+
+    runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_LEAVE });
+    pthread_mutex_lock(&fs->lock);
+    wait_while(fs, has_changes);
 }
 
 int fusefs_state_fd(const struct fusefs *fs)

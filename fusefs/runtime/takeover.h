@@ -28,9 +28,10 @@ struct takeover_io {
     struct inflight inflight;
     clientid_t session;
     bool is_inherited;
-    bool is_saving;         /* false until a predecessor's state is restored */
-    bool has_connected;     /* in this process */
-    atomic_bool is_leaving; /* new requests are left to the successor */
+    bool is_saving;           /* false until a predecessor's state is restored */
+    bool has_connected;       /* in this process */
+    bool is_notifier_stopped; /* for a handover */
+    atomic_bool is_leaving;   /* new requests are left to the successor */
     /* Killed with their daemons, but a request of theirs may still arrive; 0: none. */
     atomic_int old_helpers[JOURNAL_HELPERS];
 };

@@ -497,8 +497,8 @@ class Load:
 
 
 @pytest.mark.old_kernel
-@pytest.mark.parametrize("kills", [8, pytest.param(100, marks=pytest.mark.slow)])
-def test_kills_under_load(mount, new_mount, zk, kills):
+@pytest.mark.parametrize("ways", [HOW * 3, pytest.param(["kill"] * 100, marks=pytest.mark.slow)], ids=["mixed", "100-kills"])
+def test_replacements_under_load(mount, new_mount, zk, ways):
     zk.create("/app/config", b"0" * 8000, makepath=True)
     zk.create("/app/log", b"")
     zk.create("/app/job", b"")
@@ -509,11 +509,11 @@ def test_kills_under_load(mount, new_mount, zk, kills):
         registered = zk.exists("/app/web")
         load.start(pool)
         try:
-            for kill in range(kills):
+            for turn, how in enumerate(ways):
                 load.await_progress()
                 load.is_over.wait(random.random() / 100)
-                replace(mount, "kill", lambda: zk.create(f"/app/gap-{kill}", b"1"))
-                watcher.wait(f"app/gap-{kill}", "CREATE")
+                replace(mount, how, lambda: zk.create(f"/app/gap-{turn}", b"1"))
+                watcher.wait(f"app/gap-{turn}", "CREATE")
         finally:
             load.is_over.set()
         for future in load.futures.values():
