@@ -24,12 +24,15 @@ def _read(path):
         return file.read(8192)
 
 
-class _Descendants:
-    """The processes that this one has started, directly or not, except one and its own descendants."""
+def _pids():
+    return [int(name) for name in os.listdir("/proc") if name.isdigit()]
 
-    def __init__(self, excluded_pid):
-        self._excluded_pid = excluded_pid
-        self._is_member = {}
+
+class _Descendants:
+    """The processes that this one has started, directly or not, except some and their own descendants."""
+
+    def __init__(self, excluded_pids):
+        self._is_member = dict.fromkeys(excluded_pids, False)
 
     def are_blocked(self):
         """A thread that has run between two samples has another count of context switches."""
@@ -50,21 +53,21 @@ class _Descendants:
         return switches
 
     def _members(self):
-        pids = [int(name) for name in os.listdir("/proc") if name.isdigit()]
+        pids = _pids()
         self._is_member = {pid: self._is_member[pid] for pid in pids if pid in self._is_member}
         return [pid for pid in pids if self._includes(pid)]
 
     def _includes(self, pid):
         if pid not in self._is_member:
             parent = int(_read(f"/proc/{pid}/stat").rpartition(b")")[2].split()[1])
-            is_descendant = parent == os.getpid() or (parent != 0 and self._includes(parent))
-            self._is_member[pid] = is_descendant and pid != self._excluded_pid
+            self._is_member[pid] = parent == os.getpid() or (parent != 0 and self._includes(parent))
         return self._is_member[pid]
 
 
 class LockstepRelay(Relay):
     def __init__(self, server):
-        self._server_pid = server.process.pid
+        # Not only this server: an idle JVM that other tests share has timers, and is never seen blocked under load.
+        self._earlier_pids = _pids()
         self._release_times = []
         super().__init__(server.port, rtt=0)
 
@@ -80,7 +83,7 @@ class LockstepRelay(Relay):
 
     def _forward(self, client, server):
         """One thread, so that no request is between its socket and the count when the replies are released."""
-        processes = _Descendants(self._server_pid)
+        processes = _Descendants(self._earlier_pids)
         unsent, partial = {client: b"", server: b""}, {client: b"", server: b""}
         held, held_depth, depths, unanswered = bytearray(), 0, {}, 0
         with contextlib.suppress(OSError, ValueError):  # ValueError: a socket has been closed
