@@ -205,6 +205,7 @@ def test_busy_directory_is_followed_while_it_is_watched(server, far, zk):
     watcher.wait("queue/last", "CREATE")
 
 
+@pytest.mark.parametrize("server_kind", ["zkserver"])  # Apache's heap is too small
 @pytest.mark.no_sanitizer("its allocator is not the C library's")
 def test_memory_of_closed_files_is_returned(server, mount):
     def resident_mb():
