@@ -490,11 +490,21 @@ static struct deferred_create *create_new(struct core *core, struct inode *inode
     return b;
 }
 
+static bool depends_on_acl(const struct core *core, const struct inode *dir, int flags)
+{
+    bool writes = (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_EXCL | O_DSYNC));
+    return writes && !dir->dead && core->session.is_connected && !core->session.is_read_only;
+}
+
 bool deferred_create_is_allowed(const struct core *core, const struct inode *dir, int flags)
 {
-    bool is_allowed = dir->perms_known && (dir->perms & (unsigned)ZOO_PERM_CREATE) && !dir->dead;
-    bool writes = (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_EXCL | O_DSYNC));
-    return writes && is_allowed && core->session.is_connected && !core->session.is_read_only;
+    return depends_on_acl(core, dir, flags) && dir->perms_known &&
+           (dir->perms & (unsigned)ZOO_PERM_CREATE);
+}
+
+bool deferred_create_needs_acl(const struct core *core, const struct inode *dir, int flags)
+{
+    return depends_on_acl(core, dir, flags) && !dir->perms_known;
 }
 
 void deferred_create_add(struct core *core, struct inode *inode, int flags)

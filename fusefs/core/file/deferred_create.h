@@ -66,6 +66,8 @@ bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op
 /* Whether a create in dir with these flags of open(2) can be deferred: it is for writing, neither exclusive nor synchronous,
  * and expected to succeed. */
 bool deferred_create_is_allowed(const struct core *core, const struct inode *dir, int flags);
+/* Whether that cannot be decided until the directory's ACL has been read. */
+bool deferred_create_needs_acl(const struct core *core, const struct inode *dir, int flags);
 
 /* Whether something has been written to the new file. */
 bool deferred_create_is_written(const struct inode *inode);

@@ -8,8 +8,10 @@
 #include "fusefs/core/control/control_make.h"
 #include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/request.h"
@@ -83,7 +85,13 @@ void ops_symlink(struct request *r, const struct op *op)
 void ops_create(struct request *r, const struct op *op)
 {
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);
-    if (maker && !maker->dead && inode_is_maker(maker)) {
+    struct inode *parent = maker && !maker->dead ? inode_owner(maker) : NULL;
+    int rc = ZOK; /* after a failure the create is sent at once, and reports its own */
+    if (parent && deferred_create_needs_acl(r->core, parent, op->file.flags) &&
+        !deferred_op_query_acl(r, op, parent, &rc)) {
+        return;
+    }
+    if (parent && inode_is_maker(maker)) {
         control_make(r, op, maker);
         return;
     }

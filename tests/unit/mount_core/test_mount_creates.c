@@ -21,6 +21,18 @@ static void test_a_part_of_a_new_file_is_not_its_first_value(void **state)
     answer_rc("create /n", ZNOAUTH);
 }
 
+/* As after another client has created the directory again. */
+static void
+test_unknown_acl_of_the_directory_is_read_instead_of_creating_an_empty_file(void **state)
+{
+    (void)state;
+    core->cache.table.root->perms_known = false;
+    call_create(FUSE_ROOT_ID, "n");
+    answer_acl("acl /", &root_stat);
+    assert_int_equal(reply, 0);
+    expect_silence();
+}
+
 /* The kernel had found the name free. Then it was listed, and what it is has not been read yet. */
 static void expect_a_listed_directory_to_refuse_the_open(const char *name)
 {
@@ -393,6 +405,7 @@ int main(void)
         TEST(test_a_scratch_file_needs_the_create_permission),
         TEST(test_a_line_appended_during_the_create_is_stored_once),
         TEST(test_an_open_new_file_does_not_hide_the_znode_of_another_client),
+        TEST(test_unknown_acl_of_the_directory_is_read_instead_of_creating_an_empty_file),
         TEST(test_a_write_that_fails_during_the_create_fails_the_close),
         TEST(test_the_event_helper_may_close_a_file_that_is_being_created),
     };
