@@ -12,6 +12,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/rescan.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -239,13 +240,38 @@ void tree_watch_later(struct core *core, struct inode *dir)
     }
 }
 
+struct unwatched {
+    struct core *core;
+    struct inode *dir; /* referenced */
+};
+
+/* Reads that were in flight relied on the tree's watch and have set none of their own. They are answered before this. */
+static void on_unwatched(void *arg, const struct zkc_result *result)
+{
+    struct unwatched *u = arg;
+    list_for_each_safe (l, next, &u->dir->children) {
+        struct inode *child = inode_ref(list_entry(l, struct inode, sibling));
+        if (result->rc != ZCLOSING && watch_has_data(child->watch)) {
+            refetch_on_watch(u->core, ZOO_CHANGED_EVENT, child->path);
+        }
+        if (result->rc != ZCLOSING && watch_has_children(child->watch)) {
+            refetch_on_watch(u->core, ZOO_CHILD_EVENT, child->path);
+        }
+        core_unref(u->core, child);
+    }
+    core_unref(u->core, u->dir);
+    free(u);
+}
+
 void tree_watch_check(struct core *core, struct inode *dir)
 {
     if (!dir->tree_watch.is_requested || dir->dir.subdirs == 0 || watch_has_too_many(dir->watch)) {
         return;
     }
+    struct unwatched *u = xmalloc(sizeof(*u));
+    *u = (struct unwatched){ core, inode_ref(dir) };
     /* A watch that is left goes with the connection. */
-    zk_request_unwatch_tree(core, dir->path, NULL, NULL);
+    zk_request_unwatch_tree(core, dir->path, on_unwatched, u);
     dir->tree_watch.is_requested = false;
     watch_state_step(&dir->watch, WATCH_FORGOTTEN);
     list_for_each (l, &dir->children) {

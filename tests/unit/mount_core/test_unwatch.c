@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/mount_world.h"
 
+#include "fusefs/core/read/tree_watch.h"
+
 static const struct Stat stat_now = { .czxid = 5, .mzxid = 5, .pzxid = 5, .dataLength = 2 };
 
 /* Somebody has looked at /f, and the kernel has forgotten it. */
@@ -80,6 +82,24 @@ static void test_who_comes_back_while_they_are_removed_looks_again(void **state)
     expect_silence();
 }
 
+static void test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_removed(void **state)
+{
+    (void)state;
+    struct inode *root = core->cache.table.root;
+    inode_add(&core->cache.table, root, "/d", INODE_DIR)->nlookup = 1;
+    root->tree_watch.is_requested = true;
+    struct inode *file = look_again();
+    tree_watch_check(core, root);
+    answer_data("data /f", &stat_now, "ab");
+    answer_names("names /f", &stat_now, "");
+    answer_rc("unwatch tree /", ZOK);
+    assert_int_equal(file->watch.own, WATCH_NONE);
+    answer_data("data /f", &stat_now, "ab");
+    answer_names("names /f", &stat_now, "");
+    assert_int_equal(file->watch.own, WATCH_BOTH);
+    close_session();
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -88,6 +108,7 @@ int main(void)
         TEST(test_who_comes_back_in_time_keeps_them),
         TEST(test_child_watch_of_an_earlier_inode_is_removed_with_the_next),
         TEST(test_who_comes_back_while_they_are_removed_looks_again),
+        TEST(test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
