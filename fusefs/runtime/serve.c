@@ -39,9 +39,9 @@ struct server {
 
 struct worker {
     struct server *server;
-    uint32_t caller; /* the thread whose request it had last */
     pthread_t thread;
-    int slot; /* of the journal, which is its buffer */
+    uint32_t caller; /* the thread whose request it had last */
+    int slot;        /* of the journal, which is its buffer */
     struct fuse_buf buf;
 };
 
