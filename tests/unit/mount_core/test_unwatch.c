@@ -91,11 +91,10 @@ static void test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_remove
     struct inode *file = look_again();
     tree_watch_check(core, root);
     answer_data("data /f", &stat_now, "ab");
-    answer_names("names /f", &stat_now, "");
     answer_rc("unwatch tree /", ZOK);
     assert_int_equal(file->watch.own, WATCH_NONE);
-    answer_data("data /f", &stat_now, "ab");
     answer_names("names /f", &stat_now, "");
+    answer_data("data /f", &stat_now, "ab");
     assert_int_equal(file->watch.own, WATCH_BOTH);
     close_session();
 }
