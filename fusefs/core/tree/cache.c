@@ -221,7 +221,9 @@ static void report_acl(struct cache *c, struct inode *inode, const struct Stat *
     if (inode->stat.aversion != old->aversion && !MUTANT(GRANTED)) {
         times_attr_changed(inode, c->wall_ms);
         inode->perms_known = false;
-        report(c, CHANGE_ACL, inode);
+        if (inode->kind != INODE_UNKNOWN) {
+            report(c, CHANGE_ACL, inode);
+        }
     }
 }
 
@@ -235,8 +237,8 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
         if (inode->value && inode->value->mzxid != now->mzxid) {
             drop_value(c, inode);
         }
-        /* It may be our own write, whose answer was lost: cache_write_settled knows. */
-        inode->notify.has_changed = inode->local.writing > 0;
+        /* It may be our own write, whose answer was lost: cache_write_settled knows. An event needs the type, too. */
+        inode->notify.has_changed = inode->local.writing > 0 || inode->kind == INODE_UNKNOWN;
         report(c, inode->notify.has_changed ? CHANGE_ATTR : CHANGE_DATA, inode);
     }
     report_acl(c, inode, old);

@@ -584,6 +584,21 @@ static void test_name_that_is_seen_early_is_listed_and_announced_once(void **sta
     assert_int_equal(dir->dir.deletions.come, 0);
 }
 
+/* The event helper would show it to the kernel as a file. */
+static void test_no_event_while_the_type_is_unknown(void **state)
+{
+    (void)state;
+    struct inode *empty = inode_add(&cache.table, dir, "/d/e", INODE_UNKNOWN);
+    struct Stat s = stat_at(2, 2, 0);
+    cache_learn_stat(&cache, empty, &s, 0);
+    assert_int_equal(empty->kind, INODE_UNKNOWN);
+    s.mzxid = 3;
+    s.aversion = 1;
+    cache_learn_stat(&cache, empty, &s, 0);
+    expect("ATTR /d/e;");
+    assert_true(empty->notify.has_changed);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -616,6 +631,7 @@ int main(void)
         TEST(test_directory_stays_one_without_children),
         TEST(test_values_are_dropped_longest_unused_first),
         TEST(test_rename_over_a_file),
+        TEST(test_no_event_while_the_type_is_unknown),
         TEST(test_name_that_is_seen_early_is_listed_and_announced_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
