@@ -34,6 +34,7 @@ void rescan_note_gap(struct core *core, struct inode *dir)
 {
     if (core->notified_zxid > 0) {
         watch_gap_open(&dir->dir.gaps, dir->dir.listing, core->notified_zxid);
+        dirty_note(&dir->dirty);
     }
 }
 
@@ -58,6 +59,7 @@ static void request_some(void *arg, bool is_due)
     const struct listing *names = s->gap->names;
     if (!is_due || s->next == names->count || s->dir->dead) {
         watch_gap_free(s->gap);
+        dirty_note(&s->dir->dirty);
         core_unref(s->core, s->dir);
         free(s);
         return;
@@ -76,6 +78,7 @@ void rescan_start(struct core *core, struct inode *dir)
     struct watch_gap *gap = watch_gap_close(&dir->dir.gaps, core->session.heard_zxid);
     if (gap && gap->until_zxid <= gap->since_zxid) {
         watch_gap_free(gap);
+        dirty_note(&dir->dirty);
     } else if (gap) {
         struct search *s = xmalloc(sizeof(*s));
         *s = (struct search){ .core = core, .dir = inode_ref(dir), .gap = gap };

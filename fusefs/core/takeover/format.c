@@ -8,6 +8,7 @@
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/times.h"
+#include "fusefs/core/tree/watch_gap.h"
 
 #define FIELD(field) RECORD_FIELD(r, field)
 
@@ -160,6 +161,11 @@ void format_node(struct record *r, struct inode *inode)
         format_memfile(r, inode->memfile);
     }
     FIELD(inode->metadata.unannounced);
+    /* The successor repeats an unfinished rescan. */
+    int64_t gap_zxid = record_number(r, watch_gap_oldest(&inode->dir.gaps));
+    if (!r->log && gap_zxid > 0 && inode->dir.listing) {
+        watch_gap_open(&inode->dir.gaps, inode->dir.listing, gap_zxid);
+    }
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

@@ -145,6 +145,7 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->perms = head.has_perms ? head.perms : 0;
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
+    inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
     format_node(&r, inode);
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
@@ -156,7 +157,6 @@ static void build_node(struct restore *x, struct saved_object *o)
         t->value_bytes += inode->value->len;
         list_push_back(&t->lru, &inode->lru);
     }
-    inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
     inode->dir.is_listing_used = true; /* it may have been */
     inode->dir.deletions.cversion = head.stat.cversion;
     if (head.arming >= SAVED_ARMED) {

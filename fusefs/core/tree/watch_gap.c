@@ -61,6 +61,11 @@ bool watch_gap_take(struct list *gaps, const char *name, int64_t mzxid)
     return false;
 }
 
+int64_t watch_gap_oldest(const struct list *gaps)
+{
+    return list_is_empty(gaps) ? 0 : list_entry(gaps->next, struct watch_gap, link)->since_zxid;
+}
+
 void watch_gap_free(struct watch_gap *gap)
 {
     list_remove(&gap->link);

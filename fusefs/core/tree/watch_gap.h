@@ -34,6 +34,9 @@ struct watch_gap *watch_gap_close(struct list *gaps, int64_t until_zxid);
 /* Returns whether the file's change with that mzxid has fallen into a gap: once for each change. */
 bool watch_gap_take(struct list *gaps, const char *name, int64_t mzxid);
 
+/* Returns the zxid after which the oldest gap begins, or 0 if there is none. */
+int64_t watch_gap_oldest(const struct list *gaps);
+
 /* Takes the gap out of its list, and frees it. */
 void watch_gap_free(struct watch_gap *gap);
 void watch_gap_free_all(struct list *gaps);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The core's state is saved after any step, and restored in a new core. */
+#include "fusefs/core/read/rescan.h"
+#include "fusefs/core/tree/watch_gap.h"
 #include "tests/unit/mount_calls.h"
 
 #include "common/xalloc.h"
@@ -130,6 +132,15 @@ static void test_append_in_flight_is_not_repeated(void **state)
     assert_null(find_request("set /f"));
 }
 
+static void test_unfinished_rescan_is_saved(void **state)
+{
+    (void)state;
+    core->notified_zxid = old.mzxid;
+    rescan_note_gap(core, core->cache.table.root);
+    replace_daemon();
+    assert_true(watch_gap_take(&core->cache.table.root->dir.gaps, "f", others.mzxid));
+}
+
 /* The file has the state of the first test, as version 1 saved it. It is never rewritten. */
 static void test_state_of_version_1_is_read(void **state)
 {
@@ -152,6 +163,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_append_survives_between_a_conflict_and_its_retry),
         TEST(test_append_in_flight_is_not_repeated),
+        TEST(test_unfinished_rescan_is_saved),
         TEST(test_state_of_version_1_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
