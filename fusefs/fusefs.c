@@ -235,6 +235,7 @@ struct ready {
     void (*on_ready)(void *arg);
     void *arg;
     int error; /* why it never came to that; 0 or -errno */
+    bool has_ended; /* its thread; by the lock */
 };
 
 /* Asks for the root until the kernel has taken its mode over: before that nobody may enter it, if the kernel checks. It takes
@@ -255,9 +256,8 @@ static int show_root(const char *mountpoint)
 
 /* The mount answers once the root directory is armed: from then on nothing is missed. Without a
  * connection that takes a while, and who has not waited for one (fusefs_connect) does not want to. */
-static void *wait_ready(void *arg)
+static void wait_ready(struct ready *ready)
 {
-    struct ready *ready = arg;
     struct fusefs *fs = ready->fs;
     struct mount_event mounted = { .kind = MOUNT_ON_MOUNTED };
     runtime_step(fs, &mounted);
@@ -268,7 +268,7 @@ static void *wait_ready(void *arg)
             ready->error = -errno;
             fusefs_stop(fs);
         }
-        return NULL;
+        return;
     }
     int err = event_helper_attach(fs->helper, fs->mountpoint);
     if (err) {
@@ -279,7 +279,6 @@ static void *wait_ready(void *arg)
     if (ready->on_ready) {
         ready->on_ready(ready->arg);
     }
-    return NULL;
 }
 
 static void wait_until_settled(struct fusefs *fs)
@@ -330,14 +329,37 @@ static void unmount(struct fusefs *fs)
     fuse_session_unmount(fs->se);
 }
 
+static void *ready_main(void *arg)
+{
+    struct ready *ready = arg;
+    struct fusefs *fs = ready->fs;
+    wait_ready(ready);
+    pthread_mutex_lock(&fs->lock);
+    ready->has_ended = true;
+    pthread_cond_broadcast(&fs->settled_wake);
+    pthread_mutex_unlock(&fs->lock);
+    return NULL;
+}
+
+/* The thread is detached, because a daemon that is taken over exits without returning from fusefs_serve. Returns an errno. */
+static int start_ready_thread(struct ready *ready)
+{
+    pthread_t thread;
+    pthread_attr_t attr;
+    pthread_attr_init(&attr);
+    pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
+    int err = pthread_create(&thread, &attr, ready_main, ready);
+    pthread_attr_destroy(&attr);
+    return err;
+}
+
 int fusefs_serve(struct fusefs *fs, void (*on_ready)(void *arg), void *arg)
 {
-    struct ready ready = { fs, on_ready, arg, 0 };
-    pthread_t thread;
+    struct ready ready = { fs, on_ready, arg, 0, false };
     if (fs->takeover.is_inherited) {
         takeover_replay(fs);
     }
-    int err = pthread_create(&thread, NULL, wait_ready, &ready);
+    int err = start_ready_thread(&ready);
     if (err) {
         wind_down(fs);
         unmount(fs);
@@ -345,7 +367,11 @@ int fusefs_serve(struct fusefs *fs, void (*on_ready)(void *arg), void *arg)
     }
     err = serve_requests(fs, fs->stop_fd, wind_down, fs);
     unmount(fs);
-    pthread_join(thread, NULL);
+    pthread_mutex_lock(&fs->lock);
+    while (!ready.has_ended) {
+        pthread_cond_wait(&fs->settled_wake, &fs->lock);
+    }
+    pthread_mutex_unlock(&fs->lock);
     return err ? err : ready.error;
 }
 
