@@ -138,6 +138,10 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
 {
     struct control_deferred *u = control_deferred_find(h);
     int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
+    if (err && u && !u->is_sent) {
+        control_deferred_cancel(h); /* its directory is gone; the close fails too */
+        h->writer.sticky_error = err;
+    }
     if (err || op->size > handle_limit(h) || op->size > WRITE_BYTES_MAX) {
         reply_err(r, err ? err : EFBIG);
         return;

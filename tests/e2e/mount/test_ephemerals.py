@@ -515,7 +515,8 @@ def test_sequential_with_a_long_value(mount, zk):
     assert [len(zk.get(f"/{n}")[0]) for n in names[:2]] == [1000000, 1044480]
 
 
-def test_sequential_in_a_directory_that_is_gone(tap, new_mount, zk):
+@pytest.mark.parametrize("is_known", [False, True], ids=["racing", "known"])
+def test_sequential_in_a_directory_that_is_gone(tap, new_mount, zk, is_known):
     """The directory goes in the first moment, before anything is made in it."""
     zk.create("/q", None)
     mount = new_mount(hosts=tap.hosts)
@@ -524,6 +525,8 @@ def test_sequential_in_a_directory_that_is_gone(tap, new_mount, zk):
     fd = os.open(mount / "q/.zk/sequential/a-", os.O_WRONLY | os.O_CREAT)
     zk.delete("/q")
     tap.release()
+    if is_known:
+        mount.sync()
     with pytest.raises(OSError) as error:
         os.write(fd, b"v")
     assert error.value.errno in (errno.ENOENT, errno.ESTALE)
