@@ -2,11 +2,14 @@
 /*
  * A library for LD_PRELOAD that makes a quiet machine a busy one: now and then a thread stands still for up to 80 ms, where it
  * has been woken or is about to send or to sync. It holds up every program of a story, ours, Apache's and the test itself.
+ * zkfs also receives watch events late, which fails a test that reads another client's change without a barrier.
  */
 #include <dlfcn.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -72,4 +75,23 @@ ssize_t send(int fd, const void *bytes, size_t len, int flags)
 {
     stall();
     return REAL(send)(fd, bytes, len, flags);
+}
+
+/* zkfs reads a frame's length into the first buffer and the frame into the second. A watch event has xid -1. */
+static bool is_watch_event(const struct msghdr *message, ssize_t len)
+{
+    const int32_t xid = -1;
+    return strcmp(program_invocation_short_name, "zkfs") == 0 && message->msg_iovlen == 2 &&
+           message->msg_iov[0].iov_len == sizeof(int32_t) &&
+           len >= (ssize_t)(2 * sizeof(int32_t)) &&
+           memcmp(message->msg_iov[1].iov_base, &xid, sizeof(xid)) == 0;
+}
+
+ssize_t recvmsg(int fd, struct msghdr *message, int flags)
+{
+    ssize_t len = REAL(recvmsg)(fd, message, flags);
+    if (is_watch_event(message, len)) {
+        nanosleep(&(struct timespec){ .tv_nsec = (long)SHORTEST_MS * NS_PER_MS }, NULL);
+    }
+    return len;
 }

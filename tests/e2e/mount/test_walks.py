@@ -199,18 +199,18 @@ def test_who_watches_after_a_look_hears_of_everything(server, bench, new_mount, 
     watcher.terminate()
 
 
-def test_listing_after_a_walk_is_of_now(new_mount, zk):
+def test_listing_after_a_walk_follows_type_changes(new_mount, zk):
     zk.create("/d", None)
     for name in "abc":
         zk.create(f"/d/{name}", b"1")
     mount = new_mount()
     walk(mount)
-    zk.create("/d/a/child", b"")
-    kinds = {entry.name: entry.is_dir() for entry in os.scandir(mount / "d")}
-    assert kinds == {"a": True, "b": False, "c": False}
-    zk.create("/d/b/child", b"")
-    wait_for("it has become a directory", lambda: os.path.isdir(mount / "d/b"))
-    wait_for("it is listed as one", lambda: {e.name for e in os.scandir(mount / "d") if e.is_dir()} == {"a", "b"})
+    for name, directories in (("a", {"a"}), ("b", {"a", "b"})):
+        zk.create(f"/d/{name}/child", b"")
+        mount.sync()
+        kinds = {entry.name: entry.is_dir() for entry in os.scandir(mount / "d")}
+        assert kinds == {each: each in directories for each in "abc"}
+        assert os.path.isdir(mount / "d" / name)
 
 
 @pytest.mark.own_server()
