@@ -42,8 +42,10 @@ bool write_check_must_ask(const struct core *core, const struct inode *node, boo
     /* What was just set here is watched again a little later. */
     bool is_there =
         node->perms_known && (watch_has_data(node->watch) || node->local.changed_ms > 0);
+    /* The ACL is read again after a refused write. */
+    bool is_acl_stale = !list_is_empty(&node->fetch.perms_waiters);
     return is_refused(node, ZOO_PERM_WRITE) ||
-           (truncates && !(is_there && core->session.is_connected));
+           (truncates && (is_acl_stale || !is_there || !core->session.is_connected));
 }
 
 int ops_acl_errno(const struct core *core, const struct inode *node, int perm, int rc)

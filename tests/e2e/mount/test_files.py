@@ -769,8 +769,9 @@ def empties(bench, mount, name="f"):
     return done.returncode, done.stderr
 
 
-def test_truncation_alone_is_refused_at_open(bench, mount, zk):
+def test_truncation_alone_is_refused_at_open(bench, tap, new_mount, zk):
     """Of a file that may not be written, also if its ACL has been changed elsewhere since."""
+    mount = new_mount(hosts=tap.hosts)
     zk.create("/f", b"kept", acl=[make_acl("world", "anyone", read=True, admin=True)])
     status, said = empties(bench, mount)
     assert status != 0 and "Permission denied" in said
@@ -778,10 +779,12 @@ def test_truncation_alone_is_refused_at_open(bench, mount, zk):
     zk.set_acls("/f", OPEN_ACL_UNSAFE)
     assert empties(bench, mount) == (0, "")
     wait_for("it is empty", lambda: zk.get("/f")[0] == b"")
-    zk.set("/f", b"kept")
+    mount.write("f", b"kept")
+    assert mount.read("f") == b"kept"
     zk.set_acls("/f", [make_acl("world", "anyone", read=True, admin=True)])
+    tap.delay = 0.1  # the next open arrives while the mount reads the new ACL
     fails_with(errno.EACCES, mount.write, "f", b"new")  # at close: nothing has told
-    wait_for("open knows", lambda: empties(bench, mount)[0] != 0)
+    fails_with(errno.EACCES, os.open, mount / "f", os.O_WRONLY | os.O_TRUNC)
     assert zk.get("/f")[0] == b"kept"
 
 
