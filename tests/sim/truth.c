@@ -81,8 +81,19 @@ static struct known_txn *insert(struct truth *t, int64_t zxid)
     return k;
 }
 
+static bool has_later_leader(const struct truth *t, int64_t epoch)
+{
+    for (int64_t later = epoch + 1; later < EPOCHS_MAX; later++) {
+        if (t->leader_life[later] != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* W3. A server that has lost its leader serves for another syncLimit, and what it hears of a session then may
- * never reach the next leader. Clocks may be 20 % fast. */
+ * never reach the next leader. Clocks may be 20 % fast. A deposed leader does not hear of the sessions of its
+ * successor, and cannot commit what it proposes. */
 static void check_expiry(struct world *w, const struct node *n, const void *entry, size_t len)
 {
     struct txn txn;
@@ -94,7 +105,7 @@ static void check_expiry(struct world *w, const struct node *n, const void *entr
     const struct session_seen *s = truth_session(&w->truth, txn.hdr.session_id);
     const int64_t unreported_us = 2500000;
     int64_t due_us = s ? s->touched_us + (int64_t)s->timeout_ms * 1000 / 5 * 4 - unreported_us : 0;
-    if (w->now_us < due_us) {
+    if (w->now_us < due_us && !has_later_leader(&w->truth, zxid_epoch(txn.hdr.zxid))) {
         sim_fail(w, "server %d ends session 0x%" PRIx64 " %.3f ms before its time", n->index + 1,
                  txn.hdr.session_id, (double)(due_us - w->now_us) / 1000);
     }
