@@ -310,7 +310,7 @@ enum mount_event_kind {
     MOUNT_ON_UNMOUNTED, /* the last one: files that are open count as closed */
 };
 
-enum { MOUNT_NOTIFICATION_COUNTS = 64 };
+enum { MOUNT_NOTIFICATION_COUNTS = 1024 };
 
 struct mount_time {
     int64_t us;      /* monotonic */

@@ -44,6 +44,7 @@ static int set_version;       /* of the last setData */
 static bool is_settled;       /* ACTION_DRAINED has come */
 
 static struct mount_actions open_step;
+static atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS];
 
 /* ---- the shell ----------------------------------------------------------------------------------------------------- */
 
@@ -68,6 +69,9 @@ static inline void carry_out_action(struct action *m)
     if (m->kind == ACTION_PROC_QUERY) {
         m->query.found = query_results[m->query.kind];
     }
+    if (m->kind == ACTION_INVAL_ATTR || m->kind == ACTION_INVAL_PAGES) {
+        atomic_fetch_add(&notifications[m->ino % MOUNT_NOTIFICATION_COUNTS], 2);
+    }
     is_settled = is_settled || m->kind == ACTION_DRAINED;
     if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
         take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
@@ -85,7 +89,6 @@ static inline void carry_out_actions(struct mount_actions *actions)
 
 static inline void take_step(struct mount_event ev)
 {
-    static atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS];
     struct mount_actions actions;
     ev.now = (struct mount_time){ now_ms * 1000, now_ms, now_ms, notifications };
     ev.state = session;
@@ -127,6 +130,7 @@ static inline void call(struct op op)
     static char request;
     op.req = (fuse_req_t)&request;
     op.thread = op.thread == HIDDEN ? 0 : op.thread ? op.thread : THREAD;
+    op.notifications = atomic_load(&notifications[op.ino % MOUNT_NOTIFICATION_COUNTS]);
     reply = NO_REPLY;
     run_notifier((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
 }

@@ -167,7 +167,7 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
     dirty_note(&inode->dirty);
-    inode->metadata.is_unseen = false;
+    posix_note_attributes_sent(inode);
     inode->notify.was_shown = true;
     inode->is_helpers = false;
     if (inode->memfile) {

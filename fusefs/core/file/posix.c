@@ -10,6 +10,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -80,7 +81,8 @@ struct metadata posix_for_new(struct core *core, const struct op *op, const stru
                               .gid = inherits ? parent.gid : op->gid };
 }
 
-bool posix_surely_allows(const struct request *r, const struct inode *inode, int flags)
+/* Whether the mode lets the caller open the file, whatever its supplementary groups. */
+static bool surely_allows(const struct request *r, const struct inode *inode, int flags)
 {
     const struct metadata m = posix_shown(r->core, inode);
     int access = flags & O_ACCMODE;
@@ -90,6 +92,35 @@ bool posix_surely_allows(const struct request *r, const struct inode *inode, int
                        : r->gid == m.gid ? m.mode >> 3
                                          : m.mode >> 3 & m.mode;
     return r->uid == 0 || (granted & wanted) == wanted;
+}
+
+/* The kernel discards the attributes of a request that overlaps an invalidation, and then checks against the mode it had. So only
+ * attributes that were sent after the ESTALE count, and only if no invalidation has followed. */
+bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags)
+{
+    struct inode_metadata *m = &inode->metadata;
+    unsigned count = notify_count(r->core, inode->ino);
+    bool is_invalidated_again = (int)(count - m->invalidated_at) > 0;
+    if (m->kernel == KERNEL_MODE_SENT && !is_invalidated_again) {
+        m->kernel = KERNEL_MODE_CURRENT;
+    }
+    if (m->kernel == KERNEL_MODE_CURRENT || surely_allows(r, inode, flags)) {
+        return false;
+    }
+    if (m->kernel == KERNEL_MODE_STALE || is_invalidated_again) {
+        /* An invalidation adds 2, and the count is odd while one is in progress. */
+        m->invalidated_at = count + count % 2 + 2;
+        m->kernel = KERNEL_MODE_INVALIDATED;
+        action_inval_attr(r->core, inode->ino);
+    }
+    return true;
+}
+
+void posix_note_attributes_sent(struct inode *inode)
+{
+    if (inode->metadata.kernel == KERNEL_MODE_INVALIDATED) {
+        inode->metadata.kernel = KERNEL_MODE_SENT;
+    }
 }
 
 int posix_print_acl(const struct core *core, const struct ACL_vector *acl, struct buf *out)

@@ -13,6 +13,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/create_run.h"
@@ -63,7 +64,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
         core->options->page_cache
             ? page_cache_getattr(core, inode, h, where ? where : &nowhere, is_discarded, &attr)
             : fill_direct(r, inode, h, &attr);
-    inode->metadata.is_unseen = false;
+    posix_note_attributes_sent(inode);
     reply_with_attr(r, &attr, timeout);
 }
 

@@ -115,9 +115,7 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
-    if (inode->metadata.is_unseen && !posix_surely_allows(r, inode, fi.flags)) {
-        /* The kernel has checked an outdated mode. After ESTALE it starts over. */
-        action_inval_attr(r->core, inode->ino);
+    if (posix_must_retry_open(r, inode, fi.flags)) {
         reply_err(r, ESTALE);
         return;
     }

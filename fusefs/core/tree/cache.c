@@ -186,7 +186,9 @@ static void apply_acl(struct inode *inode, bool is_outdated)
     } else if (!is_outdated) {
         return;
     }
-    m->is_unseen = m->is_unseen || !metadata_is_equal(&m->stored, &now);
+    if (inode->nlookup > 0 && !metadata_is_equal(&m->stored, &now)) {
+        m->kernel = KERNEL_MODE_STALE;
+    }
     m->stored = now;
     dirty_note(&inode->dirty);
 }

@@ -76,12 +76,21 @@ struct inode_next_acl {
     bool is_refused; /* it may not be read, so it applies to any Stat */
 };
 
+/* Whether the kernel checks permissions against the stored mode; see posix_must_retry_open. */
+enum kernel_mode {
+    KERNEL_MODE_CURRENT,
+    KERNEL_MODE_STALE,       /* the stored one has changed */
+    KERNEL_MODE_INVALIDATED, /* an open has failed with ESTALE */
+    KERNEL_MODE_SENT,        /* and a reply has had the attributes since */
+};
+
 /* With the option posix; see cache.h. */
 struct inode_metadata {
     struct metadata stored; /* of an in-memory file: what its znode is to get */
     struct inode_next_acl next;
-    bool is_unseen;       /* it has changed since the kernel got the attributes */
-    unsigned unannounced; /* chmods that may be stored, and have not fired a watch yet */
+    enum kernel_mode kernel;
+    unsigned invalidated_at; /* notify_count after the invalidation of KERNEL_MODE_INVALIDATED */
+    unsigned unannounced;    /* chmods that may be stored, and have not fired a watch yet */
 };
 
 struct inode {

@@ -107,6 +107,22 @@ def test_kernel_enforces_modes_on_another_mount(bench, here, there):
     assert shown(here / "id") == ("-rwxr-xr-x", 5, 0)
 
 
+@pytest.mark.parametrize("options", [[], ["page_cache"]], ids=["direct", "page_cache"])
+def test_supplementary_group_counts_after_a_remote_chmod(bench, here, new_mount, options):
+    there = new_mount("there", options=POSIX + options)
+    member = ["setpriv", "--reuid=1234", "--regid=1234", "--groups=50"]
+    create(here / "f", 0o644)
+    os.chown(here / "f", 0, 50)
+    there.sync()
+    assert there.read("f") == b"secret"
+    for mode in (0o640, 0o600, 0o660):
+        os.chmod(here / "f", mode)
+        there.sync()
+        for user, may_read in ((member, mode != 0o600), (USER, False)):
+            done = bench.run([*user, "cat", there / "f"], check=False)
+            assert done.stdout == "secret" if may_read else "Permission denied" in done.stderr
+
+
 @pytest.mark.apache_ci
 @pytest.mark.watches
 def test_chmod_raises_attrib_and_nothing_else(here, there, zk):

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* After a chmod on another host, no open succeeds that the kernel may have checked against the old mode. */
+#include "tests/unit/mount_calls.h"
+
+#include "fusefs/core/tree/cache.h"
+
+enum { OWNER = 1000, OTHER = 1001, GROUP = 50 };
+
+static void chmod_remotely(uint16_t mode)
+{
+    struct inode *inode = inode_find(&core->cache.table, file);
+    struct Stat stat = inode->stat;
+    stat.aversion++;
+    const struct inode_next_acl acl = {
+        .metadata = { .state = METADATA_VALID, .mode = mode, .uid = OWNER, .gid = GROUP },
+        .czxid = stat.czxid,
+        .aversion = stat.aversion,
+        .perms = ZOO_PERM_ALL
+    };
+    cache_expect_acl(inode, &acl);
+    cache_learn_acl(&core->cache, inode, &stat, ZOO_PERM_ALL);
+    catch_up();
+}
+
+static int set_up_modes(void **state)
+{
+    set_up(state);
+    open_file(O_RDONLY);
+    options.posix = true;
+    chmod_remotely(0640);
+    return 0;
+}
+
+static int open_as(uid_t uid)
+{
+    call((struct op){ .kind = OP_OPEN, .ino = file, .uid = uid, .gid = uid, .has_file = true });
+    return reply;
+}
+
+static void get_attributes(void)
+{
+    call((struct op){ .kind = OP_GETATTR, .ino = file });
+    assert_int_equal(reply, 0);
+}
+
+/* The kernel discards the attributes of a request that overlaps an invalidation. */
+static void invalidate(void)
+{
+    action_inval_attr(core, file);
+    catch_up();
+}
+
+static void test_owner_and_root_open_at_once(void **state)
+{
+    (void)state;
+    assert_int_equal(open_as(OWNER), 0);
+    assert_int_equal(open_as(0), 0);
+}
+
+static void test_group_member_opens_on_the_retry(void **state)
+{
+    (void)state;
+    assert_int_equal(open_as(OTHER), ESTALE);
+    look_up(FUSE_ROOT_ID, "f");
+    assert_int_equal(open_as(OTHER), 0);
+    invalidate();
+    assert_int_equal(open_as(OTHER), 0);
+}
+
+static void test_concurrent_retries_both_succeed(void **state)
+{
+    (void)state;
+    assert_int_equal(open_as(OTHER), ESTALE);
+    assert_int_equal(open_as(OTHER), ESTALE);
+    get_attributes();
+    assert_int_equal(open_as(OTHER), 0);
+    assert_int_equal(open_as(OTHER), 0);
+}
+
+static void test_discarded_attributes_do_not_count(void **state)
+{
+    (void)state;
+    get_attributes();
+    invalidate();
+    assert_int_equal(open_as(OTHER), ESTALE);
+    get_attributes();
+    invalidate();
+    assert_int_equal(open_as(OTHER), ESTALE);
+    get_attributes();
+    assert_int_equal(open_as(OTHER), 0);
+}
+
+static void test_attributes_of_the_previous_mode_do_not_count(void **state)
+{
+    (void)state;
+    assert_int_equal(open_as(OTHER), ESTALE);
+    get_attributes();
+    chmod_remotely(0600);
+    assert_int_equal(open_as(OTHER), ESTALE);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up_modes, world_end)
+    const struct CMUnitTest tests[] = {
+        TEST(test_owner_and_root_open_at_once),
+        TEST(test_group_member_opens_on_the_retry),
+        TEST(test_concurrent_retries_both_succeed),
+        TEST(test_discarded_attributes_do_not_count),
+        TEST(test_attributes_of_the_previous_mode_do_not_count),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
