@@ -47,6 +47,7 @@ static struct deeds {
     size_t closed_before; /* and of the one before that */
     int64_t written_us;   /* when they wrote last, successfully or not */
     struct count writes;
+    int failed_writes;
     struct count removals;
     struct count readings; /* from the open to the close */
 } deeds[MACHINES_MAX][FILES];
@@ -349,6 +350,7 @@ void file_read_again_and_again(struct view *v, int file)
 {
     struct deeds *d = &deeds[machine_index()][file];
     int removed = d->removals.done;
+    int failed = d->failed_writes;
     struct look look = look_now(v, file);
     struct view unknowing = *v;
     d->readings.begun++;
@@ -357,7 +359,8 @@ void file_read_again_and_again(struct view *v, int file)
     for (int pass = 0; pass < 10 && goes_on; pass++) {
         goes_on = read_pass(&look, fd) == 0;
         fiber_pause(chance_below(3000));
-        goes_on = goes_on && removed == d->removals.begun;
+        /* A new file that could not be stored stays empty for its readers. */
+        goes_on = goes_on && removed == d->removals.begun && failed == d->failed_writes;
         look = look_again(&look);
         if (!is_same_file(v, file)) { /* it may be any version now, but it is one */
             look.view = &unknowing;
@@ -450,9 +453,11 @@ void file_write(int file)
     int len;
     int removed = d->removals.done;
     d->writes.begun++;
-    if (write_new(file_paths[file], bytes, &len) == 0 && removed == d->removals.begun) {
+    int rc = write_new(file_paths[file], bytes, &len);
+    if (rc == 0 && removed == d->removals.begun) {
         note_closed(file, bytes, len);
     }
+    d->failed_writes += rc != 0;
     d->writes.done++;
     d->written_us = timeline_now_us();
 }
