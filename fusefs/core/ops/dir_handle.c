@@ -12,7 +12,6 @@
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
-#include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
 /* False without memory. A control directory has none. */
