@@ -270,6 +270,8 @@ static void create_end(struct deferred_create *b, int rc, const struct Stat *sta
     core->creates.in_flight--;
     if (inode->memfile) {
         inode->memfile->create = NULL;
+        list_remove(&inode->memfile->link); /* pending creates come first */
+        list_push_back(&core->creates.files, &inode->memfile->link);
     }
     if (rc == ZOK && !inode->dead && strcmp(inode->path, b->path) == 0) {
         end_created(b, stat);

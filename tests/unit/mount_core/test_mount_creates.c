@@ -290,6 +290,24 @@ static void test_a_new_file_fails_once_its_directory_is_gone(void **state)
     close_session();
 }
 
+static void test_a_failed_create_does_not_let_a_lookup_pass_another(void **state)
+{
+    (void)state;
+    uint64_t failing;
+    uint64_t closed;
+    const struct fuse_file_info closed_fi = create(FUSE_ROOT_ID, "m", &closed);
+    const struct fuse_file_info failing_fi = create(FUSE_ROOT_ID, "n", &failing);
+    call_on(OP_WRITE, failing, failing_fi, "x");
+    call_on(OP_FSYNC, failing, failing_fi, NULL);
+    answer_rc("create /n", ZNOAUTH);
+    call_on(OP_WRITE, closed, closed_fi, "x");
+    call_on(OP_RELEASE, closed, closed_fi, NULL);
+    call((struct op){ .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = "m" });
+    assert_int_equal(reply, NO_REPLY);
+    answer_stat("create /m", &(struct Stat){ .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 });
+    close_session();
+}
+
 static void test_a_scratch_file_needs_the_create_permission(void **state)
 {
     (void)state;
@@ -402,6 +420,7 @@ int main(void)
         TEST(test_a_persistent_sequential_waits_for_its_first_write),
         TEST(test_a_new_file_is_empty_for_local_readers_until_it_is_stored),
         TEST(test_a_new_file_fails_once_its_directory_is_gone),
+        TEST(test_a_failed_create_does_not_let_a_lookup_pass_another),
         TEST(test_a_scratch_file_needs_the_create_permission),
         TEST(test_a_line_appended_during_the_create_is_stored_once),
         TEST(test_an_open_new_file_does_not_hide_the_znode_of_another_client),
