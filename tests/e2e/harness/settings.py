@@ -7,6 +7,7 @@ from . import confine
 from .mounts import Mount
 
 SETTINGS = ("host", "pid-namespace", "user", "page_cache")
+IS_OLD_KERNEL = tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6)  # page_cache is the default there
 
 
 class ConfinedMount(Mount):

@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
+from harness.settings import IS_OLD_KERNEL
 from harness.waiting import TIMEOUT, wait_for
 
 from .timeouts import expire
@@ -386,9 +387,15 @@ POLLERS = [
 ]
 
 
+def wait_for_invalidations(mount, setting):
+    """With page_cache, a read that overlaps an invalidation can repeat the old version: docs/internals/mount.md."""
+    if setting == "page_cache" or IS_OLD_KERNEL:
+        mount.sync()
+
+
 @pytest.mark.parametrize("read", POLLERS, ids=lambda r: r.__name__)
 @pytest.mark.settings
-def test_open_descriptor_sees_each_new_version(mount, zk, read):
+def test_open_descriptor_sees_each_new_version(mount, zk, read, setting):
     """Whether it reads through the page cache or not: after two quick changes new readers do not."""
     zk.create("/f", b"first")
     mount.shows("f")
@@ -403,6 +410,7 @@ def test_open_descriptor_sees_each_new_version(mount, zk, read):
     for version in VERSIONS:
         zk.set("/f", version)
         wait_for("the new size", lambda v=version: os.stat(mount / "f").st_size == len(v))
+        wait_for_invalidations(mount, setting)
         for file in (cached, direct, editor):
             assert read(file) == version
     for file in (cached, direct, editor):
@@ -411,7 +419,7 @@ def test_open_descriptor_sees_each_new_version(mount, zk, read):
 
 @pytest.mark.settings
 @pytest.mark.old_kernel
-def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk):
+def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk, setting):
     """In parts of any size, by descriptors that were opened before and after the file began to change."""
     old = b"".join(b"line %d\n" % number for number in range(2000))
     zk.create("/f", old)
@@ -421,6 +429,7 @@ def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk):
     for number in range(2):
         zk.set("/f", b"another, and shorter %d" % number)
     wait_for("it is here", lambda: mount.read("f") == b"another, and shorter 1")
+    wait_for_invalidations(mount, setting)
     for file, part in zip(files, parts):
         while more := file.read(3000):
             part += more
@@ -431,7 +440,7 @@ def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk):
 
 
 @pytest.mark.settings
-def test_readers_at_two_versions_read_in_turn(mount, zk):
+def test_readers_at_two_versions_read_in_turn(mount, zk, setting):
     """Both through the kernel's page cache, of which a file has one."""
     old, new = b"o" * 100_000, b"n" * 100_000
     zk.create("/f", old)
@@ -440,6 +449,7 @@ def test_readers_at_two_versions_read_in_turn(mount, zk):
     parts = [os.pread(file, 10_000, 0) for file in files]
     zk.set("/f", new)
     wait_for("it is here", lambda: mount.read("f") == new)
+    wait_for_invalidations(mount, setting)
     parts[1] = b""  # starts over, and the other one goes on
     for _ in range(11):
         parts = [part + os.pread(file, 10_000, len(part)) for file, part in zip(files, parts)]

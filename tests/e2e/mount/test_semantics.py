@@ -12,6 +12,7 @@ import pytest
 from kazoo.security import make_acl
 
 from harness.settings import mount_in
+from harness.settings import IS_OLD_KERNEL
 from harness.waiting import wait_for
 
 from .test_files import fails_with
@@ -20,7 +21,6 @@ pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametr
 
 REPLACE = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 READ_ONLY = [make_acl("world", "anyone", read=True, admin=True)]
-IS_OLD_KERNEL = tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6)
 # A daemon in another PID namespace cannot identify the opener.
 OPENER_IS_KNOWN = pytest.mark.settings("host", "user", "page_cache")
 
