@@ -218,6 +218,16 @@ static int read_file(const char *path)
     return 0;
 }
 
+/* How often the path has lost its znode since that moment. */
+static int count_deletes(const struct entry *e, size_t since)
+{
+    int count = 0;
+    for (size_t i = since + 1; i < e->count; i++) {
+        count += !e->moments[i].is_there;
+    }
+    return count;
+}
+
 static void read_link(const char *path)
 {
     static size_t shown_moments[MACHINES_MAX]; /* of link_path */
@@ -225,11 +235,14 @@ static void read_link(const char *path)
     size_t at = path == link_path ? *shown : 0;
     char target[2 * VALUE_BYTES] = "";
     ssize_t len = call_readlink(path, target, sizeof(target) - 1);
+    const struct entry *e = ensemble_entry(path);
+    if (len == -ESTALE && count_deletes(e, at) >= 2) {
+        return; /* the kernel repeats a call only once */
+    }
     check_result(path, (int)len);
     if (len < 0) {
         return;
     }
-    const struct entry *e = ensemble_entry(path);
     while (at < e->count && e->moments[at].data_hash != ensemble_hash(target, (int)len)) {
         at++;
     }
