@@ -11,8 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
-from harness.settings import mount_in
-from harness.settings import IS_OLD_KERNEL
+from harness.settings import IS_OLD_KERNEL, mount_in
 from harness.waiting import wait_for
 
 from .test_files import fails_with
