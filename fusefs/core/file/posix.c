@@ -10,7 +10,6 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -96,10 +95,9 @@ static bool surely_allows(const struct request *r, const struct inode *inode, in
 
 /* The kernel discards the attributes of a request that overlaps an invalidation, and then checks against the mode it had. So only
  * attributes that were sent after the ESTALE count, and only if no invalidation has followed. */
-bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags)
+bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count)
 {
     struct inode_metadata *m = &inode->metadata;
-    unsigned count = notify_count(r->core, inode->ino);
     bool is_invalidated_again = (int)(count - m->invalidated_at) > 0;
     if (m->kernel == KERNEL_MODE_SENT && !is_invalidated_again) {
         m->kernel = KERNEL_MODE_CURRENT;

@@ -30,8 +30,9 @@ struct metadata posix_for_new(struct core *core, const struct op *op, const stru
 /* Warns once if other users can read a file because the mount ignores this mode. */
 void posix_note_ignored(struct core *core, const char *path, const char *name, unsigned mode);
 
-/* Whether the kernel may have allowed this open by an outdated mode. It must then fail with ESTALE, and the kernel repeats it. */
-bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags);
+/* Whether the kernel may have allowed this open by an outdated mode. It must then fail with ESTALE, and the kernel repeats it.
+ * count is the inode's notify_count. */
+bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count);
 /* Notes that a reply to the kernel has the inode's attributes. */
 void posix_note_attributes_sent(struct inode *inode);
 

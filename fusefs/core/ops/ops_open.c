@@ -19,6 +19,7 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
@@ -115,7 +116,7 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
-    if (posix_must_retry_open(r, inode, fi.flags)) {
+    if (posix_must_retry_open(r, inode, fi.flags, notify_count(r->core, inode->ino))) {
         reply_err(r, ESTALE);
         return;
     }
