@@ -315,6 +315,7 @@ void zkc_withdraw(struct zkc *z, uint64_t errand)
         struct call *c = list_entry(l, struct call, link);
         if (c->errand == errand) {
             list_remove(l); /* it is not sent, whatever comes first */
+            list_push_back(&z->withdrawn, l);
             c->refs++;
             runner_do(&z->keeper, end_withdrawn, c);
         }

@@ -198,6 +198,7 @@ void zkc_model_kill(struct zkc *z)
         cut_line(z);
     }
     drop_calls(&z->parked);
+    drop_calls(&z->withdrawn);
     drop_calls(&z->sent);
     for (struct list *l = list_pop_front(&z->timers); l; l = list_pop_front(&z->timers)) {
         list_entry(l, struct timer, link)->is_dropped = true;
@@ -274,6 +275,7 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
         return z;
     }
     list_init(&z->parked);
+    list_init(&z->withdrawn);
     list_init(&z->sent);
     list_init(&z->timers);
     waiters_init(&z->drained);

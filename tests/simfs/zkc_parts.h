@@ -96,6 +96,7 @@ struct zkc {
     struct watcher own;    /* those that the library knows of; no events come by it */
     struct watcher trees;  /* those of trees on this connection, see zkc_trees.c; the same */
     struct list parked;    /* struct call */
+    struct list withdrawn; /* struct call, until the keeper answers it */
     struct list sent;      /* struct call */
     struct list timers;    /* struct timer */
     struct waiters drained;
