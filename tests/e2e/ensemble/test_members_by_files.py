@@ -10,15 +10,11 @@ import pytest
 
 from harness import workload as w
 from harness.ensemble import Writer
-from harness.members import Filed, everybody_has
+from harness.members import APACHE, FIVE, OURS, OURS5, THREE, Filed, everybody_has, expect_other_file, ours
 from harness.ports import free_port
 from harness.scene import check, make_registers
 from harness.servers import LOOPBACK
 from harness.waiting import wait_for
-
-OURS, APACHE = "zkserver", "apache"
-OURS5 = (OURS,) * 5
-THREE, FIVE = (1, 2, 3), (1, 2, 3, 4, 5)
 
 
 @pytest.fixture
@@ -35,16 +31,6 @@ def at_work(bench, request):
         return writer, w.Client(bench, host, servers, "files", "libzookeeper")
 
     return start
-
-
-def expect_other_file(bench, kinds):
-    if APACHE in kinds:
-        bench.expect_log(r" WARN +zab risk of split brain")
-
-
-def ours(ensemble):
-    """Who can tell the members that are in force: Apache's show their own files."""
-    return [server for server in ensemble.running() if server.kind == OURS]
 
 
 def all_is_there(ensemble, writer, in_c):

@@ -10,6 +10,7 @@ from harness import workload as w
 from harness.ensemble import NEVER, SHORT_LIMITS, Writer, freeze, log_bytes
 from harness.mounts import Mount
 from harness.operations import a_session_moves, digests_agree, everything, wipe, write
+from harness.servers import mntr
 from harness.waiting import holds_for, wait_for
 
 # The last one is made an observer.
@@ -23,10 +24,6 @@ SYNCED_BY = {
     ("apache", "SNAP"): "Getting a snapshot from leader",
     ("apache", "DIFF"): "Getting a diff from the leader",
 }
-
-
-def mntr(server):
-    return dict(line.split("\t", 1) for line in server.four_letter("mntr").splitlines())
 
 
 def shows(server, **figures):

@@ -15,6 +15,7 @@ from harness.bench import ZKSERVER
 from harness.ensemble import Writer, freeze, log_bytes
 from harness.ports import free_port
 from harness.scene import create_once
+from harness.servers import mntr
 from harness.txnlog import read_changes
 from harness.waiting import TIMEOUT, holds_for, wait_for
 
@@ -554,10 +555,6 @@ def test_figures_of_leader_and_follower(three):
     client = three.client([follower])
     assert client.get("/zookeeper/config")[0].decode() == membership
     assert membership.endswith("version=0")
-
-
-def mntr(server):
-    return dict(line.split("\t", 1) for line in server.four_letter("mntr").splitlines())
 
 
 def test_status_says_who_leads(three, bench):

@@ -7,11 +7,10 @@ from types import SimpleNamespace
 import pytest
 
 from harness import workload as w
-from harness.members import everybody_has
+from harness.members import APACHE, FIVE, OURS, OURS5, THREE, everybody_has, expect_other_file, ours
 from harness.name_server import NameServer
+from harness.names import Names, until_serving
 from harness.scene import check, make_registers
-from .test_members_by_files import APACHE, FIVE, OURS, OURS5, THREE, expect_other_file, ours
-from .test_names import Names, until_serving
 
 # How long nobody knows where a new pod is.
 LATE_S = 1.5

@@ -4,9 +4,9 @@ vote."""
 import shutil
 
 import pytest
-from harness import rawzk as z
 from harness.bench import ZKSERVER
 from harness.servers import Server
+from harness.tree import put
 from harness.waiting import holds_for, wait_for
 
 
@@ -22,12 +22,6 @@ def three(new_ensemble):
         return ensemble
 
     return make
-
-
-def put(server, path):
-    conn = server.raw()
-    conn.ok(z.CREATE, z.create_body(path))
-    conn.call(z.CLOSE)
 
 
 def refuses(server):

@@ -9,6 +9,9 @@ from .servers import LOOPBACK, SUPER, Server
 from .waiting import wait_for
 
 CONFIG = "/zookeeper/config"
+OURS, APACHE = "zkserver", "apache"
+OURS5 = (OURS,) * 5
+THREE, FIVE = (1, 2, 3), (1, 2, 3, 4, 5)
 
 
 class Filed(Ensemble):
@@ -41,7 +44,6 @@ class Filed(Ensemble):
             self.write_file(server, members)
             server.start(wait=False)
             wait_for(server._why_not, server.is_serving)
-
 
     def let_one_lead_of(self, members):
         """Apache's servers follow nobody whom their own files do not name. The lead may be on its way already."""
@@ -126,3 +128,13 @@ def replace(admin, lines, version=-1):
     return admin.reconfig(
         joining=None, leaving=None, new_members="\n".join(lines), from_config=version
     )
+
+
+def expect_other_file(bench, kinds):
+    if APACHE in kinds:
+        bench.expect_log(r" WARN +zab risk of split brain")
+
+
+def ours(ensemble):
+    """Who can tell the members that are in force: Apache's show their own files."""
+    return [server for server in ensemble.running() if server.kind == OURS]

@@ -14,7 +14,8 @@ from .waiting import NotComing, wait_for
 # What tests/run-all wants all directories to be watched by; a test's own options come behind it, and win.
 WATCHES = [option for option in [os.environ.get("ZKFS_WATCHES")] if option]
 
-_LIBC = ctypes.CDLL(None)
+_LIBC = ctypes.CDLL(None, use_errno=True)
+MS_REMOUNT = 32
 
 
 class Mount:
@@ -175,3 +176,37 @@ class Mount:
         for watcher in self._watchers:
             watcher.stop()
         self._watchers = []
+
+
+def metric(mount, name):
+    return mount.stats()[name]
+
+
+def forget_everything(mount):
+    """Has the kernel drop the names of this mount that nobody holds, as it does without memory."""
+    done = _LIBC.mount(b"", bytes(mount.path), b"", MS_REMOUNT, b"")
+    assert done == 0, os.strerror(ctypes.get_errno())
+
+
+def helpers():
+    """Event helpers of all mounts: process id, state, process id of the daemon, and when it began."""
+    for stat in Path("/proc").glob("[0-9]*/stat"):
+        try:
+            name, _, rest = stat.read_text().partition("(")[2].rpartition(")")
+        except OSError:
+            continue
+        if name == "zkfs-events":
+            state, parent, *more = rest.split()
+            yield int(stat.parent.name), state, int(parent), int(more[17])
+
+
+def helper_and_begin(mount):
+    """Of the mount's event helper. Its process id alone may be one that was used before: see
+    test_no_stranger_is_taken_for_the_helper."""
+    ours = ((pid, begin) for pid, state, parent, begin in helpers() if parent == mount.process.pid and state != "Z")
+    return next(ours, (None, None))
+
+
+def helper_of(mount):
+    """The process id of the mount's event helper."""
+    return helper_and_begin(mount)[0]

@@ -44,3 +44,8 @@ AS_NOBODY = ["unshare", "-m", "sh", "-c", LET_GO_OF_MOUNTS + """
     mknod -m 666 "$1" c 10 229 && mount --bind "$1" /dev/fuse &&
     exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c "$2"
 """, "sh"]
+
+
+def mounted(*mount_arguments):
+    """A command prefix that runs a program in a mount namespace with one more mount."""
+    return ("unshare", "-m", "sh", "-c", f'mount {" ".join(map(str, mount_arguments))} && exec "$@"', "sh")

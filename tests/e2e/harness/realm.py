@@ -10,6 +10,8 @@ from .ports import free_port
 from .waiting import wait_for
 
 NAME = "TEST.ZK"
+# Another name of localhost, with the fixture with_aliases.
+ALIAS = "zk.example.test"
 
 KRB5 = """[libdefaults]
 default_realm = {name}

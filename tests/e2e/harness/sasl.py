@@ -5,6 +5,7 @@ from kazoo.client import KazooClient
 from kazoo.protocol.states import KazooState
 
 from . import rawzk as z
+from .bench import ZKCLI
 from .servers import APACHE_CLASSPATH, QUICK_JVM
 from .waiting import wait_for
 
@@ -13,6 +14,7 @@ KERBEROS = "com.sun.security.auth.module.Krb5LoginModule"
 # From 3.9 on Apache's programs have no DIGEST-MD5 without it.
 PASSWORDS = "-Dzookeeper.fips-mode=false"
 PROVIDER = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
+QUORUM_KEYS = ("quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl")
 
 
 def section(name, module, **options):
@@ -87,3 +89,38 @@ class Login:
 
     def all(self):
         return self.prove(self.begin())
+
+
+def configure(server, file, steps=3):
+    """So many of the switches are on."""
+    on = {key: str(number < steps).lower() for number, key in enumerate(QUORUM_KEYS)}
+    server.settings.update({"java.security.auth.login.config": file, **on})
+    server.jvm = [*QUICK_JVM, PASSWORDS, f"-Djava.security.auth.login.config={file}"]
+    server.write_config()
+
+
+def configure_kerberos(bench, realm, ensemble, learner=None):
+    """Members are told by the host in their principals."""
+    principal = "zkquorum/localhost"
+    keytab = realm.keytab(principal)
+    file = bench.path("jaas.conf")
+    own = (realm.keytab(learner), f"{learner}@TEST.ZK") if learner else (keytab, f"{principal}@TEST.ZK")
+    file.write_text(keytab_section("QuorumServer", keytab, f"{principal}@TEST.ZK") + keytab_section("QuorumLearner", *own))
+    for server in ensemble.servers:
+        configure(server, file)
+        server.jvm.append(f"-Djava.security.krb5.conf={realm.config}")
+        server.environment = {**realm.environment}
+    return keytab
+
+
+def server_with_keytab(bench, new_server, realm, principal, keytab):
+    jaas = bench.path("jaas.conf")
+    jaas.write_text(keytab_section("Server", keytab, f"{principal}@TEST.ZK"))
+    server = server_of(new_server, "zkserver", jaas)
+    server.environment = {**realm.environment}
+    return server
+
+
+def whoami(bench, address, options, env=None, prefix=()):
+    done = bench.run([*prefix, ZKCLI, "-server", address, "-o", options, "whoami"], env=env, check=False)
+    return done.stdout + done.stderr

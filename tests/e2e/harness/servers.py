@@ -238,3 +238,13 @@ def _delete_tree(client, path):
         _delete_tree(client, path)
     except NoNodeError:
         pass
+
+
+def watches(server):
+    """At the server, of all its sessions."""
+    found = re.search(r"Total watches:(\d+)", server.four_letter("wchs"))
+    return int(found[1])
+
+
+def mntr(server):
+    return dict(line.split("\t", 1) for line in server.four_letter("mntr").splitlines())

@@ -46,3 +46,36 @@ def differences(one, other):
         if one.get(path) != other.get(path):
             lines.append(f"{path}: {one.get(path)} | {other.get(path)}")
     return lines
+
+
+def tree_in_zookeeper(zk, top):
+    """The same of the znodes below top, without the queues of locks."""
+    tree = {}
+    for name in zk.get_children(top):
+        if name.startswith(".zklock."):
+            continue
+        data, found = zk.get(f"{top}/{name}")
+        tree[name] = None if found.children_count or data is None else data
+        below = tree_in_zookeeper(zk, f"{top}/{name}")
+        tree.update({f"{name}/{path}": value for path, value in below.items()})
+    return tree
+
+
+def create_children(server, path, count, value=b"0"):
+    """path/n0 ... by one client, in bursts."""
+    conn = server.raw()
+    conn.ok(z.CREATE, z.create_body(path, None))
+    for begin in range(0, count, 500):
+        numbers = range(begin, min(count, begin + 500))
+        for number in numbers:
+            conn.request(z.CREATE, z.create_body(f"{path}/n{number}", value))
+        for _ in numbers:
+            assert conn.answer().err == 0
+    conn.close()
+
+
+def put(server, path, data=b"x"):
+    """In a session that ends at once, as kazoo's would take a while."""
+    conn = server.raw()
+    conn.ok(z.CREATE, z.create_body(path, data))
+    conn.call(z.CLOSE)

@@ -4,16 +4,16 @@ on two mounts of one tree, where its $THERE is the second one: it must print the
 same files in both mounts and in ZooKeeper. mount/test_everyday.py has what is not the same.
 The scripts of everyday/posix run with -o posix, and must also leave the same modes, owners and links."""
 import fcntl
-import os
 import re
-import stat
 from pathlib import Path
 
 import pytest
 
 from harness.bench import REPO
+from harness.files import metadata_on_disk, tree_on_disk
 from harness.namespaces import ON_HOST_NETWORK
 from harness.servers import KINDS
+from harness.tree import tree_in_zookeeper
 from harness.waiting import TIMEOUT, wait_for
 
 TELL = Path(__file__).parents[1] / "harness" / "story.sh"
@@ -74,34 +74,6 @@ def told(bench, story, here, there):
     for pattern, name in CHANCE:
         output = pattern.sub(name, output)
     return f"{output}exit status {done.returncode}\n"
-
-
-def tree_on_disk(folder):
-    """path -> bytes, a link's target, or None of a directory."""
-
-    def content(path):
-        return os.readlink(bytes(path)) if path.is_symlink() else None if path.is_dir() else path.read_bytes()
-
-    return {str(path.relative_to(folder)): content(path) for path in folder.rglob("*")}
-
-
-def metadata_on_disk(folder):
-    """path -> mode, owner and group."""
-    found = {str(path.relative_to(folder)): path.lstat() for path in folder.rglob("*")}
-    return {path: (stat.filemode(s.st_mode), s.st_uid, s.st_gid) for path, s in found.items()}
-
-
-def tree_in_zookeeper(zk, top):
-    """The same of the znodes below top, without the queues of locks."""
-    tree = {}
-    for name in zk.get_children(top):
-        if name.startswith(".zklock."):
-            continue
-        data, found = zk.get(f"{top}/{name}")
-        tree[name] = None if found.children_count or data is None else data
-        below = tree_in_zookeeper(zk, f"{top}/{name}")
-        tree.update({f"{name}/{path}": value for path, value in below.items()})
-    return tree
 
 
 judged = {}  # story -> what it says and leaves in a local directory

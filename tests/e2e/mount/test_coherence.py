@@ -14,9 +14,8 @@ import pytest
 
 from harness import rawzk as z
 from harness.settings import IS_OLD_KERNEL
+from harness.timeouts import expire
 from harness.waiting import TIMEOUT, wait_for
-
-from .timeouts import expire
 
 pytestmark = [pytest.mark.threads, pytest.mark.watches]
 

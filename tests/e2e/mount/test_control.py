@@ -8,17 +8,11 @@ import time
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+from harness.files import fails_with
+from harness.timeouts import SHORT_SESSION
 from harness.waiting import wait_for
 
-from .timeouts import SHORT_SESSION
-
 READ_ONLY = make_acl("world", "anyone", read=True, admin=True)
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as error:
-        call(*args)
-    assert error.value.errno == number, os.strerror(error.value.errno)
 
 
 def attribute(path, name):

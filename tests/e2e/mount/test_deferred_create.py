@@ -13,16 +13,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
+from harness.files import fails_with
 from harness.txnlog import read_changes
 from harness.waiting import wait_for
 
 FLAGS = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as caught:
-        call(*args)
-    assert caught.value.errno == number, caught.value
 
 
 @pytest.fixture

@@ -7,21 +7,8 @@ import time
 
 import pytest
 
-from harness import rawzk as z
+from harness.tree import create_children
 from harness.waiting import wait_for
-
-
-def create_children(server, path, count, value=b"0"):
-    """path/n0 ... by one client, in bursts."""
-    conn = server.raw()
-    conn.ok(z.CREATE, z.create_body(path, None))
-    for begin in range(0, count, 500):
-        numbers = range(begin, min(count, begin + 500))
-        for number in numbers:
-            conn.request(z.CREATE, z.create_body(f"{path}/n{number}", value))
-        for _ in numbers:
-            assert conn.answer().err == 0
-    conn.close()
 
 
 def names(count):

@@ -12,11 +12,10 @@ from kazoo.security import make_acl, make_digest_acl
 
 from harness import disks
 from harness.bench import ZKFS
+from harness.files import fails_with
+from harness.mounts import forget_everything
+from harness.timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, expire, long_sessions
 from harness.waiting import wait_for
-
-from .test_files import fails_with
-from .test_leaks import forget_everything
-from .timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, expire, long_sessions
 
 SERVING = r" WARN +cache no server answers; serving the copy"
 

@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
+from harness.files import fails_with
 from harness.mounts import Mount
+from harness.timeouts import LONG_SESSION, SHORT_SESSION, expire, long_sessions
 from harness.waiting import wait_for
-
-from .timeouts import LONG_SESSION, SHORT_SESSION, expire, long_sessions
 
 pytestmark = pytest.mark.threads
 
@@ -45,12 +45,6 @@ def held():
     held = Held()
     yield held
     held.close()
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as error:
-        call(*args)
-    assert error.value.errno == number, os.strerror(error.value.errno)
 
 
 def gone(zk, path):

@@ -9,9 +9,10 @@ import pytest
 from kazoo.security import make_acl
 
 from harness import rawzk as z
+from harness.mounts import metric
+from harness.timeouts import SHORT_SESSION, expire
+from harness.tree import create_children
 from harness.waiting import TIMEOUT, wait_for
-from .test_scratch import metric
-from .timeouts import SHORT_SESSION, expire
 
 pytestmark = [pytest.mark.threads, pytest.mark.watches]
 
@@ -236,16 +237,6 @@ def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount
         watcher.wait(f"big/n{number}", "CLOSE_WRITE")
     zk.delete("/big/n7")
     watcher.wait("big/n7", "DELETE")
-
-
-def create_children(server, path, count):
-    conn = server.raw()
-    conn.ok(z.CREATE, z.create_body(path, None))
-    for begin in range(0, count, 500):
-        for number in range(begin, begin + 500):
-            conn.request(z.CREATE, z.create_body(f"{path}/n{number}", b"0"))
-        for _ in range(500):
-            assert conn.answer().err == 0
 
 
 # ---- not twice -----------------------------------------------------------------------------------

@@ -15,16 +15,10 @@ import pytest
 
 from harness import rawzk as z
 from harness.ensemble import Ensemble
+from harness.files import fails_with
+from harness.mounts import helper_and_begin, helper_of, helpers
+from harness.timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, long_sessions
 from harness.waiting import holds_for, wait_for
-
-from .timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, long_sessions
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as error:
-        call(*args)
-    assert error.value.errno == number, os.strerror(error.value.errno)
-
 
 # ---- the ensemble does not answer ----------------------------------------------------------------
 
@@ -300,30 +294,6 @@ def test_daemon_that_gets_no_memory(mount, zk):
 
 
 # ---- the event helper goes -----------------------------------------------------------------------
-
-
-def helpers():
-    """Event helpers of all mounts: process id, state, process id of the daemon, and when it began."""
-    for stat in Path("/proc").glob("[0-9]*/stat"):
-        try:
-            name, _, rest = stat.read_text().partition("(")[2].rpartition(")")
-        except OSError:
-            continue
-        if name == "zkfs-events":
-            state, parent, *more = rest.split()
-            yield int(stat.parent.name), state, int(parent), int(more[17])
-
-
-def helper_and_begin(mount):
-    """Of the mount's event helper. Its process id alone may be one that was used before: see
-    test_no_stranger_is_taken_for_the_helper."""
-    ours = ((pid, begin) for pid, state, parent, begin in helpers() if parent == mount.process.pid and state != "Z")
-    return next(ours, (None, None))
-
-
-def helper_of(mount):
-    """The process id of the mount's event helper."""
-    return helper_and_begin(mount)[0]
 
 
 @pytest.mark.threads

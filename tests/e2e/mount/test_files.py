@@ -17,12 +17,10 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness import rawzk as z
 from harness.bench import BROKEN_LINE, QUOTA_LINE, ZKCLI
+from harness.files import LIBC, LIMIT, fails_with, rename2
+from harness.timeouts import LONG_SESSION, SHORT_TIMEOUT, long_sessions
 from harness.txnlog import read_changes
 from harness.waiting import TIMEOUT, wait_for
-
-from .timeouts import LONG_SESSION, SHORT_TIMEOUT, long_sessions
-
-LIMIT = 1048575 - 20  # less the path's length: what fits a request
 
 
 @pytest.fixture
@@ -38,12 +36,6 @@ def zk(zk, mounts):
 
     zk.create = create_and_wait
     return zk
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as error:
-        call(*args)
-    assert error.value.errno == number, os.strerror(error.value.errno)
 
 
 # ---- what is a file, what a directory ------------------------------------------------------------
@@ -610,14 +602,6 @@ def test_rename_over_a_file_changes_the_target_in_one_multi(server, zk, tap, new
     assert watcher.next_event() == z.Event("changed", 3, "/target")
     watcher.ping()
     assert watcher.events == []
-
-
-LIBC = ctypes.CDLL(None, use_errno=True)
-
-
-def rename2(source, target, flags):
-    if LIBC.renameat2(-100, os.fsencode(source), -100, os.fsencode(target), flags) != 0:
-        raise OSError(ctypes.get_errno(), "renameat2")
 
 
 def fallocate(descriptor, size):

@@ -8,8 +8,8 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.bench import ZKFS
+from harness.files import fails_with
 from harness.waiting import wait_for
-from .test_files import fails_with
 
 pytestmark = [pytest.mark.watches, pytest.mark.apache_ci]
 

@@ -2,7 +2,6 @@
 """Who the mount is to the ensemble, and who may use it on this host."""
 import errno
 import os
-import stat
 import subprocess
 from pathlib import Path
 
@@ -11,20 +10,14 @@ from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl, make_digest_acl
 
 from harness.bench import ZKFS
+from harness.files import fails_with, mode
 from harness.servers import APACHE_IS_39
+from harness.timeouts import expire
 from harness.waiting import wait_for
-
-from .timeouts import expire
 
 PASSWORD = "pass-word:with-colon"
 BOB = make_digest_acl("bob", PASSWORD, all=True)
 READ_ONLY = make_acl("world", "anyone", read=True)
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as error:
-        call(*args)
-    assert error.value.errno == number, os.strerror(error.value.errno)
 
 
 @pytest.fixture
@@ -38,11 +31,6 @@ def auth_file(bench):
 @pytest.fixture
 def bob(server):
     return server.client(auth_data=[("digest", f"bob:{PASSWORD}")])
-
-
-def mode(path):
-    """As ls shows it."""
-    return stat.filemode(os.stat(path).st_mode)
 
 
 # Of a znode that may not be read. What else the ACL grants cannot be told; servers since 3.8.4 deny even its Stat.

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a mount takes it gives back: memory, descriptors, sessions, watches; after many operations,
 after many mounts, and as valgrind counts it. LEAK_ROUNDS=1000 makes that 100,000 operations."""
-import ctypes
 import os
 import re
 import subprocess
@@ -12,11 +11,10 @@ import pytest
 
 from harness import rawzk
 from harness.bench import ZKFS
-from harness.mounts import Mount
-from harness.servers import Host
+from harness.memory import also_checks_memory, resident_kib
+from harness.mounts import Mount, forget_everything, metric
+from harness.servers import Host, watches
 from harness.waiting import TIMEOUT, wait_for
-from .test_scratch import metric
-from .test_watchers import also_checks_memory, resident_kib
 
 ROUNDS = int(os.environ.get("LEAK_ROUNDS", "100"))
 AT_ONCE = 4
@@ -173,21 +171,7 @@ def test_memcheck(bench, server, zk, mounts, memcheck):
 
 # ---- watches that nobody needs -------------------------------------------------------------------
 
-MS_REMOUNT = 32
 LOOKED_AT = 10_000
-
-
-def forget_everything(mount):
-    """Has the kernel drop the names of this mount that nobody holds, as it does without memory."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    done = libc.mount(b"", bytes(mount.path), b"", MS_REMOUNT, b"")
-    assert done == 0, os.strerror(ctypes.get_errno())
-
-
-def watches(server):
-    """At the server, of all its sessions."""
-    found = re.search(r"Total watches:(\d+)", server.four_letter("wchs"))
-    return int(found[1])
 
 
 @pytest.mark.slow

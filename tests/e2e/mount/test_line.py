@@ -20,9 +20,8 @@ from harness.ensemble import Ensemble
 from harness.mounts import Mount
 from harness.name_server import NameServer
 from harness.servers import LOOPBACK, Host, Server
+from harness.timeouts import LONG_SESSION, SHORT_SESSION, long_sessions
 from harness.waiting import TIMEOUT, holds_for, wait_for
-
-from .timeouts import LONG_SESSION, SHORT_SESSION, long_sessions
 
 NOBODY = "10.73.0.200"
 # A mount namespace of its own, whose mounts below a shared one are seen outside.

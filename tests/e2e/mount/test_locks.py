@@ -15,10 +15,10 @@ from kazoo.exceptions import NoNodeError
 
 from harness import rawzk as z
 from harness.curator import Curator, compile_curator
+from harness.files import LIMIT, fails_with
+from harness.mounts import metric
+from harness.timeouts import SHORT_SESSION, expire, long_sessions
 from harness.waiting import TIMEOUT, wait_for
-from .test_files import LIMIT, fails_with
-from .test_scratch import metric
-from .timeouts import SHORT_SESSION, expire, long_sessions
 
 pytestmark = pytest.mark.threads
 

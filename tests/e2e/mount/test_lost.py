@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
+from harness.files import fails_with, rename2
 from harness.waiting import TIMEOUT
-from .test_files import fails_with, rename2
 
 pytestmark = pytest.mark.watches
 

@@ -10,10 +10,10 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk as z
 from harness.bench import BIN
+from harness.files import fails_with, rename2
 from harness.namespaces import AS_NOBODY
+from harness.timeouts import SHORT_TIMEOUT
 from harness.waiting import TIMEOUT, wait_for
-from .test_files import fails_with, rename2
-from .timeouts import SHORT_TIMEOUT
 
 POSIX = ["posix", "allow_other"]
 USER = ["setpriv", "--reuid=1234", "--regid=1234", "--clear-groups"]

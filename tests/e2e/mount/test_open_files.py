@@ -10,9 +10,8 @@ import time
 
 import pytest
 
+from harness.timeouts import SHORT_TIMEOUT
 from harness.waiting import TIMEOUT, wait_for
-
-from .timeouts import SHORT_TIMEOUT
 
 # ---- O_SYNC and O_DSYNC --------------------------------------------------------------------------
 

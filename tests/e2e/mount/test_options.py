@@ -9,17 +9,10 @@ import pytest
 
 from harness.bench import REPO, ZKFS
 from harness.ensemble import Ensemble
+from harness.files import fails_with
 from harness.mounts import Mount
+from harness.timeouts import SHORT_SESSION
 from harness.waiting import TIMEOUT, wait_for
-
-from .timeouts import SHORT_SESSION
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as error:
-        call(*args)
-    assert error.value.errno == number, os.strerror(error.value.errno)
-
 
 # ---- what is written -----------------------------------------------------------------------------
 

@@ -6,8 +6,8 @@ import os
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
+from harness.files import LIMIT, fails_with, rename2
 from harness.txnlog import read_changes
-from .test_files import LIMIT, fails_with, rename2
 
 RENAME_EXCHANGE = 2
 

@@ -6,9 +6,9 @@ import threading
 
 import pytest
 
+from harness.timeouts import SHORT_SESSION
 from harness.waiting import TIMEOUT, wait_for
 
-from .timeouts import SHORT_SESSION
 
 NEWS, GONE = select.POLLPRI, select.POLLPRI | select.POLLERR
 

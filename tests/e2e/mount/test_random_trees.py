@@ -11,8 +11,9 @@ from collections import Counter, namedtuple
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
+from harness.files import metadata_on_disk, tree_on_disk
+from harness.tree import tree_in_zookeeper
 from harness.waiting import wait_for
-from .test_as_local import metadata_on_disk, tree_in_zookeeper, tree_on_disk
 
 SEEDS = int(os.environ.get("TREE_SEEDS", 40))
 ACLS = [OPEN_ACL_UNSAFE + [extra] for extra in (make_acl("ip", "10.0.0.1", read=True), make_digest_acl("app", "pw", all=True))]

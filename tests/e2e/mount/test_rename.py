@@ -8,10 +8,10 @@ import os
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
+from harness.files import LIMIT, fails_with, rename2
+from harness.mounts import metric
 from harness.txnlog import read_changes
 from harness.waiting import TIMEOUT, wait_for
-from .test_files import LIMIT, fails_with, rename2
-from .test_scratch import metric
 
 pytestmark = pytest.mark.watches
 

@@ -12,9 +12,9 @@ import signal
 import pytest
 
 from harness.bench import BROKEN_LINE
+from harness.files import fails_with
+from harness.timeouts import long_sessions
 from harness.waiting import wait_for
-from .test_files import fails_with
-from .timeouts import long_sessions
 
 pytestmark = [long_sessions, pytest.mark.watches]
 WENT_BACK = r"ERROR zkc zxid regression"

@@ -8,9 +8,8 @@ import pytest
 
 from harness import rawzk as z
 from harness.lockstep import LockstepRelay
+from harness.timeouts import LONG_SESSION, long_sessions
 from harness.waiting import wait_for
-
-from .timeouts import LONG_SESSION, long_sessions
 
 pytestmark = long_sessions
 

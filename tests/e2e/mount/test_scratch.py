@@ -15,6 +15,8 @@ from pathlib import Path
 import pytest
 from kazoo.security import make_acl
 
+from harness.files import fails_with
+from harness.mounts import metric
 from harness.txnlog import read_changes
 from harness.waiting import TIMEOUT, wait_for
 
@@ -59,12 +61,6 @@ class Config:
 @pytest.fixture
 def config(server, zk, mount):
     return Config(server, zk, mount)
-
-
-def fails_with(number, call, *args):
-    with pytest.raises(OSError) as caught:
-        call(*args)
-    assert caught.value.errno == number, caught.value
 
 
 # backupskip= : vim's default makes no backup below /tmp, where the mount of this test is.
@@ -434,10 +430,6 @@ def test_tar_overwrite_writes_the_file_that_is_there(bench, config):
     bench.path("app.conf").write_bytes(NEW)
     bench.sh(f"tar -cf new.tar app.conf; cd {config.folder} && tar --overwrite -xf $OLDPWD/new.tar")
     config.was_saved()
-
-
-def metric(mount, name):
-    return mount.stats()[name]
 
 
 def test_memory_is_bounded(new_mount, zk):

@@ -11,10 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
+from harness.files import fails_with
 from harness.settings import IS_OLD_KERNEL, mount_in
 from harness.waiting import wait_for
-
-from .test_files import fails_with
 
 pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
 

@@ -9,10 +9,9 @@ import time
 import pytest
 
 from harness import rawzk as z
+from harness.timeouts import LONG_SESSION, long_sessions
 from harness.tree import differences, read_tree
 from harness.waiting import holds_for, wait_for
-
-from .timeouts import LONG_SESSION, long_sessions
 
 pytestmark = pytest.mark.threads
 

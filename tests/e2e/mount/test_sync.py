@@ -7,9 +7,9 @@ import time
 
 import pytest
 
-from .test_directories import create_children
-from .test_failures import helper_of
-from .timeouts import expire
+from harness.mounts import helper_of
+from harness.timeouts import expire
+from harness.tree import create_children
 
 pytestmark = [pytest.mark.threads, pytest.mark.watches]
 

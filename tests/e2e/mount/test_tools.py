@@ -6,8 +6,8 @@ import threading
 
 import pytest
 
+from harness.tree import create_children
 from harness.waiting import TIMEOUT, wait_for
-from .test_events import create_children
 
 
 @pytest.fixture

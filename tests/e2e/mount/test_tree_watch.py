@@ -7,8 +7,9 @@ import pytest
 from kazoo.security import make_acl
 
 from harness import rawzk as z
+from harness.mounts import forget_everything
+from harness.servers import watches
 from harness.waiting import TIMEOUT, wait_for
-from .test_leaks import forget_everything, watches
 
 FILES = 1000
 FEW = 10

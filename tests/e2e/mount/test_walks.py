@@ -8,9 +8,10 @@ import subprocess
 import pytest
 
 from harness import rawzk as z
+from harness.servers import watches
+from harness.timeouts import LONG_SESSION, long_sessions
 from harness.waiting import wait_for
 
-from .timeouts import LONG_SESSION, long_sessions
 
 FOLDERS, FILES = 20, 60
 
@@ -39,10 +40,6 @@ def settled(mount):
     """The same, once no more follow: what is watched by one watch gets rid of others in the background."""
     mount.sync()
     return requests(mount)
-
-
-def watches(server):
-    return int(re.search(r"Total watches:(\d+)", server.four_letter("wchs"))[1])
 
 
 @pytest.mark.own_server()

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from harness import rawzk as z
+from harness.memory import also_checks_memory, resident_kib
 from harness.waiting import TIMEOUT, wait_for
 
 pytestmark = pytest.mark.watches
@@ -469,20 +470,6 @@ def test_mount_point_that_is_mounted_over_still_hears(bench, new_mount, zk):
 
 
 # ---- floods --------------------------------------------------------------------------------------
-
-
-also_checks_memory = pytest.mark.parametrize(
-    "checks_memory",
-    [
-        pytest.param(False, id="any build", marks=pytest.mark.slow),
-        pytest.param(True, id="memory", marks=pytest.mark.no_sanitizer("sanitizers keep freed memory resident")),
-    ],
-)
-
-
-def resident_kib(pid):
-    status = Path(f"/proc/{pid}/status").read_text()
-    return int(next(line.split()[1] for line in status.splitlines() if line.startswith("VmRSS")))
 
 
 @also_checks_memory

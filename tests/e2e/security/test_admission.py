@@ -10,11 +10,11 @@ from harness import rawzk
 from harness.bench import ZKCLI
 from harness.pki import DAY, HOUR, LOCALHOST, MINUTE, Identity, Web, crl_at, key_usage, ocsp_at
 from harness.ports import free_port
+from harness.realm import ALIAS
 from harness.sasl import keytab_section, server_of
 from harness.servers import NEVER_MS, QUICK_JVM
 from harness.waiting import wait_for
 
-from .test_login_environments import ALIAS, with_aliases  # noqa: F401
 
 ADMIT, REFUSE = (True, True), (False, False)  # by Apache's server, by zkserver
 ONLY_APACHE = (True, False)  # each such row is in docs/differences.md

@@ -144,18 +144,6 @@ def test_what_does_not_fit_together(server, zkcli, bob):
     assert "sasl:USER:PASSWORD" in refusal(f"auth_file={bob}")
 
 
-@pytest.fixture(params=SERVERS)
-def kerberos_server(request, bench, new_server, realm):
-    path = bench.path("jaas.conf")
-    service = "zookeeper/localhost"
-    path.write_text(keytab_section("Server", realm.keytab(service), f"{service}@TEST.ZK"))
-    config = f"-Djava.security.krb5.conf={realm.config}"
-    ours = {"java.security.krb5.conf": realm.config} if request.param == "zkserver" else {}
-    made = server_of(new_server, request.param, path, jvm=[config], **ours)
-    made.environment = {"KRB5RCACHEDIR": str(realm.folder)}
-    return made.start()
-
-
 @pytest.mark.threads
 @pytest.mark.apache_ci
 def test_by_kerberos(kerberos_server, realm, zkcli):

@@ -4,47 +4,18 @@ import pytest
 from harness import rawzk
 from harness.bench import ZKCLI
 from harness.mounts import Mount
-from harness.sasl import DIGEST, keytab_section, section, server_of
+from harness.namespaces import mounted
+from harness.realm import ALIAS
+from harness.sasl import DIGEST, configure_kerberos, section, server_of, server_with_keytab, whoami
 from harness.servers import Host
 from harness.tap import Tap
 from harness.waiting import wait_for
-
-from .test_quorum_sasl import configure_kerberos
-
-ALIAS = "zk.example.test"
-
-
-def mounted(*mount_arguments):
-    """A command prefix that runs a program in a mount namespace with one more mount."""
-    return ("unshare", "-m", "sh", "-c", f'mount {" ".join(map(str, mount_arguments))} && exec "$@"', "sh")
-
-
-@pytest.fixture
-def with_aliases(bench, realm):
-    """A command prefix under which Kerberos canonicalizes ALIAS and localhost to node7.example.test."""
-    hosts = bench.path("hosts")
-    hosts.write_text(f"127.0.0.1 node7.example.test {ALIAS} localhost\n")
-    realm.config.write_text(realm.config.read_text().replace("canonicalize_hostname = false", "canonicalize_hostname = true"))
-    return mounted("--bind", hosts, "/etc/hosts")
-
-
-def kerberos_server(bench, new_server, realm, principal, keytab):
-    jaas = bench.path("jaas.conf")
-    jaas.write_text(keytab_section("Server", keytab, f"{principal}@TEST.ZK"))
-    server = server_of(new_server, "zkserver", jaas)
-    server.environment = {**realm.environment}
-    return server
-
-
-def whoami(bench, address, options, env=None, prefix=()):
-    done = bench.run([*prefix, ZKCLI, "-server", address, "-o", options, "whoami"], env=env, check=False)
-    return done.stdout + done.stderr
 
 
 def test_server_principal_on_an_alias(bench, new_server, realm, with_aliases):
     """The server accepts tickets for its configured principal, and for no other in its keytab."""
     keytab = realm.keytab(f"zookeeper/{ALIAS}", "zookeeper/node7.example.test")
-    server = kerberos_server(bench, new_server, realm, f"zookeeper/{ALIAS}", keytab)
+    server = server_with_keytab(bench, new_server, realm, f"zookeeper/{ALIAS}", keytab)
     server.host = server.host._replace(prefix=with_aliases)
     server.start()
     client = {"env": realm.log_in("alice"), "prefix": with_aliases}
@@ -54,7 +25,7 @@ def test_server_principal_on_an_alias(bench, new_server, realm, with_aliases):
 
 
 def test_client_falls_back_to_the_host_as_written(bench, new_server, realm, with_aliases):
-    server = kerberos_server(bench, new_server, realm, f"zookeeper/{ALIAS}", realm.keytab(f"zookeeper/{ALIAS}")).start()
+    server = server_with_keytab(bench, new_server, realm, f"zookeeper/{ALIAS}", realm.keytab(f"zookeeper/{ALIAS}")).start()
     assert "sasl: alice@" in whoami(bench, f"{ALIAS}:{server.port}", "kerberos", realm.log_in("alice"), with_aliases)
 
 
@@ -70,7 +41,7 @@ def test_members_with_a_principal_on_an_alias(bench, new_ensemble, realm, with_a
 
 def test_server_with_a_read_only_var_tmp(bench, new_server, realm):
     """The replay cache moves to dataDir."""
-    server = kerberos_server(bench, new_server, realm, "zookeeper/localhost", realm.keytab("zookeeper/localhost"))
+    server = server_with_keytab(bench, new_server, realm, "zookeeper/localhost", realm.keytab("zookeeper/localhost"))
     read_only = mounted("-t tmpfs -o ro none /var/tmp")
     server.host = server.host._replace(prefix=(*read_only, "env", "-u", "KRB5RCACHEDIR", "-u", "TMPDIR"))
     server.start()

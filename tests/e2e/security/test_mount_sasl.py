@@ -4,15 +4,15 @@ import fcntl
 import os
 import re
 import shutil
-import stat
 import time
 
 import pytest
 from harness.bench import ZKFS
 from harness.curator import Curator, compile_curator
+from harness.files import mode
 from harness.mounts import Mount
 from harness.ports import free_port
-from harness.sasl import DIGEST, PASSWORDS, PROVIDER, kazoo, keytab_section, section, server_of
+from harness.sasl import DIGEST, PASSWORDS, PROVIDER, kazoo, section, server_of
 from harness.servers import NEVER_MS, QUICK_JVM
 from harness.tap import Tap
 from harness.waiting import wait_for
@@ -49,10 +49,6 @@ def login_of(bench):
         return path
 
     return write
-
-
-def mode(path):
-    return stat.filemode(os.stat(path).st_mode)
 
 
 @pytest.mark.apache_ci
@@ -195,18 +191,6 @@ def test_new_password_and_an_ensemble_that_went_back(bench, new_server, jaas, lo
     server.start()
     wait_for("it is empty", lambda: os.listdir(mount.path) == ["zookeeper"])
     mount.close()
-
-
-@pytest.fixture(params=SERVERS)
-def kerberos_server(request, bench, new_server, realm):
-    path = bench.path("kerberos.conf")
-    service = "zookeeper/localhost"
-    path.write_text(keytab_section("Server", realm.keytab(service), f"{service}@TEST.ZK"))
-    config = f"-Djava.security.krb5.conf={realm.config}"
-    ours = {"java.security.krb5.conf": realm.config} if request.param == "zkserver" else {}
-    made = server_of(new_server, request.param, path, jvm=[config], **ours)
-    made.environment = {"KRB5RCACHEDIR": str(realm.folder)}
-    return made.start()
 
 
 @pytest.mark.threads

@@ -3,7 +3,6 @@
 import os
 import shutil
 import socket
-import stat
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +13,7 @@ import pytest
 from harness.admin import AdminPort
 from harness.bench import BROKEN_LINE, ZKCLI, ZKFS
 from harness.certificates import Authority
+from harness.files import mode
 from harness.mounts import Mount
 from harness.ports import free_port
 from harness.servers import SUPER
@@ -132,10 +132,6 @@ def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount,
     lines = len(closed_mount.process.log().splitlines())
     connects_again()
     assert kept not in "\n".join(closed_mount.process.log().splitlines()[lines:])
-
-
-def mode(path):
-    return stat.filemode(os.stat(path).st_mode)
 
 
 @pytest.mark.threads

@@ -3,11 +3,9 @@
 import pytest
 from harness.ensemble import Writer
 from harness.learner import Learner
-from harness.sasl import DIGEST, PASSWORDS, keytab_section, section
-from harness.servers import QUICK_JVM, Host
+from harness.sasl import DIGEST, configure, configure_kerberos, section
+from harness.servers import Host
 from harness.waiting import wait_for
-
-KEYS = ("quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl")
 
 
 def jaas(bench, password="among-us", name="jaas.conf"):
@@ -15,14 +13,6 @@ def jaas(bench, password="among-us", name="jaas.conf"):
     learner = section("QuorumLearner", DIGEST, username="member", password=password)
     path.write_text(section("QuorumServer", DIGEST, user_member=password) + learner)
     return path
-
-
-def configure(server, file, steps=3):
-    """So many of the switches are on."""
-    on = {key: str(number < steps).lower() for number, key in enumerate(KEYS)}
-    server.settings.update({"java.security.auth.login.config": file, **on})
-    server.jvm = [*QUICK_JVM, PASSWORDS, f"-Djava.security.auth.login.config={file}"]
-    server.write_config()
 
 
 def is_logged_in(server):
@@ -103,20 +93,6 @@ def test_it_is_turned_on_without_an_outage(bench, new_ensemble, kinds):
     writer.stop()
     tree = ensemble.assert_equal_trees()
     assert set(writer.acknowledged) <= set(tree)
-
-
-def configure_kerberos(bench, realm, ensemble, learner=None):
-    """Members are told by the host in their principals."""
-    principal = "zkquorum/localhost"
-    keytab = realm.keytab(principal)
-    file = bench.path("jaas.conf")
-    own = (realm.keytab(learner), f"{learner}@TEST.ZK") if learner else (keytab, f"{principal}@TEST.ZK")
-    file.write_text(keytab_section("QuorumServer", keytab, f"{principal}@TEST.ZK") + keytab_section("QuorumLearner", *own))
-    for server in ensemble.servers:
-        configure(server, file)
-        server.jvm.append(f"-Djava.security.krb5.conf={realm.config}")
-        server.environment = {**realm.environment}
-    return keytab
 
 
 @pytest.mark.parametrize("kinds", [["zkserver"] * 3, ["apache", "zkserver", "apache"]], ids="-".join)

@@ -5,12 +5,10 @@ import shutil
 
 import pytest
 from harness.mounts import Mount
+from harness.sasl import configure_kerberos, server_with_keytab, whoami
 from harness.servers import Host
 from harness.tap import Tap
 from harness.waiting import wait_for
-
-from .test_login_environments import kerberos_server, whoami
-from .test_quorum_sasl import configure_kerberos
 
 QUORUM = "zkquorum/localhost"
 SERVICE = "zookeeper/localhost"
@@ -82,7 +80,7 @@ def test_keytab_rotation_between_members(bench, realm, ensemble, keeps_old_keys)
 def test_mount_discards_a_refused_ticket(bench, new_server, realm, source):
     bench.expect_log("refusing the SASL login", r"(WARN|ERROR) +zkc ")
     keytab = realm.keytab(SERVICE)
-    server = kerberos_server(bench, new_server, realm, SERVICE, keytab).start()
+    server = server_with_keytab(bench, new_server, realm, SERVICE, keytab).start()
     tap = Tap(bench, server.port)
     env = realm.log_in("alice")
     options = ["kerberos", "acl=auth::cdrwa", "session_timeout=600"]
@@ -102,7 +100,7 @@ def test_mount_discards_a_refused_ticket(bench, new_server, realm, source):
 
 @pytest.fixture
 def server(bench, new_server, realm):
-    return kerberos_server(bench, new_server, realm, SERVICE, realm.keytab(SERVICE)).start()
+    return server_with_keytab(bench, new_server, realm, SERVICE, realm.keytab(SERVICE)).start()
 
 
 def test_renewal_keeps_the_owner_of_a_ticket_cache(bench, realm, server):

@@ -3,10 +3,9 @@
 import pytest
 from harness.bench import ZKSERVER
 from harness.ports import free_port
-from harness.sasl import DIGEST, kazoo, section, server_of
+from harness.sasl import DIGEST, kazoo, section, server_of, server_with_keytab
 from kazoo.security import make_acl, make_digest_acl
 
-from .test_login_environments import kerberos_server
 
 EQUAL, DIFFERENT, TROUBLE = 0, 1, 2
 
@@ -48,7 +47,7 @@ def test_tls_and_password(bench, new_server, authority, kind):
 
 def test_kerberos(bench, new_server, realm):
     keytab = realm.keytab("zookeeper/localhost")
-    servers = [kerberos_server(bench, new_server, realm, "zookeeper/localhost", keytab).start() for _ in range(2)]
+    servers = [server_with_keytab(bench, new_server, realm, "zookeeper/localhost", keytab).start() for _ in range(2)]
     for number, server in enumerate(servers):
         server.client().create("/f", b"%d" % number, acl=[make_acl("sasl", "alice@TEST.ZK", all=True)])
     status, output = verify(bench, *(f"localhost:{s.port}" for s in servers), "kerberos", realm.log_in("alice"))

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """The harness must be able to fail: what a test leaves behind is found, named and removed."""
-import os
 import re
 import shutil
 import subprocess
@@ -12,6 +11,7 @@ import pytest
 from harness import rawzk as z
 from harness.bench import Bench, mount_table
 from harness.complaints import complaints_in
+from harness.inner_run import run_alone
 from harness.waiting import TIMEOUT, NotComing, wait_for
 
 
@@ -135,19 +135,6 @@ def daemon(bench):
 def test_hangs(daemon):
     time.sleep(1000)
 """
-
-
-def run_alone(folder, test, *options):
-    """A run of pytest with that test only."""
-    here = Path(__file__).parents[1]
-    for name in ("conftest.py", "pytest.ini"):
-        shutil.copy(here / name, folder)
-    (folder / "harness").symlink_to(here / "harness")
-    (folder / "test_x.py").write_text(test)
-    argv = [sys.executable, "-m", "pytest", *options, str(folder)]
-    env = {k: v for k, v in os.environ.items() if not k.startswith("PYTEST")}
-    env["ZKFS_E2E_KEEP"] = str(folder / "kept")
-    return subprocess.run(argv, capture_output=True, text=True, timeout=TIMEOUT, env=env, cwd=folder)
 
 
 def test_hanging_test_is_ended_and_cleaned_up(tmp_path):

@@ -2,9 +2,8 @@
 """No test is left out silently."""
 import pytest
 
+from harness.inner_run import run_alone
 from harness.suites import suites_of
-
-from .test_harness import run_alone
 
 MARKED = """
 import pytest

@@ -14,6 +14,7 @@ from harness.bench import ZKSERVER
 from harness.disks import give_orders, in_a_shared_folder
 from harness.servers import SUPER
 from harness.terminal import Terminal
+from harness.tree import put
 from harness.waiting import wait_for
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
@@ -38,13 +39,6 @@ def tool(bench, ours):
         return run.returncode, run.stdout + run.stderr
 
     return run
-
-
-def put(server, path, data=b"x"):
-    """In a session that ends at once, as kazoo's would take a while."""
-    conn = server.raw()
-    conn.ok(z.CREATE, z.create_body(path, data))
-    conn.call(z.CLOSE)
 
 
 def names(server):

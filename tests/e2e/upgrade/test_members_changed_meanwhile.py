@@ -2,8 +2,7 @@
 """The members change while release 0.1.0 runs, which does not maintain version-2/members."""
 from harness.bench import ZKSERVER
 from harness.members import Filed, everybody_has
-
-from .test_rolling_upgrade import zkserver_of
+from harness.releases import zkserver_of
 
 
 def test_downgrade_change_members_and_upgrade(bench):

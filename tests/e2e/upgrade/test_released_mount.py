@@ -5,8 +5,8 @@ import os
 import pytest
 
 from harness.bench import REPO
+from harness.releases import RELEASES
 from harness.waiting import wait_for
-from .test_rolling_upgrade import RELEASES
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -3,26 +3,18 @@
 libzookeeper client read, write and watch throughout, and Scene.finish checks their history."""
 import itertools
 import signal
-import subprocess
 
 import pytest
 
-from harness.bench import REPO, ZKSERVER
+from harness.bench import ZKSERVER
 from harness.config_forms import FORMS, QUORUM_PORTS, Form, Ipv6, Ipv6Wildcard, Wildcard
 from harness.members import everybody_has
+from harness.releases import RELEASES, zkserver_of
 from harness.servers import SUPER
 from harness.waiting import TIMEOUT, wait_for
 
-RELEASES = subprocess.check_output([REPO / "tests/build-release", "--list"], text=True).split()
-
 # d9804b6 aborts when a peer's election handshake carries a wildcard address. The last two tests cover these cases.
 ABORTS = [("d9804b6", Wildcard), ("d9804b6", Ipv6Wildcard)]
-
-
-def zkserver_of(release):
-    program = REPO / "build/releases" / release / "zkserver"
-    assert program.exists(), f"{program} is missing: run tests/build-release"
-    return program
 
 
 class Deployment:

@@ -2,7 +2,7 @@
 """Mount options for tests that wait for a timeout, and for tests in which none may occur."""
 import pytest
 
-from harness import rawzk as z
+from . import rawzk as z
 
 # Short enough to wait for, long enough to survive a stall of two seconds.
 SHORT_SESSION = "session_timeout=4"
