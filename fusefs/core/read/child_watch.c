@@ -63,7 +63,7 @@ bool child_watch_on_event(struct core *core, struct inode *inode)
         struct renewal *r = xmalloc(sizeof(*r));
         *r = (struct renewal){ core, inode_ref(inode) };
         watch->has_timer = true;
-        zk_request_timer(core, REFRESH_RELIST_PAUSE_MS_MAX, on_pause, r);
+        zk_request_defer_read(core, REFRESH_RELIST_PAUSE_MS_MAX, on_pause, r);
     }
     return false;
 }

@@ -94,6 +94,8 @@ static void on_thinned(void *arg, const struct zkc_result *result)
         } else {
             go_on(t);
         }
+    } else if (is_full && t->tries < TRIES && !t->is_watched) {
+        zk_request_defer_read(t->core, PAUSE_MS, on_pause, t);
     } else if (is_full && t->tries < TRIES) {
         zk_request_timer(t->core, PAUSE_MS, on_pause, t);
     } else {

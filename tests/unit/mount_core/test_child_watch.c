@@ -115,6 +115,34 @@ static void test_lock_entries_do_not_delay_a_reported_name(void **state)
     pass_time();
 }
 
+/* The recursive watch does not report a name that was created without a connection. */
+static void test_a_delayed_renewal_is_a_pending_request(void **state)
+{
+    (void)state;
+    refetch_on_child(core, ZOO_CREATED_EVENT, "/d", ".zklock.a");
+    set_connected(false);
+    set_connected(true);
+    refetch_on_watch(core, ZOO_CHILD_EVENT, "/d");
+    expect_silence();
+    assert_int_equal(core->pending_requests, 1);
+    pass_time();
+    answer_renewal(2);
+    answer_listing(2, "a,b,c,new");
+    answer_rc("stat /d/new", ZNONODE);
+    assert_int_equal(core->pending_requests, 0);
+}
+
+/* Until it is set, changes of uncached files go unreported. */
+static void test_a_postponed_add_watch_is_a_pending_request(void **state)
+{
+    (void)state;
+    tree_watch_later(core, dir);
+    answer_rc("watch tree /d", ZBADARGUMENTS);
+    answer_renewal(0);
+    answer_stat("stat /d", after(0));
+    assert_int_equal(core->pending_requests, 1);
+}
+
 static void test_watches_are_removed_only_after_add_watch_is_confirmed(void **state)
 {
     (void)state;
@@ -145,6 +173,8 @@ int main(void)
         TEST(test_a_failed_renewal_falls_back_to_a_listing),
         TEST(test_lock_entries_delay_the_renewal),
         TEST(test_lock_entries_do_not_delay_a_reported_name),
+        TEST(test_a_delayed_renewal_is_a_pending_request),
+        TEST(test_a_postponed_add_watch_is_a_pending_request),
         TEST(test_watches_are_removed_only_after_add_watch_is_confirmed),
         TEST(test_a_refused_add_watch_leaves_both_watches),
     };
