@@ -30,6 +30,7 @@ struct zkc_state {
      * has. What is asked of the ensemble now is answered after that. */
     bool is_uncertain;
     int64_t id;      /* of the session that is, or was last, connected */
+    int timeout_ms;  /* of that session, as negotiated */
     int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */
     /* All changes up to this one have been told by the connection that there is, or was last. */
     int64_t heard_zxid;

@@ -141,6 +141,7 @@ void zkc_get_state(struct zkc *z, struct zkc_state *out)
     out->is_offline = !out->is_connected && z->offline;
     out->is_uncertain = clock_boot_ms() >= z->dial.certain_until_ms;
     out->id = z->session_id;
+    out->timeout_ms = z->timeout_ms;
     out->lost_ms = z->lost_ms;
     out->heard_zxid = z->trees.heard_zxid;
 }

@@ -63,7 +63,7 @@ struct zkc {
     atomic_bool offline;        /* changed by lock */
     bool auth_refused;          /* by lock: an identity, at the last try */
     bool doubtful;              /* by lock */
-    int timeout_ms;             /* by lock; negotiated */
+    atomic_int timeout_ms;      /* changed by lock; negotiated */
     bool reopen;                /* by lock: the session is beyond repair */
     bool takes_over;            /* by lock: ... or only its handle is */
     bool has_no_watches;        /* by lock: the handle has not been connected yet */

@@ -94,9 +94,9 @@ void lock_drop_owner(struct handle *h, uint64_t owner);
 /* Ends what was locked through a handle whose last descriptor is closed. */
 void lock_drop_handle(const struct handle *h);
 
-/* Returns the token of the lock that this process, or else another of this host, holds of the file; 0: none. It is
+/* Returns the lock that this process, or else another of this host, holds of the file; NULL: none. Its token, sm.fence, is
  * greater than those of all who held a conflicting lock before. */
-int64_t lock_fence(const struct core *core, const struct inode *inode, pid_t pid);
+const struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid);
 
 /* Adopts a predecessor's lock, of which the saved members are filled in. With a handle it is held. Without one its entries are
  * deleted, and a process that waited for it asks again. is_downgrading: LOCK_ACTION_LESS was in flight. */

@@ -75,18 +75,20 @@ void lock_query(struct request *r, const struct lock_spec *spec)
     free(queue);
 }
 
-int64_t lock_fence(const struct core *core, const struct inode *inode, pid_t pid)
+const struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid)
 {
-    int64_t fence = 0;
+    const struct lock *newest = NULL;
     list_for_each (i, &core->locks.all) {
         const struct lock *l = list_entry(i, struct lock, link);
         if (!lock_sm_is_granted(&l->sm) || l->inode != inode) {
             continue;
         }
         if (l->pid == pid) {
-            return l->sm.fence;
+            return l;
         }
-        fence = l->sm.fence > fence ? l->sm.fence : fence;
+        if (!newest || l->sm.fence > newest->sm.fence) {
+            newest = l;
+        }
     }
-    return fence;
+    return newest;
 }

@@ -15,6 +15,7 @@
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/acl_first.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
@@ -45,8 +46,9 @@ static const char *const attributes[] = { "czxid",      "mzxid",       "pzxid", 
                                           "kind",       "path" };
 enum { ATTRIBUTE_COUNT = sizeof(attributes) / sizeof(attributes[0]) };
 
-/* Not among the attributes of a znode: only who holds a lock through this mount has it. */
+/* Not among the attributes of a znode: only who holds a lock through this mount has them. */
 static const char fence_attribute[] = "user.zk.fence";
+static const char lease_attribute[] = "user.zk.lease";
 /* Only directories have this one, see xattr_data.c. */
 static const char data_attribute[] = "user.zk.data";
 
@@ -203,13 +205,52 @@ static void get_from_memory(struct request *r, const struct memfile *s, const ch
                 size);
 }
 
-static void get_fence(struct request *r, struct inode *inode, size_t size)
+struct lease {
+    struct request r;
+    int64_t fence;
+    size_t size;
+};
+
+static void on_lease_checked(void *arg, const struct zkc_result *result)
+{
+    struct lease *lease = arg;
+    struct buf text = BUF_EMPTY;
+    buf_printf(&text, "0x%" PRIx64 " %d", (uint64_t)lease->fence,
+               lease->r.core->session.timeout_ms);
+    xattr_reply(&lease->r, result->rc == ZNONODE ? ENODATA : errno_from_zk(result->rc), &text,
+                lease->size);
+    free(lease);
+}
+
+/* Checks the lock's entry in a multi, which a quorum commits. A server that has lost its leader still answers reads. */
+static void get_lease(struct request *r, const struct lock *l, size_t size)
+{
+    struct lease *lease = request_keep(r, sizeof(*lease), REQUEST_READS);
+    if (!lease) {
+        return;
+    }
+    lease->fence = l->sm.fence;
+    lease->size = size;
+    char *entry = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
+    const struct zkc_step check = { .type = ZKC_STEP_CHECK, .path = entry, .version = -1 };
+    zk_request_multi(lease->r.core, &check, 1, NULL, on_lease_checked, lease);
+    free(entry);
+}
+
+static void get_of_lock(struct request *r, struct inode *inode, const struct op *op)
 {
     bool stands_for_dir = inode->kind == INODE_CONTROL_LOCK || inode->kind == INODE_CONTROL_DATA;
-    int64_t fence = lock_fence(r->core, stands_for_dir ? inode_owner(inode) : inode, r->thread);
-    struct buf text = BUF_EMPTY;
-    buf_printf(&text, "0x%" PRIx64, (uint64_t)fence);
-    xattr_reply(r, fence == 0 ? ENODATA : 0, &text, size);
+    const struct lock *l =
+        lock_of_caller(r->core, stands_for_dir ? inode_owner(inode) : inode, r->thread);
+    if (!l || l->sm.fence == 0) {
+        reply_err(r, ENODATA);
+    } else if (strcmp(op->name, lease_attribute) == 0) {
+        get_lease(r, l, op->size);
+    } else {
+        struct buf text = BUF_EMPTY;
+        buf_printf(&text, "0x%" PRIx64, (uint64_t)l->sm.fence);
+        xattr_reply(r, 0, &text, op->size);
+    }
 }
 
 /* Returns the inode whose attributes this one shows, or NULL. A file of the control directory has those of the znode whose data
@@ -224,19 +265,20 @@ static struct inode *bearer_of(struct inode *inode)
 
 void ops_getxattr(struct request *r, const struct op *op)
 {
-    bool is_fence = strcmp(op->name, fence_attribute) == 0;
+    bool is_of_lock =
+        strcmp(op->name, fence_attribute) == 0 || strcmp(op->name, lease_attribute) == 0;
     bool is_data = strcmp(op->name, data_attribute) == 0;
     const char *attribute = attribute_of(op->name);
     struct inode *inode = ops_find(r, op->ino,
-                                   is_fence               ? 0
+                                   is_of_lock             ? 0
                                    : attribute || is_data ? precheck_read(r->core)
                                                           : no_attribute_errno(op->name));
     if (!inode) {
         return;
     }
     struct inode *bearer = bearer_of(inode);
-    if (is_fence) {
-        get_fence(r, inode, op->size);
+    if (is_of_lock) {
+        get_of_lock(r, inode, op);
     } else if (is_data && inode->kind == INODE_DIR) {
         xattr_data_get(r, op, inode);
     } else if (!bearer || !attribute) {

@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: Apache-2.0
+"""user.zk.lease: a quorum confirms a held lock."""
+import errno
+import fcntl
+import os
+
+import pytest
+
+
+def test_lease_is_a_transaction_that_checks_the_lock(bench, mount, zk):
+    bench.expect_log(" WARN +lock lost")
+    (mount / "d").mkdir()
+    with open(mount / "d/.zk/lock") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        fence = os.getxattr(lock.fileno(), "user.zk.fence").decode()
+        before = zk.set("/", b"").mzxid
+        assert os.getxattr(lock.fileno(), "user.zk.lease").decode() == f"{fence} {mount.session()['timeout_ms']}"
+        assert zk.set("/", b"").mzxid == before + 2
+        for entry in zk.get_children("/d"):
+            zk.delete(f"/d/{entry}")
+        with pytest.raises(OSError) as lost:
+            os.getxattr(lock.fileno(), "user.zk.lease")
+        assert lost.value.errno == errno.ENODATA
