@@ -11,7 +11,7 @@ from harness.bench import Bench
 from harness.inotify import Inotify
 from harness.mounts import Mount
 from harness.servers import Server
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 from programs import create_children, say
 from traffic import Connections, watches
 
@@ -114,6 +114,7 @@ def bench_return(fleet: Fleet) -> dict[str, float]:
     wait_for(
         "all are back",
         lambda: int(fleet.server.four_letter("mntr").partition(alive)[2].split()[0]) >= count,
+        ignoring=[*NO_SERVER, IndexError],
     )
     back = time.monotonic() - begin
     time.sleep(3)  # the watches of single files are removed later, over some minutes

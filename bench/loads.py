@@ -6,7 +6,7 @@ import statistics
 import subprocess
 
 from harness.ports import free_port
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 from programs import run, say
 
 # title, connections, requests in flight on each
@@ -46,7 +46,7 @@ class Redis:
         command = [program, "--port", self.port, "--bind", "127.0.0.1", "--dir", folder]
         command += ["--save", "", "--appendonly", "yes", "--appendfsync", "always"]
         self.process = bench.spawn(command, "redis")
-        wait_for("redis answers", self._answers)
+        wait_for("redis answers", self._answers, ignoring=NO_SERVER)
 
     def _answers(self):
         socket.create_connection(("127.0.0.1", self.port)).close()

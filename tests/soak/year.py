@@ -25,7 +25,7 @@ from harness.mounts import Mount
 from harness.ports import free_port
 from harness.scene import EXPECTED_LOG, check, make_registers
 from harness.servers import LOOPBACK
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, OFFLINE, TIMEOUT, wait_for
 
 SPARE = 7  # members that there may be in turn
 EXPECTED = (
@@ -138,7 +138,7 @@ class Year:
         tree = self.ensemble.assert_equal_trees()
         end = {p: h.State(tree[p][0].decode(), tree[p][1].version) for p in w.REGISTERS}
         wait_for("the mount shows the end", lambda: all(
-            self.mount.read(path[1:]).decode() == state.value for path, state in end.items()))
+            self.mount.read(path[1:]).decode() == state.value for path, state in end.items()), ignoring=OFFLINE + NO_FILE)
         self.mount.close()
         for client in self.clients:
             client.stop()

@@ -5,7 +5,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from harness.apaches_shell import zkcli
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, wait_for
 
 pytestmark = pytest.mark.apache_versions
 
@@ -84,7 +84,7 @@ def test_the_same_steps_in_a_shell(bench, mount, zk):
 
 def test_each_side_sees_what_the_other_does(mount, zk):
     zk.create("/zkPro", b"MyData")
-    wait_for("the mount shows zkPro", lambda: mount.read("zkPro") == b"MyData")
+    wait_for("the mount shows zkPro", lambda: mount.read("zkPro") == b"MyData", ignoring=NO_FILE)
     zk.set("/zkPro", b"changed elsewhere")
     wait_for("the mount shows the new value", lambda: mount.read("zkPro") == b"changed elsewhere")
     mount.write("zkPro", b"changed here")

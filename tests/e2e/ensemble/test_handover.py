@@ -8,7 +8,7 @@ import pytest
 
 from harness import history as h
 from harness.disks import give_orders
-from harness.ensemble import Writer, log_bytes
+from harness.ensemble import ELECTING, Writer, log_bytes
 from harness.servers import ZKSERVER
 from harness.waiting import wait_for
 
@@ -37,7 +37,7 @@ def test_yield_costs_no_write_and_no_connection(bench, new_scene):
         before = epoch(leader)
         assert "YIELDED" in ask_to_yield(bench, leader)
         scene.leader_among([s for s in scene.servers if s is not leader])
-        wait_for("the next epoch", lambda: epoch(leader) == before + 1)
+        wait_for("the next epoch", lambda: epoch(leader) == before + 1, ignoring=ELECTING)
         scene.writes_go_on(count=5)
     assert failed(scene.clients) == []
     assert scene.ensemble.elections() == elections
@@ -73,7 +73,7 @@ def test_the_zxids_of_an_epoch_are_used_up(new_scene):
     scene = new_scene(servers=3, clients=4, testingonly__zxidCounterMax=150).start()
     leader = scene.leader_among(scene.servers)
     first = epoch(leader)
-    wait_for("five epochs begin", lambda: epoch(leader) >= first + 5)
+    wait_for("five epochs begin", lambda: epoch(leader) >= first + 5, ignoring=ELECTING)
     assert scene.leader_among(scene.servers) is leader
     assert failed(scene.clients) == []
     scene.finish()
@@ -132,7 +132,7 @@ def test_apaches_among_themselves(new_ensemble, nothing_new):
     client = ensemble.client()
     client.retry(client.ensure_path, "/w")
     writer = Writer(ensemble, "/w").start()
-    wait_for("their epoch ends", lambda: epoch(ensemble.leader()) > first)
+    wait_for("their epoch ends", lambda: epoch(ensemble.leader()) > first, ignoring=ELECTING)
     for server in (ensemble.leader(), ensemble.followers()[0]):
         server.stop()
         begin = time.monotonic()
@@ -153,7 +153,7 @@ def test_with_one_of_apaches_ours_are_enough(bench, new_scene, nothing_new):
     clients_of_ours = [c for c in scene.clients if c.first_server is not apaches]
     leader = scene.leader_among(ours)
     first = epoch(leader)
-    wait_for("the next epoch", lambda: epoch(leader) > first)
+    wait_for("the next epoch", lambda: epoch(leader) > first, ignoring=ELECTING)
     scene.writes_go_on(count=5)
     wait_for("Apache's follows again", apaches.is_serving)
     assert scene.leader_among(ours) is leader
@@ -209,7 +209,7 @@ def test_where_apaches_are_needed_there_is_an_election(new_ensemble, nothing_new
     assert ensemble.leader() in theirs and ours.zxid() > 0x1FFFFFF00
     first = epoch(ours)
     writer = Writer(ensemble, "/w").start()
-    wait_for("their epoch ends", lambda: epoch(ours) > first)
+    wait_for("their epoch ends", lambda: epoch(ours) > first, ignoring=ELECTING)
     wait_for("so does ours", lambda: USED_UP in ours.process.log())
     wait_for("ours leads again", lambda: ensemble.mode(ours) == "leader")
     begin = time.monotonic()

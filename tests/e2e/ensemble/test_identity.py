@@ -46,7 +46,7 @@ def database_id(server):
 
 
 def stored_id(servers):
-    wait_for("each has stored an id", lambda: all(database_id(server) > 0 for server in servers))
+    wait_for("each has stored an id", lambda: all(database_id(server) > 0 for server in servers), ignoring=[ValueError])
     (only,) = {database_id(server) for server in servers}
     return only
 

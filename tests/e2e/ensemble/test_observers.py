@@ -11,7 +11,7 @@ from harness.ensemble import NEVER, SHORT_LIMITS, Writer, freeze, log_bytes
 from harness.mounts import Mount
 from harness.operations import a_session_moves, digests_agree, everything, wipe, write
 from harness.servers import mntr
-from harness.waiting import holds_for, wait_for
+from harness.waiting import NO_SERVER, holds_for, wait_for
 
 # The last one is made an observer.
 ONLY_APACHE = ("apache",) * 3
@@ -28,7 +28,11 @@ SYNCED_BY = {
 
 def shows(server, **figures):
     """Waits for these figures of mntr, which Apache's threads set some time after it has begun to serve."""
-    wait_for(lambda: f"{server.name} shows {figures}: {mntr(server)}", lambda: figures.items() <= mntr(server).items())
+    wait_for(
+        lambda: f"{server.name} shows {figures}: {mntr(server)}",
+        lambda: figures.items() <= mntr(server).items(),
+        ignoring=[*NO_SERVER, ValueError],
+    )
 
 
 # ---- with Apache's -------------------------------------------------------------------------------
@@ -158,7 +162,11 @@ def test_the_ensemble_goes_on_without_its_observers(new_ensemble, bench):
     goes_on()
     fifth.process.signal(signal.SIGCONT)
     fourth.start()
-    wait_for("it has found back", lambda: mntr(leader)["zk_synced_observers"] == "2")
+    wait_for(
+        "it has found back",
+        lambda: mntr(leader)["zk_synced_observers"] == "2",
+        ignoring=[*NO_SERVER, ValueError, KeyError],
+    )
     goes_on()
     writer.stop()
     tree = five.assert_equal_trees()

@@ -16,7 +16,7 @@ from harness.bench import ZKCLI
 from harness.ensemble import SESSION_MS
 from harness.mounts import Mount
 from harness.tap import Tap
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import OFFLINE, TIMEOUT, wait_for
 
 NOT_READ_ONLY = -119
 FAR_AHEAD = 1 << 40
@@ -136,13 +136,7 @@ def test_what_outlives_the_time_without_a_quorum(new_ensemble, bench):
     assert answer.session == session.session and not answer.read_only
     back.ok(z.SET_DATA, z.set_body("/held", b"still"))
 
-    def writes():
-        try:
-            return mount.write("f", b"w") or True
-        except OSError:
-            return False
-
-    wait_for("the mount writes again", writes)
+    wait_for("the mount writes again", lambda: mount.write("f", b"w") or True, ignoring=[*OFFLINE, errno.EROFS])
     assert mount.session()["state"] == "connected" and mount.session_id() == of_mount
     assert "of-mount" in os.listdir(mount.path)
     os.close(descriptor)

@@ -17,7 +17,7 @@ from harness.ports import free_port
 from harness.scene import create_once
 from harness.servers import mntr
 from harness.txnlog import read_changes
-from harness.waiting import TIMEOUT, holds_for, wait_for
+from harness.waiting import NO_FILE, NO_SERVER, TIMEOUT, holds_for, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -38,7 +38,7 @@ def write_some(ensemble, parent, count, server=None):
     client.stop()
     last = f"{parent}/n{count - 1}" if count else parent
     for one in ensemble.running():
-        wait_for(f"{one.name} logs {last}", lambda s=one: last in [txn.path for txn in read_changes(s)])
+        wait_for(f"{one.name} logs {last}", lambda s=one: last in [txn.path for txn in read_changes(s)], ignoring=NO_FILE)
 
 
 # ---- election ------------------------------------------------------------------------------------
@@ -49,7 +49,7 @@ def test_the_largest_sid_leads_when_all_are_new(new_ensemble):
     ensemble = new_ensemble()
     one, two, three = ensemble.servers
     three.start(wait=False)
-    wait_for("it looks", lambda: three.four_letter("srvr") == NOT_SERVING)
+    wait_for("it looks", lambda: three.four_letter("srvr") == NOT_SERVING, ignoring=NO_SERVER)
     one.start(wait=False)
     ensemble.wait_until_serving()
     two.start()
@@ -83,7 +83,7 @@ def test_ids_of_any_size(new_ensemble, bench):
 def test_one_of_three_does_not_serve(new_ensemble):
     ensemble = new_ensemble()
     server = ensemble.servers[0].start(wait=False)
-    wait_for("its client port", lambda: server.four_letter("srvr") == NOT_SERVING)
+    wait_for("its client port", lambda: server.four_letter("srvr") == NOT_SERVING, ignoring=NO_SERVER)
     wait_for("its election has no result", lambda: "no leader for" in server.process.log())
     assert server.four_letter("mntr") == NOT_SERVING
     assert server.four_letter("ruok") == "imok"
@@ -406,7 +406,7 @@ def test_five_servers_survive_two(new_ensemble):
     write_some(five, "/b", 20, five.servers[0])
     five.leader().kill9()
     server = five.running()[0]
-    wait_for("two of five do not serve", lambda: "not currently" in server.four_letter("srvr"))
+    wait_for("two of five do not serve", lambda: "not currently" in server.four_letter("srvr"), ignoring=NO_SERVER)
     for server in [s for s in five.servers if not s.process.is_running()]:
         server.start(wait=False)
     five.wait_until_serving()
@@ -449,7 +449,7 @@ def test_a_full_disk_takes_one_server_out_until_there_is_room(small_disk, new_en
         number += 1
         assert number < 200
     not_serving = "not currently serving"
-    wait_for("it is out", lambda: not_serving in victim.four_letter("srvr"))
+    wait_for("it is out", lambda: not_serving in victim.four_letter("srvr"), ignoring=NO_SERVER)
     for number in range(number, number + 20):
         create_once(client, f"/a/{number}", b"more")
     assert holds_for(2, lambda: not_serving in victim.four_letter("srvr"))
@@ -485,7 +485,7 @@ def test_a_session_moves_with_its_ephemerals_and_watches(three):
     wait_for("the watch fires on the new server", lambda: events)
     assert other.exists("/eph").ephemeralOwner == session
     client.stop()
-    wait_for("the ephemeral goes with its session", lambda: not other.exists("/eph"))
+    wait_for("the ephemeral goes with its session", lambda: not other.exists("/eph"), ignoring=NO_SERVER)
 
 
 @pytest.mark.slow
@@ -499,7 +499,7 @@ def test_sessions_outlive_the_leader_and_expire_without_their_client(three):
     new_leader = three.leader()
     dies.close()
     watcher = three.client([new_leader])
-    wait_for("the leader expires it", lambda: not watcher.exists("/dies"))
+    wait_for("the leader expires it", lambda: not watcher.exists("/dies"), ignoring=NO_SERVER)
     assert watcher.exists("/lives")
 
 
@@ -515,7 +515,7 @@ def test_a_new_leader_gives_every_session_its_full_time(three):
     leader.kill9()
     watcher.retry(watcher.sync, "/")  # the new leader answers
     watcher.retry(watcher.exists, "/silent")
-    wait_for("it expires", lambda: not watcher.exists("/silent"), pause=0.02)
+    wait_for("it expires", lambda: not watcher.exists("/silent"), pause=0.02, ignoring=NO_SERVER)
     assert time.monotonic() - killed >= 10
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from harness.certificates import Authority
 from harness.mounts import Mount
-from harness.waiting import TIMEOUT, holds_for, wait_for
+from harness.waiting import NO_FILE, OFFLINE, TIMEOUT, holds_for, wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -111,7 +111,7 @@ def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
         server.close_clients()
         server.restart()
         server.client().create("/new", b"new")
-        wait_for("it shows what is new", lambda: mount.read("new") == b"new")
+        wait_for("it shows what is new", lambda: mount.read("new") == b"new", ignoring=OFFLINE + NO_FILE)
         log = mount.process.log()
         assert holds_for(5, lambda: mount.process.log() == log), "it keeps reconnecting"
         told = "closed 3 connections in a row right after the handshake; check that max_data=1048575"

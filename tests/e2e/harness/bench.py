@@ -2,6 +2,7 @@
 """One test's place in the world: its directory, its processes, its mounts, its logs. When the
 test ends the bench looks for everything that should not be there any more, removes it, and says
 so."""
+import contextlib
 import os
 import re
 import secrets
@@ -106,7 +107,10 @@ class Process:
     def stands_still(self):
         """After a SIGSTOP: all its threads do."""
         threads = (thread / "stat" for thread in self.threads())
-        return all(t.read_text().rpartition(") ")[2].startswith("T") for t in threads)
+        try:
+            return all(t.read_text().rpartition(") ")[2].startswith("T") for t in threads)
+        except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
+            return False
 
     def terminate(self):
         """Asks it to stop and returns its exit status."""
@@ -250,6 +254,15 @@ class Bench:
     def tagged_pids(self):
         """Processes of this test, also those that became daemons."""
         return list(reaper.tagged(f"{TAG}={self.token}"))
+
+    def pids_of(self, *programs):
+        """This test's processes with one of these names."""
+        found = []
+        for pid in self.tagged_pids():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if Path(f"/proc/{pid}/comm").read_text().strip() in programs:
+                    found.append(pid)
+        return found
 
     def abort_mounts(self):
         """Makes every request that hangs in a mount of this test fail. Safe from any thread."""

@@ -15,7 +15,7 @@ from . import rawzk as z
 from .ports import free_port
 from .servers import LOOPBACK, Server
 from .tree import OWN, differences, read_tree_with
-from .waiting import TIMEOUT, NotComing, start_client, wait_for
+from .waiting import NO_SERVER, TIMEOUT, NotComing, start_client, wait_for
 
 # A server that loses its leader says so, and again when it finds none for a while.
 ROLE_LINE = r" WARN +zab (looking for a|no) leader"
@@ -30,6 +30,9 @@ NEVER = int(10 * TIMEOUT * 1000 / TICK["tickTime"])
 
 # The causes of an election that mean that initLimit or syncLimit has expired.
 LIMIT_EXPIRED = re.compile(r"within initLimit|no packet from the leader|leader cannot be reached|not synced in time")
+
+# What a member gives while it starts or elects: no connection, no session (an assertion of rawzk), no Zxid in srvr.
+ELECTING = [*NO_SERVER, AssertionError, KeyError]
 
 
 class Ensemble:
@@ -149,14 +152,14 @@ class Ensemble:
                 with _session(servers[0]) as conn:
                     return _commit_no_op(conn)
 
-            zxid = wait_for(f"{servers[0].name} commits a transaction", commit)
+            zxid = wait_for(f"{servers[0].name} commits a transaction", commit, ignoring=ELECTING)
         for server in servers:
-            wait_for(f"{server.name} applies {zxid:#x}", lambda s=server: s.zxid() >= zxid)
+            wait_for(f"{server.name} applies {zxid:#x}", lambda s=server: s.zxid() >= zxid, ignoring=ELECTING)
         return zxid
 
     def trees(self):
         """Every running server's tree at one and the same zxid, without what each keeps for itself."""
-        return wait_for("all trees are read with no transaction in between", self._trees_at_one_zxid)
+        return wait_for("all trees are read with no transaction in between", self._trees_at_one_zxid, ignoring=ELECTING)
 
     def _trees_at_one_zxid(self):
         """None if a transaction, such as a session expiry, or an election came in between."""
@@ -220,7 +223,11 @@ def freeze(*servers):
 
 def log_bytes(server):
     """All that its transaction log holds."""
-    return b"".join(f.read_bytes() for f in (server.data / "version-2").glob("log.*"))
+    content = b""
+    for file in (server.data / "version-2").glob("log.*"):
+        with contextlib.suppress(FileNotFoundError):  # truncated or purged meanwhile
+            content += file.read_bytes()
+    return content
 
 
 class Writer:

@@ -6,7 +6,7 @@ from .bench import ZKSERVER
 from .ensemble import TICK, Ensemble
 from .ports import free_port
 from .servers import LOOPBACK, SUPER, Server
-from .waiting import wait_for
+from .waiting import NO_SERVER, wait_for
 
 CONFIG = "/zookeeper/config"
 OURS, APACHE = "zkserver", "apache"
@@ -107,7 +107,7 @@ def everybody_has(ensemble, sids, among=None):
             client.close()
         return len(seen) == 1 and members(next(iter(seen))) == sids
 
-    wait_for(lambda: f"{sids} everywhere, not {seen}", look)
+    wait_for(lambda: f"{sids} everywhere, not {seen}", look, ignoring=NO_SERVER)
     return next(iter(seen))
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from .bench import ZKFS, mount_table
 from .inotify import Inotify
 from .servers import LOOPBACK
-from .waiting import NotComing, wait_for
+from .waiting import NO_FILE, OFFLINE, NotComing, wait_for
 
 # What tests/run-all wants all directories to be watched by; a test's own options come behind it, and win.
 WATCHES = [option for option in [os.environ.get("ZKFS_WATCHES")] if option]
@@ -116,7 +116,7 @@ class Mount:
     def sync(self):
         """Barrier: every transaction that the mount's server has applied is visible in the mount, and its events are in
         the lists of watch(). In an ensemble, first wait until the members have applied the zxid. Costs one getACL."""
-        wait_for(f"{self.name} gets a reply", self._round_trip)
+        wait_for(f"{self.name} gets a reply", self._round_trip, ignoring=OFFLINE)
         wait_for(lambda: f"{self.name} is idle: {self.stats()}", self._is_idle)
         for watcher in self._watchers:
             watcher.flush()
@@ -135,7 +135,7 @@ class Mount:
     def shows(self, *names):
         """Waits until names that another client has just created are there."""
         for name in names:
-            wait_for(f"{self.name} shows {name}", lambda n=name: os.path.lexists(self.path / n))
+            wait_for(f"{self.name} shows {name}", lambda n=name: os.lstat(self.path / n), ignoring=NO_FILE)
 
     def announces(self, *names):
         """Waits until they are there and their events have been raised. While that of a directory is, getcwd fails in it."""

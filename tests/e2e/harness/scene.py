@@ -11,7 +11,7 @@ from . import history as h
 from . import workload as w
 from .ensemble import Ensemble
 from .tree import OWN
-from .waiting import TIMEOUT, wait_for
+from .waiting import NO_SERVER, TIMEOUT, wait_for
 
 # What servers say about lines that break and peers that are gone, and about a disk that is shared
 # with everybody else on this machine.
@@ -92,7 +92,7 @@ class Scene:
         for client in self.clients:
             client.stop()
         reader = self.ensemble.client()
-        wait_for("no ephemeral is left", lambda: not reader.get_children(w.EPHEMERAL_PARENT))
+        wait_for("no ephemeral is left", lambda: not reader.get_children(w.EPHEMERAL_PARENT), ignoring=NO_SERVER)
         reader.stop()
         ops = self.reads + [op for client in self.clients for op in client.ops]
         check(ops, self.ensemble.assert_equal_trees())
@@ -114,13 +114,15 @@ class Scene:
 
         def settled():
             reader.sync("/")
+            if not all(c.owns() for c in self.clients):
+                return False
             owned = dict(c.owns() for c in self.clients)
             there = {f"{w.EPHEMERAL_PARENT}/{n}" for n in reader.get_children(w.EPHEMERAL_PARENT)}
             lost = {path for paths in owned.values() for path in paths} - there
             owners = [answer.get() for answer in [reader.exists_async(path) for path in there]]
-            return not lost and all(stat.ephemeralOwner in owned for stat in owners)
+            return not lost and all(stat and stat.ephemeralOwner in owned for stat in owners)
 
-        wait_for("the ephemerals are those of the living sessions", settled, pause=0.1)
+        wait_for("the ephemerals are those of the living sessions", settled, pause=0.1, ignoring=NO_SERVER)
         reader.stop()
 
     def saws(self):

@@ -121,7 +121,10 @@ class Server:
         """Whoever has started it. Apache's answers `ruok` before it does, and may never answer a
         connection that it accepted while starting."""
         limit = {"seconds": 2} if self.kind == "apache" else {}
-        return self.four_letter("srvr", **limit).startswith("Zookeeper version")
+        try:
+            return self.four_letter("srvr", **limit).startswith("Zookeeper version")
+        except OSError:
+            return False
 
     def _why_not(self):
         return f"{self.kind} does not answer on port {self.port}:\n{self._last_words()}"

@@ -19,7 +19,8 @@ def read_tree(server, path="/"):
 
 def read_tree_with(conn, path="/", idle=()):
     """As read_tree, in an open session, so that reading causes no transaction. Keeps the idle sessions alive."""
-    assert conn.auth("digest", b"super:secret").err == 0
+    reply = conn.auth("digest", b"super:secret")
+    assert reply and reply.err == 0, reply
     tree, todo = {}, [path]
     while todo:
         batch, todo = todo[:BATCH], todo[BATCH:]

@@ -1,36 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
 """The one way to wait: for a condition, with a limit, and with a message that says what was
 missing."""
+import errno
 import os
 import time
+
+from kazoo.exceptions import ConnectionLoss, NoNodeError, SessionExpiredError
 
 # Seconds after which any wait fails. Only a failing test takes this long; ZKFS_TIMEOUT shortens it for debugging.
 TIMEOUT = float(os.environ.get("ZKFS_TIMEOUT", 120))
 
+# For wait_for(ignoring=...); lists can be added.
+NO_FILE = [errno.ENOENT, errno.ENOTDIR]  # a znode shows as a file until it has a child
+NO_ZNODE = [NoNodeError]
+OFFLINE = [errno.ETIMEDOUT, errno.EHOSTDOWN]  # a mount without a server
+NO_SERVER = [OSError, ConnectionLoss, SessionExpiredError]  # not for a condition that uses a mount: it includes EIO
+
 
 class NotComing(AssertionError):
-    """Raised by a condition that can never become true: the wait ends at once."""
+    """Raised by a condition that can never become true: the wait ends at once, whatever it ignores."""
 
 
-def wait_for(what, condition, *, pause=0.01):
+def wait_for(what, condition, *, ignoring=(), pause=0.01):
     """Returns the first true value of condition(). what: text, or a function that makes the text
-    when the time is over. An exception from condition() counts as "not yet", and is shown at the
-    end."""
+    when the time is over. An exception from condition() fails the test, unless `ignoring` has its
+    class or its errno: then it means "not yet", and is shown if the wait times out."""
     deadline = time.monotonic() + TIMEOUT
     while True:
         problem = None
         try:
             value = condition()
-        except NotComing:
-            raise
-        except Exception as error:  # what is not there yet may fail in any way
+        except Exception as error:
+            if isinstance(error, NotComing) or not _is_among(error, ignoring):
+                raise
             value, problem = None, error
         if value:
             return value
         if time.monotonic() > deadline:
             text = what() if callable(what) else what
-            raise AssertionError(f"waited {TIMEOUT} s in vain: {text}") from problem
+            raise NotComing(f"waited {TIMEOUT} s in vain: {text}") from problem
         time.sleep(pause)
+
+
+def _is_among(error, kinds):
+    classes = tuple(kind for kind in kinds if isinstance(kind, type))
+    return isinstance(error, classes) or (isinstance(error, OSError) and error.errno in kinds)
 
 
 def start_client(client):

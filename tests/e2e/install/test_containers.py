@@ -278,7 +278,11 @@ def test_pods_of_the_example_are_an_ensemble(bench, new_network):
         pods.append(bench.spawn(shell, name, env=Machines.ENVIRONMENT))
     client = network["zk-0"].prefix
     address = network["zk-2"].address
-    wait_for("the third is ready", lambda: "200" in bench.sh(f"{' '.join(client)} curl -si {address}:8080/ready"))
+    wait_for(
+        "the third is ready",
+        lambda: "200" in bench.sh(f"{' '.join(client)} curl -si {address}:8080/ready"),
+        ignoring=[AssertionError],
+    )
     shown = bench.run([*client, ZKCLI, "-server", f"{address}:2181", "config"]).stdout
     assert "server.1=zk-0:2888:3888:participant;0.0.0.0:2181" in shown
     for pid in bench.tagged_pids():

@@ -5,7 +5,7 @@ import urllib.request
 
 from harness.mounts import Mount
 from harness.ports import free_port
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 
 CONFIG = """<yandex>
     <logger><level>information</level><console>1</console></logger>
@@ -60,7 +60,7 @@ class Replica:
         config = self.folder / "config.xml"
         argv = ["clickhouse-server", f"--config-file={config}"]
         self.process = self.bench.spawn(argv, self.name, cwd=self.folder)
-        wait_for(f"{self.name} answers", lambda: self("select 1") == "1")
+        wait_for(f"{self.name} answers", lambda: self("select 1") == "1", ignoring=[*NO_SERVER, AssertionError])
         return self
 
     def __call__(self, query):
@@ -88,7 +88,7 @@ def test_replicated_table(bench, new_ensemble):
         engine = f"ReplicatedMergeTree('/clickhouse/visits', '{replica.name}')"
         replica(f"create table visits (day Date, id UInt32) engine = {engine} order by id")
     one("insert into visits select today(), number from numbers(1000)")
-    wait_for("two has them", lambda: two("select count() from visits") == "1000")
+    wait_for("two has them", lambda: two("select count() from visits") == "1000", ignoring=[*NO_SERVER, AssertionError])
 
     two.process.terminate()
     ensemble.leader().kill9()
@@ -97,7 +97,7 @@ def test_replicated_table(bench, new_ensemble):
     wait_for("one has written more", lambda: is_accepted(one, more))
     two.start()
     count = "select count() from visits"
-    wait_for("two has what it missed", lambda: two(count) == "1500")
+    wait_for("two has what it missed", lambda: two(count) == "1500", ignoring=[*NO_SERVER, AssertionError])
     one.process.terminate()
     two.process.terminate()
 
@@ -124,7 +124,11 @@ def test_table_is_moved_there_and_back(bench, new_server):
     bench.run(["mv", mount / "aside", mount / "clickhouse/visits"])
     mount.close()
     one("attach table visits")
-    wait_for("the table is writable", lambda: one("select is_readonly from system.replicas") == "0")
+    wait_for(
+        "the table is writable",
+        lambda: one("select is_readonly from system.replicas") == "0",
+        ignoring=[*NO_SERVER, AssertionError],
+    )
     insert(range(5, 8))
     one("optimize table visits final")
     assert one("select count(), uniqExact(id) from visits") == "800\t800"

@@ -8,7 +8,7 @@ from glob import glob
 
 from harness.mounts import Mount
 from harness.ports import free_port
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 
 # As a user that may run PostgreSQL.
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
@@ -89,31 +89,31 @@ def test_failover(bench, new_ensemble):
     hosts = [server.hosts for server in ensemble.servers]
     a, b = Node(bench, "a", hosts), Node(bench, "b", hosts)
     a.start()
-    wait_for("a leads", lambda: a.runs_as("master"))
+    wait_for("a leads", lambda: a.runs_as("master"), ignoring=[*NO_SERVER, KeyError])
     b.start()
     a.sql("create table orders (id int)")
     a.sql("insert into orders select generate_series(1, 1000)")
-    wait_for("b follows", lambda: b.sql("select count(*) from orders") == "1000")
+    wait_for("b follows", lambda: b.sql("select count(*) from orders") == "1000", ignoring=[AssertionError])
 
     # ZooKeeper's leader is lost: the database does not notice.
     ensemble.leader().kill9()
     ensemble.leader()
     moment = time.time()
-    wait_for("a has been at ZooKeeper", lambda: a.status()["dcs_last_seen"] > moment)
+    wait_for("a has been at ZooKeeper", lambda: a.status()["dcs_last_seen"] > moment, ignoring=[*NO_SERVER, KeyError])
     assert a.runs_as("master") and a.status()["timeline"] == 1
 
     # What only a has when it is lost, it could not take along to the next timeline.
     caught_up = "state = 'streaming' and replay_lsn = pg_current_wal_lsn()"
     count = f"select count(*) from pg_stat_replication where {caught_up}"
-    wait_for("b has all that a has", lambda: a.sql(count) == "1")
+    wait_for("b has all that a has", lambda: a.sql(count) == "1", ignoring=[AssertionError])
 
     # The database's leader is lost: when its session has expired, the other one leads.
     a.lose_power()
-    wait_for("b leads", lambda: b.runs_as("master"))
+    wait_for("b leads", lambda: b.runs_as("master"), ignoring=[*NO_SERVER, KeyError])
     assert b.sql("select count(*) from orders") == "1000"
     b.sql("insert into orders values (1001)")
     a.start()
-    wait_for("a follows", lambda: a.sql("select count(*) from orders") == "1001")
+    wait_for("a follows", lambda: a.sql("select count(*) from orders") == "1001", ignoring=[AssertionError])
     a.process.terminate()
     b.process.terminate()
 
@@ -122,7 +122,7 @@ def test_lock_of_a_member_does_not_demote_the_primary(bench, new_server):
     server = new_server("zkserver").start()
     bench.folder.parent.chmod(0o711)
     a = Node(bench, "a", [server.hosts]).start()
-    wait_for("a leads", lambda: a.runs_as("master"))
+    wait_for("a leads", lambda: a.runs_as("master"), ignoring=[*NO_SERVER, KeyError])
     mount = Mount(bench, server.hosts, options=["lock_dir=/zkfs/locks", "dirs=/service/*/members"]).start()
     assert mount.read("service/shop/leader") == b"a"
     with open(mount / "service/shop/members/a") as member:
@@ -130,7 +130,11 @@ def test_lock_of_a_member_does_not_demote_the_primary(bench, new_server):
         assert server.client().get_children("/service/shop/members") == ["a"]
         for _ in range(3):
             seen = a.status()["dcs_last_seen"]
-            wait_for("a has read the cluster's state", lambda before=seen: a.status()["dcs_last_seen"] > before)
+            wait_for(
+                "a has read the cluster's state",
+                lambda before=seen: a.status()["dcs_last_seen"] > before,
+                ignoring=[*NO_SERVER, KeyError],
+            )
     assert a.runs_as("master") and a.status()["timeline"] == 1 and "demot" not in a.process.log().lower()
     mount.close()
     a.process.terminate()

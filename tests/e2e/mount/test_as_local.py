@@ -14,7 +14,7 @@ from harness.files import metadata_on_disk, tree_on_disk
 from harness.namespaces import ON_HOST_NETWORK
 from harness.servers import KINDS
 from harness.tree import tree_in_zookeeper
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, NO_ZNODE, TIMEOUT, wait_for
 
 TELL = Path(__file__).parents[1] / "harness" / "story.sh"
 STORIES = Path(__file__).parents[1] / "everyday"
@@ -103,8 +103,8 @@ def test_same_as_in_a_local_directory(bench, new_mount, zk, story, is_posix):
     wait_for("the other mount knows the directory", there.is_dir)
     assert told(bench, story, here, there) == expected
     assert tree_on_disk(here) == left
-    wait_for("the same in the other mount", lambda: tree_on_disk(there) == left)
-    wait_for("the same in ZooKeeper", lambda: tree_in_zookeeper(zk, "/work") == left)
+    wait_for("the same in the other mount", lambda: tree_on_disk(there) == left, ignoring=NO_FILE)
+    wait_for("the same in ZooKeeper", lambda: tree_in_zookeeper(zk, "/work") == left, ignoring=NO_ZNODE)
     if is_posix:
         assert metadata_on_disk(here) == metadata
-        wait_for("the same metadata in the other mount", lambda: metadata_on_disk(there) == metadata)
+        wait_for("the same metadata in the other mount", lambda: metadata_on_disk(there) == metadata, ignoring=NO_FILE)

@@ -10,7 +10,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.files import fails_with
 from harness.timeouts import SHORT_SESSION
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, wait_for
 
 READ_ONLY = make_acl("world", "anyone", read=True, admin=True)
 
@@ -218,7 +218,7 @@ def test_directory_with_data_becomes_the_file_that_it_is_elsewhere(mount, new_mo
     wait_for("it is empty", lambda: os.listdir(mount / "d") == [])
     assert (mount / "d").is_dir() and (new_mount("other") / "d").is_file()
     set_kind(mount / "d", "file")
-    wait_for("a file here too", lambda: mount.read("d") == b"data")
+    wait_for("a file here too", lambda: mount.read("d") == b"data", ignoring=[errno.EISDIR])
     assert zk.get("/d")[1].version == 0
 
 
@@ -402,7 +402,7 @@ def test_directory_whose_name_comes_back(mount, zk):
     zk.delete("/d", recursive=True)
     zk.create("/d", b"second")
     zk.create("/d/c", b"")
-    wait_for("the second", lambda: mount.read("d/.zk/data") == b"second")
+    wait_for("the second", lambda: mount.read("d/.zk/data") == b"second", ignoring=NO_FILE)
     with pytest.raises(OSError) as error:
         os.open("data", os.O_RDONLY, dir_fd=held)
     assert error.value.errno in (errno.ENOENT, errno.ESTALE)

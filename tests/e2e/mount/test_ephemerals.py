@@ -13,7 +13,7 @@ from harness import rawzk as z
 from harness.files import fails_with
 from harness.mounts import Mount
 from harness.timeouts import LONG_SESSION, SHORT_SESSION, expire, long_sessions
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -167,7 +167,7 @@ def test_successor_of_another_session_is_left_alone(server, mount, zk, held):
     fd = held(mount / ".zk/ephemeral/e")
     zk.delete("/e")
     zk.create("/e", b"another's", ephemeral=True)
-    wait_for("it is seen", lambda: mount.read("e") == b"another's")
+    wait_for("it is seen", lambda: mount.read("e") == b"another's", ignoring=NO_FILE)
     fails_with(errno.ESTALE, os.write, fd, b"mine")
     held.close(fd)
     os.listdir(mount.path)

@@ -18,7 +18,7 @@ from harness.ensemble import Ensemble
 from harness.files import fails_with
 from harness.mounts import helper_and_begin, helper_of, helpers
 from harness.timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, long_sessions
-from harness.waiting import holds_for, wait_for
+from harness.waiting import NO_FILE, OFFLINE, holds_for, wait_for
 
 # ---- the ensemble does not answer ----------------------------------------------------------------
 
@@ -61,7 +61,7 @@ def test_no_server_for_longer_than_the_session(server, new_mount, zk, offline):
     else:
         fails_with(errno.EHOSTDOWN, mount.read, "f")
     server.start()
-    wait_for("it heals", lambda: mount.write("f", b"back") or mount.read("f") == b"back")
+    wait_for("it heals", lambda: mount.write("f", b"back") or mount.read("f") == b"back", ignoring=OFFLINE)
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])  # it has an ensemble of its own
@@ -83,7 +83,7 @@ def test_ensemble_without_a_quorum(bench, new_mount):
         assert error.value.errno in (errno.ETIMEDOUT, errno.EHOSTDOWN)
         for server in stopped:
             server.start(wait=False)
-        wait_for("it heals", lambda: mount.write("f", b"back") or True)
+        wait_for("it heals", lambda: mount.write("f", b"back") or True, ignoring=OFFLINE)
         assert mount.read("f") == b"back"
     finally:
         for mount in bench.own_mounts():
@@ -149,7 +149,7 @@ def test_every_operation_can_be_interrupted(bench, server, tap, new_mount, zk):
             assert process.wait() in ([-signal.SIGINT] if process in blocked else [-signal.SIGINT, 0]), name
     finally:
         tap.release()
-    wait_for("it works again", lambda: os.listdir(mount.path))
+    wait_for("it works again", lambda: os.listdir(mount.path), ignoring=OFFLINE)
 
 
 def test_slow_server(tap, new_mount, zk):
@@ -192,7 +192,7 @@ def test_server_that_answers_with_garbage(tap, new_mount, zk, garbage):
         assert mount.read("g") == b"w"
     except OSError as error:
         assert error.errno in (errno.EIO, errno.ETIMEDOUT)
-    wait_for("it heals", lambda: mount.read("g") == b"w")
+    wait_for("it heals", lambda: mount.read("g") == b"w", ignoring=OFFLINE)
     zk.set("/f", b"after")
     wait_for("it hears of changes", lambda: mount.read("f") == b"after")
 
@@ -359,7 +359,7 @@ def test_who_looks_before_the_event_is_made_takes_it_from_nobody(new_mount, zk):
         zk.create("/d/last", b"")
         wait_until_known(mount, zk, "d")
         assert not (mount / "d/gone").exists()
-        wait_for("the new file", lambda: mount.read("d/replaced") == b"new")
+        wait_for("the new file", lambda: mount.read("d/replaced") == b"new", ignoring=NO_FILE)
         file = mount.watch("d/replaced")
     directory.wait("d/last", "CREATE")
     directory.wait("d/replaced", "CREATE")

@@ -20,7 +20,7 @@ from harness.bench import BROKEN_LINE, QUOTA_LINE, ZKCLI
 from harness.files import LIBC, LIMIT, fails_with, rename2
 from harness.timeouts import LONG_SESSION, SHORT_TIMEOUT, long_sessions
 from harness.txnlog import read_changes
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, OFFLINE, TIMEOUT, wait_for
 
 
 @pytest.fixture
@@ -111,7 +111,7 @@ def test_deleted_and_created_again_is_another_inode(mount, zk):
     before = os.stat(mount / "f").st_ino
     zk.delete("/f")
     zk.create("/f", b"2")
-    wait_for("the new node", lambda: mount.read("f") == b"2")
+    wait_for("the new node", lambda: mount.read("f") == b"2", ignoring=NO_FILE)
     assert os.stat(mount / "f").st_ino != before
 
 
@@ -144,7 +144,8 @@ def test_session_file_names_the_session(bench, server, mount):
     conn = server.tcp().connect(session=number, password=z.password_of(number))
     assert conn is None or conn.session == number
     wait_for(
-        "it is back on its session", lambda: mount.session_id() == number and os.listdir(mount.path)
+        "it is back on its session", lambda: mount.session_id() == number and os.listdir(mount.path),
+        ignoring=OFFLINE,
     )
 
 
@@ -702,7 +703,7 @@ def test_request_by_a_dead_node_is_estale_and_a_new_lookup_finds_the_new_one(mou
     zk.delete("/d")
     zk.create("/d", None)
     zk.create("/d/f", b"new")
-    wait_for("the new directory", lambda: os.listdir(mount / "d") == ["f"])
+    wait_for("the new directory", lambda: os.listdir(mount / "d") == ["f"], ignoring=NO_FILE)
     with pytest.raises(OSError) as error:
         os.open("f", os.O_RDONLY, dir_fd=directory)
     assert error.value.errno in (errno.ESTALE, errno.ENOENT)
@@ -882,7 +883,7 @@ def test_read_can_be_interrupted_while_the_server_is_silent(bench, tap, new_moun
     reader.signal(signal.SIGINT)
     assert reader.wait() == -signal.SIGINT
     tap.release()
-    wait_for("it works again", lambda: mount.read("f") == b"v")
+    wait_for("it works again", lambda: mount.read("f") == b"v", ignoring=OFFLINE)
 
 
 @long_sessions
@@ -911,7 +912,7 @@ def test_request_without_an_answer_times_out(tap, new_mount, zk):
     tap.hold()
     fails_with(errno.ETIMEDOUT, mount.read, "f")
     tap.release()
-    wait_for("it works again", lambda: mount.read("f") == b"v")
+    wait_for("it works again", lambda: mount.read("f") == b"v", ignoring=OFFLINE)
 
 
 def test_cached_files_stay_readable_while_no_server_answers(tap, new_mount, zk):
@@ -921,7 +922,7 @@ def test_cached_files_stay_readable_while_no_server_answers(tap, new_mount, zk):
     tap.cut()
     assert mount.read("f") == b"v"
     tap.mend()
-    wait_for("writes work again", lambda: mount.write("f", b"w") or True)
+    wait_for("writes work again", lambda: mount.write("f", b"w") or True, ignoring=OFFLINE)
     assert zk.get("/f")[0] == b"w"
 
 

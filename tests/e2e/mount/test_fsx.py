@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.waiting import wait_for
+from harness.waiting import NO_ZNODE, wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "posix"))
 import fsx  # noqa: E402
@@ -33,7 +33,7 @@ def run(seed, zk, *mounts):
     os.mkdir(mounts[0] / "fsx")
     model = fsx.Run([mount / "fsx" for mount in mounts], seed, scratch=len(mounts) == 1).go(COUNT)
     # What has a scratch file's name, too, once nobody works with it.
-    wait_for("the same in ZooKeeper", lambda: (tree_of(zk) or {}) == model.root)
+    wait_for("the same in ZooKeeper", lambda: (tree_of(zk) or {}) == model.root, ignoring=NO_ZNODE)
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -105,14 +105,12 @@ def test_many_operations(bench, server, new_mount, checks_memory):
     done = operations(mount) - begin
     assert done >= 80 * ROUNDS
 
-    def given_back():
+    def grown():
         now = holdings(server, mount)
         now["inodes"] -= REMEMBERED
-        grown = {name: (before[name], now[name]) for name in now if now[name] > before[name]}
-        assert not grown, grown
-        return True
+        return {name: (before[name], now[name]) for name in now if now[name] > before[name]}
 
-    wait_for("all is given back", given_back)
+    wait_for(lambda: f"all is given back: {grown()}", lambda: not grown())
     if checks_memory:
         assert resident_kib(mount.process.pid) - kib < 4096
 

@@ -13,7 +13,7 @@ from harness import rawzk as z
 from harness.bench import BIN, ZKFS, mount_table
 from harness.mounts import Mount
 from harness.ports import free_ports
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, TIMEOUT, wait_for
 
 
 def is_mounted(path):
@@ -37,7 +37,7 @@ def test_sigterm_unmounts(mount):
 def test_two_mounts_of_one_tree(new_mount):
     one, two = new_mount("one"), new_mount("two")
     one.write("f", b"by one")
-    wait_for("two sees it", lambda: two.read("f") == b"by one")
+    wait_for("two sees it", lambda: two.read("f") == b"by one", ignoring=NO_FILE)
     one.unmount()
     assert two.read("f") == b"by one"
 
@@ -134,12 +134,7 @@ def mounted_in_background(bench):
     for point in points:
         if is_mounted(point):
             bench.run(["umount", point])
-    wait_for("the daemons end", lambda: not any_running(bench, "zkfs"))
-
-
-def any_running(bench, *programs):
-    names = [Path(f"/proc/{pid}/comm") for pid in bench.tagged_pids()]
-    return any(name.exists() and name.read_text().strip() in programs for name in names)
+    wait_for("the daemons end", lambda: not bench.pids_of("zkfs"))
 
 
 def test_exit_status_comes_after_the_mount_answers(bench, server, zk, mounted_in_background):
@@ -194,7 +189,7 @@ def test_mount_command(bench, server, zk):
         findmnt -no FSTYPE {point}
         umount {point}"""
     assert bench.run(["unshare", "-m", "sh", "-c", story]).stdout == "valuefuse.zkfs\n"
-    wait_for("the daemon ends", lambda: not any_running(bench, "zkfs"))
+    wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
 
 
 def test_lines_of_fstab_are_mounted_once_and_remounted(bench, server, zk):
@@ -241,7 +236,7 @@ def test_lines_of_fstab_are_mounted_once_and_remounted(bench, server, zk):
         f"zkfs: {points[0]}: nothing to remount, no zkfs is mounted here",
         "remount,rw 32: remount,rw",
     ]
-    wait_for("the daemons end", lambda: not any_running(bench, "zkfs"))
+    wait_for("the daemons end", lambda: not bench.pids_of("zkfs"))
 
 
 def test_a_mount_that_no_fstab_has_is_remounted(bench, server):
@@ -255,7 +250,7 @@ def test_a_mount_that_no_fstab_has_is_remounted(bench, server):
         echo -n mine > {point}/f; cat {point}/f
         umount {point}"""
     assert bench.run(["unshare", "-m", "sh", "-c", story]).stdout == "mine"
-    wait_for("the daemon ends", lambda: not any_running(bench, "zkfs"))
+    wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
 
 
 def test_ensemble_that_is_not_there(bench):
@@ -311,7 +306,7 @@ def test_embedded_server_keeps_its_data_under_the_state_directory(bench):
     bench.run([ZKFS, "--embedded", point], env={"XDG_STATE_HOME": str(home)})
     (point / "f").write_bytes(b"v")
     bench.run(["umount", point])
-    wait_for("both end", lambda: not any_running(bench, "zkfs", "zkserver"))
+    wait_for("both end", lambda: not bench.pids_of("zkfs", "zkserver"))
     assert list(home.rglob("log.*"))
 
 
@@ -319,7 +314,7 @@ def test_embedded_server_does_not_outlive_a_killed_daemon(bench):
     mount = Mount(bench, None, options=["auto_unmount"], arguments=[f"--embedded={bench.path('data')}"]).start()
     mount.kill9()
     mount.remove_dead()
-    wait_for("the server ends too", lambda: not any_running(bench, "zkfs", "zkserver"))
+    wait_for("the server ends too", lambda: not bench.pids_of("zkfs", "zkserver"))
 
 
 def test_embedded_server_listens_where_it_is_told(bench):
@@ -374,7 +369,7 @@ def test_make_run_and_make_stop(bench, checkout):
     finally:
         bench.run(["make", "stop"], cwd=checkout, env=env)
     assert not is_mounted(point)
-    wait_for("nothing is left", lambda: not any_running(bench, "zkfs", "zkserver"))
+    wait_for("nothing is left", lambda: not bench.pids_of("zkfs", "zkserver"))
 
 
 def test_make_install(bench, checkout):

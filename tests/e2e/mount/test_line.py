@@ -21,7 +21,7 @@ from harness.mounts import Mount
 from harness.name_server import NameServer
 from harness.servers import LOOPBACK, Host, Server
 from harness.timeouts import LONG_SESSION, SHORT_SESSION, long_sessions
-from harness.waiting import TIMEOUT, holds_for, wait_for
+from harness.waiting import NO_FILE, NO_SERVER, TIMEOUT, holds_for, wait_for
 
 NOBODY = "10.73.0.200"
 # A mount namespace of its own, whose mounts below a shared one are seen outside.
@@ -244,7 +244,7 @@ def test_name_that_nobody_knows_yet(server, new_names, start_mount, zk):
     starting = ThreadPoolExecutor(1).submit(mount.start)
     log = r"cannot connect to any server: zk:\d+: "
     wait_for("it says so", lambda: mount.process and log_has(mount, log))
-    wait_for("it sleeps", lambda: is_asleep(mount.process))
+    wait_for("it sleeps", lambda: is_asleep(mount.process), ignoring=NO_FILE)
     names.set(("zk", "127.0.0.1"))
     starting.result()
     assert mount.read("f") == b"v"
@@ -362,7 +362,7 @@ def stopped_until_its_session_ends(mount, zk):
     mount.process.signal(signal.SIGSTOP)
     wait_for("all its threads stand still", mount.process.stands_still)
     try:
-        wait_for("its session has ended", lambda: zk.exists("/of-session") is None)
+        wait_for("its session has ended", lambda: zk.exists("/of-session") is None, ignoring=NO_SERVER)
         yield
     finally:
         mount.process.signal(signal.SIGCONT)

@@ -12,7 +12,7 @@ import struct
 import pytest
 
 from harness.bench import BIN
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, wait_for
 
 ALLOCATIONS_MAX = 2000
 LARGE = 100_000
@@ -157,7 +157,7 @@ def test_names(zk, mount, turns):
         name = f"new{turns.number}"
         zk.create(f"/d/{name}", b"x")
         expected.add(name)
-        wait_for("the name is there", lambda: os.path.lexists(mount / "d" / name))
+        wait_for("the name is there", (mount / "d" / name).exists)
 
     assert turns.run(list_them, before=change) > 0
 
@@ -202,7 +202,7 @@ def test_renames(zk, mount, turns):
             if zk.exists(f"/{name}") is None:
                 zk.create(f"/{name}", data)
             zk.set(f"/{name}", data[: LARGE + turns.number])
-        wait_for("both are there", lambda: len(mount.read("to")) == LARGE + turns.number)
+        wait_for("both are there", lambda: len(mount.read("to")) == LARGE + turns.number, ignoring=NO_FILE)
         mount.shows("from")
 
     def check_files(is_done):
@@ -220,14 +220,14 @@ def test_renames(zk, mount, turns):
         for name in ("/tree", "/tree/a", "/tree/a/b"):
             if zk.exists(name) is None:
                 zk.create(name, b"data" * 100)
-        wait_for("it is there", lambda: mount.read("tree/a/b") == b"data" * 100)
+        wait_for("it is there", lambda: mount.read("tree/a/b") == b"data" * 100, ignoring=NO_FILE)
 
     def check_tree(is_done):
         assert (zk.exists("/tree") is None) == is_done
         if is_done:
             assert zk.get("/moved/a/b")[0] == b"data" * 100
             zk.delete("/moved", recursive=True)
-            wait_for("it is gone", lambda: not os.path.lexists(mount / "moved"))
+            wait_for("it is gone", lambda: not (mount / "moved").exists())
 
     def rename_tree():
         os.rename(mount / "tree", mount / "moved")

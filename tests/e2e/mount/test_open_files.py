@@ -11,7 +11,7 @@ import time
 import pytest
 
 from harness.timeouts import SHORT_TIMEOUT
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, TIMEOUT, wait_for
 
 # ---- O_SYNC and O_DSYNC --------------------------------------------------------------------------
 
@@ -151,7 +151,7 @@ def test_lines_of_a_log_are_there_while_it_is_open(new_mount, zk, is_new):
     before = b"" if is_new else b"zero\n"
     file = os.open(here / "log", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
     os.write(file, b"one\ntwo\nth")
-    wait_for("two lines are there", lambda: there.read("log") == before + b"one\ntwo\n")
+    wait_for("two lines are there", lambda: there.read("log") == before + b"one\ntwo\n", ignoring=NO_FILE)
     with open(there / "log", "ab") as other:
         other.write(b"other\n")
     os.write(file, b"ree\nfour")

@@ -12,7 +12,7 @@ from harness.ensemble import Ensemble
 from harness.files import fails_with
 from harness.mounts import Mount
 from harness.timeouts import SHORT_SESSION
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import OFFLINE, TIMEOUT, wait_for
 
 # ---- what is written -----------------------------------------------------------------------------
 
@@ -153,7 +153,7 @@ def test_offline(tap, offline_mount, zk):
     fails_with(errno.EHOSTDOWN, os.open, mount / ".zk/ephemeral/e", os.O_CREAT | os.O_RDWR)
     assert mount.session()["state"] == "offline" and mount.read(".zk/stats")
     tap.mend()
-    wait_for("it is back", lambda: mount.write("f", b"w") or True)
+    wait_for("it is back", lambda: mount.write("f", b"w") or True, ignoring=OFFLINE)
     assert zk.get("/f")[0] == b"w" and mount.read("f") == b"w" and mount.read("g") == b"v"
 
 
@@ -186,7 +186,7 @@ def test_read_only_server(bench):
         fails_with(errno.EROFS, os.mkdir, mount / "d")
         for server in others:
             server.start(wait=False)
-        wait_for("writes work again", lambda: mount.write("f", b"w") or True)
+        wait_for("writes work again", lambda: mount.write("f", b"w") or True, ignoring=[*OFFLINE, errno.EROFS])
     finally:
         mount.close()
         ensemble.close()

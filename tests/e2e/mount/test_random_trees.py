@@ -13,7 +13,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness.files import metadata_on_disk, tree_on_disk
 from harness.tree import tree_in_zookeeper
-from harness.waiting import wait_for
+from harness.waiting import NO_ZNODE, wait_for
 
 SEEDS = int(os.environ.get("TREE_SEEDS", 40))
 ACLS = [OPEN_ACL_UNSAFE + [extra] for extra in (make_acl("ip", "10.0.0.1", read=True), make_digest_acl("app", "pw", all=True))]
@@ -191,7 +191,11 @@ def test_modes_and_links_as_in_a_local_directory(bench, new_mount, zk):
                 if path.is_file():
                     with open(path, "rb") as file:
                         os.fsync(file.fileno())
-            wait_for("deferred unlinks are done", lambda: tree_in_zookeeper(zk, f"/{seed}") == tree_on_disk(local))
+            wait_for(
+                "deferred unlinks are done",
+                lambda: tree_in_zookeeper(zk, f"/{seed}") == tree_on_disk(local),
+                ignoring=NO_ZNODE,
+            )
             mounts[1].sync()
             assert snapshot(there) == snapshot(local), history
             mounts.reverse()

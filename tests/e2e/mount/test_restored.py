@@ -14,7 +14,7 @@ import pytest
 from harness.bench import BROKEN_LINE
 from harness.files import fails_with
 from harness.timeouts import long_sessions
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, NO_SERVER, OFFLINE, wait_for
 
 pytestmark = [long_sessions, pytest.mark.watches]
 WENT_BACK = r"ERROR zkc zxid regression"
@@ -53,7 +53,7 @@ def paused(mount):
 
 
 def shows(mount, name, value):
-    wait_for(f"{name} is {value}", lambda: mount.read(name) == value)
+    wait_for(f"{name} is {value}", lambda: mount.read(name) == value, ignoring=OFFLINE + NO_FILE)
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def test_older_copy(bench, server, mount, zk, who_is_ahead):
             for _ in range(60):
                 zk.set("/same", b"old")
             if who_is_ahead != "server":
-                wait_for("the session ends", lambda: zk.exists("/of-session") is None)
+                wait_for("the session ends", lambda: zk.exists("/of-session") is None, ignoring=NO_SERVER)
             server.close_clients()
     shows(mount, "changed", b"old")
     watcher.wait("changed", "MODIFY")

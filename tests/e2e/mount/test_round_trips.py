@@ -9,7 +9,7 @@ import pytest
 from harness import rawzk as z
 from harness.lockstep import LockstepRelay
 from harness.timeouts import LONG_SESSION, long_sessions
-from harness.waiting import wait_for
+from harness.waiting import NO_ZNODE, wait_for
 
 pytestmark = long_sessions
 
@@ -160,7 +160,7 @@ def test_local_waiters_do_not_list_the_queue(server, mount, zk):
         before = mount.stats()[listings]
         for waiter in waiters:
             waiter.start()
-        wait_for("all wait", lambda: len(zk.get_children("/.zklock.f")) == 31)
+        wait_for("all wait", lambda: len(zk.get_children("/.zklock.f")) == 31, ignoring=NO_ZNODE)
         mount.sync()
     for waiter in waiters:
         waiter.join()

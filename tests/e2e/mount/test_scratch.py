@@ -18,7 +18,7 @@ from kazoo.security import make_acl
 from harness.files import fails_with
 from harness.mounts import metric
 from harness.txnlog import read_changes
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_ZNODE, TIMEOUT, wait_for
 
 OLD = b"[colour]\n\tname = red\n[size]\n\tvalue = 1\n"
 NEW = OLD.replace(b"red", b"green")
@@ -246,7 +246,7 @@ def test_file_renamed_away_and_changed_elsewhere_is_shown_again(config, zk):
     wait_for("it is back", lambda: (config.folder / "app.conf").exists())
     assert (config.folder / "app.conf").read_bytes() == b"by another"
     assert (config.folder / "app.conf~").read_bytes() == OLD
-    wait_for("the copy is stored", lambda: zk.get("/etc/app.conf~")[0] == OLD)
+    wait_for("the copy is stored", lambda: zk.get("/etc/app.conf~")[0] == OLD, ignoring=NO_ZNODE)
     assert zk.get("/etc/app.conf")[0] == b"by another"
 
 

@@ -11,7 +11,7 @@ import pytest
 from harness import rawzk as z
 from harness.timeouts import LONG_SESSION, long_sessions
 from harness.tree import differences, read_tree
-from harness.waiting import holds_for, wait_for
+from harness.waiting import NO_ZNODE, holds_for, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -278,7 +278,7 @@ def test_fsync_of_a_copy_ends_too(bench, tap, new_mount, zk):
     wait_for("it exits", lambda: process.signal(signal.SIGINT) or not process.is_running(), pause=0.1)
     assert process.log() == "go\n-1 EINTR\n"
     tap.mend()
-    wait_for("it is stored", lambda: zk.get("/f.tmp")[0] == b"v")
+    wait_for("it is stored", lambda: zk.get("/f.tmp")[0] == b"v", ignoring=NO_ZNODE)
 
 
 # The first signal comes when the call has just begun. Those that follow stay pending, and nobody hears of them.

@@ -22,7 +22,7 @@ def point(bench):
     yield point
     if mounted_types(point):
         bench.run(["umount", "-l", point])
-    wait_for("the daemon ends", lambda: not pids_of(bench, "zkfs"))
+    wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
 
 
 def mounted_types(point):
@@ -40,17 +40,6 @@ def has_ended(pid):
         return "\nState:\tZ" in Path(f"/proc/{pid}/status").read_text()
     except OSError:
         return True
-
-
-def pids_of(bench, program):
-    found = []
-    for pid in bench.tagged_pids():
-        try:
-            if Path(f"/proc/{pid}/comm").read_text().strip() == program:
-                found.append(pid)
-        except OSError:
-            continue
-    return found
 
 
 # ---- the ensemble is not there yet ---------------------------------------------------------------
@@ -130,10 +119,10 @@ def test_chroot_that_does_not_exist(bench, server, point, options):
 
 def test_interrupt_while_it_waits(bench, point):
     starter = bench.spawn([ZKFS, "127.0.0.1:1", point, "-o", "mount_timeout=600"], "starter")
-    wait_for("a daemon waits", lambda: len(pids_of(bench, "zkfs")) == 2)
+    wait_for("a daemon waits", lambda: len(bench.pids_of("zkfs")) == 2)
     starter.signal(signal.SIGINT)
     assert starter.wait() == 8
-    assert not pids_of(bench, "zkfs") and not mounted_types(point)
+    assert not bench.pids_of("zkfs") and not mounted_types(point)
 
 
 server_away = (r"WARN +zkc connection lost", r"WARN .*(connect|session|server)")
@@ -153,9 +142,9 @@ def test_dead_mount_is_replaced(bench, server, zk, point):
     zk.create("/f", b"v")
     bench.run([ZKFS, server.hosts, point, "-o", "no_auto_unmount,takeover_timeout=0"])
     assert (point / "f").read_bytes() == b"v"
-    daemon = next(p for p in pids_of(bench, "zkfs"))
+    daemon = next(p for p in bench.pids_of("zkfs"))
     os.kill(daemon, signal.SIGKILL)
-    wait_for("it has gone", lambda: not pids_of(bench, "zkfs") + pids_of(bench, "zkfs-guard"))
+    wait_for("it has gone", lambda: not bench.pids_of("zkfs") + bench.pids_of("zkfs-guard"))
     assert bench.run([ZKFS, server.hosts + "/none", point], check=False).returncode == 32
     assert mounted_types(point), "a start that fails does not expose the bare directory"
     bench.run([ZKFS, server.hosts, f"{point}/"])
@@ -189,7 +178,7 @@ def test_an_ordinary_user_replaces_a_dead_mount(bench):
 
 def test_killed_daemon_is_unmounted_by_itself(bench, server, point):
     bench.run([ZKFS, server.hosts, point, "-o", "auto_unmount"])
-    os.kill(next(p for p in pids_of(bench, "zkfs")), signal.SIGKILL)
+    os.kill(next(p for p in bench.pids_of("zkfs")), signal.SIGKILL)
     wait_for("auto_unmount", lambda: not mounted_types(point))
 
 
@@ -303,12 +292,12 @@ def test_embedded_server_that_ends_is_started_again(bench):
     mount = Mount(bench, None, arguments=[f"--embedded={bench.path('data')}"]).start()
     mount.write("f", b"1")
     session = mount.session_id()
-    os.kill(pids_of(bench, "zkserver")[0], signal.SIGKILL)
+    os.kill(bench.pids_of("zkserver")[0], signal.SIGKILL)
     mount.write("f", b"2")
     assert mount.read("f") == b"2"
     assert mount.session_id() == session, "the server is back before the session expires"
     assert mount.unmount() == 0
-    assert not pids_of(bench, "zkserver")
+    assert not bench.pids_of("zkserver")
 
 
 def test_embedded_directory_in_use(bench, point):
@@ -338,7 +327,7 @@ def test_make_stop_tells_what_keeps_it(bench, server, zk, checkout):
     assert f"{guest.pid} sleep infinity" in done.stderr and "--lazy" in done.stderr
     guest.kill9()
 
-    daemon = pids_of(bench, "zkfs")[0]
+    daemon = bench.pids_of("zkfs")[0]
     os.kill(daemon, signal.SIGSTOP)
     done = bench.run(stop, env=scripts, check=False)
     assert done.returncode == 1

@@ -20,7 +20,7 @@ from harness.mounts import Mount
 from harness.ports import free_port
 from harness.sasl import DIGEST, kazoo, section, server_of
 from harness.servers import NEVER_MS
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_ZNODE, TIMEOUT, wait_for
 
 # Neither the session nor the guard gives up on a loaded machine.
 PATIENT = ["session_timeout=300", f"takeover_timeout={TIMEOUT}"]
@@ -194,7 +194,7 @@ def test_a_process_that_waits_for_a_lock_gets_it(bench, mount, new_mount, zk):
     with open(new_mount("other") / "job") as held:
         fcntl.flock(held, fcntl.LOCK_EX)
         waiter = bench.spawn(["flock", mount / "job", "true"], "waiter")
-        wait_for("it is in the queue", lambda: len(zk.get_children("/.zklock.job")) == 2)
+        wait_for("it is in the queue", lambda: len(zk.get_children("/.zklock.job")) == 2, ignoring=NO_ZNODE)
         replace(mount, "kill")
         assert waiter.is_running()
     assert waiter.wait() == 0

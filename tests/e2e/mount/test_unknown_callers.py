@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from harness.servers import LOOPBACK
-from harness.waiting import wait_for
+from harness.waiting import NO_ZNODE, wait_for
 
 WAITER = """
 import fcntl, os, sys
@@ -40,6 +40,6 @@ def test_killed_lock_waiter_exits(bench, zk, new_mount, call, prefix, groups):
     with open(there / "d/f", "r+") as held:
         getattr(fcntl, call)(held, fcntl.LOCK_EX)
         waiter = bench.spawn([sys.executable, "-c", WAITER, here / "d/f", call, groups], "waiter")
-        wait_for("the waiter is queued", lambda: queue_length(zk) == 2)
+        wait_for("the waiter is queued", lambda: queue_length(zk) == 2, ignoring=NO_ZNODE)
         assert waiter.kill9() == -signal.SIGKILL
-        wait_for("the waiter has left the queue", lambda: queue_length(zk) == 1)
+        wait_for("the waiter has left the queue", lambda: queue_length(zk) == 1, ignoring=NO_ZNODE)

@@ -12,7 +12,7 @@ import pytest
 
 from harness import rawzk as z
 from harness.memory import also_checks_memory, resident_kib
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, TIMEOUT, wait_for
 
 pytestmark = pytest.mark.watches
 
@@ -82,7 +82,7 @@ def test_incron_runs_its_command_at_each_change(bench, new_mount, zk):
     daemon = bench.spawn(["incrond", "-n", "-f", config], "incrond")
     try:
         # Its two folders of tables, and what the table names.
-        wait_for("it watches", lambda: watches_of(daemon.pid) == 3)
+        wait_for("it watches", lambda: watches_of(daemon.pid) == 3, ignoring=NO_FILE)
         zk.create("/d/f", b"one")
         wait_for("it has run", lambda: seen.exists() and seen.read_bytes() == b"one")
         zk.set("/d/f", b"two")
@@ -119,7 +119,7 @@ def test_python_watchdog(bench, new_mount, zk):
     argv = ["/usr/bin/python3", "-c", WATCHDOG, mount.path]
     observer = bench.spawn(argv, "watchdog")
     observer.killed_by_test = True
-    wait_for("it watches", lambda: "ready" in observer.log() and watches_of(observer.pid) > 1)
+    wait_for("it watches", lambda: "ready" in observer.log() and watches_of(observer.pid) > 1, ignoring=NO_FILE)
     zk.set("/d/f", b"2")
     wait_for("modified", lambda: f"modified {mount.path}/d/f\n" in observer.log())
     zk.create("/d/g", b"")

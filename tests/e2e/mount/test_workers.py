@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, wait_for
 
 READER = "import sys\nfor _ in range(int(sys.argv[2])): open(sys.argv[1], 'rb').close()"
 OPENS = 5000
@@ -53,7 +53,7 @@ def test_others_are_served_while_one_waits_for_a_process(bench, new_mount):
     story = 'mount --bind "$1" /proc/$$/status && echo x > "$2"'
     with subprocess.Popen(["sh", "-c", story, "sh", pipe, mount / "d/.f.swp"]) as maker:
         try:
-            wait_for("the daemon waits", lambda: is_opening_a_pipe(mount))
+            wait_for("the daemon waits", lambda: is_opening_a_pipe(mount), ignoring=NO_FILE)
             assert bench.run(["cat", mount / "f"]).stdout == "value"
             assert maker.poll() is None
         finally:

@@ -13,7 +13,7 @@ from harness.ports import free_port
 from harness.realm import ALIAS
 from harness.sasl import keytab_section, server_of
 from harness.servers import NEVER_MS, QUICK_JVM
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 
 
 ADMIT, REFUSE = (True, True), (False, False)  # by Apache's server, by zkserver
@@ -136,7 +136,7 @@ class Site:
         self.server.environment = {**realm.environment}
         self.server.host = self.server.host._replace(prefix=aliases)
         self.server.start()
-        wait_for("the TLS port, which Apache's server opens last", lambda: self.tls(self.issue()))
+        wait_for("the TLS port, which Apache's server opens last", lambda: self.tls(self.issue()), ignoring=NO_SERVER)
 
     def _trust_store(self, *trusted):
         store, entry = self.bench.path("trust.p12"), self.bench.path("entry.crt")

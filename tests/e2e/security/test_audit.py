@@ -56,7 +56,8 @@ def test_same_lines_as_apache(new_server):
     for server in servers:
         use(server)
         wait_for(
-            "the end of the session is audited", lambda: "znode=/a/e\tresult" in audited(server)[-1]
+            "the end of the session is audited", lambda: "znode=/a/e\tresult" in audited(server)[-1],
+            ignoring=[IndexError],
         )
     ours, theirs = (audited(server) for server in servers)
     assert all(re.search(r"\tzxid=0x[0-9a-f]+$", line) for line in ours if "session=" in line)

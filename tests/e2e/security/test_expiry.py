@@ -10,7 +10,7 @@ from harness.bench import BROKEN_LINE, REPO, ZKSERVER
 from harness.mounts import Mount
 from harness.pki import DAY, HOUR, LOCALHOST, MINUTE, Identity
 from harness.ports import free_port
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 
 METRIC = "certificate_expiry_timestamp_seconds"
 EXPIRED, SOON = {"since": -DAY, "until": -MINUTE}, {"since": -300 * DAY, "until": 10 * DAY}
@@ -89,7 +89,7 @@ def test_a_port_keeps_its_valid_certificate(name, bench, files, new_server):
     admin = AdminPort(server)
     port = admin.port if name == "AdminServer" else port
     server.start()
-    assert wait_for("the metric", lambda: admin.metrics().get(METRIC)) == first.not_after
+    assert wait_for("the metric", lambda: admin.metrics().get(METRIC), ignoring=NO_SERVER) == first.not_after
 
     for dates, cause in (EXPIRED, "expired on"), ({"since": HOUR}, "is not valid before"):
         files.issue("server", **dates)

@@ -15,7 +15,7 @@ from harness.ports import free_port
 from harness.sasl import DIGEST, PASSWORDS, PROVIDER, kazoo, section, server_of
 from harness.servers import NEVER_MS, QUICK_JVM
 from harness.tap import Tap
-from harness.waiting import wait_for
+from harness.waiting import OFFLINE, wait_for
 from kazoo.security import make_acl
 
 SERVERS = ["zkserver", "apache"]
@@ -189,7 +189,7 @@ def test_new_password_and_an_ensemble_that_went_back(bench, new_server, jaas, lo
     jaas.write_text(section("Server", DIGEST, user_bob="new-secret"))
     login_of("bob", "new-secret")
     server.start()
-    wait_for("it is empty", lambda: os.listdir(mount.path) == ["zookeeper"])
+    wait_for("it is empty", lambda: os.listdir(mount.path) == ["zookeeper"], ignoring=OFFLINE)
     mount.close()
 
 

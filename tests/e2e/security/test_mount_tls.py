@@ -17,7 +17,7 @@ from harness.files import mode
 from harness.mounts import Mount
 from harness.ports import free_port
 from harness.servers import SUPER
-from harness.waiting import wait_for
+from harness.waiting import NO_FILE, OFFLINE, wait_for
 
 
 @pytest.fixture
@@ -101,14 +101,14 @@ def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     client.create("/f", b"0")
     for number in range(20):
         client.set("/f", b"%d" % number)
-    wait_for("the last value", lambda: closed_mount.read("f") == b"19")
+    wait_for("the last value", lambda: closed_mount.read("f") == b"19", ignoring=NO_FILE)
     closed_server.close_clients()
     closed_server.stop()
     shutil.rmtree(closed_server.data)
     closed_server.data.mkdir()
     closed_server.start()
     closed_server.client().create("/f", b"of another history")
-    wait_for("what there is now", lambda: closed_mount.read("f") == b"of another history")
+    wait_for("what there is now", lambda: closed_mount.read("f") == b"of another history", ignoring=OFFLINE + NO_FILE)
 
 
 @pytest.mark.threads

@@ -9,7 +9,7 @@ from harness.bench import ZKSERVER
 from harness.members import Changing, join
 from harness.ports import free_port
 from harness.servers import APACHE_CLASSPATH, NEVER_MS, QUICK_JVM
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_SERVER, TIMEOUT, wait_for
 from kazoo.exceptions import InvalidACLError, NoAuthError
 from kazoo.security import make_acl, make_digest_acl
 
@@ -273,7 +273,7 @@ def test_a_member_gets_a_port_for_tls(authority, bench):
     for clients in (f"{plain};{secure}", f";{secure}"):
         member.line = f"{server_part};{clients}"
         join(admin, member)
-        wait_for("the member has it", shows_its_line)
+        wait_for("the member has it", shows_its_line, ignoring=NO_SERVER)
     with pytest.raises(ConnectionRefusedError):
         socket.create_connection(("127.0.0.1", member.port))
     member.kill9()

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The harness must be able to fail: what a test leaves behind is found, named and removed."""
+import errno
+import os
 import re
 import shutil
 import subprocess
@@ -11,8 +13,9 @@ import pytest
 from harness import rawzk as z
 from harness.bench import Bench, mount_table
 from harness.complaints import complaints_in
+from harness.files import fails_with
 from harness.inner_run import run_alone
-from harness.waiting import TIMEOUT, NotComing, wait_for
+from harness.waiting import NO_FILE, OFFLINE, TIMEOUT, NotComing, wait_for
 
 
 @pytest.fixture
@@ -42,7 +45,11 @@ def test_clean_bench_has_no_complaints(spoilt):
 
 def test_daemon_that_left_its_parent_is_found_and_killed(spoilt):
     spoilt.sh("setsid sleep 1000 >/dev/null 2>&1 &")
-    wait_for("it runs", lambda: [Path(f"/proc/{pid}/comm").read_text() for pid in spoilt.tagged_pids()] == ["sleep\n"])
+    wait_for(
+        "it runs",
+        lambda: [Path(f"/proc/{pid}/comm").read_text() for pid in spoilt.tagged_pids()] == ["sleep\n"],
+        ignoring=[*NO_FILE, errno.ESRCH],
+    )
     complaints = spoilt.close(grace=0)
     assert (
         len(complaints) == 1 and "left running" in complaints[0] and "sleep 1000" in complaints[0]
@@ -122,7 +129,24 @@ def test_waiting_in_vain_says_for_what(monkeypatch):
         raise NotComing("dead")
 
     with pytest.raises(NotComing):
-        wait_for("x", never)
+        wait_for("x", never, ignoring=[AssertionError])
+
+
+def test_a_wait_passes_over_no_error_but_those_that_it_names():
+    def fails_first_with(number):
+        errors = [OSError(number, os.strerror(number))]
+
+        def condition():
+            if errors:
+                raise errors.pop()
+            return "done"
+
+        return condition
+
+    assert wait_for("x", fails_first_with(errno.ENOENT), ignoring=NO_FILE) == "done"
+    assert wait_for("x", fails_first_with(errno.ENOENT), ignoring=[FileNotFoundError]) == "done"
+    fails_with(errno.ENOENT, wait_for, "x", fails_first_with(errno.ENOENT))
+    fails_with(errno.EIO, lambda: wait_for("x", fails_first_with(errno.EIO), ignoring=NO_FILE + OFFLINE))
 
 
 # The timer starts with the test's body, after the fixture has started the daemon.

@@ -187,7 +187,7 @@ def test_dump(both):
         connections = re.sub(r"(?m)^\d+ expire at .*\n", "", connections)
         return shape(re.sub(r"Sets \(\d+\)/", "Sets ", sessions + connections))
 
-    wait_for("both tell the same", lambda: facts(both[0]) == facts(both[1]))
+    wait_for("both tell the same", lambda: facts(both[0]) == facts(both[1]), ignoring=[AssertionError])
 
 
 @pytest.mark.own_server()

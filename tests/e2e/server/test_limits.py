@@ -11,7 +11,7 @@ from harness.admin import AdminPort
 from harness.disks import give_orders
 from harness.ensemble import log_bytes
 from harness.servers import NEVER_MS
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 
 MB = 1 << 20
 THROTTLED = -127
@@ -110,7 +110,7 @@ def test_session_tokens_are_refilled(new_server):
     server = throttled_server(new_server, 200)
     begin = time.monotonic()
     for _ in range(15):
-        wait_for("a token", lambda: server.tcp().connect())
+        wait_for("a token", lambda: server.tcp().connect(), ignoring=NO_SERVER)
     assert time.monotonic() - begin > 0.19, "it takes two refills"
 
 

@@ -10,7 +10,7 @@ from harness import rawzk as z
 from harness.bench import ZKFS, ZKSERVER
 from harness.disks import in_a_shared_folder
 from harness.servers import NEVER_MS
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_FILE, TIMEOUT, wait_for
 
 
 # Who may open every file, but not end every process.
@@ -30,7 +30,7 @@ def test_ready_fd_tells_the_port_that_was_chosen(bench, ours):
     ready = bench.path("ready")
     script = f"exec 3>{ready}; exec {ZKSERVER} start-foreground --ready-fd=3 {ours.config}"
     process = bench.spawn(["sh", "-c", script], "chosen", ours=True)
-    wait_for("the line", lambda: ready.read_text().endswith("\n"))
+    wait_for("the line", lambda: ready.read_text().endswith("\n"), ignoring=NO_FILE)
     found = re.fullmatch(r"ready port=(\d+)\n", ready.read_text())
     assert found, ready.read_text()
     ours.port = int(found[1])

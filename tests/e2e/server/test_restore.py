@@ -7,7 +7,7 @@ import pytest
 from harness.admin import AdminPort
 from harness.bench import BROKEN_LINE
 from harness.servers import SUPER
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import NO_SERVER, TIMEOUT, wait_for
 from kazoo.protocol.states import KazooState
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
@@ -111,7 +111,7 @@ def test_who_may_not_and_what_is_no_snapshot(ours, send, backup, bench):
     zk.set_acls("/", [make_digest_acl("bob", "pw", all=True), *OPEN_ACL_UNSAFE])
     assert zk.exists("/a") and zk.client_state == "CONNECTED"
     assert send(path, "bob:pw")[0] == 200
-    wait_for("a new session", lambda: zk.connected and zk.get_acls("/")[0] == OPEN_ACL_UNSAFE)
+    wait_for("a new session", lambda: zk.connected and zk.get_acls("/")[0] == OPEN_ACL_UNSAFE, ignoring=NO_SERVER)
 
 
 def test_the_command_can_be_turned_off(ours, send, backup):
