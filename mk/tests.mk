@@ -111,7 +111,7 @@ check: all unit sim-check sim-mount-check fuzz-replay lint-arrows ## fast tests,
 PYTEST := /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini
 
 .PHONY: e2e-programs e2e test check-ci check-release soak
-e2e-programs: all $(B)/bin/zkfs-faults $(B)/bin/zkworker
+e2e-programs: all $(B)/bin/zkfs-faults $(B)/bin/zkworker build/fileop
 ifeq ($(VARIANT),rel)
 e2e-programs: build/bin/zkfs-faults
 endif
@@ -125,6 +125,12 @@ e2e: e2e-programs $(if $(STALLS),build/stalls.so) ## end-to-end tests of this VA
 build/stalls.so: tests/e2e/faults/stalls.c common/prng.h
 	$(call say,CC)
 	$(Q)$(CC) -D_GNU_SOURCE -I. -O2 -shared -fPIC -o $@ $<
+
+# The random tester runs it as several users, so it has no sanitizer in any VARIANT.
+build/fileop: tests/e2e/tester/fileop.c
+	@mkdir -p $(@D)
+	$(call say,CC)
+	$(Q)$(CC) -D_GNU_SOURCE -O2 $(WARN) $(WERROR) -o $@.$$$$ $< -lz && mv $@.$$$$ $@
 
 # A client of the fault tests.
 $(B)/bin/zkworker: $(B)/obj/tests/e2e/clients/zkworker.o

@@ -4,7 +4,7 @@ tests/run-all assigns each suite to a tier."""
 from typing import Callable, Dict, Iterable, List, Set
 
 # Tests in these directories have the marker of the same name.
-MARKED_DIRECTORIES = ("interop", "upgrade")
+MARKED_DIRECTORIES = ("interop", "upgrade", "tester")
 # These take a test out of a check, so they must say why.
 NEED_A_REASON = ("long", "no_sanitizer", "no_tsan")
 
@@ -35,7 +35,8 @@ SUITES: Dict[str, Callable[[Set[str]], bool]] = {
     "old-kernel": lambda m: is_quick(m) and "old_kernel" in m,
     "interop": lambda m: "interop" in m,
     "upgrade": lambda m: "upgrade" in m,
-    "long": lambda m: "long" in m,
+    "long": lambda m: "long" in m and "tester" not in m,
+    "tester": lambda m: "long" in m and "tester" in m,
 }
 
 

@@ -1,0 +1,278 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs each step in a local directory, the oracle, and on a host, and reports each difference as a Finding."""
+import collections
+import contextlib
+import errno
+import json
+import os
+import select
+import shutil
+import subprocess
+import time
+import zlib
+from typing import NamedTuple
+
+from harness.bench import REPO
+from harness.waiting import TIMEOUT, wait_for
+
+from .hosts import other, ramfs, read_directory
+from .steps import CHANGES, HOLDS, KINDS, READS, USERS, Step
+from .verdicts import EXCUSES, KNOWN_FAILURES, SCRATCH
+
+# A held shell prints the status of each line that it reads.
+SHELL_LOOP = 'echo 0; while read -r line; do eval "$line" >"$OUT" 2>"$OUT.error"; echo $?; done'
+
+
+class Result(NamedTuple):
+    succeeded: bool
+    output: str
+    error: str = ""
+
+    def __str__(self):
+        return f"{'ok' if self.succeeded else 'failed'}, {len(self.output)} bytes {self.output[:200]!r} {self.error}".strip()
+
+
+class Finding(NamedTuple):
+    check: str  # step, look, poll, tree or acl
+    run: "Run"
+    step: Step
+    expected: object
+    got: object
+    name: str = ""  # for tree and acl
+    held: object = None  # for look and poll
+
+    @property
+    def setup(self):
+        return self.run.setup
+
+
+class Held:
+    """A held object, and what the oracle says has happened to it."""
+
+    def __init__(self, step, inode, shells, change_age_s):
+        self.step, self.inode, self.shells, self.change_age_s = step, inode, shells, change_age_s
+        self.name = step.f  # follows a rename by the holder's host
+        self.versions = []  # all contents of that name since the step
+        self.creations = []  # the steps that have created a file of that name since
+        self.displaced_by = None  # the step after which the holder's host no longer has the inode at `name`
+
+
+class Run:
+    def __init__(self, bench, setup, hosts, stack):
+        self.bench, self.setup, self.hosts, self.stack = bench, setup, hosts, stack
+        self.oracle = stack.enter_context(ramfs(bench, "oracle"))
+        self.disk = stack.enter_context(ramfs(bench, "disk"))
+        shutil.copy(REPO / "build/fileop", self.disk)
+        bench.folder.parent.chmod(0o755)
+        self.record = stack.enter_context(bench.path("steps.jsonl").open("w", buffering=1))
+        self.record.write(json.dumps(setup._asdict()) + "\n")
+        self.counts, self.failures = collections.Counter(), []
+        self.history, self.held, self.protected, self.inodes = [], [], set(), {}
+        self.number = self.serial = 0
+        self.changed_at = self.change_age_s = 0.0  # the end of the last change, and its age when this step began
+
+    def exists(self, name):
+        return os.path.exists(self.oracle / name)
+
+    def has_equal_inode_numbers(self, host):
+        numbers = [path.lstat().st_ino for path in self.hosts.roots[host].rglob("*")]
+        return len(set(numbers)) < len(numbers)
+
+    def play(self, steps):
+        """Goes on after a wrong read, and stops when the trees differ."""
+        for self.number, step in enumerate(steps, 1):
+            self.history.append(step)
+            self.change_age_s = time.monotonic() - self.changed_at
+            self.record.write(json.dumps(step._asdict()) + "\n")
+            with self.hosts.outage(step.outage, other(step.host)) if step.outage else contextlib.nullcontext():
+                succeeded = self._take(step)
+            self.counts[f"step {step.kind}"] += succeeded
+            self.counts["steps that worked" if succeeded else "steps that the oracle refused"] += 1
+            if step.kind in ("read", "look"):
+                self.counts[f"way {step.way}"] += succeeded
+            if step.outage:
+                self.counts[f"outage {step.outage}"] += 1
+            if step.kind in READS or step.kind == "look":
+                continue
+            self.hosts.barrier(step.host)
+            if not self._compare_trees(step):
+                self.counts["seeds that ended early"] += 1
+                return
+            self.changed_at = time.monotonic()
+            before, self.inodes = self.inodes, {n: os.lstat(self.oracle / n).st_ino for n in read_directory(self.oracle, False)}
+            self._compare_acls(step, before)
+            for held in self.held:
+                self._follow(held, step, before)
+        for held in self.held:
+            self._look(held, held.step._replace(kind="look"))
+
+    def _report(self, check, step, expected, got, **more):
+        finding = Finding(check, self, step, expected, got, **more)
+        for verdict in (*EXCUSES, *KNOWN_FAILURES) if self.hosts.has_ensemble else ():
+            if verdict.applies(finding):
+                self.counts[verdict.label] += 1
+                return
+        about = f" of {finding.held.step}" if finding.held else f" {finding.name}"
+        self.failures.append(f"step {self.number}, {step}: {check}{about}\n  oracle: {expected!s:.400}\n  got: {got!s:.400}")
+
+    # ---- steps ----------------------------------------------------------------------------------
+
+    def _take(self, step):
+        """Returns whether the step succeeded in the oracle."""
+        if step.kind in HOLDS:
+            return self._hold(step)
+        if step.kind == "look":
+            return any([self._look(held, step) for held in self.held])
+        if step.kind == "protect":
+            return self._protect(step)
+        if step.kind == "set":
+            step = step._replace(user="root")
+        expected = self._run(step, KINDS[step.kind].script, self.oracle)
+        if step.kind == "set" and self.hosts.has_ensemble:
+            if expected.succeeded:
+                self.hosts.set_data(step.f, (self.oracle / step.f).read_bytes())
+        else:
+            got = self._run(step, KINDS[step.kind].script, self.hosts.roots[step.host])
+            if got[:2] != expected[:2]:
+                self._report("step", step, expected, got)
+        return expected.succeeded
+
+    def _command(self, step, script, root):
+        """The shell changes the directory itself. If subprocess did, the proxies' threads would wait for it."""
+        self.serial += 1
+        new, out, inside = (self.disk / f"{name}{self.serial}" for name in ("new", "out", "inside"))
+        if step.kind in CHANGES or step.kind == "set":
+            new.write_text("".join(f"{self.number}.{line}\n" for line in range(step.size))[: step.size])
+            new.chmod(int(step.mode, 8))
+            if USERS[step.user]:
+                os.chown(new, *(int(argument[-4:]) for argument in USERS[step.user][:2]))
+        env = {"F": step.f, "G": step.g, "SIZE": step.size, "MODE": step.mode, "WAY": step.way, "NEW": new, "OUT": out}
+        env.update(INSIDE=inside, PATH=f"{self.disk}:/usr/bin:/usr/sbin:/bin", SHELL="sh", LOOP=SHELL_LOOP)
+        user = ["setpriv", *USERS[step.user]] if USERS[step.user] else []
+        script = f"ulimit -c 0; umask 022; cd {root} || exit; {script}"
+        return [*user, "sh", "-c", script], {key: str(value) for key, value in env.items()}
+
+    def _run(self, step, script, root):
+        argv, env = self._command(step, script, root)
+        done = self.bench.run(argv, env=env, check=False)
+        return Result(done.returncode == 0, done.stdout, done.stderr)
+
+    def _protect(self, step):
+        path = self.oracle / step.f
+        if not self.hosts.has_ensemble or path.is_symlink() or not path.exists():
+            return False
+        script = 'setfattr -n user.zk.acl -v auth::cdrwa "$F"'
+        got = self._run(step._replace(user="root"), script, self.hosts.roots[step.host])
+        if not got.succeeded:
+            self._report("step", step, Result(True, ""), got)
+        self.protected.add(step.f)
+        return True
+
+    # ---- held objects ---------------------------------------------------------------------------
+
+    def _hold(self, step):
+        step = step._replace(user="member" if step.kind == "program" else "root")
+        step = step._replace(f="program") if step.kind == "program" else step
+        path = self.oracle / step.f
+        is_right_type = path.is_dir() if step.kind == "cwd" else path.is_file()
+        if len(self.held) == 3 or path.is_symlink() or not is_right_type:
+            return False
+        if step.kind == "poller":
+            if not self.hosts.has_ensemble:
+                return False  # a local directory shows each write
+            self.held.append(Held(step, path.stat().st_ino, [self._start(step, self.hosts.roots[step.host])], self.change_age_s))
+            return True
+        shells = [self._start(step, root) for root in (self.oracle, self.hosts.roots[step.host])]
+        expected, got = (Result(self._status(shell) == "0", "") for shell in shells)
+        if expected != got:
+            self._report("step", step, expected, got)
+        if expected.succeeded and got.succeeded:
+            self.held.append(Held(step, path.stat().st_ino, shells, self.change_age_s))
+        return expected.succeeded
+
+    def _start(self, step, root):
+        stay = 'exec fileop poll "$F" >"$OUT"' if step.kind == "poller" else 'exec $SHELL -c "$LOOP"'
+        argv, env = self._command(step, f"set -e; {HOLDS[step.kind].take}; {stay}", root)
+        open(env["INSIDE"], "w").close()
+        if step.kind == "poller":
+            open(env["OUT"], "w").close()
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+        shell = subprocess.Popen(argv, env=self.bench.environment(env), bufsize=0, **pipes)
+        shell.out = env["OUT"]
+        if step.kind == "bind":
+            self.stack.callback(self.bench.run, ["umount", "-lc", env["INSIDE"]], check=False)
+        self.stack.callback(shell.wait)
+        self.stack.callback(shell.kill)
+        return shell
+
+    @staticmethod
+    def _status(shell):
+        """Returns the shell's next line, which is empty if it has died."""
+        assert select.select([shell.stdout], [], [], TIMEOUT)[0], f"{shell.args} hangs"
+        return shell.stdout.readline().decode().strip()
+
+    def _ask(self, shell, line):
+        with contextlib.suppress(BrokenPipeError):
+            shell.stdin.write(f"{line}\n".encode())
+        if not (status := self._status(shell)):
+            return Result(False, "", "the shell has died")
+        with open(shell.out, errors="replace") as out, open(f"{shell.out}.error", errors="replace") as error:
+            return Result(status == "0", out.read(), error.read())
+
+    def _look(self, held, step):
+        if held.step.kind == "poller":
+            with open(held.shells[0].out, "r") as log:
+                seen = {int(line) for line in log if line.endswith("\n")}
+            right = {-errno.ENOENT if version is None else zlib.crc32(version.encode()) for version in held.versions}
+            if held.creations:
+                right.add(-errno.ENOENT)  # the oracle had no such file either
+            for checksum in seen - right:
+                self._report("poll", step, "a version of the file", checksum, held=held)
+            return True
+        expected, got = (self._ask(shell, f"WAY={step.way}; {HOLDS[held.step.kind].look}") for shell in held.shells)
+        if got[:2] != expected[:2]:
+            self._report("look", step, expected, got, held=held)
+        return expected.succeeded
+
+    def _follow(self, held, step, before):
+        names = [name for name, inode in self.inodes.items() if inode == held.inode]
+        if names and step.host == held.step.host and held.step.kind != "poller" and not held.displaced_by:
+            held.name = names[0]
+        if self.inodes.get(held.name) != held.inode:
+            held.displaced_by = held.displaced_by or step
+        path = self.oracle / held.name
+        version = path.read_text(errors="replace") if path.is_file() else None
+        if version is not None and path.stat().st_ino not in before.values() and not KINDS[step.kind].has("renames"):
+            held.creations.append(step)
+        held.versions.append(version)
+
+    # ---- the tree -------------------------------------------------------------------------------
+
+    def _compare_trees(self, step):
+        expected = read_directory(self.oracle, self.setup.is_posix)
+
+        def differing():
+            got = self.hosts.tree()
+            return {name: got.get(name) for name in expected.keys() | got.keys() if expected.get(name) != got.get(name)}
+
+        found = differing()
+        if found and self.hosts.has_ensemble and all(SCRATCH.applies((self.setup, name)) for name in found):
+            self.counts[SCRATCH.label] += 1
+            with contextlib.suppress(AssertionError):
+                wait_for("the scratch files are stored", lambda: not differing())
+            self.hosts.barrier(step.host)
+            found = differing()
+        for name, got in found.items():
+            self._report("tree", step, expected.get(name), got, name=name)
+        return not found
+
+    def _compare_acls(self, step, before):
+        """A protected file stays so under a new name, and a protected name stays so when its file is replaced."""
+        if not self.hosts.has_ensemble:
+            return
+        inodes = {before.get(name) for name in self.protected}
+        names = set() if step.kind in ("exchange", "mv-directory") else self.protected
+        self.protected = {name for name in self.inodes if self.hosts.is_protected(name)}
+        for name, inode in self.inodes.items():
+            if (name in names or inode in inodes) and name not in self.protected:
+                self._report("acl", step, "protected", "readable without a login", name=name)

@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The findings that do not fail a run. Each is counted.
+
+An excuse quotes the sentence of the manual that allows a difference, and applies to no more than that sentence does. A known
+failure is a fault of the product. Its steps reproduce it, so the entry has to go when the fault is fixed."""
+import errno
+import os
+from typing import Callable, NamedTuple
+
+from .steps import KINDS, Setup, Step
+
+
+class Excuse(NamedTuple):
+    name: str
+    page: str
+    sentence: str
+    applies: Callable
+
+    @property
+    def label(self):
+        return f"excuse {self.name}"
+
+
+class KnownFailure(NamedTuple):
+    name: str
+    applies: Callable
+    setup: Setup
+    steps: list
+
+    @property
+    def label(self):
+        return f"known failure {self.name}"
+
+
+# Its argument is a setup and a name. The run then waits for the store, and compares again.
+SCRATCH = Excuse(
+    "scratch-file-stored-later",
+    "mount.md",
+    "| in general | 0.5 s after close, 30 s after creation if still open, or at fsync |",
+    lambda case: "scratch=off" not in case[0].options and case[1].endswith(".tmp"),
+)
+
+
+def holds(finding, *kinds):
+    return finding.check == "look" and finding.held.step.kind in kinds
+
+
+def failed_with(finding, error):
+    return finding.check in ("step", "look") and not finding.got.succeeded and os.strerror(error) in finding.got.error
+
+
+def is_displaced_remotely(held):
+    return held.displaced_by is not None and held.displaced_by.host != held.step.host
+
+
+def shows_another_version(finding):
+    return finding.got.succeeded and finding.got.output in finding.held.versions
+
+
+def is_refused_mapping(finding, option):
+    return finding.step.way == "mmap-shared" and option in finding.setup.options and failed_with(finding, errno.ENODEV)
+
+
+def was_being_changed(finding):
+    """At the open, as internals/mount.md defines it: within 0.3 s of a change, or beside a reader of an earlier version."""
+    age_s = finding.held.change_age_s if finding.held else finding.run.change_age_s
+    host = (finding.held or finding).step.host
+    return age_s < 0.3 or any(held.step.host == host and held is not finding.held for held in finding.run.held)
+
+
+def polled_empty(finding):
+    return finding.check == "poll" and finding.got == 0
+
+
+def is_cut_or_padded(version, got):
+    return version.rstrip("\0").startswith(got.rstrip("\0")) and len(got) != len(version)
+
+
+def uses_the_old_size(finding):
+    """These reads stop at the size that the kernel has."""
+    step = finding.step
+    if finding.check == "tree":
+        return step.kind == "copy_file_range" and finding.got and is_cut_or_padded(finding.expected.data.decode(), finding.got.data.decode())
+    is_limited = step.kind in ("read", "look") and step.way in ("sendfile", "splice", "aio", "io_uring")
+    if finding.check == "poll" or not (is_limited or step.kind == "busybox-cat") or not finding.got.succeeded:
+        return False
+    versions = [finding.expected.output, *filter(None, finding.held.versions if finding.held else [])]
+    return any(is_cut_or_padded(version, finding.got.output) for version in versions)
+
+
+def is_being_read(finding):
+    """The mount then cannot tell whether the replacer has read the file, and deletes the znode."""
+    return any(held.step.kind == "poller" and held.step.host == finding.step.host for held in finding.run.held)
+
+
+def shares_an_inode_number(finding):
+    """A copy that refuses `the same file` also leaves the trees different."""
+    has_exchanged = any(step.kind == "exchange" and step.host == finding.step.host for step in finding.run.history)
+    return has_exchanged and finding.check in ("step", "tree") and finding.run.has_equal_inode_numbers(finding.step.host)
+
+
+EXCUSES = [
+    Excuse(
+        "no-shared-mapping-with-direct_io",
+        "semantics.md",
+        "| `-o direct_io` | before 6.6 otherwise | ENODEV |",
+        lambda f: is_refused_mapping(f, "direct_io"),
+    ),
+    Excuse(
+        "no-shared-mapping-during-a-change",
+        "semantics.md",
+        "for reading, while the file is not being changed; otherwise ENODEV",
+        lambda f: is_refused_mapping(f, "page_cache") and was_being_changed(f),
+    ),
+    Excuse(
+        "remote-rename-is-a-change-in-place",
+        "internals/mount.md",
+        "If another host deletes or renames the file, open descriptors read the last version that the mount fetched. If that is "
+        "no longer cached, each keeps its own version. Writes fail with ESTALE. A remote rename over the file is a setData, "
+        "which readers see as a change in place.",
+        lambda f: holds(f, "descriptor", "bind") and is_displaced_remotely(f.held) and shows_another_version(f),
+    ),
+    Excuse(
+        "directory-removed-remotely",
+        "internals/mount.md",
+        "A request for a deleted znode gets ESTALE",
+        lambda f: holds(f, "cwd") and is_displaced_remotely(f.held) and failed_with(f, errno.ESTALE),
+    ),
+    Excuse(
+        "exclusive-create-is-empty-first",
+        "semantics.md",
+        "**`cp` to a new name creates an empty file first**, as does every open with O_EXCL.",
+        lambda f: polled_empty(f) and any(KINDS[step.kind].has("exclusive") for step in f.held.creations),
+    ),
+    Excuse(
+        "new-file-is-empty-on-its-host",
+        "semantics.md",
+        "On the writer's host, a new file is empty until then.",
+        lambda f: polled_empty(f) and any(step.host == f.held.step.host for step in f.held.creations),
+    ),
+    Excuse(
+        "replacers-off",
+        "mount.md",
+        "delete a file and recreate it. For the programs in `replacers=` this is",
+        lambda f: f.check == "acl" and KINDS[f.step.kind].has("replacer") and "replacers=off" in f.setup.options,
+    ),
+    Excuse(
+        "copy-of-the-acl",
+        "mount.md",
+        "`rsync -aX`, `tar --xattrs` and `cp -a` restore ACLs",
+        lambda f: f.check == "acl" and f.step.kind == "cp-a" and not f.run.hosts.is_protected(f.step.g),
+    ),
+]
+
+POSIX = Setup(options=("posix", "allow_other"))
+KNOWN_FAILURES = [
+    KnownFailure(
+        "read-stops-at-the-old-size",
+        uses_the_old_size,
+        Setup(),
+        [Step("redirect", "B"), Step("cat"), Step("redirect", "B", size=23), Step("busybox-cat")],
+    ),
+    KnownFailure(
+        "replacer-drops-the-acl",
+        lambda f: f.check == "acl" and KINDS[f.step.kind].has("replacer") and (f.setup.is_posix or is_being_read(f)),
+        POSIX,
+        [Step("redirect"), Step("protect"), Step("install")],
+    ),
+    KnownFailure(
+        "bind-mount-goes-stale",
+        lambda f: holds(f, "bind") and f.held.displaced_by and failed_with(f, errno.ESTALE),
+        Setup(),
+        [Step("redirect"), Step("bind"), Step("sed"), Step("look")],
+    ),
+    KnownFailure(
+        "program-changes-in-place",
+        lambda f: holds(f, "program") and is_displaced_remotely(f.held) and not f.got.succeeded,
+        POSIX,
+        [Step("deploy"), Step("program", "B"), Step("deploy-other"), Step("look")],
+    ),
+    KnownFailure(
+        "removed-directory-is-stale",
+        lambda f: holds(f, "cwd") and f.held.displaced_by and failed_with(f, errno.ESTALE),
+        Setup(),
+        [Step("mkdir", f="d"), Step("cwd", f="d"), Step("rmdir", f="d"), Step("look")],
+    ),
+    KnownFailure(
+        "shared-inode-number",
+        shares_an_inode_number,
+        Setup(),
+        [Step("redirect"), Step("redirect", f="b.conf"), Step("exchange"), Step("sed"), Step("inodes")],
+    ),
+]
