@@ -25,7 +25,8 @@ struct connection {
     bool is_drained;         /* the socket had no more than has been taken */
     size_t out_len;          /* bytes in out */
     size_t in_begin, in_end; /* of the bytes in in */
-    uint8_t out[OUT_BYTES];  /* requests that the socket has not got yet */
+    size_t out_cap;          /* OUT_BYTES, or the size of the largest inserted request */
+    uint8_t *out;            /* owned; requests that the socket has not got yet */
     uint8_t in[IN_BYTES];    /* answers that nobody has got yet */
 };
 
@@ -33,6 +34,8 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
 {
     struct connection *c = xcalloc(1, sizeof(*c));
     c->fd = fd;
+    c->out_cap = OUT_BYTES;
+    c->out = xmalloc(c->out_cap);
     c->tls = plan->tls ? tls_layer_new(fd, plan->tls, plan->host, plan->security) : NULL;
     if (plan->security && plan->security->has_tls && !plan->tls) {
         shutdown(fd, SHUT_RDWR); /* rather nothing than a word without TLS */
@@ -124,6 +127,7 @@ void connection_free(struct connection *c)
         sasl_handshake_fini(c->handshake);
         free(c->handshake);
     }
+    free(c->out);
     free(c);
 }
 
@@ -142,7 +146,7 @@ bool connection_wants_room(const struct connection *c)
 
 static bool has_room(const struct connection *c, size_t len)
 {
-    return len <= sizeof(c->out) - c->out_len;
+    return len <= c->out_cap - c->out_len;
 }
 
 static void gather(struct connection *c, const void *data, size_t len)
@@ -155,6 +159,10 @@ static void gather(struct connection *c, const void *data, size_t len)
 
 bool connection_insert(struct connection *c, const void *frame, size_t len)
 {
+    if (len > c->out_cap) {
+        c->out_cap = len;
+        c->out = xrealloc(c->out, c->out_cap);
+    }
     if (c->is_full || !has_room(c, len)) {
         return false;
     }

@@ -2,6 +2,7 @@
 #
 # Debian's static libzookeeper_mt, relinked for client/libzookeeper/ (docs/internals/libzookeeper.md).
 ZOOKEEPER_A = $$($(CC) -print-file-name=libzookeeper_mt.a)
+ZOOKEEPER_JUTE_O := libzkmt_la-zookeeper.jute.o
 
 # The versions whose private symbols match client/libzookeeper/.
 LIBZOOKEEPER_VERSIONS ?= $(addprefix 3.8.,0 1 2 3 4 5 6) $(addprefix 3.9.,0 1 2 3 4 5)
@@ -18,11 +19,15 @@ libzookeeper-version:
 	exit 1
 $(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | libzookeeper-version
 
-# The library without its threading module. Its socket calls go to client/libzookeeper/transport.c.
+# The library without its threading module. Its socket calls go to client/libzookeeper/transport.c, and so does its call
+# of serialize_SetWatches; the object that defines that function keeps its names.
 $(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
-	@$(OBJCOPY) $(foreach f,send recv poll close,--redefine-sym $(f)=transport_$(f)) $(ZOOKEEPER_A) $@ $(or_missing)
+	@$(OBJCOPY) $(foreach f,send recv poll close,--redefine-sym $(f)=transport_$(f)) \
+		--redefine-sym serialize_SetWatches=transport_serialize_watches $(ZOOKEEPER_A) $@ $(or_missing)
 	@$(AR) d $@ libzkmt_la-mt_adaptor.o
+	@$(AR) p $(ZOOKEEPER_A) $(ZOOKEEPER_JUTE_O) >$(@D)/$(ZOOKEEPER_JUTE_O)
+	@$(AR) r $@ $(@D)/$(ZOOKEEPER_JUTE_O) && rm $(@D)/$(ZOOKEEPER_JUTE_O)
 
 # The threading module, for zkcli; zkfs has client/libzookeeper/adaptor.c instead. Both define the same symbols,
 # so this one is an object file, which the linker prefers to any archive.

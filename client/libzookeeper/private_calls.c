@@ -13,6 +13,8 @@ struct watcher_registration {
 
 int flush_send_queue(zhandle_t *zh, int timeout_ms);
 void activateWatcher(zhandle_t *zh, struct watcher_registration *registration, int rc);
+void removeWatchers(zhandle_t *zh, const char *path, ZooWatcherType type, watcher_fn watcher,
+                    void *context);
 void *data_result_checker(zhandle_t *zh, int rc);
 void *child_result_checker(zhandle_t *zh, int rc);
 void api_prolog(zhandle_t *zh);        /* takes a reference to the handle */
@@ -34,6 +36,11 @@ void libzookeeper_register_watch(zhandle_t *zh, enum libzookeeper_watch kind, co
         .path = path,
     };
     activateWatcher(zh, &registration, ZOK);
+}
+
+void libzookeeper_remove_watches(zhandle_t *zh, const char *path)
+{
+    removeWatchers(zh, path, ZWATCHTYPE_ANY, NULL, NULL);
 }
 
 /* The completion thread can exit before the I/O thread, whose last callbacks would then be leaked. The extra reference

@@ -16,6 +16,9 @@ enum libzookeeper_watch { LIBZOOKEEPER_DATA_WATCH, LIBZOOKEEPER_CHILD_WATCH };
 void libzookeeper_register_watch(zhandle_t *zh, enum libzookeeper_watch kind, const char *path,
                                  watcher_fn watcher, void *context);
 
+/* Removes all watches of the path from the library's table, without sending a request. path includes the chroot. */
+void libzookeeper_remove_watches(zhandle_t *zh, const char *path);
+
 /* zookeeper_close for a handle with the library's own threads. Also runs the callbacks that those threads leave queued. */
 void libzookeeper_close_threaded(zhandle_t *zh);
 

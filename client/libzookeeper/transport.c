@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <zookeeper/zookeeper.h>
 
 #include "common/buf.h"
 #include "common/security/certificate.h"
@@ -274,4 +275,16 @@ int transport_close(int fd)
         notify_received(NULL, 0);
     }
     return close(fd);
+}
+
+int transport_serialize_watches(struct oarchive *out, const char *tag, struct SetWatches *watches)
+{
+    struct SetWatches sent = *watches; /* the library frees the paths by its own counts */
+    pthread_mutex_lock(&lock);
+    const struct transport_plan plan = current_plan;
+    pthread_mutex_unlock(&lock);
+    if (plan.on_set_watches) {
+        plan.on_set_watches(plan.arg, &sent);
+    }
+    return serialize_SetWatches(out, tag, &sent);
 }

@@ -14,7 +14,9 @@
 
 #include "client/address.h"
 
+struct SetWatches;
 struct identity;
+struct oarchive;
 struct security;
 struct tls_context;
 
@@ -33,7 +35,10 @@ struct transport_plan {
     /* Called on the reading thread with all received data, before the library sees it; with NULL and 0 when the
      * connection closes. May be NULL. */
     void (*on_received)(void *arg, const void *data, size_t len);
-    void *arg; /* for both callbacks */
+    /* Called on the reading thread before the library sends its watches to a new connection. It may lower the counts, and
+     * must then restore the other watches itself. May be NULL. */
+    void (*on_set_watches)(void *arg, struct SetWatches *watches);
+    void *arg; /* for the callbacks */
 };
 
 /* The settings are process-wide; what they point to is borrowed until the next call. NULL: plaintext, no login. */
@@ -65,5 +70,7 @@ ssize_t transport_recv(int fd, void *data, size_t len, int flags);
 /* At most one of the descriptors may be a connection. */
 int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms);
 int transport_close(int fd);
+/* The library calls this in place of serialize_SetWatches. */
+int transport_serialize_watches(struct oarchive *out, const char *tag, struct SetWatches *watches);
 
 #endif

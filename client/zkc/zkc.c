@@ -41,9 +41,12 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
     list_init(&z->in_flight);
     list_init(&z->abandoned);
     list_init(&z->withdrawn);
-    list_init(&z->timers);
+    list_init(&z->timed);
+    list_init(&z->overdue);
+    htable_init(&z->errands);
     z->io.wake_fd = -1;
     zkc_trees_init(&z->trees);
+    zkc_watches_init(z);
     zkc_dial_init(z);
     return z;
 }
@@ -52,7 +55,7 @@ void zkc_resume(struct zkc *z, const clientid_t *session)
 {
     z->client_id = *session;
     z->session_id = session->client_id;
-    z->takes_over = session->client_id != 0;
+    z->resumes_session = session->client_id != 0;
 }
 
 void zkc_get_session(struct zkc *z, clientid_t *out)
@@ -102,16 +105,20 @@ void zkc_stop(struct zkc *z)
     }
     zkc_session_close(z);
     struct list left;
-    struct list timers;
     list_init(&left);
-    list_init(&timers);
     pthread_mutex_lock(&z->lock);
-    list_move_all(&z->parked, &left);
+    while (!list_is_empty(&z->parked)) {
+        struct zkc_call *call = list_entry(z->parked.next, struct zkc_call, link);
+        zkc_call_remove_locked(z, call);
+        list_push_back(&left, &call->link);
+    }
     list_move_all(&z->withdrawn, &left);
-    z->parked_count = 0;
-    zkc_timer_collect_locked(z, INT64_MAX, &timers);
+    for (struct zkc_timer timer; zkc_timer_take_locked(z, INT64_MAX, &timer);) {
+        pthread_mutex_unlock(&z->lock);
+        timer.fn(timer.arg, false);
+        pthread_mutex_lock(&z->lock);
+    }
     pthread_mutex_unlock(&z->lock);
-    zkc_timer_end_all(&timers, false);
     zkc_call_fail_all(&left, ZCLOSING);
 }
 
@@ -122,6 +129,8 @@ void zkc_free(struct zkc *z)
     }
     zkc_dial_fini(z);
     zkc_trees_fini(&z->trees);
+    htable_fini(&z->errands);
+    free(z->timers);
     pthread_cond_destroy(&z->wake);
     pthread_mutex_destroy(&z->lock);
     acl_free(&z->acl);

@@ -21,9 +21,8 @@
  * returns. So never call this with a lock that done() takes. None of them is called with a lock
  * held.
  *
- * Watches are one-shot, and libzookeeper sets them again after a reconnect of the same session, in one
- * packet. If that would be too large for the server, which would close the connection each time, the
- * session is taken over by a new handle without watches instead. There, as in a new session, on_state(ZKC_NEW_SESSION) says that everything known has to be read again.
+ * Watches are one-shot. A reconnect of the same session restores them, and delivers the missed events before any reply
+ * (zkc_watches.h). on_state(ZKC_NEW_SESSION) says that there are no watches, and everything known has to be read again.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -54,7 +53,6 @@ struct zkc_callbacks {
     /* Something has been created, deleted or changed in a directory whose tree is watched, or in a child of one. If there is
      * a watch of the child, on_watch has told of it before. */
     void (*on_child)(void *owner, int type, const char *dir, const char *name);
-    size_t (*watch_bytes)(void *owner); /* length of all watched paths, with 4 bytes for each */
     void *owner;
 };
 

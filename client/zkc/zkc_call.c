@@ -70,12 +70,49 @@ void zkc_call_fail_all(struct list *calls, int rc)
     }
 }
 
-void zkc_call_park_locked(struct zkc *z, struct zkc_call *call)
+static void park_locked(struct zkc *z, struct zkc_call *call)
 {
+    zk_assert(!call->is_parked);
+    call->is_parked = true;
     list_push_back(&z->parked, &call->link);
     z->parked_count++;
+    if (call->errand != 0) {
+        htable_insert(&z->errands, &call->by_errand, hash_u64(call->errand, 0));
+    }
     if (!z->connected) {
         pthread_cond_signal(&z->wake);
+    }
+}
+
+/* Takes the call out of parked or in_flight. Its deadline still applies. */
+static void unlink_locked(struct zkc *z, struct zkc_call *call)
+{
+    list_remove(&call->link);
+    if (!call->is_parked) {
+        z->in_flight_count--;
+        return;
+    }
+    call->is_parked = false;
+    z->parked_count--;
+    if (call->errand != 0) {
+        htable_remove(&z->errands, &call->by_errand);
+    }
+}
+
+void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call)
+{
+    unlink_locked(z, call);
+    list_remove(&call->timed_link);
+}
+
+/* Parks a read that was in flight when the connection ended. */
+static void repeat_locked(struct zkc *z, struct zkc_call *call)
+{
+    unlink_locked(z, call);
+    park_locked(z, call);
+    if (call->deadline_ms <= clock_now_ms()) {
+        list_remove(&call->timed_link); /* it may be in overdue */
+        list_push_front(&z->timed, &call->timed_link);
     }
 }
 
@@ -84,12 +121,12 @@ void zkc_call_take_back(struct zkc *z)
     struct list left;
     list_init(&left);
     pthread_mutex_lock(&z->lock);
-    for (struct list *l = list_pop_front(&z->in_flight); l; l = list_pop_front(&z->in_flight)) {
-        struct zkc_call *call = list_entry(l, struct zkc_call, link);
-        z->in_flight_count--;
+    while (!list_is_empty(&z->in_flight)) {
+        struct zkc_call *call = list_entry(z->in_flight.next, struct zkc_call, link);
         if (zkc_call_is_read(call) && !z->stopping) {
-            zkc_call_park_locked(z, call);
+            repeat_locked(z, call);
         } else {
+            zkc_call_remove_locked(z, call);
             list_push_back(&left, &call->link);
         }
     }
@@ -131,33 +168,17 @@ static void on_watch(zhandle_t *zh, int type, int state, const char *path, void 
     }
 }
 
-/* Returns whether the server has to be asked something, so that it keeps the session. libzookeeper sends no ping while calls are
- * open, and their answers may take longer than the session on a slow line. */
-static bool take_sign_of_life_locked(struct zkc *z)
-{
-    bool is_due = z->in_flight_count > 0 && z->answered_ms - z->asked_ms > z->timeout_ms / 3;
-    z->asked_ms = is_due ? z->answered_ms : z->asked_ms;
-    return is_due;
-}
-
-static void ignore_answer(void *arg, const struct zkc_result *result)
-{
-    (void)arg;
-    (void)result;
-}
-
 /* libzookeeper has finished with the call, for better or worse. */
 static void on_answer(struct zkc_call *call, struct zkc_result *result)
 {
     struct zkc *z = call->zkc;
     pthread_mutex_lock(&z->lock);
-    list_remove(&call->link);
     if (!call->done) {
+        list_remove(&call->link);
         pthread_mutex_unlock(&z->lock);
         zkc_call_free(call);
         return;
     }
-    z->in_flight_count--;
     /* An answer, though the connection ends with it. */
     bool is_unknown = result->rc == ZSESSIONCLOSEDREQUIRESASLAUTH;
     bool is_unanswered = !is_unknown && is_unanswered_locked(z, result->rc);
@@ -175,18 +196,15 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
     z->auth_refused = z->auth_refused && (is_unanswered || is_unknown);
     if (is_unanswered) {
         if (zkc_call_is_read(call) && !z->stopping) {
-            zkc_call_park_locked(z, call);
+            repeat_locked(z, call);
             pthread_mutex_unlock(&z->lock);
             return;
         }
         result->rc = z->stopping ? ZCLOSING : ZCONNECTIONLOSS;
     }
-    bool is_sign_due = !is_unanswered && take_sign_of_life_locked(z);
+    zkc_call_remove_locked(z, call);
     pthread_mutex_unlock(&z->lock);
     call_answer(call, result);
-    if (is_sign_due) {
-        zkc_exists(z, "/", ZKC_PATIENT, ignore_answer, NULL);
-    }
 }
 
 static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *arg)
@@ -323,59 +341,72 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call)
         zkc_io_wake_locked(z);
         return ZOK;
     }
-    list_remove(&call->link);
-    z->in_flight_count--;
+    unlink_locked(z, call);
     z->requests[call->op]--;
     if (zkc_is_lost(rc)) {
-        zkc_call_park_locked(z, call);
+        park_locked(z, call);
         return ZOK;
     }
     return rc;
 }
 
-void zkc_call_send_parked_locked(struct zkc *z, size_t most, struct list *refused)
+void zkc_call_send_parked_locked(struct zkc *z, struct list *refused)
 {
     /* Counted before: one that cannot be sent is parked again. */
-    for (size_t left = z->parked_count < most ? z->parked_count : most; left > 0; left--) {
-        struct zkc_call *call = list_entry(list_take_front(&z->parked), struct zkc_call, link);
-        z->parked_count--;
+    size_t count = z->parked_count < ZKC_BATCH ? z->parked_count : ZKC_BATCH;
+    for (size_t i = 0; i < count; i++) {
+        struct zkc_call *call = list_entry(z->parked.next, struct zkc_call, link);
+        unlink_locked(z, call);
         if (hand_over_locked(z, call) != ZOK) {
+            list_remove(&call->timed_link);
             list_push_back(refused, &call->link);
         }
     }
 }
 
-/* One of many is not worth packets of its own. */
-static bool must_gather_locked(struct zkc *z, const struct zkc_call *call)
+/* Whether the calling thread sends the call itself. Otherwise the I/O thread does, behind the calls that are parked. */
+static bool may_send_locked(const struct zkc *z, const struct zkc_call *call)
 {
-    if (!(call->flags & ZKC_MANY) || !z->io.waits) {
+    if (!z->connected || !zkc_io_is_mine_locked(z) || !zkc_watches_are_restored(z)) {
         return false;
     }
-    if (z->parked_count == 0) {
-        zkc_io_wake_locked(z);
+    bool must_gather = call->flags & ZKC_MANY && z->io.waits;
+    return !must_gather && z->parked_count == 0;
+}
+
+/* Sends or parks the call. Returns its answer if it can do neither. */
+static int accept_locked(struct zkc *z, struct zkc_call *call)
+{
+    if (z->stopping) {
+        return ZCLOSING;
     }
-    return true;
+    if (!(call->flags & ZKC_PATIENT)) {
+        if (z->offline) {
+            return ZKC_OFFLINE;
+        }
+        call->deadline_ms = clock_now_ms() + zkc_wait_ms(z);
+        list_push_back(&z->timed, &call->timed_link);
+    }
+    if (!may_send_locked(z, call)) {
+        if (z->connected && z->io.waits && z->parked_count == 0) {
+            zkc_io_wake_locked(z);
+        }
+        park_locked(z, call);
+        return ZOK;
+    }
+    int rc = hand_over_locked(z, call);
+    if (rc != ZOK) {
+        list_remove(&call->timed_link);
+    }
+    zkc_io_flush_locked(z);
+    return rc;
 }
 
 void zkc_call_submit(struct zkc *z, struct zkc_call *call)
 {
-    int rc = ZOK;
-    struct list refused;
-    list_init(&refused);
     pthread_mutex_lock(&z->lock);
-    if (z->stopping) {
-        rc = ZCLOSING;
-    } else if (z->connected && zkc_io_is_mine_locked(z) && !must_gather_locked(z, call)) {
-        zkc_call_send_parked_locked(z, SIZE_MAX, &refused); /* nobody overtakes */
-        rc = hand_over_locked(z, call);
-        zkc_io_flush_locked(z);
-    } else if (z->offline && call->deadline_ms != INT64_MAX) {
-        rc = ZKC_OFFLINE;
-    } else {
-        zkc_call_park_locked(z, call);
-    }
+    int rc = accept_locked(z, call);
     pthread_mutex_unlock(&z->lock);
-    zkc_call_fail_all(&refused, ZBADARGUMENTS);
     if (rc != ZOK) {
         call_fail(call, rc);
     }
@@ -383,12 +414,14 @@ void zkc_call_submit(struct zkc *z, struct zkc_call *call)
 
 void zkc_withdraw(struct zkc *z, uint64_t errand)
 {
+    uint64_t hash = hash_u64(errand, 0);
     pthread_mutex_lock(&z->lock);
-    list_for_each_safe (l, next, &z->parked) {
-        if (list_entry(l, struct zkc_call, link)->errand == errand) {
-            list_remove(l);
-            z->parked_count--;
-            list_push_back(&z->withdrawn, l);
+    for (struct hlink *l = htable_first(&z->errands, hash), *next; l; l = next) {
+        next = hlink_next(l, hash);
+        struct zkc_call *call = list_entry(l, struct zkc_call, by_errand);
+        if (call->errand == errand) {
+            zkc_call_remove_locked(z, call);
+            list_push_back(&z->withdrawn, &call->link);
             pthread_cond_signal(&z->wake);
         }
     }
@@ -415,7 +448,8 @@ struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, u
     call->version = -1;
     call->done = done;
     call->arg = arg;
-    call->deadline_ms = flags & ZKC_PATIENT ? INT64_MAX : clock_now_ms() + zkc_wait_ms(z);
+    call->deadline_ms = INT64_MAX;
+    list_init(&call->timed_link);
     return call;
 }
 

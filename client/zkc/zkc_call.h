@@ -11,11 +11,15 @@
  *      in_flight  libzookeeper's completion, or the keeper if it is late
  *      abandoned  nobody: it was late; its completion only frees it
  *      withdrawn  the keeper
+ *
+ * The I/O thread needs the lock for every reply, so nobody searches these lists. A call with a deadline is also in timed or
+ * overdue, a parked change is in errands, and at most ZKC_BATCH calls are handled without releasing the lock.
  */
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/htable.h"
 #include "common/list.h"
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_dial.h"
@@ -23,6 +27,7 @@
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_read_only.h"
 #include "client/zkc/zkc_trees.h"
+#include "client/zkc/zkc_watches.h"
 
 enum zkc_op {
     ZKC_OP_GET,
@@ -39,6 +44,10 @@ enum zkc_op {
     ZKC_OP_COUNT,
 };
 
+enum { ZKC_BATCH = 64 };
+
+struct zkc_timer;
+
 struct zkc {
     const struct zkc_options *options; /* borrowed */
     struct ACL_vector acl;                /* owned; of what is created; empty: the open ACL */
@@ -51,6 +60,7 @@ struct zkc {
     struct zkc_io io;
     struct zkc_dial dial; /* the I/O thread's */
     struct zkc_trees trees;
+    struct zkc_watches watches;
     struct zkc_refusal refusal;            /* the I/O thread's */
     struct zkc_read_only read_only_server; /* the I/O thread's */
     char trouble[512];          /* by lock; what is wrong with the servers; "" while connected */
@@ -65,23 +75,27 @@ struct zkc {
     bool doubtful;              /* by lock */
     atomic_int timeout_ms;      /* changed by lock; negotiated */
     bool reopen;                /* by lock: the session is beyond repair */
-    bool takes_over;            /* by lock: ... or only its handle is */
-    bool has_no_watches;        /* by lock: the handle has not been connected yet */
+    bool resumes_session;       /* by lock: the next handle continues client_id */
+    bool has_no_watches;        /* by lock: the next connection restores none */
     int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */
     bool stopping;              /* by lock */
     _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
     struct zkc_regression history; /* by lock */
     uint64_t connections;       /* by lock */
-    int64_t connected_ms;       /* by lock: monotonic, of the last of them */
-    int64_t asked_ms;           /* by lock: monotonic, of the last call that was handed over */
+    int64_t asked_ms;           /* by lock: monotonic, of the last call or ping that was sent */
     int64_t answered_ms;        /* by lock: monotonic, of the last answer to a call */
-    int brief_connections;      /* by lock: in a row that the server has ended at once */
     uint64_t expiries;          /* by lock */
     struct list parked;         /* by lock: calls not handed over yet */
     struct list in_flight;      /* by lock: calls that libzookeeper has */
-    struct list timers;         /* by lock: struct zkc_timer */
     struct list abandoned;      /* by lock: those among them that have been answered without it */
     struct list withdrawn;      /* by lock: called back before they were sent */
+    struct list timed;          /* by lock: parked or in flight, earliest deadline first */
+    struct list overdue;        /* by lock: in flight, and past their deadline */
+    struct htable errands;      /* by lock: parked calls that can be withdrawn */
+    struct zkc_timer *timers;   /* by lock; owned: a binary heap, earliest first */
+    size_t timer_count;         /* by lock */
+    size_t timer_cap;           /* by lock */
+    uint64_t timers_started;    /* by lock */
     size_t parked_count;        /* by lock */
     size_t in_flight_count;     /* by lock */
     uint64_t requests[ZKC_OP_COUNT]; /* by lock */
@@ -105,7 +119,10 @@ struct zkc_steps {
 };
 
 struct zkc_call {
-    struct list link; /* in one of zkc's lists */
+    struct list link;       /* in one of zkc's lists */
+    struct list timed_link; /* in timed or overdue, or alone */
+    struct hlink by_errand; /* in errands */
+    bool is_parked;
     struct zkc *zkc;
     enum zkc_op op;
     unsigned flags;
@@ -142,12 +159,12 @@ void zkc_call_free(struct zkc_call *call);
 void zkc_call_fail_all(struct list *calls, int rc);
 /* Sends the call, parks it, or answers that there is no server. Without the lock. */
 void zkc_call_submit(struct zkc *z, struct zkc_call *call);
-void zkc_call_park_locked(struct zkc *z, struct zkc_call *call);
+/* Takes a call that is parked or in flight out of zkc's lists, in order to answer it. */
+void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call);
 /* Calls in flight of which the library knows nothing any more: reads wait for the next connection, the outcome of
  * writes is unknown. Without the lock. */
 void zkc_call_take_back(struct zkc *z);
-/* Sends what has waited, oldest first, so many calls at most; those with which something is wrong
- * go to refused. The handle is the caller's. */
-void zkc_call_send_parked_locked(struct zkc *z, size_t most, struct list *refused);
+/* Sends the oldest ZKC_BATCH parked calls; those with which something is wrong go to refused. The handle is the caller's. */
+void zkc_call_send_parked_locked(struct zkc *z, struct list *refused);
 
 #endif

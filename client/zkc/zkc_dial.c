@@ -223,9 +223,16 @@ static void on_received(void *arg, const void *data, size_t len)
     if (len == 0) {
         reply_headers_reset(&d->replies);
         d->first_reply = (struct first_reply){ .is_there = false };
+        zkc_watches_on_closed(z);
     }
     for (const uint8_t *at = data; reply_headers_take(&d->replies, &at, &len, &head);) {
-        zkc_trees_note_reply(z, &head);
+        if (!zkc_watches_are_restored(z)) {
+            zkc_watches_on_reply(z, &head);
+        }
+        /* Until then, a reply's zxid does not show that all earlier events have arrived. */
+        if (zkc_watches_are_restored(z)) {
+            zkc_trees_note_reply(z, &head);
+        }
         if (first_reply_take(&d->first_reply, &head)) {
             note_auth_required(z);
         }
@@ -250,6 +257,7 @@ static void configure_transport(struct zkc *z)
                                   .asks_identity = true,
                                   .on_refused = on_refused,
                                   .on_received = on_received,
+                                  .on_set_watches = zkc_watches_on_request,
                                   .arg = z });
 }
 
@@ -349,13 +357,15 @@ static void notice_pause(struct zkc *z, zhandle_t *zh)
 void zkc_dial_begin(struct zkc *z)
 {
     z->dial.is_listed_twice = false;
+    z->dial.is_retired = false;
+    z->watches.failures = 0;
     note_failed(z, 0);
 }
 
 static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
 {
     struct zkc_wait w = { .fd = -1, .timeout_ms = -1 };
-    if (is_unrecoverable(zh)) {
+    if (is_unrecoverable(zh) || z->dial.is_retired) {
         return w; /* until the keeper takes another handle */
     }
     if (atomic_exchange(&z->dial.is_unfit, false) && zkc_dial_is_up(zh)) {
@@ -371,7 +381,7 @@ static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
     if (!has_socket(zh) && !choose_server(z, zh, &w.timeout_ms)) {
         return w;
     }
-    if (zkc_dial_is_up(zh)) {
+    if (zkc_dial_is_up(zh) && zkc_watches_are_restored(z)) {
         zkc_members_refresh(z, zh);
     }
     return ask_library(z, zh);

@@ -40,6 +40,7 @@ struct zkc_dial {
     struct zkc_members members;
     struct zkc_discovery *discovery; /* owned */
     bool is_trying;          /* an attempt is under way */
+    bool is_retired;         /* the handle is about to be closed, and must not connect */
     bool is_listed_twice;    /* the address that the library has: see give_address */
     int64_t looked_up_ms;    /* when name resolution last started; 0: never */
     /* When connection attempts began to fail; 0: they have not. */

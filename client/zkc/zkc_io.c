@@ -10,13 +10,16 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "common/clock.h"
 #include "common/list.h"
+#include "common/proto/client_frames.h"
+#include "common/proto/opcode.h"
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_dial.h"
 #include "client/libzookeeper/transport.h"
 
-/* Calls that are sent without giving the lock back. */
-enum { AT_ONCE = 64 };
+/* Replies and events that are processed before the thread attends to pings and timeouts again. */
+enum { TURN_REPLIES_MAX = 256 };
 
 /* Where the calling thread is between zkc_cork and zkc_uncork. */
 static __thread enum { CORK_NONE, CORK_SET, CORK_HOLDS_REQUESTS } cork;
@@ -28,9 +31,9 @@ static bool send_parked(struct zkc *z, bool waits_next)
     struct list refused;
     list_init(&refused);
     pthread_mutex_lock(&z->lock);
-    bool is_needed = z->connected && z->parked_count > 0;
+    bool is_needed = z->connected && z->parked_count > 0 && zkc_watches_are_restored(z);
     if (is_needed) {
-        zkc_call_send_parked_locked(z, AT_ONCE, &refused);
+        zkc_call_send_parked_locked(z, &refused);
     }
     z->io.waits = waits_next && !is_needed;
     pthread_mutex_unlock(&z->lock);
@@ -57,35 +60,77 @@ static int wait_for_events(struct zkc *z, const struct zkc_wait *w, bool *ends)
            (is_broken || fds[1].revents & POLLOUT ? ZOOKEEPER_WRITE : 0);
 }
 
+/* libzookeeper sends no ping while it awaits a reply. That reply may be behind more replies or events than the session
+ * timeout allows for. */
+static void ping_while_receiving(struct zkc *z)
+{
+    int64_t now_ms = clock_now_ms();
+    pthread_mutex_lock(&z->lock);
+    bool awaits_reply = z->in_flight_count > 0 || !list_is_empty(&z->abandoned);
+    bool is_due = z->connected && awaits_reply && now_ms - z->asked_ms > z->timeout_ms / 3;
+    if (is_due) {
+        struct buf ping = BUF_EMPTY;
+        client_frame_put_request(&ping, XID_PING, OP_PING, NULL);
+        if (transport_insert(z->io.socket, buf_head(&ping), buf_readable(&ping))) {
+            z->asked_ms = now_ms;
+        }
+        buf_fini(&ping);
+    }
+    pthread_mutex_unlock(&z->lock);
+}
+
+/* One reply at a time; the library tells when there is none left. Returns whether more may be buffered. */
+static bool process_replies(struct zkc *z, zhandle_t *zh, int events)
+{
+    int count = 0;
+    while (count < TURN_REPLIES_MAX && zkc_dial_process(z, zh, events) &&
+           (events & ZOOKEEPER_READ)) {
+        count++;
+        events = ZOOKEEPER_READ;
+        zkc_trees_dispatch_events(z);
+        send_parked(z, false);
+        transport_flush_if_read(z->io.socket); /* an event waits for the read behind its watch */
+    }
+    zkc_trees_dispatch_events(z);
+    if (count > 0) {
+        ping_while_receiving(z);
+    }
+    return count == TURN_REPLIES_MAX;
+}
+
 static void *io_main(void *arg)
 {
     struct zkc *z = arg;
     pthread_mutex_lock(&z->lock);
-    zhandle_t *zh = z->zh;
+    zhandle_t *zh = z->io.zh;
     pthread_mutex_unlock(&z->lock);
     zkc_dial_begin(z);
-    for (bool ends = !zh; !ends;) {
+    bool has_input = false; /* which poll cannot see */
+    for (;;) {
         struct zkc_wait w = zkc_dial_next_wait(z, zh);
         z->io.socket = w.fd;
-        w.events |= transport_flush(w.fd) ? 0 : POLLOUT;
+        bool is_sent = zkc_watches_send(z);
+        if (!transport_flush(w.fd) || !is_sent) {
+            w.events |= POLLOUT;
+        }
+        has_input = has_input && zkc_dial_is_up(zh);
+        if (has_input) {
+            w.timeout_ms = 0;
+        }
         if (send_parked(z, true)) {
             continue; /* it may be waiting for something else now */
         }
+        bool ends;
         int events = wait_for_events(z, &w, &ends);
-        /* One answer at a time; the library tells when there is none left. */
-        bool is_silent = events == 0;
-        while (!ends && zkc_dial_process(z, zh, events) && (events & ZOOKEEPER_READ)) {
-            events = ZOOKEEPER_READ;
-            zkc_trees_dispatch_events(z);
-            send_parked(z, false);
-            transport_flush_if_read(w.fd); /* an event waits for the read behind its watch */
+        if (ends) {
+            return NULL;
         }
-        zkc_trees_dispatch_events(z);
-        if (!ends) {
-            zkc_dial_end_wait(z, zh, is_silent);
+        if (has_input) {
+            events |= ZOOKEEPER_READ;
         }
+        has_input = process_replies(z, zh, events);
+        zkc_dial_end_wait(z, zh, events == 0);
     }
-    return NULL;
 }
 
 int zkc_io_start(struct zkc *z)
@@ -95,6 +140,7 @@ int zkc_io_start(struct zkc *z)
         return -errno;
     }
     pthread_mutex_lock(&z->lock); /* it knows itself by z->io.thread */
+    z->io.zh = z->zh;
     z->io.ends = false;
     z->io.waits = false;
     int err = pthread_create(&z->io.thread, NULL, io_main, z);

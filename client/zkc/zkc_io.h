@@ -15,11 +15,13 @@
  */
 #include <pthread.h>
 #include <stdbool.h>
+#include <zookeeper/zookeeper.h>
 
 struct zkc;
 
 struct zkc_io {
     pthread_t thread;
+    zhandle_t *zh; /* for the thread itself, which outlasts zkc->zh */
     bool runs;
     int wake_fd; /* by zkc's lock; eventfd, -1: the thread does not run */
     int socket;  /* who may use the handle; -1: not connected */

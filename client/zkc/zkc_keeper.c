@@ -20,18 +20,27 @@ void zkc_sleep_locked(struct zkc *z, int ms)
     pthread_cond_timedwait(&z->wake, &z->lock, &until);
 }
 
-/* Moves the parked calls whose deadline has passed to out. */
+/* Takes a batch of calls whose deadline has passed: parked ones go to out, the others to overdue. */
 static void collect_late_locked(struct zkc *z, int64_t now_ms, struct list *out)
 {
-    list_for_each_safe (l, next, &z->parked) {
-        struct zkc_call *call = list_entry(l, struct zkc_call, link);
-        bool gives_up = call->deadline_ms <= now_ms;
-        if (gives_up) {
-            list_remove(&call->link);
-            z->parked_count--;
+    for (int i = 0; i < ZKC_BATCH && !list_is_empty(&z->timed); i++) {
+        struct zkc_call *call = list_entry(z->timed.next, struct zkc_call, timed_link);
+        if (call->deadline_ms > now_ms) {
+            return;
+        }
+        if (call->is_parked) {
+            zkc_call_remove_locked(z, call);
             list_push_back(out, &call->link);
+        } else {
+            list_push_back(&z->overdue, list_take_front(&z->timed));
         }
     }
+}
+
+static bool has_late_locked(const struct zkc *z, int64_t now_ms)
+{
+    return !list_is_empty(&z->timed) &&
+           list_entry(z->timed.next, struct zkc_call, timed_link)->deadline_ms <= now_ms;
 }
 
 /* How long the keeper has nothing to do: a timer ends it to the millisecond. */
@@ -59,20 +68,16 @@ static struct late_answer *abandon_late_locked(struct zkc *z, int64_t now_ms)
     if (now_ms - z->answered_ms < zkc_wait_ms(z)) {
         return NULL; /* answers come in the order of the calls: each has its turn */
     }
-    list_for_each_safe (l, next, &z->in_flight) {
-        struct zkc_call *call = list_entry(l, struct zkc_call, link);
-        if (call->deadline_ms > now_ms) {
-            continue;
-        }
+    for (int i = 0; i < ZKC_BATCH && !list_is_empty(&z->overdue); i++) {
+        struct zkc_call *call = list_entry(z->overdue.next, struct zkc_call, timed_link);
         struct late_answer *late = xcalloc(1, sizeof(*late));
         late->done = call->done;
         late->arg = call->arg;
         *last = late;
         last = &late->next;
         call->done = NULL;
-        list_remove(&call->link);
+        zkc_call_remove_locked(z, call);
         list_push_back(&z->abandoned, &call->link);
-        z->in_flight_count--;
     }
     return first;
 }
@@ -127,18 +132,19 @@ void *zkc_keeper_main(void *arg)
         list_init(&withdrawn);
         list_move_all(&z->withdrawn, &withdrawn);
         struct late_answer *abandoned = abandon_late_locked(z, now_ms);
-        struct list due;
-        list_init(&due);
-        zkc_timer_collect_locked(z, now_ms, &due);
+        struct zkc_timer timer;
+        bool is_timer_due = zkc_timer_take_locked(z, now_ms, &timer);
         bool has_calls = abandoned || !list_is_empty(&late) || !list_is_empty(&withdrawn) ||
-                         !list_is_empty(&due);
+                         is_timer_due || has_late_locked(z, now_ms);
         if (reopen || is_in_doubt || went_offline || has_calls) {
             z->reopen = z->reopen && !reopen;
             pthread_mutex_unlock(&z->lock);
             zkc_call_fail_all(&late, ZOPERATIONTIMEOUT);
             zkc_call_fail_all(&withdrawn, ZKC_WITHDRAWN);
             give_late_answers(abandoned);
-            zkc_timer_end_all(&due, true);
+            if (is_timer_due) {
+                timer.fn(timer.arg, true);
+            }
             if (is_in_doubt) {
                 z->callbacks.on_state(z->callbacks.owner, ZKC_DOUBTFUL);
             }

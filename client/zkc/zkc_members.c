@@ -26,7 +26,7 @@ static char *parse(struct zkc *z, const char *text, size_t len)
     return list;
 }
 
-/* A failure keeps the known members until the next connection. */
+/* A throttled read is repeated. Any other failure keeps the known members until the next connection. */
 static void on_config(int rc, const char *text, int len, const struct Stat *stat, const void *arg)
 {
     struct zkc *z = (struct zkc *)arg;
@@ -34,6 +34,7 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     (void)stat;
     if (rc != ZOK) {
         log_debug("zkc", "cannot read " ZOO_CONFIG_NODE ": %s", zerror(rc));
+        m->is_stale = m->is_stale || rc == ZTHROTTLEDOP;
         return;
     }
     char *list = len > 0 ? parse(z, text, (size_t)len) : parse(z, "", 0);

@@ -71,7 +71,7 @@ void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
         r->answers++;
         if (!is_ahead_of(z, theirs) && r->answers >= ANSWERS_MAX) {
             r->answers = 0;
-            zkc_session_take_over(z);
+            zkc_session_reset_zxid(z);
         }
     } else if (refusing && z->offline && now_ms - r->asked_ms >= ASK_PAUSE_MS) {
         r->asked_ms = now_ms;

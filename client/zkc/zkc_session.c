@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/assert.h"
 #include "common/clock.h"
 #include "common/hosts.h"
 #include "common/log.h"
@@ -47,8 +48,6 @@ static void catch_up(zhandle_t *zh)
 
 static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
 {
-    struct list refused;
-    list_init(&refused);
     const clientid_t *id = zoo_client_id(zh);
     char server[sizeof(z->server)];
     get_server_address(zh, server, sizeof(server));
@@ -72,82 +71,37 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
     z->doubtful = false;
     z->timeout_ms = zoo_recv_timeout(zh);
     z->connections++;
-    z->connected_ms = clock_now_ms();
-    zkc_call_send_parked_locked(z, SIZE_MAX, &refused);
+    z->asked_ms = z->answered_ms = clock_now_ms();
     pthread_mutex_unlock(&z->lock);
     log_info("zkc", "connected session=0x%llx server=%s timeout_ms=%d%s",
              (unsigned long long)id->client_id, server, zoo_recv_timeout(zh), is_new ? " new" : "");
-    zkc_call_fail_all(&refused, ZBADARGUMENTS);
     z->callbacks.on_state(z->callbacks.owner, is_new ? ZKC_NEW_SESSION : ZKC_CONNECTED);
     if (!is_new) {
         zkc_regression_check(z);
     }
 }
 
-void zkc_session_take_over(struct zkc *z)
+void zkc_session_reset_zxid(struct zkc *z)
 {
+    zk_assert(!zkc_dial_is_up(z->io.zh));
     pthread_mutex_lock(&z->lock);
-    z->takes_over = true;
+    z->resumes_session = true;
     z->reopen = true;
     pthread_cond_signal(&z->wake);
     pthread_mutex_unlock(&z->lock);
-}
-
-/* The handle could not send its watches again: have it replaced before it is connected. If it is connected
- * first, closing it ends the session, and the new handle gets a new one; nothing is missed either way. */
-static void take_over_if_large(struct zkc *z)
-{
-    size_t bytes = z->callbacks.watch_bytes(z->callbacks.owner);
-    if (bytes <= (size_t)z->options->max_data / 2) {
-        return;
-    }
-    log_info("zkc", "too many watches for one packet, reading everything again bytes=%zu", bytes);
-    zkc_session_take_over(z);
-}
-
-/* Whether the server has ended some connections in a row as soon as they were there. The first thing that it gets are the
- * watches: if it takes less than max_data it ends the connection for them, and would do so for ever. */
-static bool is_refused_locked(struct zkc *z)
-{
-    enum { BRIEF_MS = 500, BRIEF_MAX = 3 };
-    bool is_brief = z->lost_ms - z->connected_ms < BRIEF_MS;
-    z->brief_connections = is_brief ? z->brief_connections + 1 : 0;
-    return z->brief_connections > 0 && z->brief_connections % BRIEF_MAX == 0;
-}
-
-/* Has the watches set one by one, unless they are too few for any server to refuse: then it is the line that breaks. */
-static void take_refusal(struct zkc *z)
-{
-    enum { TELL_FIRST = 3, TELL_EACH = 60, REFUSED_BYTES_MIN = 10000 };
-    if (z->callbacks.watch_bytes(z->callbacks.owner) < REFUSED_BYTES_MIN) {
-        return;
-    }
-    if (z->brief_connections == TELL_FIRST || z->brief_connections % TELL_EACH == 0) {
-        log_warn("zkc",
-                 "server %s closed %d connections in a row right after the handshake; check that "
-                 "max_data=%d does not exceed its jute.maxbuffer. Rereading all znodes",
-                 z->server, z->brief_connections, z->options->max_data);
-    }
-    zkc_session_take_over(z);
+    z->dial.is_retired = true;
 }
 
 static void on_disconnected(struct zkc *z)
 {
-    bool is_refused = false;
     pthread_mutex_lock(&z->lock);
     bool was_connected = z->connected;
     if (was_connected) {
         z->lost_ms = clock_now_ms();
         z->connected = false;
-        is_refused = is_refused_locked(z);
         pthread_cond_signal(&z->wake);
     }
     pthread_mutex_unlock(&z->lock);
-    if (is_refused) {
-        take_refusal(z);
-    } else if (was_connected) {
-        take_over_if_large(z);
-    }
     if (was_connected) {
         log_warn("zkc", "connection lost; reconnecting session=0x%llx server=%s",
                  (unsigned long long)z->session_id, z->server);
@@ -167,7 +121,7 @@ static void on_expired(struct zkc *z, const char *why)
     }
     z->connected = false;
     z->reopen = true;
-    z->takes_over = false;
+    z->resumes_session = false;
     z->expiries++;
     pthread_cond_signal(&z->wake);
     pthread_mutex_unlock(&z->lock);
@@ -241,15 +195,15 @@ int zkc_session_open(struct zkc *z)
     int flags = ZOO_NO_LOG_CLIENTENV | (o->ro_ok ? ZOO_READONLY : 0);
     pthread_mutex_lock(&z->lock);
     clientid_t id = z->client_id;
-    bool takes_over = z->takes_over;
-    z->takes_over = false;
+    bool resumes_session = z->resumes_session;
+    z->resumes_session = false;
     z->has_no_watches = true;
     z->closing = false;
     pthread_mutex_unlock(&z->lock);
     /* A server that is never asked: zkc_dial.h gives the library another before it connects. */
     char *hosts = xasprintf("127.0.0.1:1%s", hosts_chroot(o->hosts));
     zhandle_t *zh = zookeeper_init2(hosts, on_session, o->session_timeout_ms,
-                                    takes_over ? &id : NULL, z, flags, on_library_log);
+                                    resumes_session ? &id : NULL, z, flags, on_library_log);
     free(hosts);
     if (!zh) {
         int err = errno ? errno : EIO;

@@ -20,7 +20,8 @@ void zkc_session_reopen(struct zkc *z);
 void zkc_session_give_up(struct zkc *z, const char *why);
 /* A server does not believe that we are who we say: why, of which the log has the first. */
 void zkc_session_note_refused(struct zkc *z, const char *why);
-/* The keeper is to go on with the session in another handle, without watches and without a last zxid. */
-void zkc_session_take_over(struct zkc *z);
+/* The I/O thread, while disconnected: the library has seen a zxid that the ensemble has lost, so every server refuses it.
+ * The keeper resumes the session in a new handle. The old one never connects again, so closing it does not end the session. */
+void zkc_session_reset_zxid(struct zkc *z);
 
 #endif

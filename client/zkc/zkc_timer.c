@@ -6,23 +6,32 @@
 #include "common/clock.h"
 #include "common/xalloc.h"
 
-struct zkc_timer {
-    struct list link; /* in zkc->timers */
-    int64_t due_ms;   /* monotonic */
-    zkc_after_fn fn;
-    void *arg;
-};
+static bool is_before(const struct zkc_timer *a, const struct zkc_timer *b)
+{
+    return a->due_ms < b->due_ms || (a->due_ms == b->due_ms && a->sequence < b->sequence);
+}
+
+static void insert_locked(struct zkc *z, const struct zkc_timer *timer)
+{
+    if (z->timer_count == z->timer_cap) {
+        z->timer_cap = 2 * z->timer_cap + 1;
+        z->timers = xrealloc(z->timers, z->timer_cap * sizeof(*z->timers));
+    }
+    size_t at = z->timer_count++;
+    while (at > 0 && is_before(timer, &z->timers[(at - 1) / 2])) {
+        z->timers[at] = z->timers[(at - 1) / 2];
+        at = (at - 1) / 2;
+    }
+    z->timers[at] = *timer;
+}
 
 void zkc_after(struct zkc *z, int delay_ms, zkc_after_fn fn, void *arg)
 {
     pthread_mutex_lock(&z->lock);
     bool is_open = !z->stopping;
     if (is_open) {
-        struct zkc_timer *timer = xcalloc(1, sizeof(*timer));
-        timer->due_ms = clock_now_ms() + delay_ms;
-        timer->fn = fn;
-        timer->arg = arg;
-        list_push_back(&z->timers, &timer->link);
+        const struct zkc_timer timer = { clock_now_ms() + delay_ms, z->timers_started++, fn, arg };
+        insert_locked(z, &timer);
         pthread_cond_signal(&z->wake);
     }
     pthread_mutex_unlock(&z->lock);
@@ -31,30 +40,32 @@ void zkc_after(struct zkc *z, int delay_ms, zkc_after_fn fn, void *arg)
     }
 }
 
-void zkc_timer_collect_locked(struct zkc *z, int64_t now_ms, struct list *out)
+bool zkc_timer_take_locked(struct zkc *z, int64_t now_ms, struct zkc_timer *out)
 {
-    list_for_each_safe (l, next, &z->timers) {
-        if (list_entry(l, struct zkc_timer, link)->due_ms <= now_ms) {
-            list_remove(l);
-            list_push_back(out, l);
+    if (z->timer_count == 0 || z->timers[0].due_ms > now_ms) {
+        return false;
+    }
+    *out = z->timers[0];
+    const struct zkc_timer last = z->timers[--z->timer_count];
+    size_t at = 0;
+    for (size_t child = 1; child < z->timer_count; child = 2 * at + 1) {
+        if (child + 1 < z->timer_count && is_before(&z->timers[child + 1], &z->timers[child])) {
+            child++;
         }
+        if (!is_before(&z->timers[child], &last)) {
+            break;
+        }
+        z->timers[at] = z->timers[child];
+        at = child;
     }
-}
-
-void zkc_timer_end_all(struct list *timers, bool is_due)
-{
-    for (struct list *l = list_pop_front(timers); l; l = list_pop_front(timers)) {
-        struct zkc_timer *timer = list_entry(l, struct zkc_timer, link);
-        timer->fn(timer->arg, is_due);
-        free(timer);
-    }
+    z->timers[at] = last;
+    return true;
 }
 
 int64_t zkc_timer_until_next_locked(const struct zkc *z, int64_t now_ms, int64_t max_ms)
 {
-    list_for_each (l, &z->timers) {
-        int64_t left_ms = list_entry(l, struct zkc_timer, link)->due_ms - now_ms;
-        max_ms = left_ms < max_ms ? left_ms : max_ms;
+    if (z->timer_count > 0 && z->timers[0].due_ms - now_ms < max_ms) {
+        max_ms = z->timers[0].due_ms - now_ms;
     }
     return max_ms > 1 ? max_ms : 1;
 }

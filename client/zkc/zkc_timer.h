@@ -7,10 +7,15 @@
  */
 #include "client/zkc/zkc_call.h"
 
-/* Moves the timers that are due to out; with INT64_MAX all of them. */
-void zkc_timer_collect_locked(struct zkc *z, int64_t now_ms, struct list *out);
-/* Calls and frees them. Without the lock. */
-void zkc_timer_end_all(struct list *timers, bool is_due);
+struct zkc_timer {
+    int64_t due_ms;    /* monotonic */
+    uint64_t sequence; /* orders timers that are due at the same time */
+    zkc_after_fn fn;
+    void *arg;
+};
+
+/* Removes the earliest timer if it is due. The caller calls it, without the lock. */
+bool zkc_timer_take_locked(struct zkc *z, int64_t now_ms, struct zkc_timer *out);
 /* Milliseconds until one is due, at most max_ms and at least 1. */
 int64_t zkc_timer_until_next_locked(const struct zkc *z, int64_t now_ms, int64_t max_ms);
 

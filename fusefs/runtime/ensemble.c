@@ -71,18 +71,9 @@ static void on_state(void *owner, enum zkc_event event)
     step_with_identity(owner, (struct mount_event){ .kind = MOUNT_ON_SESSION, .session = event });
 }
 
-static size_t watch_bytes(void *owner)
-{
-    struct fusefs *fs = owner;
-    pthread_mutex_lock(&fs->lock);
-    size_t bytes = mount_watch_bytes(fs->core);
-    pthread_mutex_unlock(&fs->lock);
-    return bytes + disk_cache_watch_bytes(fs->cache);
-}
-
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
 {
-    return (struct zkc_callbacks){ on_watch, on_state, on_child, watch_bytes, fs };
+    return (struct zkc_callbacks){ on_watch, on_state, on_child, fs };
 }
 
 /* ---- requests ------------------------------------------------------------------------------------------------------------ */

@@ -178,7 +178,7 @@ static void submit(struct call *c)
     struct zkc *z = c->z;
     if (z->is_stopping) {
         call_answer(c, ZCLOSING);
-    } else if (z->is_connected) {
+    } else if (z->is_connected && watch_restore_is_done(&z->restore)) {
         line_send(z, c);
     } else if (z->is_offline && !(c->flags & ZKC_PATIENT)) {
         call_answer(c, ZKC_OFFLINE);

@@ -48,15 +48,9 @@ static void line_after(struct zkc *z, int64_t delay_us, void (*fn)(struct zkc *z
     timeline_after(delay_us, on_later, l);
 }
 
-static void set_watches_again(struct zkc *z)
-{
-    watcher_each(&z->own, server_watch_again, z);
-}
-
 static void on_up(void *arg)
 {
     struct zkc *z = arg;
-    struct list parked;
     bool is_new = z->session_id == 0 || z->is_expired;
     if (!line_is_up(z)) {
         return; /* it has broken again */
@@ -76,12 +70,7 @@ static void on_up(void *arg)
     z->is_connected = true;
     z->connected_us = timeline_now_us();
     z->is_offline = false;
-    line_after(z, line_way_us(&z->up_us), set_watches_again);
-    list_init(&parked);
-    list_move_all(&z->parked, &parked);
-    for (struct list *l = list_pop_front(&parked); l; l = list_pop_front(&parked)) {
-        line_send(z, list_entry(l, struct call, link));
-    }
+    watches_restore(z);
     tell_state(z, is_new ? ZKC_NEW_SESSION : ZKC_CONNECTED);
 }
 
@@ -125,6 +114,12 @@ static void on_down(void *arg)
     tell_state(z, ZKC_DISCONNECTED);
     list_init(&lost);
     list_move_all(&z->sent, &lost);
+    list_for_each_safe (l, next, &z->parked) {
+        if (list_entry(l, struct call, link)->op >= WATCH_A_TREE) { /* for this connection only */
+            list_remove(l);
+            list_push_back(&lost, l);
+        }
+    }
     for (struct list *l = list_pop_front(&lost); l; l = list_pop_front(&lost)) {
         struct call *c = list_entry(l, struct call, link);
         if (call_is_read(c)) {
@@ -279,6 +274,7 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
     list_init(&z->sent);
     list_init(&z->timers);
     waiters_init(&z->drained);
+    watches_init(z);
     watcher_begin(&z->server, line_send_event, z);
     watcher_begin(&z->own, NULL, NULL);
     watcher_begin(&z->trees, NULL, NULL);
@@ -299,7 +295,8 @@ int zkc_start(struct zkc *z)
 void zkc_drain(struct zkc *z, int timeout_ms)
 {
     int64_t end_us = timeline_now_us() + (int64_t)timeout_ms * 1000;
-    while (z->is_connected && !list_is_empty(&z->sent) && timeline_now_us() < end_us) {
+    while (z->is_connected && !(list_is_empty(&z->sent) && list_is_empty(&z->parked)) &&
+           timeline_now_us() < end_us) {
         fiber_wait(&z->drained, end_us - timeline_now_us());
     }
 }
@@ -333,6 +330,7 @@ void zkc_free(struct zkc *z)
     watcher_end(&z->server);
     watcher_end(&z->own);
     watcher_end(&z->trees);
+    watch_restore_reset(&z->restore);
     /* Kept: what is under way on the timeline looks at is_stopping. */
 }
 
@@ -340,11 +338,12 @@ void zkc_free(struct zkc *z)
 
 void zkc_get_state(struct zkc *z, struct zkc_state *out)
 {
-    *out = (struct zkc_state){ .is_connected = z->is_connected,
-                               .is_offline = z->is_offline,
-                               .id = z->session_id,
-                               .lost_ms = z->lost_us / 1000,
-                               .heard_zxid = z->last_zxid };
+    *out =
+        (struct zkc_state){ .is_connected = z->is_connected,
+                            .is_offline = z->is_offline,
+                            .id = z->session_id,
+                            .lost_ms = z->lost_us / 1000,
+                            .heard_zxid = watch_restore_is_done(&z->restore) ? z->last_zxid : 0 };
 }
 
 bool zkc_is_auth_refused(struct zkc *z)

@@ -10,11 +10,13 @@
  *      zkc_wire.c      requests, answers and events on their way
  *      zkc_server.c    what the server makes of a request
  *      zkc_trees.c     watches of whole trees, at both ends
+ *      zkc_watches.c   watches that are restored after a reconnect, at both ends
  */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "common/list.h"
+#include "client/base/watch_restore.h"
 #include "client/zkc/zkc.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/runner.h"
@@ -99,6 +101,7 @@ struct zkc {
     struct list withdrawn; /* struct call, until the keeper answers it */
     struct list sent;      /* struct call */
     struct list timers;    /* struct timer */
+    struct watch_restore restore; /* calls stay parked until it is done */
     struct waiters drained;
     int64_t session_id;
     int64_t last_zxid;      /* seen */
@@ -145,6 +148,12 @@ void trees_note_sent(const struct call *c);
 void trees_note_answer(const struct call *c);
 void trees_serve(struct call *c);
 
+/* ---- zkc_watches.c ---- */
+
+void watches_init(struct zkc *z);
+/* Restores the watches on a new connection, and then sends the parked calls. */
+void watches_restore(struct zkc *z);
+
 /* ---- zkc_wire.c ---- */
 
 bool line_is_up(const struct zkc *z);
@@ -158,7 +167,7 @@ void line_send_event(void *owner, int type, const char *path);
 
 /* Carries it out: its result code; the rest of the answer is in c. */
 int server_serve(struct call *c);
-/* What it makes of a watch that was set on an earlier connection: an event, if it is overtaken by now. arg: the zkc. */
-void server_watch_again(void *arg, const char *path, int kinds);
+/* What it makes of a watch that was set on an earlier connection: an event, if it has missed a change after zxid. */
+void server_watch_again(struct zkc *z, const char *path, int kinds, int64_t zxid);
 
 #endif

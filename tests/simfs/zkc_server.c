@@ -149,9 +149,8 @@ int server_serve(struct call *c)
     }
 }
 
-void server_watch_again(void *arg, const char *path, int kinds)
+void server_watch_again(struct zkc *z, const char *path, int kinds, int64_t zxid)
 {
-    struct zkc *z = arg;
     const struct entry *e = ensemble_entry(path);
     if (!e->is_there && kinds & (WATCH_DATA | WATCH_KIDS)) {
         line_send_event(z, ZOO_DELETED_EVENT, path);
@@ -159,12 +158,12 @@ void server_watch_again(void *arg, const char *path, int kinds)
     }
     if (kinds & WATCH_BIRTH && e->is_there) {
         line_send_event(z, ZOO_CREATED_EVENT, path);
-    } else if (kinds & WATCH_DATA && e->stat.mzxid > z->last_zxid) {
+    } else if (kinds & WATCH_DATA && e->stat.mzxid > zxid) {
         line_send_event(z, ZOO_CHANGED_EVENT, path);
     } else if (kinds & (WATCH_BIRTH | WATCH_DATA)) {
         watcher_add(&z->server, path, WATCH_DATA);
     }
-    if (kinds & WATCH_KIDS && e->stat.pzxid > z->last_zxid) {
+    if (kinds & WATCH_KIDS && e->stat.pzxid > zxid) {
         line_send_event(z, ZOO_CHILD_EVENT, path);
     } else if (kinds & WATCH_KIDS) {
         watcher_add(&z->server, path, WATCH_KIDS);

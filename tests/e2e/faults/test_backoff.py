@@ -97,7 +97,7 @@ def test_an_event_helper_that_is_killed_again_and_again(bench, new_server):
 
 @pytest.mark.apache
 def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
-    """The mount sets its watches again after a lost connection, in one packet, which Apache's server does not take."""
+    """Apache's server closes the connection for a request above its jute.maxbuffer, which max_data overstates here."""
     bench.expect_log(r" WARN +zkc ")
     server = new_server("apache")
     server.jvm = [*server.jvm, "-Djute.maxbuffer=60000"]
@@ -114,7 +114,6 @@ def test_a_server_that_takes_less_than_the_mount_sends(bench, new_server):
         wait_for("it shows what is new", lambda: mount.read("new") == b"new", ignoring=OFFLINE + NO_FILE)
         log = mount.process.log()
         assert holds_for(5, lambda: mount.process.log() == log), "it keeps reconnecting"
-        told = "closed 3 connections in a row right after the handshake; check that max_data=1048575"
-        assert told in mount.process.log()
+        assert "Rereading all znodes" not in log
     finally:
         mount.close()
