@@ -207,6 +207,12 @@ void cli_advise(const struct cli *cli, const char *command, bool is_reached)
         fprintf(stderr, "zkcli: %s\n", error);
         return;
     }
+    if (cli->client.is_refused) {
+        fputs("zkcli: the servers refuse an identity of auth_file; a line is digest:USER:PASSWORD "
+              "or sasl:USER:PASSWORD\n",
+              stderr);
+        return;
+    }
     if (!is_reached) {
         fprintf(
             stderr,

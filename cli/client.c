@@ -123,7 +123,9 @@ static void on_arrived_event(struct client *c, const struct arrived_event *event
         return;
     }
     c->connections += event->state == ZOO_CONNECTED_STATE || event->state == ZOO_READONLY_STATE;
-    c->is_refused |= event->is_refused;
+    if (event->is_refused || (event->state == ZOO_AUTH_FAILED_STATE && !c->is_adding_auth)) {
+        c->is_refused = true;
+    }
     c->is_expired |=
         event->state == ZOO_EXPIRED_SESSION_STATE || event->state == ZOO_AUTH_FAILED_STATE;
     c->on_event(c->arg, event_state_name(event->state), "None", NULL, EVENT_ZXID_UNKNOWN);
@@ -227,7 +229,7 @@ void client_close(struct client *c)
     take_arrivals(c);
     watch_list_clear(&c->watches);
     forget_ephemerals(c);
-    c->is_expired = c->is_refused = false;
+    c->is_expired = c->is_refused = c->is_adding_auth = false;
 }
 
 void client_fini(struct client *c)
@@ -247,6 +249,7 @@ void client_fini(struct client *c)
 
 void client_keep_auth(struct client *c, const char *scheme, const char *auth)
 {
+    c->is_adding_auth = false;
     auth_list_add(&c->security.auths, scheme, auth);
     if (sync_session_is_open(&c->side)) {
         sync_session_auth(&c->side, scheme, auth);

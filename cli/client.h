@@ -45,6 +45,7 @@ struct client {
     bool accepts_read_only;
     unsigned connections; /* that there have been */
     bool is_refused;      /* the login was: there is no session, and the next request begins one */
+    bool is_adding_auth;  /* so a refusal is that of addauth's identity, not of the session's */
     bool is_expired; /* or refused for its credentials: the next request begins a new session */
     struct thread_queue arrivals;
     struct watch_list watches;

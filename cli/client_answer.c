@@ -209,6 +209,7 @@ struct answer *client_reconfig(struct client *c, const char *joining, const char
 struct answer *client_add_auth(struct client *c, const char *scheme, const char *auth)
 {
     struct answer *a = begin(c);
+    c->is_adding_auth = true;
     return end(a, zoo_add_auth(c->zh, scheme, auth, (int)strlen(auth), on_done, a));
 }
 

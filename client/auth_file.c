@@ -67,11 +67,22 @@ static bool is_scheme(const char *text, size_t len)
     return len > 0;
 }
 
+/* Apache's server may have plugins with other schemes. */
+static bool is_builtin_scheme(const char *scheme)
+{
+    return strcmp(scheme, "digest") == 0 || strcmp(scheme, "sasl") == 0 ||
+           strcmp(scheme, "ip") == 0 || strcmp(scheme, "x509") == 0;
+}
+
 /* A password may contain anything, so these are warnings. NULL: none. */
 static const char *credentials_warning(const char *scheme, const char *credentials)
 {
     size_t len = strlen(credentials);
     const char *colon = strchr(credentials, ':');
+    if (!is_builtin_scheme(scheme)) {
+        return "the scheme is missing, or needs a plugin on the servers; expected "
+               "digest:USER:PASSWORD or sasl:USER:PASSWORD";
+    }
     if (len > 0 && isblank((unsigned char)credentials[len - 1])) {
         return "the blank at its end counts";
     }
