@@ -7,6 +7,7 @@
 #include <openssl/evp.h>
 
 #include "common/progress.h"
+#include "common/proto/metadata.h"
 #include "common/xalloc.h"
 #include "cli/acl_argument.h"
 #include "cli/client_extra.h"
@@ -372,6 +373,60 @@ enum cli_status command_deleteall(struct cli *cli, const struct command_args *ar
 
 /* ---- setAcl ---------------------------------------------------------------------------------- */
 
+static bool is_metadata(const struct ACL *entry)
+{
+    return metadata_is_entry(entry->id.scheme, entry->id.id);
+}
+
+static bool has_metadata(const struct ACL_vector *acl)
+{
+    for (int32_t i = 0; i < acl->count; i++) {
+        if (is_metadata(&acl->data[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* old is a successful getACL. Sends acl, with old's metadata entry unless acl has one. Without a version from the user it
+ * expects old's, so that it does not undo a concurrent chmod. */
+static struct answer *send_set_acl(struct client *c, const char *path, int version,
+                                   const struct ACL_vector *acl, const struct answer *old)
+{
+    struct ACL_vector all = { acl->count, xcalloc((size_t)acl->count + (size_t)old->acl.count,
+                                                  sizeof(struct ACL)) };
+    memcpy(all.data, acl->data, (size_t)acl->count * sizeof(struct ACL));
+    int32_t old_count = has_metadata(acl) ? 0 : old->acl.count;
+    for (int32_t i = 0; i < old_count; i++) {
+        if (is_metadata(&old->acl.data[i])) {
+            all.data[all.count++] = old->acl.data[i];
+        }
+    }
+    struct answer *a = client_set_acl(c, path, version == -1 ? old->stat.aversion : version, &all);
+    free(all.data);
+    return a;
+}
+
+/* Returns ZOK or the error. */
+static int replace_acl(struct client *c, const char *path, int version,
+                       const struct ACL_vector *acl)
+{
+    enum { ATTEMPTS_MAX = 100 };
+    int rc;
+    int attempts = 0;
+    do {
+        struct answer *old = client_get_acl(c, path);
+        rc = client_wait(c, old, 0);
+        if (rc == ZOK) {
+            struct answer *a = send_set_acl(c, path, version, acl, old);
+            rc = client_wait(c, a, 0);
+            answer_free(a);
+        }
+        answer_free(old);
+    } while (rc == ZBADVERSION && version == -1 && ++attempts < ATTEMPTS_MAX);
+    return rc;
+}
+
 /* Many at a time; each that is refused is named, and the others are tried all the same. */
 static enum cli_status set_acl_of_all(struct cli *cli, const struct path_list *list, int version,
                                       const struct ACL_vector *acl)
@@ -383,10 +438,23 @@ static enum cli_status set_acl_of_all(struct cli *cli, const struct path_list *l
         size_t left = list->count - first;
         size_t count = left < UNDER_WAY_MAX ? left : UNDER_WAY_MAX;
         for (size_t i = 0; i < count; i++) {
-            asked[i] = client_set_acl(&cli->client, list->path[first + i], version, acl);
+            asked[i] = client_get_acl(&cli->client, list->path[first + i]);
+        }
+        for (size_t i = 0; i < count && status != CLI_NO_SERVER; i++) {
+            struct answer *old = asked[i];
+            int rc = client_wait(&cli->client, old, 0);
+            if (rc == ZOK) {
+                asked[i] = send_set_acl(&cli->client, list->path[first + i], version, acl, old);
+                answer_free(old);
+            } else if (rc == CLIENT_INTERRUPTED) {
+                status = cli_refuse(cli, rc, NULL);
+            }
         }
         for (size_t i = 0; i < count; i++) {
             int rc = status == CLI_NO_SERVER ? ZOK : client_wait(&cli->client, asked[i], 0);
+            if (rc == ZBADVERSION && version == -1) {
+                rc = replace_acl(&cli->client, list->path[first + i], version, acl);
+            }
             status = rc == ZOK ? status : cli_refuse(cli, rc, list->path[first + i]);
             answer_free(asked[i]);
         }
@@ -411,17 +479,16 @@ static enum cli_status set_acl_below(struct cli *cli, const char *path, int vers
 static enum cli_status set_acl(struct cli *cli, const char *path, int version,
                                const struct ACL_vector *acl, bool with_stat)
 {
-    struct answer *a = client_set_acl(&cli->client, path, version, acl);
-    enum cli_status status = cli_wait(cli, a, path);
-    if (status != CLI_OK) {
-        return status;
+    int rc = replace_acl(&cli->client, path, version, acl);
+    if (rc != ZOK) {
+        return cli_refuse(cli, rc, path);
     }
-    answer_free(a);
     if (!with_stat && !cli->has_json) {
         return CLI_OK;
     }
-    a = client_get_acl(&cli->client, path); /* libzookeeper keeps the Stat of a setACL to itself */
-    status = cli_wait(cli, a, path);
+    /* libzookeeper keeps the Stat of a setACL to itself. */
+    struct answer *a = client_get_acl(&cli->client, path);
+    enum cli_status status = cli_wait(cli, a, path);
     if (status == CLI_OK) {
         print_new_stat(cli, path, &a->stat, true);
         answer_free(a);
