@@ -6,6 +6,7 @@
 
 #include "common/xalloc.h"
 #include "cli/client_parts.h"
+#include "cli/tree_walk.h"
 #include "client/probe_connection.h"
 #include "common/proto/opcode.h"
 #include "common/proto/records.h"
@@ -217,6 +218,82 @@ int client_who_am_i(struct client *c, void (*fn)(void *arg, const char *scheme, 
     }
     give_back_side(c);
     return rc == SYNC_SESSION_LOST ? ZCONNECTIONLOSS : rc;
+}
+
+/* ---- quotas ---------------------------------------------------------------------------------- */
+
+/* op: getData or getChildren. path is the server's. */
+static int read_on_side(struct client *c, int32_t op, const char *path, struct sync_reply *reply)
+{
+    struct buf body = BUF_EMPTY;
+    put_slice(&body, slice_of_str(path));
+    put_bool(&body, false);
+    int rc = sync_session_call(&c->side, op, &body, reply);
+    buf_fini(&body);
+    return rc == SYNC_SESSION_LOST ? ZCONNECTIONLOSS : rc;
+}
+
+/* Reports the quota that dir, a path below QUOTA_ROOT, holds; or else adds dir's children to pending. Quotas do not nest. */
+static int visit_quota_dir(struct client *c, const char *dir, struct path_list *pending,
+                           client_quota_fn fn, void *arg)
+{
+    struct sync_reply reply;
+    char *limits_path = tree_path_join(dir, QUOTA_LIMITS_NAME);
+    int rc = read_on_side(c, OP_GET_DATA, limits_path, &reply);
+    free(limits_path);
+    if (rc == ZOK) {
+        struct slice text = wire_slice(&reply.body);
+        struct quota_limits limits = QUOTA_NO_LIMITS;
+        if (text.len > 0) {
+            limits = quota_text_parse((const char *)text.data, slice_size(text));
+        }
+        const char *path = dir + strlen(QUOTA_ROOT) + strlen(c->chroot);
+        fn(arg, *path ? path : "/", &limits);
+        return ZOK;
+    }
+    if (rc == ZNONODE) {
+        rc = read_on_side(c, OP_GET_CHILDREN, dir, &reply);
+    }
+    int32_t count = rc == ZOK ? wire_int(&reply.body) : 0;
+    for (int32_t i = 0; i < count; i++) {
+        struct slice name = wire_slice(&reply.body);
+        if (!wire_ok(&reply.body) || name.len <= 0) {
+            return ZMARSHALLINGERROR;
+        }
+        pending->path = xrealloc(pending->path, (pending->count + 1) * sizeof(char *));
+        pending->path[pending->count++] =
+            xasprintf("%s/%.*s", dir, (int)name.len, (const char *)name.data);
+    }
+    return rc == ZNONODE ? ZOK : rc;
+}
+
+/* Saves the side session in the usual case. */
+static bool lacks_quotas(struct client *c, const char *dir)
+{
+    if (*c->chroot) {
+        return false;
+    }
+    struct answer *a = client_exists(c, dir, false);
+    int rc = client_wait(c, a, 0);
+    bool is_empty = rc == ZNONODE || (rc == ZOK && a->stat.numChildren == 0);
+    answer_free(a);
+    return is_empty;
+}
+
+int client_list_quotas(struct client *c, const char *path, client_quota_fn fn, void *arg)
+{
+    struct path_list pending = { xmalloc(sizeof(char *)), 1 };
+    pending.path[0] = xasprintf("%s%s%s", QUOTA_ROOT, c->chroot, path[1] ? path : "");
+    int rc = ZOK;
+    if (!lacks_quotas(c, pending.path[0])) {
+        rc = borrow_side(c) ? ZOK : ZCONNECTIONLOSS;
+        for (size_t i = 0; i < pending.count && rc == ZOK; i++) {
+            rc = visit_quota_dir(c, pending.path[i], &pending, fn, arg);
+        }
+        give_back_side(c);
+    }
+    path_list_free(&pending);
+    return rc;
 }
 
 /* ---- ephemerals ------------------------------------------------------------------------------ */

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "cli/client.h"
+#include "common/proto/quota_text.h"
 
 /* kind: WATCH_PERSISTENT or WATCH_RECURSIVE. */
 int client_add_watch(struct client *c, const char *path, enum watch_kind kind);
@@ -21,6 +22,9 @@ int client_count_descendants(struct client *c, const char *path, int32_t *count)
 /* fn(arg, scheme, user) for each identity that the server sees. */
 int client_who_am_i(struct client *c, void (*fn)(void *arg, const char *scheme, const char *user),
                     void *arg);
+/* Calls fn for each quota on path or below it, also under a chroot. */
+typedef void (*client_quota_fn)(void *arg, const char *path, const struct quota_limits *limits);
+int client_list_quotas(struct client *c, const char *path, client_quota_fn fn, void *arg);
 /* This session has made, or may have made, an ephemeral at path. */
 void client_note_ephemeral(struct client *c, const char *path);
 /* The ephemerals of this session whose paths begin with prefix, sorted: fn(arg, path) for each. Nobody

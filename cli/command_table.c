@@ -3,8 +3,9 @@
 
 #include <string.h>
 
-#define IMPORT_USAGE   "[-overwrite] [-delete] [-dryrun] [-nocounters] [-acl acl] [-b batch size]"
-#define IMPORT_OPTIONS "overwrite delete dryrun nocounters acl: b:"
+#define IMPORT_USAGE                                                                               \
+    "[-missing | -overwrite] [-delete] [-dryrun] [-nocounters] [-acl acl] [-b batch size]"
+#define IMPORT_OPTIONS "missing overwrite delete dryrun nocounters acl: b:"
 
 /* The usage is zkCli's; what it does not have stands last. */
 const struct command command_table[] = {

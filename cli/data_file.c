@@ -4,10 +4,42 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "common/buf.h"
 
 enum { READ_BYTES = 1 << 16 };
+
+bool data_fits_memory(size_t len, size_t token_count)
+{
+    /* An import holds a value in five buffers, each of which may have doubled. */
+    enum { COPIES = 10, TOKEN_BYTES = 256, UNCHECKED_BYTES = 1 << 20 };
+    uint64_t bytes = (uint64_t)len * COPIES + (uint64_t)token_count * TOKEN_BYTES;
+    if (bytes <= UNCHECKED_BYTES) {
+        return true;
+    }
+    if (bytes > SIZE_MAX / 2) {
+        return false;
+    }
+    void *room =
+        mmap(NULL, (size_t)bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (room == MAP_FAILED) {
+        return false;
+    }
+    munmap(room, (size_t)bytes);
+    return true;
+}
+
+const char *data_line_error(int err)
+{
+    if (err == -EFBIG) {
+        return "the line is too long: the limit is 256 MiB";
+    }
+    if (err == -ENOMEM) {
+        return "Cannot allocate memory for a line of this length";
+    }
+    return strerror(-err);
+}
 
 static bool complain(const char *name, const char *why)
 {
@@ -28,7 +60,10 @@ static bool read_all(FILE *file, const char *name, struct buf *data)
             return complain(name, "too large for a znode");
         }
     } while (got > 0);
-    return !ferror(file) || complain(name, strerror(errno));
+    if (ferror(file)) {
+        return complain(name, strerror(errno));
+    }
+    return data_fits_memory(data->len, 0) || complain(name, "too large for the available memory");
 }
 
 bool data_file_read(const char *name, char **data, int *len)

@@ -3,13 +3,14 @@
 
 #include <stdlib.h>
 
+#include "common/assert.h"
 #include "common/proto/export.h"
-#include "common/proto/metadata.h"
 #include "common/proto/opcode.h"
 #include "common/xalloc.h"
 
-/* Grants nothing. Servers mask what follows the colon. */
-#define TEMPORARY_ID "zkcli-import:x"
+/* Digest ids. Servers mask what follows the colon. */
+static const char *const mark_ids
+    [] = { [IMPORT_MARK_CREATED] = "zkcli-import:x", [IMPORT_MARK_UPDATED] = "zkcli-overwrite:x" };
 
 static struct wire entries_of(struct vec acl)
 {
@@ -121,6 +122,11 @@ bool export_acl_is_equal(struct vec a, struct vec b)
     return slice_eq(a.raw, b.raw) || (is_subset(a, b, false) && is_subset(b, a, false));
 }
 
+bool export_acl_is_subset(struct vec a, struct vec b)
+{
+    return is_subset(a, b, false);
+}
+
 bool export_acl_has_equal_metadata(struct vec a, struct vec b)
 {
     return is_subset(a, b, true) && is_subset(b, a, true);
@@ -154,7 +160,7 @@ bool export_acl_has_auth(struct vec acl)
 
 /* ---- during an import ------------------------------------------------------------------------ */
 
-static struct metadata find_metadata(struct vec acl)
+struct metadata export_acl_find_metadata(struct vec acl)
 {
     struct metadata m = { .state = METADATA_NONE };
     struct acl entry;
@@ -165,58 +171,72 @@ static struct metadata find_metadata(struct vec acl)
 }
 
 /* Where owners or types differ, only root has access. */
-static void add_common_metadata(struct acl_builder *out, struct metadata old, struct metadata new)
+void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, struct vec new)
 {
+    if (export_acl_has_equal_metadata(old, new)) {
+        acl_builder_add_all(b, old, true);
+        return;
+    }
+    struct metadata before = export_acl_find_metadata(old);
+    struct metadata after = export_acl_find_metadata(new);
     struct metadata both = { .state = METADATA_VALID };
-    if (old.state == METADATA_VALID && new.state == METADATA_VALID &&
-        old.uid == new.uid &&old.gid == new.gid &&old.is_link == new.is_link) {
-        both = old;
-        both.mode &= new.mode;
+    if (before.state == METADATA_VALID && after.state == METADATA_VALID &&
+        before.uid == after.uid && before.gid == after.gid && before.is_link == after.is_link) {
+        both = before;
+        both.mode &= after.mode;
     }
     char id[METADATA_TEXT_SIZE];
     metadata_format(&both, id);
-    acl_builder_add(out, make_entry(0, METADATA_SCHEME, id));
+    acl_builder_add(b, make_entry(0, METADATA_SCHEME, id));
 }
 
-void export_acl_build_intersection(struct acl_builder *out, struct vec old, struct vec new)
+bool acl_builder_add_common_access(struct acl_builder *b, struct vec old, struct vec new)
+{
+    struct acl world = make_entry(0, "world", "anyone");
+    int32_t old_world_perms = perms_of(old, world);
+    int32_t new_world_perms = perms_of(new, world);
+    bool is_narrower = false;
+    struct acl entry;
+    for (struct wire w = entries_of(old); next_entry(&w, &entry);) {
+        int32_t common = entry.perms & (new_world_perms | perms_of(new, entry));
+        is_narrower |= common != entry.perms;
+        entry.perms = common;
+        if (entry.perms != 0 && !is_metadata_entry(entry)) {
+            acl_builder_add(b, entry);
+        }
+    }
+    for (struct wire w = entries_of(new); next_entry(&w, &entry);) {
+        entry.perms &= old_world_perms;
+        if ((entry.perms & ~(new_world_perms | perms_of(old, entry))) != 0) {
+            acl_builder_add(b, entry);
+        }
+    }
+    return is_narrower;
+}
+
+void acl_builder_add_owners(struct acl_builder *b, struct vec acl)
 {
     struct acl entry;
-    acl_builder_reset(out);
-    for (struct wire w = entries_of(old); next_entry(&w, &entry);) {
-        if (!export_acl_grants_world(new, PERM_READ) && !(perms_of(new, entry) & PERM_READ)) {
-            entry.perms &= ~PERM_READ;
+    for (struct wire w = entries_of(acl); next_entry(&w, &entry);) {
+        if (entry.perms == PERM_ALL) {
+            acl_builder_add(b, entry);
         }
-        if (!is_metadata_entry(entry)) {
-            acl_builder_add(out, entry);
-        }
-    }
-    if (export_acl_grants_world(old, PERM_READ) && !export_acl_grants_world(new, PERM_READ)) {
-        for (struct wire w = entries_of(new); next_entry(&w, &entry);) {
-            entry.perms &= PERM_READ;
-            if (entry.perms != 0) {
-                acl_builder_add(out, entry);
-            }
-        }
-    }
-    if (export_acl_has_equal_metadata(old, new)) {
-        acl_builder_add_all(out, old, true);
-    } else {
-        add_common_metadata(out, find_metadata(old), find_metadata(new));
     }
 }
 
-void export_acl_build_temporary(struct acl_builder *out, struct vec acl, bool is_authenticated)
+void acl_builder_add_temporary(struct acl_builder *b, enum import_mark mark)
 {
-    const int32_t perms = PERM_ALL & ~PERM_WRITE;
-    acl_builder_reset(out);
-    acl_builder_add_all(out, acl, false);
-    acl_builder_add_all(out, acl, true);
-    acl_builder_add(out, is_authenticated ? make_entry(perms, "auth", "")
-                                          : make_entry(perms, "world", "anyone"));
-    acl_builder_add(out, make_entry(0, "digest", TEMPORARY_ID));
+    zk_assert(mark != IMPORT_MARK_NONE);
+    acl_builder_add(b, make_entry(PERM_ALL, "auth", ""));
+    acl_builder_add(b, make_entry(0, "digest", mark_ids[mark]));
 }
 
-bool export_acl_is_temporary(struct vec acl)
+enum import_mark export_acl_find_mark(struct vec acl)
 {
-    return contains(acl, make_entry(0, "digest", TEMPORARY_ID));
+    for (enum import_mark mark = IMPORT_MARK_CREATED; mark <= IMPORT_MARK_UPDATED; mark++) {
+        if (contains(acl, make_entry(0, "digest", mark_ids[mark]))) {
+            return mark;
+        }
+    }
+    return IMPORT_MARK_NONE;
 }

@@ -3,6 +3,7 @@
 #define CLI_EXPORT_ACL_H
 
 /* The ACLs of exported znodes: building and comparing them, and those that a znode has during an import. Pure. */
+#include "common/proto/metadata.h"
 #include "common/proto/records.h"
 
 struct acl_builder {
@@ -20,16 +21,31 @@ struct vec acl_builder_vec(const struct acl_builder *b);
 
 /* Whether both have the same entries, in any order. A masked id equals each id of that user. */
 bool export_acl_is_equal(struct vec a, struct vec b);
+/* Whether b has every entry of a. */
+bool export_acl_is_subset(struct vec a, struct vec b);
 bool export_acl_has_equal_metadata(struct vec a, struct vec b);
+/* The state is METADATA_NONE if the ACL has no metadata entry. */
+struct metadata export_acl_find_metadata(struct vec acl);
 /* Whether world:anyone has all of perms. */
 bool export_acl_grants_world(struct vec acl, int32_t perms);
 bool export_acl_has_auth(struct vec acl);
 
-/* The ACL between old and new while the data changes: it lets only those read whom both do. */
-void export_acl_build_intersection(struct acl_builder *out, struct vec old, struct vec new);
-/* The ACL of a parent whose own would keep the importing session from creating its children. It adds permissions for the
- * session's logins, or else for everybody, and an entry by which a later import knows that it must be replaced. */
-void export_acl_build_temporary(struct acl_builder *out, struct vec acl, bool is_authenticated);
-bool export_acl_is_temporary(struct vec acl);
+/* Adds entries that grant only what both ACLs do; perhaps none. Returns whether that is less than old grants. */
+bool acl_builder_add_common_access(struct acl_builder *b, struct vec old, struct vec new);
+/* Adds a metadata entry that permits only what those of both ACLs do, unless neither has one. */
+void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, struct vec new);
+/* Adds the entries of acl that grant every permission. */
+void acl_builder_add_owners(struct acl_builder *b, struct vec acl);
+
+/* An entry that grants nothing, and tells a later import that the ACL is temporary. */
+enum import_mark {
+    IMPORT_MARK_NONE,
+    IMPORT_MARK_CREATED, /* the import has created the znode, and so its children too */
+    IMPORT_MARK_UPDATED,
+};
+
+/* Adds the mark, and every permission for the logins of the session. */
+void acl_builder_add_temporary(struct acl_builder *b, enum import_mark mark);
+enum import_mark export_acl_find_mark(struct vec acl);
 
 #endif

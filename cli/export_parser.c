@@ -226,14 +226,81 @@ static bool is_blank(const char *line, size_t len)
     return len == 0;
 }
 
+size_t export_count_tokens(const char *line, size_t len)
+{
+    size_t count = 1;
+    bool is_in_string = false;
+    for (size_t i = 0; i < len; i++) {
+        if (line[i] == '"') {
+            is_in_string = !is_in_string;
+        } else if (line[i] == '\\') {
+            i++;
+        } else if (!is_in_string && line[i] && strchr("[{,:", line[i])) {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* What is wrong with a file that has this first line, if it is a known format; or NULL. */
+static const char *describe_other_format(const char *line, size_t len)
+{
+    static const struct {
+        const char *magic;
+        const char *cause;
+    } formats[] = {
+        { "\x1f\x8b", "the file is compressed with gzip; pipe it through `gzip -dc`" },
+        { "\x28\xb5\x2f\xfd", "the file is compressed with zstd; pipe it through `zstd -dc`" },
+        { "\xfd\x37zXZ", "the file is compressed with xz; pipe it through `xz -dc`" },
+        { "BZh", "the file is compressed with bzip2; pipe it through `bzip2 -dc`" },
+        { "PK\x03\x04", "the file is a zip archive; pipe it through `funzip`" },
+        { "ZKSN", "the file is a snapshot; `zkserver export` makes an export from it" },
+    };
+    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
+        size_t magic_len = strlen(formats[i].magic);
+        if (len >= magic_len && memcmp(line, formats[i].magic, magic_len) == 0) {
+            return formats[i].cause;
+        }
+    }
+    bool has_wide_brace = len >= 2 && (memcmp(line, "{\0", 2) == 0 || memcmp(line, "\0{", 2) == 0);
+    if (has_wide_brace || byte_order_mark_is_utf16(line, len)) {
+        return "the file is in UTF-16; convert it to UTF-8";
+    }
+    return NULL;
+}
+
+/* The line is not blank, and not one JSON object. */
+static void explain_syntax(struct export_parser *p, const char *line, size_t len,
+                           const json_t *value, const json_error_t *error)
+{
+    size_t start = 0;
+    while (start < len - 1 && (line[start] == ' ' || line[start] == '\t')) {
+        start++;
+    }
+    bool is_open = !value && json_error_code(error) == json_error_premature_end_of_input;
+    if (!p->has_header && line[start] == '[' && (is_open || json_array_size(value) > 0)) {
+        fail(p, "the file is one JSON array; `jq -c '.[]'` puts each record on its own line");
+    } else if (value) {
+        fail(p, "expected a JSON object");
+    } else if (p->has_header && !p->has_end && line[len - 1] != '\n') {
+        fail(p, "the export is truncated in this line");
+    } else if (is_open && line[len - 1] == '\n') {
+        fail(p, "the record does not end in this line; if the export is pretty-printed, pipe it "
+                "through `jq -c .`");
+    } else {
+        fail(p, "invalid JSON at column %d: %s", error->column, error->text);
+    }
+}
+
 enum export_line export_parser_feed(struct export_parser *p, const char *line, size_t len)
 {
     size_t mark = ++p->line == 1 ? byte_order_mark_len(line, len) : 0;
     if (is_blank(line + mark, len - mark)) {
         return EXPORT_LINE_OTHER;
     }
-    if (p->line == 1 && byte_order_mark_is_utf16(line, len)) {
-        fail(p, "the file is in UTF-16; convert it to UTF-8");
+    const char *other_format = p->line == 1 ? describe_other_format(line, len) : NULL;
+    if (other_format) {
+        fail(p, "%s", other_format);
         return EXPORT_LINE_ERROR;
     }
     json_error_t error;
@@ -242,12 +309,8 @@ enum export_line export_parser_feed(struct export_parser *p, const char *line, s
     enum export_line result = EXPORT_LINE_ERROR;
     if (json_is_object(value)) {
         result = parse_object(p, value);
-    } else if (value) {
-        fail(p, "expected a JSON object");
-    } else if (p->has_header && !p->has_end && line[len - 1] != '\n') {
-        fail(p, "the export is truncated in this line");
     } else {
-        fail(p, "invalid JSON at column %d: %s", error.column, error.text);
+        explain_syntax(p, line + mark, len - mark, value, &error);
     }
     json_decref(value);
     return result;

@@ -23,6 +23,8 @@ struct export_parser {
 void export_parser_fini(struct export_parser *p);
 /* The line includes its newline, if it has one. */
 enum export_line export_parser_feed(struct export_parser *p, const char *line, size_t len);
+/* An upper bound on the JSON values and keys of a line, each of which costs an allocation. */
+size_t export_count_tokens(const char *line, size_t len);
 /* At the end of the input. False, with p->error, if the export is truncated. */
 bool export_parser_finish(struct export_parser *p);
 

@@ -14,12 +14,19 @@
 /* The name of a child that exists only within a multi. */
 #define IMPORT_CHILD ".zkcli-import"
 
+/* What becomes of a znode that exists with other data or another ACL. */
+enum import_existing {
+    IMPORT_REFUSE,
+    IMPORT_KEEP,
+    IMPORT_OVERWRITE,
+};
+
 struct import_options {
-    bool overwrites;
+    enum import_existing existing;
     bool deletes;
     bool is_dry_run;
     bool skips_counters;
-    struct vec acl;    /* of created znodes; without entries, the source's */
+    struct vec acl;    /* of created znodes, without metadata; without entries, the source's */
     int32_t batch_max; /* operations in a multi */
 };
 
@@ -42,25 +49,29 @@ struct import_op {
 };
 
 /* A multi cannot contain setACL. */
-enum import_phase {
-    IMPORT_NARROW,
-    IMPORT_CONTENT,
-    IMPORT_COUNTERS,
-    IMPORT_FINAL_ACLS,
-    IMPORT_PHASES
-};
+enum import_phase { IMPORT_NARROW, IMPORT_CONTENT, IMPORT_COUNTERS, IMPORT_PHASES };
 
 /* Starts as all zeros. */
 struct import_plan {
     struct spool phase[IMPORT_PHASES]; /* of encoded struct import_op; empty in a dry run */
+    /* The final ACLs, by depth. They follow the phases, deepest first: a final ACL may hide a subtree from a second run. */
+    struct spool *final_acls;
+    size_t depth_count;
     size_t operations;
     size_t created;
     size_t updated;
     size_t deleted;
+    size_t kept;          /* differ from the source, and IMPORT_KEEP leaves them alone */
+    size_t finished;      /* by an interrupted import, and no longer readable */
+    size_t modes_removed; /* znodes that lose their metadata entry, because the source has none */
 };
+
+void import_plan_fini(struct import_plan *plan);
 
 void import_op_encode(struct buf *out, const struct import_op *op);
 struct import_op import_op_decode(struct wire *w);
+/* Whether the value of this create fits only a setData, so that the znode is created with null data first. */
+bool import_op_is_split(const struct client *c, const struct import_op *create);
 
 /* target is live. A dry run prints the changes instead of listing them in plan. */
 enum cli_status import_plan(struct import_plan *plan, struct subtree *source,

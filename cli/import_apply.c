@@ -61,6 +61,10 @@ static void refuse_batch(struct writer *w, const struct batch *b, int rc)
                 "zkcli: the request had %d operations in about %zu bytes; if that exceeds the "
                 "servers' jute.maxbuffer, set a lower batch size with -b\n",
                 (int)b->count, b->bytes);
+    } else if ((rc == ZCONNECTIONLOSS || rc == ZMARSHALLINGERROR) && b->bytes > MAXBUFFER_BYTES) {
+        fprintf(stderr,
+                "zkcli: a value of %zu bytes needs a larger jute.maxbuffer on every server\n",
+                slice_size(op.data));
     }
 }
 
@@ -103,14 +107,14 @@ static void drain(struct writer *w)
     }
 }
 
-static size_t path_and_data_bytes(const struct writer *w, const struct import_op *op)
+static size_t path_and_data_bytes(const struct client *c, const struct import_op *op)
 {
-    return strlen(w->client->chroot) + slice_size(op->path) + slice_size(op->data);
+    return strlen(c->chroot) + slice_size(op->path) + slice_size(op->data);
 }
 
 static void add(struct writer *w, const struct import_op *op)
 {
-    size_t bytes = OP_BYTES + path_and_data_bytes(w, op) + slice_size(op->acl.raw) +
+    size_t bytes = OP_BYTES + path_and_data_bytes(w->client, op) + slice_size(op->acl.raw) +
                    (op->kind == IMPORT_SET ? STAT_BYTES : 0) +
                    (export_acl_has_auth(op->acl) ? LOGIN_BYTES : 0);
     if (w->next.bytes + bytes > MULTI_BYTES || w->next.count == w->batch_max) {
@@ -135,7 +139,7 @@ static void add_count(struct writer *w, const struct import_op *op)
     struct import_op create = { IMPORT_CREATE, slice_of_str(path), SLICE_NULL,
                                 acl_builder_vec(&acl), 0 };
     struct import_op delete = { IMPORT_DELETE, create.path, .number = -1 };
-    size_t bytes = 2 * (OP_BYTES + path_and_data_bytes(w, &create)) + acl.raw.len;
+    size_t bytes = 2 * (OP_BYTES + path_and_data_bytes(w->client, &create)) + acl.raw.len;
     for (int32_t i = 0; i < op->number && w->status == CLI_OK; i++) {
         if (w->next.bytes + bytes > MULTI_BYTES || w->next.count + 2 > w->batch_max) {
             flush(w);
@@ -149,13 +153,17 @@ static void add_count(struct writer *w, const struct import_op *op)
     free(path);
 }
 
-/* The largest values fit a setData, but not a create with its ACL. */
-static void add_create(struct writer *w, const struct import_op *op)
+bool import_op_is_split(const struct client *c, const struct import_op *create)
 {
     enum { SET_BYTES = 20, CREATE_BYTES = 24 };
-    size_t bytes = path_and_data_bytes(w, op);
-    if (bytes + SET_BYTES > MAXBUFFER_BYTES ||
-        bytes + CREATE_BYTES + slice_size(op->acl.raw) <= MAXBUFFER_BYTES) {
+    size_t bytes = path_and_data_bytes(c, create);
+    return bytes + SET_BYTES <= MAXBUFFER_BYTES &&
+           bytes + CREATE_BYTES + slice_size(create->acl.raw) > MAXBUFFER_BYTES;
+}
+
+static void add_create(struct writer *w, const struct import_op *op)
+{
+    if (!import_op_is_split(w->client, op)) {
         add(w, op);
         return;
     }
@@ -180,18 +188,31 @@ static void apply_phase(struct writer *w, struct spool *spool)
     }
 }
 
+static void rewind_spools(struct writer *w, struct spool *spools, size_t count)
+{
+    for (size_t i = 0; i < count && w->status == CLI_OK; i++) {
+        int err = spool_rewind(&spools[i]);
+        if (err != 0) {
+            w->status = import_refuse_spool(w->job, err);
+        }
+    }
+}
+
 enum cli_status import_apply(struct import_plan *plan, struct subtree_job *job, int32_t batch_max)
 {
     struct writer w = { job, &job->cli->client, batch_max, .operations = plan->operations };
-    for (int phase = 0; phase < IMPORT_PHASES && w.status == CLI_OK; phase++) {
-        int err = spool_rewind(&plan->phase[phase]);
-        w.status = err == 0 ? CLI_OK : import_refuse_spool(job, err);
-    }
+    rewind_spools(&w, plan->phase, IMPORT_PHASES);
+    rewind_spools(&w, plan->final_acls, plan->depth_count);
     for (int phase = 0; phase < IMPORT_PHASES; phase++) {
         apply_phase(&w, &plan->phase[phase]);
         if (phase != IMPORT_CONTENT) { /* the counters share its multi if they fit */
             drain(&w);
         }
+    }
+    /* Order alone is not enough: a request can be lost with its connection, and a later one be applied. */
+    for (size_t depth = plan->depth_count; depth-- > 0;) {
+        apply_phase(&w, &plan->final_acls[depth]);
+        drain(&w);
     }
     progress_end(&job->progress);
     if (w.status != CLI_OK) {

@@ -6,6 +6,7 @@
 #include "cli/print.h"
 #include "cli/tree_walk.h"
 #include "common/proto/opcode.h"
+#include "common/proto/zk_err.h"
 #include "common/xalloc.h"
 
 enum {
@@ -17,8 +18,10 @@ enum {
 /* A znode whose descendants are being planned. */
 struct ancestor {
     struct ancestor *parent;
-    char *path;      /* absolute */
-    int64_t missing; /* by how much its sequence counter will be too low */
+    char *path;            /* absolute */
+    size_t depth;          /* 0: the root of the import */
+    int64_t missing;       /* by how much its sequence counter will be too low */
+    enum import_mark mark; /* that an interrupted import has left */
     bool is_created;
     bool is_deleted;
     bool keeps_a_child; /* so it cannot be deleted */
@@ -39,22 +42,45 @@ struct planner {
     struct acl_probe probe;
     struct acl_probe update_probe; /* separate, because its creates may lack permission */
     struct acl_builder acl;
+    struct acl_builder interim;
     struct acl_builder scratch;
     struct buf encoded;
 };
 
 /* ---- output ---------------------------------------------------------------------------------- */
 
-static void emit(struct planner *p, enum import_phase phase, struct import_op op)
+static bool is_emitting(const struct planner *p)
 {
-    if (p->options->is_dry_run || p->conflicts > 0 || p->status != CLI_OK) {
+    return !p->options->is_dry_run && p->conflicts == 0 && p->status == CLI_OK;
+}
+
+static void emit_to(struct planner *p, struct spool *spool, struct import_op op)
+{
+    if (!is_emitting(p)) {
         return;
     }
     buf_reset(&p->encoded);
     import_op_encode(&p->encoded, &op);
-    int err = spool_write(&p->plan->phase[phase], &p->encoded);
+    int err = spool_write(spool, &p->encoded);
     p->status = err == 0 ? CLI_OK : import_refuse_spool(p->target->job, err);
     p->plan->operations += op.kind == IMPORT_COUNT ? 2 * (size_t)op.number : 1;
+}
+
+static void emit(struct planner *p, enum import_phase phase, struct import_op op)
+{
+    emit_to(p, &p->plan->phase[phase], op);
+}
+
+/* For the final ACL of top. */
+static void emit_final(struct planner *p, struct import_op op)
+{
+    struct import_plan *plan = p->plan;
+    while (plan->depth_count <= p->top->depth) {
+        plan->final_acls =
+            xrealloc(plan->final_acls, (plan->depth_count + 1) * sizeof(*plan->final_acls));
+        plan->final_acls[plan->depth_count++] = (struct spool){ .file = NULL };
+    }
+    emit_to(p, &plan->final_acls[p->top->depth], op);
 }
 
 /* In a dry run, prints a change of top. count is the increment of a sequence counter, or 0. */
@@ -86,6 +112,9 @@ static void conflict(struct planner *p, const char *text)
 #define MASKED_SOURCE                                                                              \
     "the source's ACL is masked (digest:USER:x); read it with the admin permission, or pass -acl"
 #define INVALID_ACL "the server rejects the ACL; enable its scheme there, or pass -acl"
+#define NEEDS_LOGIN                                                                                \
+    "the source's ACL would lock this session out before the import is complete; log in as any "   \
+    "user, with -o auth_file=FILE or addauth"
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
@@ -122,12 +151,26 @@ static bool check_acl(struct planner *p, struct vec acl, bool is_parent)
     return rc != ZOK || may_fill;
 }
 
-static bool is_authenticated(struct planner *p)
+/* Probes below top, which need not exist: servers validate the ACL of a create before they look for the parent or check the
+ * permission. */
+static int probe_below(struct planner *p, struct vec acl, bool *may_fill)
+{
+    char *child = tree_path_join(p->top->path, IMPORT_CHILD);
+    int rc = acl_probe_run(&p->update_probe, child, acl, may_fill);
+    free(child);
+    if (rc != ZOK && rc != ZINVALIDACL && rc != ZNOAUTH && rc != ZNONODE && rc != ZNODEEXISTS &&
+        rc != ZK_QUOTA_EXCEEDED) {
+        p->status = subtree_job_refuse(p->target->job, rc, p->top->path);
+    }
+    return rc;
+}
+
+static bool has_login(struct planner *p)
 {
     bool may_fill;
     acl_builder_reset(&p->scratch);
     acl_builder_add(&p->scratch, (struct acl){ PERM_ALL, slice_of_str("auth"), SLICE_EMPTY });
-    return probe(p, acl_builder_vec(&p->scratch), &may_fill) == ZOK;
+    return probe_below(p, acl_builder_vec(&p->scratch), &may_fill) != ZINVALIDACL;
 }
 
 static void release_create(struct planner *p, bool is_parent)
@@ -136,23 +179,34 @@ static void release_create(struct planner *p, bool is_parent)
         return;
     }
     p->holds_create = false;
-    if (p->options->is_dry_run || p->conflicts > 0 || p->status != CLI_OK) {
+    if (!is_emitting(p)) {
         return;
     }
     struct wire w;
     wire_init(&w, p->held.data, p->held.len);
     struct import_op op = import_op_decode(&w);
-    if (!check_acl(p, op.acl, is_parent) && is_parent) {
-        bool has_login = is_authenticated(p);
-        if (!has_login && op.data.len > 0 && !export_acl_grants_world(op.acl, PERM_READ)) {
-            conflict(p, "its ACL does not let this session create its children; log in as any "
-                        "user, with -o auth_file=FILE or addauth");
-        }
-        emit(p, IMPORT_FINAL_ACLS, (struct import_op){ IMPORT_SET_ACL, op.path, .acl = op.acl });
-        export_acl_build_temporary(&p->scratch, op.acl, has_login);
-        op.acl = acl_builder_vec(&p->scratch);
+    bool is_locked_out = !check_acl(p, op.acl, is_parent) && is_parent;
+    bool may_need_write = import_op_is_split(&p->target->job->cli->client, &op) &&
+                          !export_acl_grants_world(op.acl, PERM_WRITE);
+    if ((is_locked_out || may_need_write) && has_login(p)) {
+        emit_final(p, (struct import_op){ IMPORT_SET_ACL, op.path, .acl = op.acl });
+        acl_builder_reset(&p->interim);
+        acl_builder_add_all(&p->interim, op.acl, false);
+        acl_builder_add_all(&p->interim, op.acl, true);
+        acl_builder_add_temporary(&p->interim, IMPORT_MARK_CREATED);
+        op.acl = acl_builder_vec(&p->interim);
+    } else if (is_locked_out) {
+        conflict(p, NEEDS_LOGIN);
     }
     emit(p, IMPORT_CONTENT, op);
+}
+
+static struct vec combine(struct planner *p, struct vec access, struct vec metadata)
+{
+    acl_builder_reset(&p->acl);
+    acl_builder_add_all(&p->acl, access, false);
+    acl_builder_add_all(&p->acl, metadata, true);
+    return acl_builder_vec(&p->acl);
 }
 
 /* The source's ACL, or that of -acl with the source's metadata. */
@@ -161,10 +215,7 @@ static struct vec wanted_acl(struct planner *p, const struct export_znode *sourc
     if (p->options->acl.count == 0) {
         return source->acl;
     }
-    acl_builder_reset(&p->acl);
-    acl_builder_add_all(&p->acl, p->options->acl, false);
-    acl_builder_add_all(&p->acl, source->acl, true);
-    return acl_builder_vec(&p->acl);
+    return combine(p, p->options->acl, source->acl);
 }
 
 static void plan_create(struct planner *p, const struct export_znode *source)
@@ -188,79 +239,170 @@ static void plan_create(struct planner *p, const struct export_znode *source)
 
 /* ---- update ---------------------------------------------------------------------------------- */
 
-/* Else the last setACL would fail, and leave top with the narrowed ACL. Servers validate the ACL of a create before they
- * check the permission. */
+/* Else the last setACL would fail, and leave top with the narrowed ACL. */
 static void check_new_acl(struct planner *p, struct vec acl)
 {
-    if (p->options->is_dry_run || p->update_probe.results.count >= LEAF_PROBES_MAX) {
-        return;
-    }
     bool may_fill;
-    char *child = tree_path_join(p->top->path, IMPORT_CHILD);
-    int rc = acl_probe_run(&p->update_probe, child, acl, &may_fill);
-    free(child);
-    if (rc == ZINVALIDACL) {
+    if (p->update_probe.results.count < LEAF_PROBES_MAX &&
+        probe_below(p, acl, &may_fill) == ZINVALIDACL) {
         conflict(p, INVALID_ACL);
-    } else if (rc == CLIENT_INTERRUPTED) {
-        p->status = subtree_job_refuse(p->target->job, rc, p->top->path);
     }
 }
 
-/* Neither the old nor the new data are ever readable under the other's ACL. */
-static void plan_acl(struct planner *p, const struct export_record *target, struct vec acl)
+/* Whether the session would have every permission under acl. False if the server cannot be asked. */
+static bool has_full_access(struct planner *p, struct vec acl)
 {
-    struct import_op op = { IMPORT_SET_ACL, slice_of_str(p->top->path),
+    if (export_acl_grants_world(acl, PERM_ALL)) {
+        return true;
+    }
+    bool may_fill = false;
+    acl_builder_reset(&p->scratch);
+    acl_builder_add_owners(&p->scratch, acl);
+    return p->scratch.count > 0 && probe_below(p, acl_builder_vec(&p->scratch), &may_fill) == ZOK &&
+           may_fill;
+}
+
+/* The ACL of top while its data and children change. It grants only what both old and new do, except to the session's logins.
+ * A session without a login cannot keep its access under such an ACL, so then old stays, and the data must not change. */
+static struct vec interim_acl(struct planner *p, struct vec old, struct vec new, bool sets_data)
+{
+    struct acl_builder *b = &p->interim;
+    acl_builder_reset(b);
+    bool is_narrower = acl_builder_add_common_access(b, old, new);
+    if (is_narrower && has_login(p)) {
+        acl_builder_add_temporary(b, IMPORT_MARK_UPDATED);
+    } else if (!is_narrower || !has_full_access(p, acl_builder_vec(b))) {
+        if (is_narrower && sets_data) {
+            conflict(p, NEEDS_LOGIN);
+        }
+        acl_builder_reset(b);
+        acl_builder_add_all(b, old, false);
+    }
+    acl_builder_add_common_metadata(b, old, new);
+    return acl_builder_vec(b);
+}
+
+/* Neither the old nor the new data are ever accessible under the other's ACL. */
+static void plan_acl(struct planner *p, const struct export_record *target, struct vec acl,
+                     bool sets_data)
+{
+    announce(p, "setAcl", 0);
+    if (p->options->is_dry_run) {
+        return;
+    }
+    check_new_acl(p, acl);
+    struct import_op op = { IMPORT_SET_ACL, slice_of_str(p->top->path), .acl = target->znode.acl,
                             .number = target->aversion };
-    export_acl_build_intersection(&p->scratch, target->znode.acl, acl);
-    op.acl = acl_builder_vec(&p->scratch);
-    if (!export_acl_is_temporary(target->znode.acl) &&
-        !export_acl_is_equal(op.acl, target->znode.acl)) {
+    if (sets_data || p->top->mark == IMPORT_MARK_NONE) {
+        op.acl = interim_acl(p, target->znode.acl, acl, sets_data);
+    }
+    if (!export_acl_is_equal(op.acl, target->znode.acl)) {
         emit(p, IMPORT_NARROW, op);
         op.number++;
     }
     op.acl = acl;
-    emit(p, IMPORT_FINAL_ACLS, op);
-    announce(p, "setAcl", 0);
+    emit_final(p, op);
+}
+
+static bool has_metadata(struct vec acl)
+{
+    return export_acl_find_metadata(acl).state != METADATA_NONE;
+}
+
+/* With -acl, a finished znode keeps its permissions. It also keeps its mode if the source has none, unless it is a link. */
+static struct vec wanted_acl_of_existing(struct planner *p, const struct export_znode *source,
+                                         struct vec old)
+{
+    if (p->options->acl.count == 0 || p->top->mark != IMPORT_MARK_NONE) {
+        return wanted_acl(p, source);
+    }
+    if (!has_metadata(source->acl) && !export_acl_find_metadata(old).is_link) {
+        return old;
+    }
+    return combine(p, old, source->acl);
+}
+
+/* Whether an interrupted import has created top, but has not set its value. */
+static bool lacks_split_value(struct planner *p, const struct export_znode *source,
+                              const struct export_record *target)
+{
+    struct import_op create = { IMPORT_CREATE, slice_of_str(p->top->path), source->data,
+                                target->znode.acl, 0 };
+    return slice_is_null(target->znode.data) && target->version == 0 &&
+           import_op_is_split(&p->target->job->cli->client, &create);
+}
+
+/* What an import writes to a znode that exists. */
+struct update {
+    struct vec acl;
+    bool sets_data;
+    bool sets_acl;
+};
+
+/* Without -overwrite, only what an interrupted import has begun is written. */
+static void limit_update(struct planner *p, struct update *u, const struct export_znode *source,
+                         const struct export_record *target)
+{
+    bool data_differs = u->sets_data && !lacks_split_value(p, source, target);
+    bool acl_differs = u->sets_acl && p->top->mark == IMPORT_MARK_NONE;
+    if (!data_differs && !acl_differs) {
+        return;
+    }
+    u->sets_data = false;
+    u->sets_acl = false;
+    if (p->options->existing == IMPORT_REFUSE) {
+        conflict(p, data_differs
+                        ? "exists with different data; -overwrite replaces it, -missing keeps it"
+                        : "exists with a different ACL; -overwrite replaces it, -missing keeps it");
+        return;
+    }
+    p->plan->kept++;
+    if (p->top->mark != IMPORT_MARK_NONE) {
+        /* The source's ACL must not open data that it was not meant for. */
+        u->sets_acl = export_acl_is_subset(u->acl, target->znode.acl);
+        if (!u->sets_acl) {
+            subtree_warn(p->target, source->path,
+                         "keeps a temporary ACL: finish the interrupted import with -overwrite");
+        }
+    }
 }
 
 static void plan_update(struct planner *p, const struct export_znode *source,
                         const struct export_record *target)
 {
-    bool is_unfinished = export_acl_is_temporary(target->znode.acl);
-    struct vec acl =
-        p->options->acl.count > 0 && !is_unfinished ? target->znode.acl : wanted_acl(p, source);
-    bool sets_data = !slice_eq(source->data, target->znode.data);
-    bool sets_acl = !export_acl_is_equal(acl, target->znode.acl);
-    bool sets_metadata = sets_acl && !export_acl_has_equal_metadata(acl, target->znode.acl);
+    struct vec old = target->znode.acl;
+    struct update u = { .acl = wanted_acl_of_existing(p, source, old) };
+    u.sets_data = !slice_eq(source->data, target->znode.data);
+    u.sets_acl = !export_acl_is_equal(u.acl, old);
     p->top->missing = (int64_t)source->sequence - target->znode.sequence;
-    if (!p->options->overwrites && (sets_data || (sets_acl && !is_unfinished))) {
-        conflict(p, sets_data ? "exists with different data; -overwrite replaces it"
-                              : "exists with a different ACL; -overwrite replaces it");
-        return;
-    }
-    if (sets_acl && !export_acl_is_exact(acl)) {
-        conflict(p, MASKED_SOURCE);
-    } else if (sets_acl) {
-        check_new_acl(p, acl);
-        plan_acl(p, target, acl);
-    } else if (p->options->acl.count == 0 &&
-               !(export_acl_is_exact(acl) && export_acl_is_exact(target->znode.acl))) {
+    if (!u.sets_acl && p->options->acl.count == 0 && p->options->existing != IMPORT_KEEP &&
+        !(export_acl_is_exact(u.acl) && export_acl_is_exact(old))) {
         subtree_warn(p->target, source->path, SUBTREE_MASKED_NOT_COMPARED);
     }
+    if (p->options->existing != IMPORT_OVERWRITE) {
+        limit_update(p, &u, source, target);
+    }
+    if (u.sets_acl && !export_acl_is_exact(u.acl)) {
+        conflict(p, MASKED_SOURCE);
+    } else if (u.sets_acl) {
+        plan_acl(p, target, u.acl, u.sets_data);
+    }
+    bool sets_metadata = u.sets_acl && !export_acl_has_equal_metadata(u.acl, old);
     struct import_op set = { IMPORT_SET, slice_of_str(p->top->path), source->data,
                              .number = target->version };
-    if (sets_data || sets_metadata) {
+    if (u.sets_data || sets_metadata) {
         emit(p, IMPORT_CONTENT, set);
     }
     if (sets_metadata) {
         set.kind = IMPORT_TOUCH;
         set.number = (int32_t)((uint32_t)set.number + 1);
-        emit(p, IMPORT_FINAL_ACLS, set);
+        emit_final(p, set);
+        p->plan->modes_removed += !has_metadata(u.acl);
     }
-    if (sets_data) {
+    if (u.sets_data) {
         announce(p, "set", 0);
     }
-    p->plan->updated += sets_data || sets_acl;
+    p->plan->updated += u.sets_data || u.sets_acl;
 }
 
 /* ---- the walk -------------------------------------------------------------------------------- */
@@ -302,6 +444,7 @@ static void push(struct planner *p, struct slice relative)
     }
     release_create(p, true);
     a->parent = p->top;
+    a->depth = a->parent ? a->parent->depth + 1 : 0;
     p->top = a;
 }
 
@@ -314,6 +457,9 @@ static enum cli_status plan_pair(void *arg, struct slice path, const struct expo
         subtree_warn(p->source, path, "skipped with its subtree: unreadable in the source");
     } else if (!target) {
         plan_create(p, &source->znode);
+    } else if (target->is_unreadable && source && p->top->parent &&
+               p->top->parent->mark == IMPORT_MARK_CREATED) {
+        p->plan->finished++; /* it has its final ACL, and so has its subtree */
     } else if (target->is_unreadable && (source || p->options->deletes)) {
         subtree_warn(p->target, path, "skipped with its subtree: no permission to read it");
     } else if (!source) {
@@ -322,6 +468,7 @@ static enum cli_status plan_pair(void *arg, struct slice path, const struct expo
     } else if (target->is_ephemeral) {
         subtree_warn(p->target, path, "skipped with its subtree: an ephemeral znode has this path");
     } else {
+        p->top->mark = export_acl_find_mark(target->znode.acl);
         plan_update(p, &source->znode, target);
     }
     return p->status;
@@ -350,7 +497,19 @@ enum cli_status import_plan(struct import_plan *plan, struct subtree *source,
     acl_probe_fini(&p.update_probe);
     buf_fini(&p.held);
     buf_fini(&p.acl.raw);
+    buf_fini(&p.interim.raw);
     buf_fini(&p.scratch.raw);
     buf_fini(&p.encoded);
     return p.status == CLI_OK && p.conflicts > 0 ? CLI_FAILED : p.status;
+}
+
+void import_plan_fini(struct import_plan *plan)
+{
+    for (int phase = 0; phase < IMPORT_PHASES; phase++) {
+        spool_fini(&plan->phase[phase]);
+    }
+    for (size_t depth = 0; depth < plan->depth_count; depth++) {
+        spool_fini(&plan->final_acls[depth]);
+    }
+    free(plan->final_acls);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/shell.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <histedit.h>
 #include <stdio.h>
@@ -244,6 +245,16 @@ static const char *find_fault(const char *line, size_t len)
                        : "these commands end in carriage returns alone; end them in newlines";
 }
 
+/* An upper bound on the number of words after the first. */
+static size_t count_separators(const char *line)
+{
+    size_t count = 0;
+    for (const char *at = line; *at; at++) {
+        count += isspace((unsigned char)*at) || *at == '"' || *at == '\'';
+    }
+    return count;
+}
+
 enum cli_status shell_run_pipe(struct cli *cli, bool ends_at_failure)
 {
     enum cli_status status = CLI_OK;
@@ -255,6 +266,10 @@ enum cli_status shell_run_pipe(struct cli *cli, bool ends_at_failure)
     for (int number = 1;
          goes_on && !cli->is_over && (len = line_read(&line, &size, DATA_BYTES_MAX, stdin)) > 0;
          number++) {
+        if (!data_fits_memory((size_t)len, count_separators(line))) {
+            len = -ENOMEM;
+            break;
+        }
         const char *fault = number == 1 ? find_fault(line, (size_t)len) : NULL;
         if (fault) {
             fprintf(stderr, "zkcli: %s\n", fault);
@@ -274,7 +289,7 @@ enum cli_status shell_run_pipe(struct cli *cli, bool ends_at_failure)
     }
     if (len < 0) {
         fprintf(stderr, "zkcli: cannot read the next command from standard input: %s\n",
-                strerror((int)-len));
+                data_line_error((int)len));
         status = CLI_MISUSED;
     }
     free(line);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* export, import, diff and cp. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/client_extra.h"
 #include "cli/command_table.h"
 #include "cli/import.h"
 #include "cli/output_file.h"
@@ -17,6 +19,34 @@ static enum cli_status sync_reads(struct cli *cli, const char *path)
     int rc = client_wait(&cli->client, a, 0);
     answer_free(a);
     return rc == ZOK || rc == ZNOTREADONLY ? CLI_OK : cli_refuse(cli, rc, path);
+}
+
+static void print_quota(void *arg, const char *path, const struct quota_limits *limits)
+{
+    (void)arg;
+    const int64_t values[] = { limits->count, limits->bytes, limits->count_hard,
+                               limits->bytes_hard };
+    struct buf options = BUF_EMPTY;
+    for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+        if (values[i] >= 0) {
+            buf_printf(&options, " -%c %" PRId64, "nbNB"[i], values[i]);
+        }
+    }
+    if (options.len > 0) {
+        fprintf(stderr, "zkcli: %s: its quota is not copied; to set it again: setquota%.*s %s\n",
+                path, (int)options.len, (const char *)options.data, path);
+    }
+    buf_fini(&options);
+}
+
+/* Quotas are stored outside the subtree, under its absolute path. */
+static void print_quotas(struct cli *cli, const char *path)
+{
+    int rc = client_list_quotas(&cli->client, path, print_quota, NULL);
+    if (rc != ZOK) {
+        fprintf(stderr, "zkcli: quotas are not copied, and %s cannot be read to list them: %s\n",
+                QUOTA_ROOT, zerror(rc));
+    }
 }
 
 /* ---- export ---------------------------------------------------------------------------------- */
@@ -79,6 +109,9 @@ enum cli_status command_export(struct cli *cli, const struct command_args *args)
         status = CLI_FAILED;
     }
     s->close(s);
+    if (status == CLI_OK) {
+        print_quotas(cli, path);
+    }
     return subtree_job_end(&job, status);
 }
 
@@ -123,18 +156,24 @@ enum cli_status command_diff(struct cli *cli, const struct command_args *args)
 
 static bool read_acl(const char *text, struct acl_builder *acl)
 {
+    struct acl_builder given = { .raw = BUF_EMPTY };
     struct acl_reader r;
     int status;
     acl_reader_init(&r, text, strlen(text));
     while ((status = acl_reader_next(&r)) > 0) {
-        acl_builder_add(acl, (struct acl){ r.perms,
-                                           { (const uint8_t *)r.entry, (int32_t)r.scheme_len },
-                                           { (const uint8_t *)r.id, (int32_t)r.id_len } });
+        acl_builder_add(&given, (struct acl){ r.perms,
+                                              { (const uint8_t *)r.entry, (int32_t)r.scheme_len },
+                                              { (const uint8_t *)r.id, (int32_t)r.id_len } });
     }
+    acl_builder_add_all(acl, acl_builder_vec(&given), false);
     if (status < 0) {
         fprintf(stderr, "-acl: %s\n", acl_fault_text(r.fault));
+    } else if (acl->count < given.count) {
+        fputs("-acl: a metadata entry has no effect here: modes and links come from the source\n",
+              stderr);
     }
-    return status == 0;
+    buf_fini(&given.raw);
+    return status == 0 && acl->count > 0;
 }
 
 static bool read_options(const struct command_args *args, struct import_options *options,
@@ -147,7 +186,17 @@ static bool read_options(const struct command_args *args, struct import_options 
         (acl_text && !read_acl(acl_text, acl))) {
         return false;
     }
-    *options = (struct import_options){ .overwrites = command_args_has(args, "overwrite"),
+    enum import_existing existing = IMPORT_REFUSE;
+    if (command_args_has(args, "missing") && command_args_has(args, "overwrite")) {
+        fputs("-missing cannot be combined with -overwrite\n", stderr);
+        return false;
+    }
+    if (command_args_has(args, "missing")) {
+        existing = IMPORT_KEEP;
+    } else if (command_args_has(args, "overwrite")) {
+        existing = IMPORT_OVERWRITE;
+    }
+    *options = (struct import_options){ .existing = existing,
                                         .deletes = command_args_has(args, "delete"),
                                         .is_dry_run = command_args_has(args, "dryrun"),
                                         .skips_counters = command_args_has(args, "nocounters"),
@@ -172,8 +221,19 @@ static enum cli_status check_parent(struct cli *cli, const char *path)
     return status;
 }
 
+static void print_count(size_t count, const char *text)
+{
+    if (count > 0) {
+        fprintf(stderr, "zkcli: %zu znode%s %s\n", count, count == 1 ? "" : "s", text);
+    }
+}
+
 static void print_summary(const struct cli *cli, const struct import_plan *plan, bool is_dry_run)
 {
+    print_count(plan->kept, "kept with other data or another ACL than the source's; see `diff`");
+    print_count(plan->finished,
+                "not compared: unreadable since the interrupted import set the ACL");
+    print_count(plan->modes_removed, "reset to the default mode and owner, as in the source");
     if (cli->has_json) {
         print_json(json_pack("{s:I, s:I, s:I}", "created", (json_int_t)plan->created, "updated",
                              (json_int_t)plan->updated, "deleted", (json_int_t)plan->deleted));
@@ -199,15 +259,13 @@ static enum cli_status import(struct subtree *source, const char *path,
     } else if ((status = import_apply(&plan, job, options->batch_max)) == CLI_OK) {
         print_summary(job->cli, &plan, options->is_dry_run);
     }
-    for (int phase = 0; phase < IMPORT_PHASES; phase++) {
-        spool_fini(&plan.phase[phase]);
-    }
+    import_plan_fini(&plan);
     return status;
 }
 
-/* Closes source. */
+/* Closes source. live_root is its path if it is live, or NULL. */
 static enum cli_status import_with_args(struct subtree *source, const char *path,
-                                        const struct command_args *args)
+                                        const struct command_args *args, const char *live_root)
 {
     struct subtree_job *job = source->job;
     struct import_options options;
@@ -216,6 +274,9 @@ static enum cli_status import_with_args(struct subtree *source, const char *path
         read_options(args, &options, &acl) ? import(source, path, &options) : CLI_MISUSED;
     buf_fini(&acl.raw);
     source->close(source);
+    if (status == CLI_OK && live_root) {
+        print_quotas(job->cli, live_root);
+    }
     return subtree_job_end(job, status);
 }
 
@@ -230,7 +291,7 @@ enum cli_status command_import(struct cli *cli, const struct command_args *args)
     subtree_job_begin(&job, cli);
     struct subtree *source =
         cli_check_path(path) ? open_export(&job, name ? name : "-", path) : NULL;
-    return source ? import_with_args(source, path, args) : CLI_MISUSED;
+    return source ? import_with_args(source, path, args, NULL) : CLI_MISUSED;
 }
 
 static enum cli_status check_leaf(struct cli *cli, const char *path)
@@ -269,5 +330,5 @@ enum cli_status command_cp(struct cli *cli, const struct command_args *args)
     }
     struct subtree_job job;
     subtree_job_begin(&job, cli);
-    return import_with_args(subtree_open_live(&job, from, false), to, args);
+    return import_with_args(subtree_open_live(&job, from, false), to, args, from);
 }

@@ -34,9 +34,11 @@ static enum cli_status read_record(struct subtree *s)
     s->record = NULL;
     while (result == EXPORT_LINE_OTHER) {
         ssize_t len = line_read(&f->line, &f->cap, DATA_BYTES_MAX, f->file);
+        if (len > 0 && !data_fits_memory((size_t)len, export_count_tokens(f->line, (size_t)len))) {
+            len = -ENOMEM;
+        }
         if (len < 0) {
-            return refuse(f, p->line + 1,
-                          len == -EFBIG ? "the line is too long" : strerror((int)-len));
+            return refuse(f, p->line + 1, data_line_error((int)len));
         }
         if (len == 0) {
             return export_parser_finish(p) ? CLI_OK : refuse(f, p->line, p->error);

@@ -138,7 +138,7 @@ def test_overwrites_and_deletes_only_when_asked(zkcli, zk):
     old = {"data": None, "acl": OPEN}
     assert json.loads(last) == {"change": "removed", "path": "/app/lost", "old": old}
 
-    conflict = "zkcli: /app/conf: exists with different data; -overwrite replaces it\n"
+    conflict = "zkcli: /app/conf: exists with different data; -overwrite replaces it, -missing keeps it\n"
     assert zkcli("import", "/app", stdin=saved) == (FAILED, "", conflict + NOTHING)
     plan = "set /app/conf\ndelete /app/extra/x\ndelete /app/extra\ncreate /app/lost\n"
     plan += "Dry run: 1 created, 1 updated, 2 deleted\n"
@@ -182,9 +182,12 @@ def test_data_is_never_readable_under_the_other_acl(zkcli, zk, server, tap):
 def test_parents_that_forbid_children(zkcli, zk, tap):
     read_only = ["world:anyone:r"]
     text = export_of(record("/", "v", read_only, sequence=5), record("/a", "w", read_only))
+    status, _, err = zkcli("import", "/app", stdin=text)
+    assert status == FAILED and "log in as any user" in err and not zk.exists("/app")
     tap.lose_answer(z.SET_ACL, before=True)
-    assert zkcli("import", "/app", stdin=text, hosts=tap.hosts)[0] == NO_SERVER
-    assert zkcli("import", "/app", stdin=text)[0] == OK
+    assert zkcli("import", "/app", stdin=text, hosts=tap.hosts, as_bob=True)[0] == NO_SERVER
+    assert zkcli("delete", "/app/a")[0] == FAILED
+    assert zkcli("import", "/app", stdin=text, as_bob=True)[0] == OK
     assert zkcli("export", "/app") == (OK, text, "")
 
     private = export_of(record("/", "secret", ["ip:192.0.2.1:cdrwa"]), record("/a"))
