@@ -73,13 +73,14 @@ dirs_in = $(sort $(patsubst %/,%,$(dir $(wildcard $(1:=/*.c) $(1:=/*/*.c) $(1:=/
 libs_of = $(1:%=$(B)/lib/%.a)
 objs_of = $(patsubst %.c,$(B)/obj/%.o,$(1))
 
-SOURCE_DIRS := $(call dirs_in,common client server cli fusefs mountd)
-PURE_DIRS   := common/proto client/base server/tree server/core $(call dirs_in,fusefs/core)
+SOURCE_DIRS := $(call dirs_in,common client server cli fusefs mountd ctl)
+PURE_DIRS   := common/proto client/base server/tree server/core ctl/core $(call dirs_in,fusefs/core)
 SHARED_A    := $(call libs_of,$(call dirs_in,common client))
 SERVER_A    := $(call libs_of,$(call dirs_in,server)) $(SHARED_A)
 CLI_A       := $(B)/obj/zookeeper_threads.o $(call libs_of,cli zookeeper) $(filter-out %/client/zkc.a,$(SHARED_A))
 MOUNT_A     := $(call libs_of,$(call dirs_in,mountd fusefs) zookeeper) $(SHARED_A)
-PROGRAMS    := $(B)/bin/zkserver $(B)/bin/zkcli $(B)/bin/zkfs
+CTL_A       := $(call libs_of,$(call dirs_in,ctl) common)
+PROGRAMS    := $(B)/bin/zkserver $(B)/bin/zkcli $(B)/bin/zkfs $(B)/bin/zkfsctl
 
 .PHONY: all
 all: $(PROGRAMS) ## build the programs into build/bin (default)
@@ -96,6 +97,8 @@ $(B)/bin/zkcli: $(B)/obj/cli/main.o $(CLI_A)
 $(B)/bin/zkcli: LIBS = $(CLI_LIBS)
 $(B)/bin/zkfs: $(B)/obj/mountd/main.o $(MOUNT_A)
 $(B)/bin/zkfs: LIBS = $(MOUNT_LIBS)
+# It needs only libc, so that it runs in any container that has the mount.
+$(B)/bin/zkfsctl: $(B)/obj/ctl/main.o $(CTL_A)
 
 # The link rule of every program, test and benchmark: a target lists its objects and archives, and sets LIBS.
 define link

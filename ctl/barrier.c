@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * zkfsctl barrier: a double barrier. Each member is an ephemeral file; their czxids give the order of arrival.
+ *
+ * The file .ready admits all members up to a czxid. A later arrival is never admitted by it, so the barrier can be used again at
+ * once, and a file that a crash has left does no harm. It is written and removed under the directory's lock.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "ctl/child.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
+#include "ctl/monitor.h"
+
+struct barrier {
+    const struct ctl_options *o;
+    const char *name;
+    char *ready; /* path */
+    struct monitor monitor;
+    int member;      /* holds this process's file; -1: none */
+    int64_t arrival; /* its czxid */
+    int64_t round;   /* the czxid up to which members were admitted with it */
+};
+
+struct census {
+    int64_t admitted; /* from .ready */
+    int64_t newest;
+    int waiting;  /* members that are not admitted */
+    int inside;   /* members that are */
+    int of_round; /* members of this process's round, or of an earlier one */
+};
+
+static int take_census(const struct barrier *b, struct census *c)
+{
+    struct report ready;
+    int err = files_read_report(b->ready, &ready);
+    *c = (struct census){ .admitted = (int64_t)strtoull(ready.version, NULL, 0) };
+    if (err || ready.state == REPORT_UNKNOWN) {
+        return err ? err : -EINVAL;
+    }
+    DIR *dir = opendir(b->o->path);
+    if (!dir) {
+        return -errno;
+    }
+    errno = 0;
+    for (const struct dirent *e; !err && (e = readdir(dir)) != NULL; errno = 0) {
+        int64_t owner = 0;
+        int64_t arrival = 0;
+        char *path = xasprintf("%s/%s", b->o->path, e->d_name);
+        err = e->d_name[0] == '.' ? 0 : files_read_number(path, "ephemeralOwner", &owner);
+        if (!err && owner != 0) {
+            err = files_read_number(path, "czxid", &arrival);
+        }
+        if (!err && owner != 0) {
+            c->waiting += arrival > c->admitted;
+            c->inside += arrival <= c->admitted;
+            c->of_round += arrival <= b->round;
+            c->newest = arrival > c->newest ? arrival : c->newest;
+        } else if (err == -ENOENT || err == -ESTALE || err == -ENODATA) {
+            err = 0;
+        }
+        free(path);
+    }
+    if (!err) {
+        err = -errno;
+    }
+    closedir(dir);
+    return err;
+}
+
+/* Admits the waiting members if they are enough, or else removes .ready if nobody needs it. */
+static int update_ready(const struct barrier *b, struct census *c)
+{
+    int lock = files_open_control(b->o->path, NULL, "lock", O_RDONLY);
+    int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, CTL_NEVER);
+    if (!err) {
+        err = take_census(b, c);
+    }
+    if (!err && c->waiting >= b->o->hosts) {
+        struct report ready = { .state = REPORT_RUNNING };
+        snprintf(ready.version, sizeof(ready.version), "0x%" PRIx64, (uint64_t)c->newest);
+        snprintf(ready.host, sizeof(ready.host), "%s", b->name);
+        err = files_store_report(b->ready, &ready);
+        c->admitted = c->newest;
+    } else if (!err && c->inside == 0) {
+        unlink(b->ready);
+    }
+    files_close(lock);
+    return err;
+}
+
+static int arrive(struct barrier *b)
+{
+    if (files_holds_znode(b->member, b->o->path)) {
+        return 0;
+    }
+    files_close(b->member);
+    char *path = xasprintf("%s/%s", b->o->path, b->name);
+    b->member = files_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
+    int err = b->member < 0 ? b->member : files_read_number(path, "czxid", &b->arrival);
+    if (err) {
+        files_close(b->member);
+        b->member = -1;
+    }
+    free(path);
+    return err;
+}
+
+/* The steps return 1 when they are done, 0 to wait for a change, or -errno. */
+static int step_enter(struct barrier *b)
+{
+    struct census c = { 0 };
+    int err = arrive(b);
+    if (!err) {
+        err = take_census(b, &c);
+    }
+    if (!err && c.admitted < b->arrival && c.waiting >= b->o->hosts) {
+        err = update_ready(b, &c);
+    }
+    if (err || c.admitted < b->arrival) {
+        return err;
+    }
+    b->round = c.admitted;
+    return 1;
+}
+
+static int step_leave(struct barrier *b)
+{
+    struct census c;
+    int err = take_census(b, &c);
+    if (err || c.of_round > 0) {
+        return err;
+    }
+    err = c.admitted != 0 && c.inside == 0 ? update_ready(b, &c) : files_reach_server(b->o->path);
+    return err && err != -ENOENT ? err : 1;
+}
+
+/* Returns 0, or the exit status. */
+static int await_step(struct barrier *b, int (*step)(struct barrier *b))
+{
+    int64_t deadline_ms = signals_after(b->o->timeout_ms);
+    while (!signals_stop()) {
+        char real[PATH_MAX];
+        monitor_begin(&b->monitor);
+        int result = b->round ? files_check_mount(b->o->path) : files_make_directory(b->o->path);
+        if (result == 0) {
+            result = monitor_resolve(&b->monitor, b->o->path, real);
+        }
+        monitor_end(&b->monitor);
+        if (result == 0) {
+            result = step(b);
+        }
+        if (result > 0 || (result == -ENOENT && b->round)) {
+            return 0;
+        }
+        if (result < 0) {
+            say_cannot(result == -EEXIST ? "take a name that another member has in" : "wait at",
+                       b->o->path, result);
+        }
+        if (files_is_permanent(result) || result == -EEXIST || result == -EROFS) {
+            return CTL_EXIT_UNAVAILABLE;
+        }
+        if (clock_boot_ms() >= deadline_ms) {
+            say("timed out at %s", b->o->path);
+            return CTL_EXIT_TIMEOUT;
+        }
+        if (result < 0) {
+            signals_sleep(signals_earlier(deadline_ms, signals_after(CTL_RETRY_MS)));
+        } else {
+            monitor_wait(&b->monitor, b->member, deadline_ms);
+        }
+    }
+    return CTL_EXIT_SIGNAL + signals_stop();
+}
+
+static int run_command(char *const *argv)
+{
+    struct child command;
+    int err = child_start(&command, argv, (int[]){ -1, -1, -1 });
+    if (err) {
+        say_cannot("run", argv[0], err);
+        return CTL_EXIT_CANNOT_RUN;
+    }
+    for (child_reap(); command.status == CHILD_RUNNING; child_reap()) {
+        for (int number; (number = signals_take()) != 0;) {
+            child_signal(&command, number);
+        }
+        signals_poll(NULL, 0, CTL_NEVER);
+    }
+    child_release(&command);
+    return command.status;
+}
+
+int ctl_barrier(const struct ctl_options *o)
+{
+    struct barrier b = { .o = o, .member = -1 };
+    int err = monitor_init(&b.monitor);
+    if (err) {
+        return say_cannot("watch", o->path, err);
+    }
+    char *name = o->name ? xstrdup(o->name) : xasprintf("%s-%d", o->host, (int)getpid());
+    b.name = name;
+    b.ready = xasprintf("%s/.ready", o->path);
+    int status = await_step(&b, step_enter);
+    if (!status && o->command) {
+        status = run_command(o->command);
+    }
+    files_close(b.member);
+    b.member = -1;
+    if (!status) {
+        status = await_step(&b, step_leave);
+    }
+    monitor_fini(&b.monitor);
+    free(b.ready);
+    free(name);
+    return status;
+}

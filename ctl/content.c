@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/content.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/core/words.h"
+#include "ctl/files.h"
+#include "ctl/monitor.h"
+
+enum { BYTES_MAX = 64 << 20, ENTRIES_MAX = 200000, DEPTH_MAX = 32, ALIAS_PREFIX_BYTES = 220 };
+
+/* ---- reading ----------------------------------------------------------------------------------------------------------- */
+
+static struct content_entry *add_entry(struct content *c, const char *path, mode_t mode,
+                                       gid_t group)
+{
+    if ((c->count & (c->count - 1)) == 0) {
+        c->entries = xrealloc(c->entries, (c->count + 1) * 2 * sizeof(*c->entries));
+    }
+    c->entries[c->count] = (struct content_entry){ xstrdup(path), mode, group, BUF_EMPTY };
+    return &c->entries[c->count++];
+}
+
+static void cut_entries(struct content *c, size_t count)
+{
+    while (c->count > count) {
+        struct content_entry *last = &c->entries[--c->count];
+        c->bytes -= buf_readable(&last->bytes);
+        free(last->path);
+        buf_fini(&last->bytes);
+    }
+}
+
+void content_free(struct content *c)
+{
+    cut_entries(c, 0);
+    free(c->entries);
+    *c = (struct content){ 0 };
+}
+
+/* A znode's name can exceed what a local file system takes. */
+static char *join_local(const char *dir, const char *name)
+{
+    size_t len = strlen(name);
+    if (len <= NAME_MAX) {
+        return xasprintf("%s/%s", dir, name);
+    }
+    return xasprintf("%s/%.*s~%016" PRIx64, dir, ALIAS_PREFIX_BYTES, name,
+                     words_hash(WORDS_HASH_START, name, len));
+}
+
+static int is_listed(const struct dirent *e)
+{
+    return strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
+           strcmp(e->d_name, files_control_name()) != 0;
+}
+
+static int read_file(struct content *c, const char *real, const char *path, const struct stat *st,
+                     bool is_in_mounted_directory)
+{
+    /* An editor's scratch file exists on this host only, and has no attributes. */
+    if (is_in_mounted_directory && st->st_size > 0 && getxattr(real, "user.zk.kind", NULL, 0) < 0 &&
+        errno == ENODATA) {
+        return -ENOENT;
+    }
+    int fd = open(real, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return -errno;
+    }
+    struct content_entry *e = add_entry(c, path, st->st_mode, st->st_gid);
+    int err = files_read(fd, &e->bytes, BYTES_MAX - c->bytes);
+    c->bytes += buf_readable(&e->bytes);
+    close(fd);
+    return err;
+}
+
+/* real has no link in it, if there is a monitor. */
+static int read_node(struct content *c, const char *real, const char *path, struct monitor *m,
+                     int depth)
+{
+    struct stat st;
+    if (stat(real, &st) != 0) {
+        return -errno;
+    }
+    if (depth > DEPTH_MAX || c->count >= ENTRIES_MAX) {
+        return depth > DEPTH_MAX ? -ELOOP : -EFBIG;
+    }
+    if (!S_ISDIR(st.st_mode)) {
+        return S_ISREG(st.st_mode) ? read_file(c, real, path, &st, m && depth > 0) : -EINVAL;
+    }
+    add_entry(c, path, st.st_mode, st.st_gid);
+    struct dirent **names = NULL;
+    int err = m ? monitor_add(m, real, NULL) : 0;
+    int count = err ? 0 : scandir(real, &names, is_listed, alphasort);
+    if (count < 0) {
+        return -errno;
+    }
+    char *target = xmalloc(PATH_MAX);
+    for (int i = 0; i < count && !err; i++) {
+        char *entry = xasprintf("%s/%s", real, names[i]->d_name);
+        char *below = join_local(path, names[i]->d_name);
+        bool is_link = m && readlink(entry, target, PATH_MAX) > 0;
+        size_t before = c->count;
+        if (is_link) {
+            err = monitor_resolve(m, entry, target);
+        }
+        if (is_link && !err) {
+            err = files_check_mount(target); /* the tree must not choose local files to copy */
+        }
+        if (!err) {
+            err = read_node(c, is_link ? target : entry, below, m, depth + 1);
+        }
+        if (err == -ENOENT || err == -ESTALE) { /* removed since the listing; an event follows */
+            cut_entries(c, before);
+            err = 0;
+        }
+        free(below);
+        free(entry);
+    }
+    while (count > 0) {
+        free(names[--count]);
+    }
+    free(names);
+    free(target);
+    return err;
+}
+
+int content_read(struct content *out, const char *path)
+{
+    *out = (struct content){ 0 };
+    return read_node(out, path, "", NULL, 0);
+}
+
+/* Entries also seem removed after an unmount, or when a link has been swapped and its old target is being deleted. */
+static int check_still_there(const struct content *c, const char *path, const struct stat *before)
+{
+    struct stat after;
+    if (stat(path, &after) != 0) {
+        return -errno;
+    }
+    if (after.st_dev != before->st_dev) {
+        return -EMEDIUMTYPE;
+    }
+    if (!content_is_directory(c)) {
+        return 0;
+    }
+    if (after.st_ino != before->st_ino) {
+        return -ESTALE;
+    }
+    return c->count == 1 ? files_reach_server(path) : 0;
+}
+
+int content_read_watched(struct content *out, const char *path, struct monitor *m)
+{
+    char real[PATH_MAX];
+    struct stat before = { 0 };
+    *out = (struct content){ 0 };
+    int err = monitor_resolve(m, path, real);
+    if (!err && stat(real, &before) != 0) {
+        err = -errno;
+    }
+    if (err) {
+        return files_check_mount(path) == -EMEDIUMTYPE ? -EMEDIUMTYPE : err;
+    }
+    err = files_check_mount(real);
+    if (!err) {
+        err = read_node(out, real, "", m, 0);
+    }
+    return err ? err : check_still_there(out, path, &before);
+}
+
+void content_derive(struct content *out, struct buf *take_bytes, const struct content *source)
+{
+    mode_t mode = S_IFREG | 0644;
+    for (size_t i = 0; i < source->count; i++) {
+        if (!(source->entries[i].mode & S_IROTH)) {
+            mode = S_IFREG | 0600;
+        }
+    }
+    *out = (struct content){ .bytes = buf_readable(take_bytes) };
+    add_entry(out, "", mode, getegid())->bytes = *take_bytes;
+    buf_init(take_bytes);
+}
+
+/* ---- comparing --------------------------------------------------------------------------------------------------------- */
+
+bool content_is_directory(const struct content *c)
+{
+    return c->count > 0 && S_ISDIR(c->entries[0].mode);
+}
+
+uint64_t content_hash(const struct content *c)
+{
+    uint64_t hash = WORDS_HASH_START;
+    for (size_t i = 0; i < c->count; i++) {
+        const struct content_entry *e = &c->entries[i];
+        char size[32];
+        snprintf(size, sizeof(size), "%c%zu", S_ISDIR(e->mode) ? 'd' : 'f',
+                 buf_readable(&e->bytes));
+        hash = words_hash(hash, e->path, strlen(e->path) + 1);
+        hash = words_hash(hash, size, strlen(size) + 1);
+        hash = words_hash(hash, buf_head(&e->bytes), buf_readable(&e->bytes));
+    }
+    return hash;
+}
+
+bool content_equals(const struct content *a, const struct content *b)
+{
+    for (size_t i = 0; i < a->count && a->count == b->count; i++) {
+        const struct content_entry *x = &a->entries[i];
+        const struct content_entry *y = &b->entries[i];
+        size_t len = buf_readable(&x->bytes);
+        if (strcmp(x->path, y->path) != 0 || S_ISDIR(x->mode) != S_ISDIR(y->mode) ||
+            len != buf_readable(&y->bytes) ||
+            (len > 0 && memcmp(buf_head(&x->bytes), buf_head(&y->bytes), len) != 0)) {
+            return false;
+        }
+    }
+    return a->count == b->count;
+}
+
+/* ---- writing ----------------------------------------------------------------------------------------------------------- */
+
+static int copy_permissions(int fd, const char *like, const struct stat *st)
+{
+    static const char *const attributes[] = { "system.posix_acl_access", "security.selinux" };
+    char value[XATTR_SIZE_MAX];
+    if (fchown(fd, st->st_uid, st->st_gid) != 0) {
+        return -errno;
+    }
+    fremovexattr(fd, attributes[0]); /* inherited from the directory */
+    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
+        ssize_t len = getxattr(like, attributes[i], value, sizeof(value));
+        if (len > 0 && fsetxattr(fd, attributes[i], value, (size_t)len, 0) != 0 &&
+            errno != EOPNOTSUPP) {
+            return -errno;
+        }
+    }
+    return fchmod(fd, (st->st_mode & 07777) | (S_ISDIR(st->st_mode) ? S_IRWXU : 0)) == 0 ? 0
+                                                                                         : -errno;
+}
+
+static int set_permissions(int fd, const struct content_entry *e, const char *like)
+{
+    struct stat st;
+    if (stat(like, &st) == 0 && S_ISDIR(st.st_mode) == S_ISDIR(e->mode)) {
+        return copy_permissions(fd, like, &st);
+    }
+    mode_t mask = umask(0);
+    umask(mask);
+    mode_t mode = (e->mode & 0777 & ~mask) | (S_ISDIR(e->mode) ? S_IRWXU : S_IRUSR);
+    mode_t of_group_only = mode & S_IRWXG & ~(mode << 3);
+    if (of_group_only && fchown(fd, (uid_t)-1, e->group) != 0) {
+        mode &= ~of_group_only;
+    }
+    return fchmod(fd, mode) == 0 ? 0 : -errno;
+}
+
+static int write_entry(const struct content_entry *e, const char *path, const char *like)
+{
+    int fd = -1;
+    if (!S_ISDIR(e->mode)) {
+        fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    } else if (mkdir(path, 0700) == 0) {
+        fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    }
+    if (fd < 0) {
+        return -errno;
+    }
+    int err = files_write(fd, buf_head(&e->bytes), buf_readable(&e->bytes));
+    if (!err && like) {
+        err = set_permissions(fd, e, like);
+    }
+    if (!err && like && fsync(fd) != 0) {
+        err = -errno;
+    }
+    return close(fd) != 0 && !err ? -errno : err;
+}
+
+int content_write(const struct content *c, const char *path, const char *like)
+{
+    int err = 0;
+    for (size_t i = 0; i < c->count && !err; i++) {
+        char *to = xasprintf("%s%s", path, c->entries[i].path);
+        char *counterpart = like ? xasprintf("%s%s", like, c->entries[i].path) : NULL;
+        err = write_entry(&c->entries[i], to, counterpart);
+        free(counterpart);
+        free(to);
+    }
+    return err;
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *place)
+{
+    (void)st;
+    (void)type;
+    (void)place;
+    (void)remove(path);
+    return 0;
+}
+
+void content_remove(const char *path)
+{
+    if (unlink(path) != 0 && errno != ENOENT) {
+        nftw(path, remove_entry, DEPTH_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    }
+}

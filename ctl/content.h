@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_CONTENT_H
+#define CTL_CONTENT_H
+
+/* A file, or a directory with all below it, in memory. Links are replaced by what they lead to. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/buf.h"
+
+struct monitor;
+
+struct content_entry {
+    char *path; /* "" for the top, else "/a/b" */
+    mode_t mode;
+    gid_t group;
+    struct buf bytes;
+};
+
+/* Each directory precedes its entries, which are sorted by name. All zero: nothing. */
+struct content {
+    struct content_entry *entries;
+    size_t count;
+    size_t bytes;
+};
+
+/* Reads from a mount and adds watches for all that it read, also if it fails. A directory that is empty only for lack of a
+ * server is an error. */
+int content_read_watched(struct content *out, const char *path, struct monitor *m);
+/* Reads a local file or directory. */
+int content_read(struct content *out, const char *path);
+/* Makes a file of the bytes. Every user may read it only if that holds for all of source. */
+void content_derive(struct content *out, struct buf *take_bytes, const struct content *source);
+void content_free(struct content *c);
+
+bool content_is_directory(const struct content *c);
+/* Covers names and bytes, and no modes: those differ between mounts. */
+uint64_t content_hash(const struct content *c);
+bool content_equals(const struct content *a, const struct content *b);
+
+/* Creates path, which must not exist. Each file gets the mode, owner and ACL of its counterpart in like, or else its own mode.
+ * With like the files are also synced; NULL is for a temporary copy. */
+int content_write(const struct content *c, const char *path, const char *like);
+/* rm -rf, which follows no link and leaves no file system. */
+void content_remove(const char *path);
+
+#endif

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/core/report.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/xalloc.h"
+
+static const char first_line[] = "zkfsctl 1\n";
+
+static const char *const state_names[] = {
+    [REPORT_NONE] = "none",       [REPORT_UNKNOWN] = "unknown", [REPORT_PENDING] = "pending",
+    [REPORT_RUNNING] = "running", [REPORT_APPLIED] = "applied", [REPORT_REFUSED] = "refused",
+    [REPORT_FAILED] = "failed",   [REPORT_HELD] = "held",
+};
+
+const char *report_state_name(enum report_state state)
+{
+    return state_names[state];
+}
+
+/* Cuts between characters, and drops trailing newlines. */
+static void copy_escaped(char *out, size_t size, const char *text, size_t len)
+{
+    struct buf escaped = BUF_EMPTY;
+    words_escape(&escaped, text, len, WORDS_TERMINAL);
+    char *whole = buf_take_str(&escaped);
+    len = strnlen(whole, size - 1);
+    while (len > 0 && ((whole[len] & 0xc0) == 0x80 || whole[len - 1] == '\n')) {
+        len--;
+    }
+    memcpy(out, whole, len);
+    out[len] = '\0';
+    free(whole);
+}
+
+void report_set(struct report *r, enum report_state state, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    struct buf text = BUF_EMPTY;
+    buf_vprintf(&text, format, ap);
+    va_end(ap);
+    r->state = state;
+    copy_escaped(r->message, sizeof(r->message), (const char *)buf_head(&text),
+                 buf_readable(&text));
+    buf_fini(&text);
+}
+
+void report_format(const struct report *r, struct buf *out)
+{
+    buf_printf(out, "%sstate %s\n", first_line, state_names[r->state]);
+    if (r->version[0]) {
+        buf_printf(out, "version %s\n", r->version);
+    }
+    buf_printf(out, "host %s\n", r->host);
+    if (r->attempts > 0) {
+        buf_printf(out, "attempts %d\n", r->attempts);
+    }
+    if (r->message[0]) {
+        buf_printf(out, "\n%s\n", r->message);
+    }
+}
+
+static void parse_field(struct report *r, const char *key, const char *value)
+{
+    if (strcmp(key, "version") == 0) {
+        copy_escaped(r->version, sizeof(r->version), value, strlen(value));
+    } else if (strcmp(key, "host") == 0) {
+        copy_escaped(r->host, sizeof(r->host), value, strlen(value));
+    } else if (strcmp(key, "attempts") == 0) {
+        long count = strtol(value, NULL, 10);
+        if (count > 0 && count < INT32_MAX) {
+            r->attempts = (int)count;
+        }
+    } else if (strcmp(key, "state") == 0) {
+        for (enum report_state state = REPORT_PENDING; state <= REPORT_HELD; state++) {
+            if (strcmp(value, state_names[state]) == 0) {
+                r->state = state;
+            }
+        }
+    }
+}
+
+void report_parse(struct report *r, const void *bytes, size_t len)
+{
+    *r = (struct report){ .state = len == 0 ? REPORT_NONE : REPORT_UNKNOWN };
+    if (len < strlen(first_line) || memcmp(bytes, first_line, strlen(first_line)) != 0) {
+        return;
+    }
+    char *text = xstrndup(bytes, len);
+    char *rest = text + strlen(first_line);
+    for (char *line; (line = strsep(&rest, "\n")) != NULL && line[0] != '\0';) {
+        const char *key = strsep(&line, " ");
+        parse_field(r, key, line ? line : "");
+    }
+    if (rest) {
+        copy_escaped(r->message, sizeof(r->message), rest, strlen(rest));
+    }
+    free(text);
+}
+
+bool report_holds_version(const struct report *turn, bool is_vacant, const char *version,
+                          struct report *outcome)
+{
+    bool is_same = strcmp(turn->version, version) == 0;
+    if (turn->state == REPORT_UNKNOWN) {
+        report_set(outcome, REPORT_HELD, "a turn file of the group has an unknown format");
+    } else if (is_same && turn->state == REPORT_FAILED) {
+        report_set(outcome, REPORT_HELD, "this version failed on %s", turn->host);
+    } else if (is_same && turn->state == REPORT_RUNNING && is_vacant) {
+        report_set(outcome, REPORT_HELD, "%s did not finish its turn", turn->host);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+enum report_state report_state_for(const struct report *host, const char *version)
+{
+    if (host->state == REPORT_UNKNOWN || strcmp(host->version, version) == 0) {
+        return host->state;
+    }
+    return REPORT_PENDING;
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_CTL_H
+#define CTL_CTL_H
+
+/*
+ * zkfsctl: configuration, locks, registrations and queues, done with file operations and inotify on a mount. It has no
+ * ZooKeeper client and no threads. Any call on a mount can block while the daemon is frozen, so a process that must keep a
+ * deadline makes none: it leaves them to another process (supervisor.h, register.c, status.c).
+ *
+ * Functions return 0 or -errno unless they say otherwise. Times are those of clock_boot_ms.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#define CTL_NEVER INT64_MAX
+
+enum { CTL_RETRY_MS = 1000 };
+
+enum ctl_exit {
+    CTL_EXIT_FAILED = 1,
+    CTL_EXIT_USAGE = 2,
+    CTL_EXIT_STALE = 3,
+    CTL_EXIT_OFFLINE = 4,
+    CTL_EXIT_DEAD = 5,
+    CTL_EXIT_UNAVAILABLE = 69,
+    CTL_EXIT_TIMEOUT = 75,
+    CTL_EXIT_LOCK_LOST = 76,
+    CTL_EXIT_CANNOT_RUN = 126,
+    CTL_EXIT_NOT_FOUND = 127,
+    CTL_EXIT_SIGNAL = 128, /* plus its number */
+};
+
+/* The command line, with defaults filled in. main.c says which command takes which option. */
+struct ctl_options {
+    const char *path; /* the first operand, made absolute; NULL: none */
+    char **operands;
+    int operand_count;
+    char **command; /* after "--"; NULL: none */
+    const char *host;
+    const char *name; /* NULL: not given */
+    const char *to, *group, *failed;
+    const char *render, *check, *verify, *health;
+    int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms;
+    int64_t parallel, hosts, attempts;
+    bool nonblock, campaign, retry, until_empty, json, prometheus;
+};
+
+/* Each returns the exit status. */
+int ctl_follow(const struct ctl_options *o);
+int ctl_wait(const struct ctl_options *o);
+int ctl_lock(const struct ctl_options *o);
+int ctl_register(const struct ctl_options *o);
+int ctl_enqueue(const struct ctl_options *o);
+int ctl_consume(const struct ctl_options *o);
+int ctl_barrier(const struct ctl_options *o);
+int ctl_status(const struct ctl_options *o);
+
+#endif

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+
+enum { TEXT_BYTES_MAX = 2 << 20 };
+
+void files_close(int fd)
+{
+    if (fd >= 0) {
+        close(fd);
+    }
+}
+
+int files_write(int fd, const void *bytes, size_t len)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t count = write(fd, (const char *)bytes + done, len - done);
+        if (count < 0) {
+            return -errno;
+        }
+        done += (size_t)count;
+    }
+    return 0;
+}
+
+int files_read(int fd, struct buf *out, size_t limit)
+{
+    char bytes[1 << 16];
+    ssize_t count;
+    while ((count = read(fd, bytes, sizeof(bytes))) > 0) {
+        if (buf_readable(out) + (size_t)count > limit) {
+            return -EFBIG;
+        }
+        buf_append(out, bytes, (size_t)count);
+    }
+    return count < 0 ? -errno : 0;
+}
+
+int files_read_path(const char *path, struct buf *out)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int err = fd < 0 ? -errno : files_read(fd, out, TEXT_BYTES_MAX);
+    files_close(fd);
+    return err;
+}
+
+int files_open_memory(const struct buf *bytes)
+{
+    int fd = memfd_create("zkfsctl", MFD_CLOEXEC);
+    if (fd < 0) {
+        return -errno;
+    }
+    int err = bytes ? files_write(fd, buf_head(bytes), buf_readable(bytes)) : 0;
+    if (err) {
+        close(fd);
+        return err;
+    }
+    lseek(fd, 0, SEEK_SET);
+    return fd;
+}
+
+char *files_parent(const char *path)
+{
+    char *copy = xstrdup(path);
+    char *parent = xstrdup(dirname(copy));
+    free(copy);
+    return parent;
+}
+
+char *files_absolute(const char *path)
+{
+    char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);
+    char *absolute = cwd ? xasprintf("%s/%s", cwd, path) : xstrdup(path);
+    for (size_t len = strlen(absolute); len > 1 && absolute[len - 1] == '/'; len--) {
+        absolute[len - 1] = '\0';
+    }
+    free(cwd);
+    return absolute;
+}
+
+int files_check_mount(const char *path)
+{
+    struct stat st;
+    struct statfs fs;
+    int err = stat(path, &st) == 0 && statfs(path, &fs) == 0 ? 0 : -errno;
+    if (!err && fs.f_type != FUSE_SUPER_MAGIC) {
+        return -EMEDIUMTYPE;
+    }
+    /* An attribute of a file that is being created would publish it empty, and a scratch file has none. */
+    bool is_file = !err && !S_ISDIR(st.st_mode);
+    if (is_file || err == -ENOENT || err == -ENOTDIR) {
+        char *real = realpath(path, NULL);
+        char *parent = files_parent(real ? real : path);
+        if (strcmp(parent, path) != 0) {
+            err = files_check_mount(parent);
+        }
+        free(parent);
+        free(real);
+        if (!is_file || err != -EMEDIUMTYPE) {
+            return err;
+        }
+    } else if (err) {
+        return err;
+    }
+    bool is_foreign =
+        getxattr(path, "user.zk.kind", NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP);
+    return is_foreign ? -EMEDIUMTYPE : 0;
+}
+
+int files_make_directory(const char *path)
+{
+    struct stat st;
+    int err = files_check_mount(path);
+    if (err) {
+        return err;
+    }
+    if (stat(path, &st) == 0) {
+        return S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
+    }
+    if (errno != ENOENT) {
+        return -errno;
+    }
+    char *parent = files_parent(path);
+    err = files_make_directory(parent);
+    free(parent);
+    if (!err && mkdir(path, 0777) != 0 && errno != EEXIST) {
+        err = -errno;
+    }
+    return err;
+}
+
+const char *files_control_name(void)
+{
+    const char *name = getenv("ZKFS_CONTROL_NAME");
+    return name && name[0] ? name : ".zk";
+}
+
+int files_open_control(const char *dir, const char *kind, const char *name, int flags)
+{
+    char *path = xasprintf("%s/%s/%s/%s", dir, files_control_name(), kind ? kind : ".", name);
+    int fd = open(path, flags | O_CLOEXEC, 0666);
+    if (fd < 0) {
+        fd = -errno;
+    }
+    free(path);
+    if (fd == -ENOENT && access(dir, F_OK) == 0) {
+        path = xasprintf("%s/%s", dir, files_control_name());
+        if (access(path, F_OK) != 0 && files_check_mount(dir) == 0) {
+            fd = -ENOPKG;
+        }
+        free(path);
+    }
+    return fd;
+}
+
+int files_create_znode(const char *dir, const char *kind, const char *name, const struct buf *bytes)
+{
+    int fd = files_open_control(dir, kind, name, O_RDWR | O_CREAT);
+    int err = fd < 0 ? fd : files_write(fd, buf_head(bytes), buf_readable(bytes));
+    if (err) {
+        files_close(fd);
+        return err;
+    }
+    return fd;
+}
+
+bool files_holds_znode(int fd, const char *dir)
+{
+    struct stat held;
+    struct stat st;
+    char byte;
+    return fd >= 0 && read(fd, &byte, 1) >= 0 && fstat(fd, &held) == 0 && stat(dir, &st) == 0 &&
+           held.st_dev == st.st_dev;
+}
+
+int files_read_number(const char *path, const char *name, int64_t *out)
+{
+    char attribute[64];
+    char text[32] = "";
+    snprintf(attribute, sizeof(attribute), "user.zk.%s", name);
+    if (getxattr(path, attribute, text, sizeof(text) - 1) < 0) {
+        return -errno;
+    }
+    *out = (int64_t)strtoull(text, NULL, 0);
+    return 0;
+}
+
+int files_read_session(const char *dir, struct buf *out)
+{
+    char *at = realpath(dir, NULL);
+    int err = at ? -ENOENT : -errno;
+    while (at && (err == -ENOENT || err == -ENOTDIR) && files_check_mount(at) != -EMEDIUMTYPE) {
+        char *path = xasprintf("%s/%s/session", at, files_control_name());
+        err = files_read_path(path, out);
+        free(path);
+        char *parent = strcmp(at, "/") == 0 ? NULL : files_parent(at);
+        free(at);
+        at = parent;
+    }
+    free(at);
+    return err == -ENOTDIR ? -ENOENT : err;
+}
+
+/* The mount never answers this from memory. A refusal is a reply too. */
+int files_ask_server(const char *dir)
+{
+    return getxattr(dir, "user.zk.acl", NULL, 0) >= 0 || errno == EACCES ? 0 : -errno;
+}
+
+int files_reach_server(const char *dir)
+{
+    struct buf session = BUF_EMPTY;
+    int err = files_read_session(dir, &session);
+    char *text = buf_take_str(&session);
+    if (!err && !strstr(text, "\nstate connected\n")) {
+        err = -EHOSTDOWN;
+    } else if (!err || err == -ENOENT) {
+        err = files_ask_server(dir);
+    }
+    free(text);
+    return err;
+}
+
+bool files_is_permanent(int err)
+{
+    switch (-err) {
+    case EACCES:
+    case EPERM:
+    case EINVAL:
+    case EILSEQ:
+    case ENAMETOOLONG:
+    case ENOTDIR:
+    case ELOOP:
+    case EFBIG:
+    case ENOLCK:
+    case ENOPKG:
+    case EPROTONOSUPPORT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+int files_read_report(const char *path, struct report *out)
+{
+    struct buf text = BUF_EMPTY;
+    int err = files_read_path(path, &text);
+    report_parse(out, buf_head(&text), buf_readable(&text));
+    buf_fini(&text);
+    return err == -ENOENT ? 0 : err;
+}
+
+int files_write_report(int fd, const struct report *report)
+{
+    struct buf text = BUF_EMPTY;
+    report_format(report, &text);
+    int err = ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0 ? 0 : -errno;
+    if (!err) {
+        err = files_write(fd, buf_head(&text), buf_readable(&text));
+    }
+    if (!err && fsync(fd) != 0) {
+        err = -errno;
+    }
+    buf_fini(&text);
+    return err;
+}
+
+int files_store_report(const char *path, const struct report *report)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    int err = fd < 0 ? -errno : files_write_report(fd, report);
+    files_close(fd);
+    return err;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_FILES_H
+#define CTL_FILES_H
+
+/* File operations that the commands share, on a mount and beside it. -EMEDIUMTYPE says that a path is not on a zkfs mount. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/buf.h"
+#include "ctl/core/report.h"
+
+/* Ignores a negative descriptor. */
+void files_close(int fd);
+int files_write(int fd, const void *bytes, size_t len);
+/* Appends the rest of the file: -EFBIG if out would exceed the limit. */
+int files_read(int fd, struct buf *out, size_t limit);
+int files_read_path(const char *path, struct buf *out);
+/* Returns the descriptor of an unnamed file with these bytes (NULL: none), at offset 0; or -errno. */
+int files_open_memory(const struct buf *bytes);
+/* The caller frees the results. */
+char *files_parent(const char *path);
+char *files_absolute(const char *path);
+
+/* Whether the path, or else its nearest existing ancestor, is on a zkfs mount. */
+int files_check_mount(const char *path);
+/* mkdir -p, on a zkfs mount only. */
+int files_make_directory(const char *path);
+/* The name of the control directory: $ZKFS_CONTROL_NAME or ".zk". */
+const char *files_control_name(void);
+/* Opens DIR/.zk/NAME, or DIR/.zk/KIND/NAME. Returns the descriptor or -errno. */
+int files_open_control(const char *dir, const char *kind, const char *name, int flags);
+/* Creates a znode with the bytes through DIR/.zk/KIND/NAME. Returns the descriptor that holds it, or -errno. */
+int files_create_znode(const char *dir, const char *kind, const char *name,
+                       const struct buf *bytes);
+/* Whether the descriptor (-1: none) still holds its znode, on the mount that dir now leads to. */
+bool files_holds_znode(int fd, const char *dir);
+/* Reads the numeric attribute user.zk.NAME. */
+int files_read_number(const char *path, const char *name, int64_t *out);
+/* Makes one round trip to the server, unless the mount's disk cache answers. */
+int files_ask_server(const char *dir);
+/* The same, but fails at once if the mount is known to have no server. */
+int files_reach_server(const char *dir);
+/* Reads .zk/session of the mount that contains dir: -ENOENT if its root is out of reach, as in a container. */
+int files_read_session(const char *dir, struct buf *out);
+/* Whether the error would recur however long the caller waited for the mount or the ensemble. */
+bool files_is_permanent(int err);
+
+/* A missing file is REPORT_NONE. */
+int files_read_report(const char *path, struct report *out);
+/* Replaces the contents in one setData, and waits for it. */
+int files_write_report(int fd, const struct report *report);
+/* The same by name; creates the file if necessary. */
+int files_store_report(const char *path, const struct report *report);
+
+#endif

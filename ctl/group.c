@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/group.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/signals.h"
+
+void group_init(struct group *g, const char *path, const char *name, int parallel)
+{
+    *g = (struct group){ .name = name, .parallel = parallel, .entry = -1, .turn = -1 };
+    g->hosts = xasprintf("%s/hosts", path);
+    g->turns = xasprintf("%s/turns", path);
+    g->retry = xasprintf("%s/retry", path);
+}
+
+void group_fini(struct group *g)
+{
+    group_release_turn(g);
+    files_close(g->entry);
+    free(g->hosts);
+    free(g->turns);
+    free(g->retry);
+}
+
+int group_version(const struct group *g, const struct content *source, struct monitor *m,
+                  char version[REPORT_VERSION_BYTES])
+{
+    char real[PATH_MAX];
+    int64_t retried = 0;
+    int err = monitor_resolve(m, g->retry, real);
+    if (!err) {
+        err = files_read_number(real, "mzxid", &retried);
+    }
+    snprintf(version, REPORT_VERSION_BYTES, "%016" PRIx64 "-0x%" PRIx64, content_hash(source),
+             (uint64_t)retried);
+    return err;
+}
+
+/* O_EXCL, so that the file is never written by accident. */
+static int create_file(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int err = fd < 0 && errno != EEXIST ? -errno : 0;
+    files_close(fd);
+    return err;
+}
+
+static int join(struct group *g, const struct buf *text)
+{
+    files_close(g->entry);
+    g->entry = -1;
+    int err = files_make_directory(g->hosts);
+    if (!err) {
+        err = create_file(g->retry);
+    }
+    int fd = err ? err : files_create_znode(g->hosts, "service", g->name, text);
+    if (fd < 0) {
+        return fd;
+    }
+    g->entry = fd;
+    return 0;
+}
+
+int group_publish(struct group *g, const struct report *report)
+{
+    struct buf text = BUF_EMPTY;
+    report_format(report, &text);
+    uint64_t hash = words_hash(WORDS_HASH_START, buf_head(&text), buf_readable(&text));
+    int err = 0;
+    if (!files_holds_znode(g->entry, g->retry)) {
+        err = join(g, &text);
+    } else if (hash != g->published) {
+        err = files_write(g->entry, buf_head(&text), buf_readable(&text));
+    }
+    g->published = err ? 0 : hash;
+    buf_fini(&text);
+    return err;
+}
+
+/* ---- turns ------------------------------------------------------------------------------------------------------------- */
+
+static int lock_turn(struct group *g, int number, int64_t deadline_ms)
+{
+    char *path = xasprintf("%s/%d", g->turns, number);
+    int err = files_make_directory(g->turns);
+    if (!err) {
+        err = create_file(path);
+    }
+    if (!err) {
+        g->turn = open(path, O_RDWR | O_CLOEXEC);
+        g->turn_number = number;
+        err = g->turn < 0 ? -errno : signals_flock(g->turn, LOCK_EX, deadline_ms);
+    }
+    if (err) {
+        group_release_turn(g);
+    }
+    free(path);
+    return err;
+}
+
+int group_take_turn(struct group *g)
+{
+    uint64_t first = words_hash(WORDS_HASH_START, g->name, strlen(g->name)) % (uint64_t)g->parallel;
+    for (int i = 0; g->parallel > 1 && i < g->parallel; i++) {
+        int err = lock_turn(g, ((int)first + i) % g->parallel + 1, 0);
+        if (err != -EWOULDBLOCK) {
+            return err;
+        }
+    }
+    return lock_turn(g, (int)first + 1, CTL_NEVER);
+}
+
+/* Another turn that says "running" may have been abandoned. Only its lock tells. */
+static int check_other_turn(const char *path, struct report *outcome)
+{
+    struct report turn;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int err = fd < 0 ? -errno : signals_flock(fd, LOCK_SH, 0);
+    if (!err) {
+        err = files_read_report(path, &turn);
+    }
+    if (!err) {
+        report_holds_version(&turn, true, outcome->version, outcome);
+    }
+    files_close(fd);
+    return err == -EWOULDBLOCK ? 0 : err;
+}
+
+int group_check_turns(const struct group *g, struct monitor *m, struct report *outcome)
+{
+    struct content turns;
+    char own[16];
+    snprintf(own, sizeof(own), "/%d", g->turn_number);
+    int err = content_read_watched(&turns, g->turns, m);
+    for (size_t i = 1; i < turns.count && !err && outcome->state != REPORT_HELD; i++) {
+        const struct content_entry *e = &turns.entries[i];
+        struct report turn;
+        report_parse(&turn, buf_head(&e->bytes), buf_readable(&e->bytes));
+        if (!report_holds_version(&turn, strcmp(e->path, own) == 0, outcome->version, outcome) &&
+            report_state_for(&turn, outcome->version) == REPORT_RUNNING) {
+            char *path = xasprintf("%s%s", g->turns, e->path);
+            err = check_other_turn(path, outcome);
+            free(path);
+        }
+    }
+    content_free(&turns);
+    return err;
+}
+
+int group_begin_turn(struct group *g, const struct report *running)
+{
+    return files_write_report(g->turn, running);
+}
+
+int group_end_turn(struct group *g, const struct report *outcome)
+{
+    int err = 0;
+    bool is_ours = g->turn >= 0;
+    if (!is_ours) {
+        struct report turn;
+        char *path = xasprintf("%s/%d", g->turns, g->turn_number);
+        err = lock_turn(g, g->turn_number, CTL_NEVER);
+        if (!err) {
+            err = files_read_report(path, &turn);
+        }
+        is_ours = !err && strcmp(turn.host, g->name) == 0 &&
+                  report_state_for(&turn, outcome->version) == REPORT_RUNNING;
+        free(path);
+    }
+    if (is_ours) {
+        err = files_write_report(g->turn, outcome);
+    }
+    group_release_turn(g);
+    return err;
+}
+
+void group_release_turn(struct group *g)
+{
+    files_close(g->turn);
+    g->turn = -1;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_GROUP_H
+#define CTL_GROUP_H
+
+/*
+ * The files of a rollout; core/report.h has their format and rules.
+ *
+ *      GROUP/hosts/NAME   each live follower's report: an ephemeral znode
+ *      GROUP/turns/N      locked by the host that reloads; keeps the report of the last host that did
+ *      GROUP/retry        each write makes the source a new version, which all hosts try again
+ *
+ * A host writes "running" into its turn before it installs, and reads every turn before that. So each turn lets a version fail
+ * once, and at most as many hosts fail as there are turns.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "ctl/content.h"
+#include "ctl/core/report.h"
+#include "ctl/monitor.h"
+
+struct group {
+    const char *name; /* of this host */
+    int parallel;
+    char *hosts, *turns, *retry; /* paths */
+    int entry;                   /* holds hosts/NAME; -1: not listed */
+    uint64_t published;          /* hash of what that contains */
+    int turn;                    /* locked; -1: none */
+    int turn_number;
+};
+
+void group_init(struct group *g, const char *path, const char *name, int parallel);
+void group_fini(struct group *g);
+
+/* Names the version that hosts compare: the content, and the last retry. Watches the latter. */
+int group_version(const struct group *g, const struct content *source, struct monitor *m,
+                  char version[REPORT_VERSION_BYTES]);
+
+/* Lists this host with the report. Creates the group's files, or the host's entry, if they are gone. */
+int group_publish(struct group *g, const struct report *report);
+
+/* Waits for a turn. Afterwards the mount shows all that the hosts before have seen. */
+int group_take_turn(struct group *g);
+/* Sets outcome to REPORT_HELD if a turn forbids its version. Watches the turns. */
+int group_check_turns(const struct group *g, struct monitor *m, struct report *outcome);
+/* Records that this host begins to install. Fails if the turn's lock is lost. */
+int group_begin_turn(struct group *g, const struct report *running);
+/* Replaces that record. If the lock was lost meanwhile it locks the turn again, so it can be repeated after a failure. */
+int group_end_turn(struct group *g, const struct report *outcome);
+void group_release_turn(struct group *g);
+
+#endif

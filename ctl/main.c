@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkfsctl's command line. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/version.h"
+#include "common/xalloc.h"
+#include "ctl/child.h"
+#include "ctl/core/words.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
+
+enum { COUNT_MAX = 100000, OPTIONS_MAX = 10 };
+
+enum option_type {
+    OPTION_FLAG,
+    OPTION_SCRIPT,
+    OPTION_PATH,
+    OPTION_NAME,
+    OPTION_TIME,
+    OPTION_COUNT
+};
+
+static const char *const placeholders[] = { "", "SCRIPT", "PATH", "NAME", "TIME", "N" };
+
+struct option {
+    const char *name;
+    enum option_type type;
+    size_t offset;       /* in struct ctl_options */
+    const char *initial; /* NULL: none */
+    const char *help;
+};
+
+enum command_use { COMMAND_NONE, COMMAND_OPTIONAL, COMMAND_REQUIRED };
+
+struct verb {
+    const char *name;
+    int (*run)(const struct ctl_options *o);
+    int operands_min, operands_max;
+    enum command_use command;
+    const char *synopsis;
+    const char *summary;
+    const char *example;
+    struct option options[OPTIONS_MAX + 1];
+};
+
+#define AT(member) offsetof(struct ctl_options, member)
+
+/* clang-format off */
+static const struct verb verbs[] = {
+    { "follow", ctl_follow, 1, 1, COMMAND_OPTIONAL, "SOURCE [-- RELOAD...]",
+      "install each version of a file or directory, and reload",
+      "zkfsctl follow /zk/web/nginx.conf --to /etc/nginx/nginx.conf --group /zk/web/rollout \\\n"
+      "      --check 'nginx -t -c \"$ZKFS_FILE\"' --verify 'curl -fsS localhost/health' -- nginx -s reload",
+      { { "to", OPTION_PATH, AT(to), NULL, "install here; without it, RELOAD only gets the value as input" },
+        { "render", OPTION_SCRIPT, AT(render), NULL, "prints the file to install, from its input or $ZKFS_SOURCE" },
+        { "check", OPTION_SCRIPT, AT(check), NULL, "must accept $ZKFS_FILE before it is installed" },
+        { "verify", OPTION_SCRIPT, AT(verify), NULL, "must succeed after the reload, or the previous file returns" },
+        { "settle", OPTION_TIME, AT(settle_ms), "0.5", "pause between the reload and --verify" },
+        { "debounce", OPTION_TIME, AT(debounce_ms), "0.1", "wait until changes pause for this long" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), "30", "limit of each command" },
+        { "group", OPTION_PATH, AT(group), NULL, "take turns with the followers of this directory" },
+        { "parallel", OPTION_COUNT, AT(parallel), "1", "hosts of the group that may reload at a time" },
+        { "name", OPTION_NAME, AT(name), NULL, "name in the group, instead of the host name" } } },
+    { "wait", ctl_wait, 1, 1, COMMAND_NONE, "SOURCE --group PATH",
+      "report which hosts have applied the present version",
+      "zkfsctl wait /zk/web/nginx.conf --group /zk/web/rollout",
+      { { "group", OPTION_PATH, AT(group), NULL, "the followers' group" },
+        { "hosts", OPTION_COUNT, AT(hosts), NULL, "wait for at least this many followers" },
+        { "retry", OPTION_FLAG, AT(retry), NULL, "first let the hosts try a refused or failed version again" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), "10m", "give up after this long" } } },
+    { "lock", ctl_lock, 1, 1, COMMAND_REQUIRED, "PATH -- COMMAND...",
+      "run a command under a lock, or as the leader",
+      "zkfsctl lock /zk/jobs/billing --nonblock -- ./run-billing",
+      { { "nonblock", OPTION_FLAG, AT(nonblock), NULL, "fail if the lock is taken" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), NULL, "wait at most this long for the lock" },
+        { "campaign", OPTION_FLAG, AT(campaign), NULL, "after losing the lock, wait for it and run the command again" },
+        { "name", OPTION_NAME, AT(name), NULL, "shown in PATH/leader; with --campaign, the host name otherwise" } } },
+    { "register", ctl_register, 2, 2, COMMAND_OPTIONAL, "DIRECTORY VALUE [-- COMMAND...]",
+      "list an instance while it runs and is healthy",
+      "zkfsctl register /zk/services/web 10.0.0.7:8000 --health 'curl -fsS localhost:8000/health' -- ./server",
+      { { "name", OPTION_NAME, AT(name), NULL, "name of the file, instead of VALUE" },
+        { "health", OPTION_SCRIPT, AT(health), NULL, "the instance is listed while this succeeds" },
+        { "interval", OPTION_TIME, AT(interval_ms), "1", "pause between health checks" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), "5", "limit of a health check" },
+        { "drain", OPTION_TIME, AT(drain_ms), "2", "time from the removal to the command's SIGTERM" } } },
+    { "enqueue", ctl_enqueue, 1, COUNT_MAX, COMMAND_NONE, "QUEUE [FILE...]",
+      "add files, or standard input, to a queue",
+      "zkfsctl enqueue /zk/orders order.json", { { 0 } } },
+    { "consume", ctl_consume, 1, 1, COMMAND_REQUIRED, "QUEUE -- COMMAND...",
+      "run a command for each item of a queue",
+      "zkfsctl consume /zk/orders -- ./handle-order",
+      { { "attempts", OPTION_COUNT, AT(attempts), "5", "set an item aside after this many" },
+        { "delay", OPTION_TIME, AT(delay_ms), "1", "pause between attempts" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), NULL, "limit of an attempt" },
+        { "failed", OPTION_PATH, AT(failed), NULL, "set items aside here, instead of QUEUE/.failed" },
+        { "until-empty", OPTION_FLAG, AT(until_empty), NULL, "exit when the queue has no item" } } },
+    { "barrier", ctl_barrier, 2, 2, COMMAND_OPTIONAL, "DIRECTORY COUNT [-- COMMAND...]",
+      "wait for COUNT processes, run a command, and wait until all have",
+      "zkfsctl barrier /zk/steps/load 3 -- ./load-data",
+      { { "name", OPTION_NAME, AT(name), NULL, "name of this member, instead of HOST-PID" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), NULL, "limit of each of the two waits" } } },
+    { "status", ctl_status, 0, COUNT_MAX, COMMAND_NONE, "[MOUNT...]",
+      "report the health of some or all mounts",
+      "zkfsctl status --json /zk",
+      { { "json", OPTION_FLAG, AT(json), NULL, "print a JSON array" },
+        { "prometheus", OPTION_FLAG, AT(prometheus), NULL, "print Prometheus metrics" },
+        { "timeout", OPTION_TIME, AT(timeout_ms), "2", "a daemon that is silent for this long is dead" } } },
+};
+/* clang-format on */
+
+enum { VERB_COUNT = sizeof(verbs) / sizeof(verbs[0]) };
+
+/* ---- help -------------------------------------------------------------------------------------------------------------- */
+
+static const char help_end[] =
+    "\nA SCRIPT is run by /bin/sh. A TIME is in seconds, or has a unit: 250ms, 5m.\n"
+    "`man zkfsctl` has examples, guarantees and exit statuses.\n";
+
+static void print_help(FILE *out)
+{
+    fputs("usage: zkfsctl COMMAND [OPTION...] ...\n       zkfsctl COMMAND --help\n       zkfsctl "
+          "--version\n\n"
+          "Configuration, locks, service registration and queues on a zkfs mount.\n\ncommands:\n",
+          out);
+    for (int i = 0; i < VERB_COUNT; i++) {
+        fprintf(out, "  %-9s %s\n", verbs[i].name, verbs[i].summary);
+    }
+    fputs("\nexamples:\n", out);
+    for (int i = 0; i < VERB_COUNT; i++) {
+        fprintf(out, "  %s\n", verbs[i].example);
+    }
+    fputs(help_end, out);
+}
+
+static void print_verb_help(const struct verb *v)
+{
+    printf("usage: zkfsctl %s [OPTION...] %s\n\n%c%s.\n\noptions:\n", v->name, v->synopsis,
+           v->summary[0] - 'a' + 'A', v->summary + 1);
+    for (const struct option *o = v->options; o->name; o++) {
+        printf("  --%s %-*s %s", o->name, 15 - (int)strlen(o->name), placeholders[o->type],
+               o->help);
+        if (o->initial) {
+            printf(" (%s)", o->initial);
+        }
+        putchar('\n');
+    }
+    printf("  --help             print this text\n\nexample:\n  %s\n%s", v->example, help_end);
+}
+
+static _Noreturn void __attribute__((format(printf, 2, 3)))
+fail_usage(const struct verb *v, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    char *text = xvasprintf(format, ap);
+    va_end(ap);
+    say("%s\nusage: zkfsctl %s [OPTION...] %s\n`zkfsctl %s --help` lists the options.", text,
+        v->name, v->synopsis, v->name);
+    free(text);
+    exit(CTL_EXIT_USAGE);
+}
+
+/* ---- parsing ----------------------------------------------------------------------------------------------------------- */
+
+static int64_t parse_count(const struct verb *v, const char *what, const char *text)
+{
+    char *end;
+    long count = strtol(text, &end, 10);
+    if (end == text || *end != '\0' || count < 1 || count > COUNT_MAX) {
+        fail_usage(v, "%s must be a number from 1 to %d, not '%s'", what, COUNT_MAX, text);
+    }
+    return count;
+}
+
+static void set_option(const struct verb *v, const struct option *option, const char *value,
+                       struct ctl_options *o)
+{
+    void *member = (char *)o + option->offset;
+    if (option->type == OPTION_FLAG) {
+        *(bool *)member = true;
+    } else if (option->type == OPTION_COUNT) {
+        *(int64_t *)member = parse_count(v, option->name, value);
+    } else if (option->type == OPTION_TIME) {
+        if (!words_parse_duration(value, member)) {
+            fail_usage(v, "--%s takes a time such as 2, 0.5 or 250ms, not '%s'", option->name,
+                       value);
+        }
+    } else if (option->type == OPTION_NAME && !words_is_name(value)) {
+        fail_usage(v,
+                   "--name must be a file name of at most %d bytes that does not begin with a dot",
+                   WORDS_NAME_BYTES);
+    } else if (*(const char **)member) {
+        fail_usage(v, "--%s is given twice", option->name);
+    } else {
+        *(const char **)member = option->type == OPTION_PATH ? files_absolute(value) : value;
+    }
+}
+
+/* Returns how many further words the option has taken. */
+static int parse_option(const struct verb *v, char **words, struct ctl_options *o)
+{
+    const char *word = words[0];
+    if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
+        print_verb_help(v);
+        exit(0);
+    }
+    size_t len = strcspn(word, "=");
+    const struct option *option = v->options;
+    while (option->name && (word[1] != '-' || strlen(option->name) != len - 2 ||
+                            strncmp(word + 2, option->name, len - 2) != 0)) {
+        option++;
+    }
+    if (!option->name) {
+        fail_usage(v, "unknown option %.*s%s", (int)len, word,
+                   v->command == COMMAND_NONE ? "" : "; a command must follow --");
+    }
+    bool is_joined = word[len] == '=';
+    const char *value = is_joined ? word + len + 1 : words[1];
+    if (option->type == OPTION_FLAG && is_joined) {
+        fail_usage(v, "--%s takes no value", option->name);
+    }
+    if (option->type != OPTION_FLAG && (!value || !value[0] || strcmp(value, "--") == 0)) {
+        fail_usage(v, "--%s needs a value", option->name);
+    }
+    set_option(v, option, value, o);
+    return option->type != OPTION_FLAG && !is_joined;
+}
+
+/* Moves the operands to the front of words. */
+static void parse_words(const struct verb *v, char **words, struct ctl_options *o)
+{
+    bool has_options = true;
+    o->operands = words;
+    for (; *words && !o->command; words++) {
+        if (has_options && strcmp(*words, "--") == 0) {
+            has_options = false;
+            if (v->command != COMMAND_NONE && words[1]) {
+                o->command = words + 1;
+            }
+        } else if (has_options && (*words)[0] == '-' && (*words)[1] != '\0') {
+            words += parse_option(v, words, o);
+        } else if ((*words)[0] == '\0') {
+            fail_usage(v, "an operand is empty");
+        } else {
+            o->operands[o->operand_count++] = *words;
+        }
+    }
+}
+
+static void check_usage(const struct verb *v, struct ctl_options *o)
+{
+    if (o->operand_count > v->operands_max) {
+        fail_usage(v, "unexpected operand '%s'%s", o->operands[v->operands_max],
+                   v->command == COMMAND_NONE ? "" : "; a command must follow --");
+    }
+    if (o->operand_count < v->operands_min || (v->command == COMMAND_REQUIRED && !o->command)) {
+        fail_usage(v, "%s is missing",
+                   o->operand_count < v->operands_min ? "an operand" : "the command");
+    }
+    if (v->run == ctl_follow && !o->to && !o->command) {
+        fail_usage(v, "give --to, a command, or both");
+    }
+    if (!o->group &&
+        (v->run == ctl_wait || (v->run == ctl_follow && (o->name || o->parallel > 1)))) {
+        fail_usage(v, "--group is missing");
+    }
+    if (o->json && o->prometheus) {
+        fail_usage(v, "give either --json or --prometheus");
+    }
+    if (o->timeout_ms == 0 && v->run != ctl_lock && v->run != ctl_wait && v->run != ctl_barrier) {
+        fail_usage(v, "--timeout must be more than 0");
+    }
+    if (o->interval_ms == 0 && v->run == ctl_register) {
+        fail_usage(v, "--interval must be more than 0");
+    }
+    if (v->run == ctl_barrier) {
+        o->hosts = parse_count(v, "COUNT", o->operands[1]);
+    }
+}
+
+static bool is_below(const char *path, const char *dir)
+{
+    size_t len = strlen(dir);
+    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
+/* Refuses what no retry would mend. A mount that is dead or offline is left to the command, which may wait for it. */
+static int check_paths(const struct verb *v, const struct ctl_options *o)
+{
+    const char *const mounted[] = { o->path, o->group, o->failed };
+    if (o->group && is_below(o->group, o->path)) {
+        fail_usage(v, "the group must not be inside the source, which each report would change");
+    }
+    if (o->failed && strcmp(o->failed, o->path) == 0) {
+        fail_usage(v, "--failed must not be the queue itself");
+    }
+    for (size_t i = 0; i < sizeof(mounted) / sizeof(mounted[0]); i++) {
+        if (mounted[i] && files_check_mount(mounted[i]) == -EMEDIUMTYPE) {
+            say("%s is not on a zkfs mount", mounted[i]);
+            return CTL_EXIT_UNAVAILABLE;
+        }
+    }
+    if (o->to) {
+        char *parent = files_parent(o->to);
+        int err = access(parent, W_OK | X_OK) == 0 ? 0 : -errno;
+        bool is_mounted = files_check_mount(parent) == 0;
+        free(parent);
+        if (is_mounted) {
+            fail_usage(v, "--to must not be on a zkfs mount");
+        }
+        if (err) {
+            return say_cannot("write to the directory of", o->to, err);
+        }
+    }
+    return o->command ? child_check_program(o->command[0]) : 0;
+}
+
+static int run_verb(const struct verb *v, char **words)
+{
+    static struct ctl_options o = { .timeout_ms = CTL_NEVER };
+    static char host[HOST_NAME_MAX + 1];
+    for (const struct option *option = v->options; option->name; option++) {
+        if (option->initial) {
+            set_option(v, option, option->initial, &o);
+        }
+    }
+    parse_words(v, words, &o);
+    check_usage(v, &o);
+    o.host = gethostname(host, sizeof(host)) == 0 && words_is_name(host) ? host : "localhost";
+    if (v->run != ctl_status) {
+        o.path = files_absolute(o.operands[0]);
+        int status = check_paths(v, &o);
+        if (status) {
+            return status;
+        }
+    }
+    signals_init();
+    return v->run(&o);
+}
+
+int main(int argc, char **argv)
+{
+    for (int fd = 0; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) < 0) {
+            return CTL_EXIT_UNAVAILABLE;
+        }
+    }
+    if (argc < 2) {
+        print_help(stderr);
+        return CTL_EXIT_USAGE;
+    }
+    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
+        strcmp(argv[1], "help") == 0) {
+        print_help(stdout);
+        return 0;
+    }
+    if (strcmp(argv[1], "--version") == 0) {
+        puts("zkfsctl " ZKFS_VERSION);
+        return 0;
+    }
+    for (int i = 0; i < VERB_COUNT; i++) {
+        if (strcmp(argv[1], verbs[i].name) == 0) {
+            return run_verb(&verbs[i], argv + 2);
+        }
+    }
+    say("unknown command '%s'; `zkfsctl --help` lists the commands", argv[1]);
+    return CTL_EXIT_USAGE;
+}

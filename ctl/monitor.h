@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_MONITOR_H
+#define CTL_MONITOR_H
+
+/*
+ * Waits for a change of what was last read. A reader brackets each look with monitor_begin and monitor_end, and adds each watch
+ * before it reads what the watch covers. Events only say "look again", so a lost or repeated one cannot mislead.
+ */
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/buf.h"
+
+struct monitor {
+    int inotify;
+    int mounts;           /* /proc/self/mountinfo; -1: unavailable */
+    struct buf watches;   /* array of struct watch */
+    struct buf stale;     /* those of the previous look, between monitor_begin and monitor_end */
+    int64_t remounted_ms; /* when to look once more after a change of the mounts */
+};
+
+int monitor_init(struct monitor *m);
+void monitor_fini(struct monitor *m);
+void monitor_begin(struct monitor *m);
+void monitor_end(struct monitor *m);
+
+/* Watches a file's contents, or a directory's entries and their contents. With a name, only whether the directory has it. */
+int monitor_add(struct monitor *m, const char *path, const char *name);
+
+/* realpath of an absolute path, which also watches each name on the way, the missing one included, and then the result. */
+int monitor_resolve(struct monitor *m, const char *path, char real[PATH_MAX]);
+
+/* Waits for an event, a change of the mounts, an error on held (-1: none), a signal or the deadline. Returns whether there is
+ * reason to look again, other than the last two. */
+bool monitor_wait(struct monitor *m, int held, int64_t deadline_ms);
+
+#endif

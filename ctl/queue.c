@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * zkfsctl enqueue and consume. An item is a file of the queue that is not empty and not hidden; names give the order.
+ *
+ * A consumer locks the item, and deletes it after the command has succeeded. So the item never leaves the queue early, and that
+ * of a dead consumer needs no recovery. .NAME.attempts is written before each attempt, so that an item that kills its consumers
+ * is set aside too.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "ctl/child.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
+#include "ctl/supervisor.h"
+#include "ctl/monitor.h"
+
+/* What the mount takes in one write. */
+enum { ITEM_BYTES_MAX = 255 * 4096 };
+
+/* ---- enqueue ----------------------------------------------------------------------------------------------------------- */
+
+static int read_item(const char *file, struct buf *out)
+{
+    bool is_input = strcmp(file, "-") == 0;
+    int fd = is_input ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
+    int err = fd < 0 ? -errno : files_read(fd, out, ITEM_BYTES_MAX);
+    const char *name = is_input ? "standard input" : file;
+    files_close(fd);
+    if (err == -EFBIG) {
+        say("cannot enqueue %s: an item has at most %d bytes", name, ITEM_BYTES_MAX);
+    } else if (err) {
+        say_cannot("read", name, err);
+    } else if (buf_readable(out) == 0) {
+        say("cannot enqueue %s: it is empty", name);
+    }
+    return err || buf_readable(out) == 0 ? CTL_EXIT_FAILED : 0;
+}
+
+static int append_item(const char *queue, const struct buf *item)
+{
+    char name[64];
+    int err = files_make_directory(queue);
+    int fd = err ? err : files_create_znode(queue, "sequential", "item-", item);
+    if (fd == -EIO || fd == -ETIMEDOUT) {
+        say("the ensemble did not answer; %s may or may not have the item", queue);
+        return CTL_EXIT_UNAVAILABLE;
+    }
+    if (fd < 0) {
+        return say_cannot("add an item to", queue, fd);
+    }
+    ssize_t len = read(fd, name, sizeof(name));
+    if (len > 0) {
+        (void)files_write(STDOUT_FILENO, name, (size_t)len);
+    }
+    close(fd);
+    return 0;
+}
+
+int ctl_enqueue(const struct ctl_options *o)
+{
+    int status = 0;
+    for (int i = 1; !status && (i == 1 || i < o->operand_count); i++) {
+        struct buf item = BUF_EMPTY;
+        status = read_item(i < o->operand_count ? o->operands[i] : "-", &item);
+        if (signals_stop()) {
+            status = CTL_EXIT_SIGNAL + signals_stop();
+        } else if (!status) {
+            status = append_item(o->path, &item);
+        }
+        buf_fini(&item);
+    }
+    return status;
+}
+
+/* ---- one item ---------------------------------------------------------------------------------------------------------- */
+
+struct item {
+    const char *name;
+    char *path;
+    char *record; /* path of its .NAME.attempts */
+    int fd;       /* locked */
+    struct buf bytes;
+    struct report report;
+};
+
+static char *record_path(const char *dir, const char *name)
+{
+    return xasprintf("%s/.%s.attempts", dir, name);
+}
+
+/* -ENOENT: there is no such item, or not yet. -EWOULDBLOCK: another consumer has it. */
+static int claim(struct item *item)
+{
+    struct stat opened;
+    struct stat named;
+    int64_t created = 0;
+    item->fd = open(item->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (item->fd < 0 || fstat(item->fd, &opened) != 0) {
+        return errno == ELOOP || errno == ESTALE ? -ENOENT : -errno;
+    }
+    if (!S_ISREG(opened.st_mode) || opened.st_size == 0) {
+        return -ENOENT;
+    }
+    int err = signals_flock(item->fd, LOCK_EX, 0);
+    if (err) {
+        return err == -ENOLCK ? -EWOULDBLOCK : err; /* a scratch file, until it is stored */
+    }
+    if (stat(item->path, &named) != 0) {
+        return -errno;
+    }
+    if (named.st_ino != opened.st_ino) {
+        return -EWOULDBLOCK;
+    }
+    err = files_read_number(item->path, "czxid", &created);
+    if (!err) {
+        err = files_read(item->fd, &item->bytes, CHILD_OUTPUT_BYTES_MAX);
+    }
+    if (!err) {
+        err = files_read_report(item->record, &item->report);
+    }
+    char version[REPORT_VERSION_BYTES];
+    snprintf(version, sizeof(version), "0x%" PRIx64, (uint64_t)created);
+    if (!err && item->report.state == REPORT_UNKNOWN) {
+        say_cannot("understand", item->record, -EBADMSG);
+        return -EWOULDBLOCK;
+    }
+    if (strcmp(item->report.version, version) != 0) { /* of an earlier item with this name */
+        item->report = (struct report){ .state = REPORT_PENDING };
+        memcpy(item->report.version, version, sizeof(version));
+    } else if (item->report.state == REPORT_RUNNING) {
+        report_set(&item->report, REPORT_FAILED, "the consumer on %s did not finish",
+                   item->report.host);
+    }
+    return !err && buf_readable(&item->bytes) == 0 ? -ENOENT : err;
+}
+
+/* A read through the locked descriptor fails if the lock is lost, and the item may be another consumer's. */
+static int check_claim(const struct item *item)
+{
+    char byte;
+    return pread(item->fd, &byte, 1, 0) < 0 ? -errno : 0;
+}
+
+static int set_aside(const struct ctl_options *o, struct item *item)
+{
+    char *dir = o->failed ? xstrdup(o->failed) : xasprintf("%s/.failed", o->path);
+    char *name = xstrdup(item->name);
+    char *to = xasprintf("%s/%s", dir, name);
+    int err = files_make_directory(dir);
+    if (access(to, F_OK) == 0) {
+        free(name);
+        free(to);
+        name = xasprintf("%s.%s", item->name, item->report.version);
+        to = xasprintf("%s/%s", dir, name);
+    }
+    if (!err && renameat2(AT_FDCWD, item->path, AT_FDCWD, to, RENAME_NOREPLACE) != 0) {
+        err = -errno;
+    }
+    if (!err) {
+        say("%s is set aside as %s after %d attempts: %s", item->name, to, item->report.attempts,
+            item->report.message);
+        char *record = record_path(dir, name);
+        (void)files_store_report(record, &item->report);
+        unlink(item->record);
+        free(record);
+    }
+    free(to);
+    free(name);
+    free(dir);
+    return err;
+}
+
+/* Runs the command once, and notes the outcome in the item's report. */
+static int attempt(const struct ctl_options *o, struct item *item)
+{
+    struct report before = item->report;
+    struct supervisor_result result = { 0 };
+    char number[16];
+    snprintf(number, sizeof(number), "%d", ++item->report.attempts);
+    snprintf(item->report.host, sizeof(item->report.host), "%s", o->host);
+    report_set(&item->report, REPORT_RUNNING, "%s", "");
+    setenv("ZKFS_ATTEMPT", number, 1);
+    setenv("ZKFS_ITEM", item->name, 1);
+    const struct supervisor_job job = { .lock = item->fd,
+                                        .path = item->path,
+                                        .argv = o->command,
+                                        .input = files_open_memory(&item->bytes),
+                                        .timeout_ms = o->timeout_ms,
+                                        .outlasts_stop = true };
+    int err = job.input < 0 ? job.input : files_store_report(item->record, &item->report);
+    if (!err) {
+        err = supervisor_run(&job, &result);
+    }
+    files_close(job.input);
+    if (err) {
+        item->report = before;
+    } else if (result.end == SUPERVISOR_LOCK_LOST) {
+        return -ECANCELED;
+    } else if (result.end == SUPERVISOR_TIMED_OUT) {
+        report_set(&item->report, REPORT_FAILED, "the command timed out");
+    } else if (result.status != 0) {
+        report_set(&item->report, REPORT_FAILED, "the command exited with status %d",
+                   result.status);
+    } else {
+        item->report.state = REPORT_APPLIED;
+        return 0;
+    }
+    if (check_claim(item) == 0) {
+        (void)files_store_report(item->record, &item->report);
+    }
+    return err;
+}
+
+/* Keeps the lock between attempts, so that a single consumer keeps the order. */
+static int handle(const struct ctl_options *o, struct item *item)
+{
+    int err = 0;
+    while (!err && item->report.state != REPORT_APPLIED && !signals_stop()) {
+        err = check_claim(item);
+        if (!err && item->report.attempts >= o->attempts) {
+            return set_aside(o, item);
+        }
+        while (signals_take() != 0) { /* these came before there was a command */
+        }
+        if (!err && !signals_stop()) {
+            err = attempt(o, item);
+        }
+        if (!err && item->report.state == REPORT_FAILED && item->report.attempts < o->attempts) {
+            say("%s: attempt %d failed: %s", item->name, item->report.attempts,
+                item->report.message);
+            signals_sleep(signals_after(o->delay_ms));
+        }
+    }
+    if (item->report.state != REPORT_APPLIED) {
+        return err;
+    }
+    /* The name must still be this item's: a producer may have replaced it, or written new bytes. */
+    struct buf present = BUF_EMPTY;
+    err = files_read_path(item->path, &present);
+    if (!err && present.len == item->bytes.len &&
+        memcmp(present.data, item->bytes.data, present.len) == 0 && unlink(item->path) != 0) {
+        err = -errno;
+    }
+    if (!err || err == -ENOENT) {
+        unlink(item->record);
+    }
+    buf_fini(&present);
+    return err;
+}
+
+static int consume_item(const struct ctl_options *o, const char *name)
+{
+    struct item item = { .name = name,
+                         .path = xasprintf("%s/%s", o->path, name),
+                         .record = record_path(o->path, name) };
+    int err = claim(&item);
+    if (!err) {
+        err = handle(o, &item);
+    }
+    if (err && err != -ENOENT && err != -EWOULDBLOCK && err != -ECANCELED) {
+        say_cannot("consume", item.path, err);
+    }
+    files_close(item.fd);
+    buf_fini(&item.bytes);
+    free(item.record);
+    free(item.path);
+    return err;
+}
+
+/* ---- the queue --------------------------------------------------------------------------------------------------------- */
+
+static int is_item_name(const struct dirent *e)
+{
+    return e->d_name[0] != '.' && e->d_type != DT_DIR;
+}
+
+struct pass {
+    int left;      /* items that others have, or that met an error */
+    int permanent; /* such an error that will recur; 0: none */
+    bool has_consumed;
+};
+
+/* Tries each listed item, so that a backlog costs one listing. Items that others have are tried again each second, since a lock
+ * that ends raises no event. */
+static int consume_listed(const struct ctl_options *o, struct pass *pass)
+{
+    struct dirent **names;
+    int count = scandir(o->path, &names, is_item_name, alphasort);
+    if (count < 0) {
+        return -errno;
+    }
+    int64_t revisit_ms = signals_after(CTL_RETRY_MS);
+    int kept = 0; /* names before this index are to be revisited */
+    bool is_reachable = true;
+    for (int i = 0; i < count; i++) {
+        struct dirent *entry = names[i];
+        int err = signals_stop() || !is_reachable ? -EWOULDBLOCK : consume_item(o, entry->d_name);
+        pass->has_consumed = pass->has_consumed || !err;
+        if (files_is_permanent(err)) {
+            pass->permanent = err;
+        } else if (err && err != -ENOENT && err != -EWOULDBLOCK) {
+            is_reachable = false; /* going on would break the order */
+        }
+        if (err && err != -ENOENT) {
+            names[kept++] = entry;
+        } else {
+            free(entry);
+        }
+        if (!err && kept > 0 && clock_boot_ms() >= revisit_ms) {
+            i -= kept;
+            memmove(names + i + 1, names, (size_t)kept * sizeof(struct dirent *));
+            kept = 0;
+            revisit_ms = signals_after(CTL_RETRY_MS);
+        }
+    }
+    pass->left = kept;
+    while (kept > 0) {
+        free(names[--kept]);
+    }
+    free(names);
+    return is_reachable && !pass->permanent ? 0 : -EAGAIN;
+}
+
+int ctl_consume(const struct ctl_options *o)
+{
+    struct monitor monitor;
+    char real[PATH_MAX];
+    int err = monitor_init(&monitor);
+    if (err) {
+        return say_cannot("watch", o->path, err);
+    }
+    int status = 0;
+    while (!signals_stop() && !status) {
+        struct pass pass = { 0 };
+        monitor_begin(&monitor);
+        err = files_make_directory(o->path);
+        if (!err) {
+            err = monitor_resolve(&monitor, o->path, real);
+        }
+        monitor_end(&monitor);
+        if (!err) {
+            err = consume_listed(o, &pass);
+        }
+        if (!err && o->until_empty && !pass.has_consumed && pass.left == 0) {
+            err = files_reach_server(o->path);
+            if (!err) {
+                break;
+            }
+        }
+        if (err && err != -EAGAIN) {
+            say_cannot("consume", o->path, err);
+        }
+        if (files_is_permanent(err) || (pass.permanent && o->until_empty)) {
+            status = CTL_EXIT_UNAVAILABLE;
+        } else if (err) {
+            signals_sleep(signals_after(CTL_RETRY_MS));
+        } else if (!pass.has_consumed) {
+            int64_t deadline_ms = pass.left > 0 ? signals_after(CTL_RETRY_MS) : CTL_NEVER;
+            while (!signals_stop() && clock_boot_ms() < deadline_ms &&
+                   !monitor_wait(&monitor, -1, deadline_ms)) {
+                child_reap();
+            }
+        }
+    }
+    monitor_fini(&monitor);
+    return status;
+}

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * zkfsctl register: lists an instance while its command runs and is healthy.
+ *
+ * A child, the lister, runs the health checks and holds the znode. zkfsctl itself makes no call on the mount once the command
+ * runs, so it can stop the command while the daemon is frozen.
+ */
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "ctl/child.h"
+#include "ctl/core/words.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/monitor.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
+
+enum { UNLIST_WAIT_MS = 2000 };
+
+/* ---- the lister -------------------------------------------------------------------------------------------------------- */
+
+/* Returns the descriptor that holds the znode, or -errno. */
+static int list_instance(const struct ctl_options *o, const char *name)
+{
+    struct buf line = BUF_EMPTY;
+    buf_printf(&line, "%s\n", o->operands[1]);
+    int err = files_make_directory(o->path);
+    int fd = err ? err : files_create_znode(o->path, "service", name, &line);
+    buf_fini(&line);
+    if (fd == -EEXIST) {
+        say("cannot register in %s: another instance has the name %s; use --name", o->path, name);
+    } else if (fd < 0) {
+        say_cannot("register in", o->path, fd);
+    } else {
+        say("listed %s in %s", name, o->path);
+    }
+    return fd;
+}
+
+static bool check_health(const struct ctl_options *o, bool is_reported)
+{
+    const struct child_job job = { .role = "health check",
+                                   .script = o->health,
+                                   .timeout_ms = o->timeout_ms,
+                                   .is_abandonable = true };
+    char *failure = o->health ? child_run(&job) : NULL;
+    bool is_healthy = !failure;
+    if (failure && is_reported && !signals_stop()) {
+        say("not listed: %s", failure);
+    }
+    free(failure);
+    return is_healthy;
+}
+
+/* Waits until the next health check, or without one until the entry may be lost. */
+static void await_change(const struct ctl_options *o, struct monitor *m, const char *name,
+                         int entry)
+{
+    monitor_begin(m);
+    bool is_watched = monitor_add(m, o->path, name) == 0;
+    monitor_end(m);
+    if (o->health || !is_watched || entry < 0) {
+        signals_sleep(signals_after(o->interval_ms));
+    } else if (files_holds_znode(entry, o->path) && !signals_stop()) {
+        monitor_wait(m, entry, CTL_NEVER);
+    }
+}
+
+static int keep_listed(const struct ctl_options *o, const char *name)
+{
+    struct monitor monitor;
+    int entry = -1;
+    bool was_listed = false;
+    bool is_healthy = true;
+    (void)monitor_init(&monitor); /* without it the entry is polled */
+    while (!signals_stop()) {
+        is_healthy = check_health(o, is_healthy);
+        if (!signals_stop() && (!is_healthy || !files_holds_znode(entry, o->path))) {
+            files_close(entry);
+            entry = is_healthy ? list_instance(o, name) : -EAGAIN;
+            if ((files_is_permanent(entry) || entry == -EEXIST) && !was_listed && !signals_stop()) {
+                return CTL_EXIT_UNAVAILABLE;
+            }
+            was_listed = was_listed || entry >= 0;
+        }
+        await_change(o, &monitor, name, entry);
+    }
+    if (entry >= 0) {
+        close(entry);
+        (void)files_reach_server(o->path); /* its reply follows that of the delete */
+    }
+    return 0;
+}
+
+/* ---- the command ------------------------------------------------------------------------------------------------------- */
+
+static void stop_lister(struct child *lister)
+{
+    if (lister->status == CHILD_RUNNING) {
+        kill(lister->pid, SIGTERM);
+    }
+    if (!child_wait(lister, signals_after(UNLIST_WAIT_MS))) {
+        say("the mount does not confirm the removal of the instance");
+        child_signal(lister, SIGKILL);
+    }
+    child_release(lister);
+}
+
+/* Passes on all signals but the first stop signal, until the command ends or the deadline comes. With a lister it also returns
+ * when that ends, and at a stop signal. */
+static void attend(struct child *command, const struct child *lister, int64_t deadline_ms)
+{
+    static bool has_withheld_stop;
+    for (child_reap(); command->status == CHILD_RUNNING; child_reap()) {
+        for (int number; (number = signals_take()) != 0;) {
+            if (!has_withheld_stop && number == signals_stop()) {
+                has_withheld_stop = true;
+            } else if (command->pid > 0) {
+                child_signal(command, number);
+            }
+        }
+        bool is_unlisting = lister && (signals_stop() || lister->status != CHILD_RUNNING);
+        if (is_unlisting || clock_boot_ms() >= deadline_ms) {
+            return;
+        }
+        signals_poll(NULL, 0, deadline_ms);
+    }
+}
+
+static int run(const struct ctl_options *o, const char *name)
+{
+    struct child command = { .status = CHILD_RUNNING };
+    struct child lister;
+    int err = o->command ? child_start(&command, o->command, (int[]){ -1, -1, -1 }) : 0;
+    int forked = err ? err : child_fork(&lister, false);
+    if (forked < 0) {
+        return say_cannot("start", "a process", forked);
+    }
+    if (forked == 0) {
+        signals_init();
+        signal(SIGTTOU, SIG_IGN); /* it prints from a background process group */
+        _exit(keep_listed(o, name));
+    }
+    attend(&command, &lister, CTL_NEVER);
+    bool has_failed = lister.status > 0;
+    stop_lister(&lister);
+    if (!has_failed) {
+        attend(&command, NULL, signals_after(o->drain_ms));
+    }
+    if (!o->command) {
+        return has_failed ? CTL_EXIT_UNAVAILABLE : 0;
+    }
+    if (command.status == CHILD_RUNNING) {
+        child_signal(&command, signals_stop() ? signals_stop() : SIGTERM);
+        attend(&command, NULL, CTL_NEVER);
+    }
+    child_release(&command);
+    return has_failed ? CTL_EXIT_UNAVAILABLE : command.status;
+}
+
+int ctl_register(const struct ctl_options *o)
+{
+    const char *value = o->operands[1];
+    char *name;
+    if (o->name || words_is_name(value)) {
+        name = xstrdup(o->name ? o->name : value);
+    } else {
+        uint64_t hash = words_hash(WORDS_HASH_START, value, strlen(value));
+        name = xasprintf("%s-%08x", o->host, (unsigned)(hash >> 32));
+    }
+    int err = files_make_directory(o->path);
+    int status = files_is_permanent(err) ? say_cannot("register in", o->path, err) : run(o, name);
+    free(name);
+    return status;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/say.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/xalloc.h"
+#include "ctl/core/words.h"
+#include "ctl/ctl.h"
+
+static uint64_t last_hash;
+
+void say(const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    char *text = xvasprintf(format, ap);
+    va_end(ap);
+    struct buf line = BUF_EMPTY;
+    buf_append_str(&line, "zkfsctl: ");
+    words_escape(&line, text, strlen(text), WORDS_TERMINAL);
+    buf_append_str(&line, "\n");
+    fwrite(buf_head(&line), 1, buf_readable(&line), stderr);
+    last_hash = words_hash(WORDS_HASH_START, text, strlen(text));
+    buf_fini(&line);
+    free(text);
+}
+
+const char *say_reason(int err)
+{
+    switch (-err) {
+    case EMEDIUMTYPE:
+        return "not on a zkfs mount";
+    case ENOPKG:
+        return "the mount has no control directory; with control_name=, set ZKFS_CONTROL_NAME";
+    case EPROTONOSUPPORT:
+        return "the mount's daemon is too old to confirm locks";
+    case ETOOMANYREFS:
+        return "inotify is at its limit; raise fs.inotify.max_user_instances or max_user_watches";
+    case EHOSTDOWN:
+        return "the mount has no server";
+    case ENOTCONN:
+        return "the mount's daemon has ended";
+    default:
+        return strerror(-err);
+    }
+}
+
+int say_cannot(const char *verb, const char *path, int err)
+{
+    char *text = xasprintf("cannot %s %s: %s", verb, path, say_reason(err));
+    if (err != -EINTR && words_hash(WORDS_HASH_START, text, strlen(text)) != last_hash) {
+        say("%s", text);
+    }
+    free(text);
+    return CTL_EXIT_UNAVAILABLE;
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_SAY_H
+#define CTL_SAY_H
+
+/* Messages on standard error. Control characters are escaped, since names and errors come from other hosts. */
+
+void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Says "cannot VERB PATH: REASON", unless that was the last message: retries repeat it. Returns CTL_EXIT_UNAVAILABLE. */
+int say_cannot(const char *verb, const char *path, int err);
+
+/* strerror of -err, or what the error means on a mount. */
+const char *say_reason(int err);
+
+#endif

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* zkfsctl status: the health of mounts. A child probes each, all at once, so that a frozen daemon delays only that child. */
+#include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "ctl/child.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
+
+/* From best to worst. */
+enum health {
+    HEALTH_HEALTHY,
+    HEALTH_STALE,
+    HEALTH_OFFLINE,
+    HEALTH_DEAD,
+    HEALTH_UNAVAILABLE,
+    HEALTH_COUNT
+};
+
+static const struct {
+    const char *name;
+    int status;
+} healths[HEALTH_COUNT] = {
+    { "healthy", 0 },
+    { "stale", CTL_EXIT_STALE },
+    { "offline", CTL_EXIT_OFFLINE },
+    { "dead", CTL_EXIT_DEAD },
+    { "unavailable", CTL_EXIT_UNAVAILABLE },
+};
+
+/* In memory that is shared with the probe, which updates it before each call that may never return. */
+struct finding {
+    enum health health;
+    char reason[128];
+    char session[32];
+    char server[128];
+    char cache_age_s[24];
+    int64_t round_trip_us; /* 0: none was made */
+};
+
+struct probe {
+    char *path;
+    struct child child;
+    struct finding finding;
+};
+
+static void set_health(struct finding *f, enum health health, const char *reason)
+{
+    f->health = health;
+    snprintf(f->reason, sizeof(f->reason), "%s", reason);
+}
+
+static void copy_field(const char *session, const char *key, char *out, size_t size)
+{
+    const char *at = strstr(session, key);
+    if (at && at[strlen(key)] != '-') {
+        at += strlen(key);
+        snprintf(out, size, "%.*s", (int)strcspn(at, "\n"), at);
+    }
+}
+
+static void set_failure(struct finding *f, int err)
+{
+    enum health health = HEALTH_UNAVAILABLE;
+    if (err == -ENOTCONN || err == -ECONNABORTED) {
+        health = HEALTH_DEAD;
+    } else if (err == -EHOSTDOWN) {
+        health = HEALTH_OFFLINE;
+    } else if (err == -ETIMEDOUT || err == -EIO) {
+        health = HEALTH_STALE;
+    }
+    set_health(f, health, say_reason(err));
+}
+
+static void examine(const char *path, struct finding *f)
+{
+    struct buf text = BUF_EMPTY;
+    char state[32] = "connected"; /* if only a subdirectory is visible, the round trip decides */
+    struct statfs fs;
+    int err = statfs(path, &fs) == 0 ? 0 : -errno; /* the daemon answers this from memory */
+    if (!err) {
+        set_health(f, HEALTH_STALE, "the server does not answer");
+        err = files_read_session(path, &text);
+    }
+    char *session = buf_take_str(&text);
+    copy_field(session, "\nstate ", state, sizeof(state));
+    copy_field(session, "session ", f->session, sizeof(f->session));
+    copy_field(session, "\nserver ", f->server, sizeof(f->server));
+    if (strstr(session, "\ncache serving\n")) {
+        copy_field(session, "\ncache_age_s ", f->cache_age_s, sizeof(f->cache_age_s));
+    }
+    if (err && (err != -ENOENT || access(path, F_OK) != 0)) {
+        set_failure(f, files_check_mount(path) == -EMEDIUMTYPE ? -EMEDIUMTYPE : err);
+    } else if (strcmp(state, "offline") == 0) {
+        set_health(f, HEALTH_OFFLINE, "no server for longer than the session timeout");
+    } else if (strcmp(state, "read-only") == 0) {
+        set_health(f, HEALTH_STALE, "its server has no quorum");
+    } else if (strcmp(state, "connected") != 0) {
+        set_health(f, HEALTH_STALE, "connecting");
+    } else {
+        err = files_check_mount(path);
+        int64_t asked_us = clock_now_us();
+        if (!err) {
+            err = files_ask_server(path);
+        }
+        if (err) {
+            set_failure(f, err);
+        } else {
+            f->round_trip_us = clock_now_us() - asked_us + 1;
+            set_health(f, HEALTH_HEALTHY, "");
+        }
+    }
+    free(session);
+}
+
+static int run_probes(struct probe *probes, size_t count, int64_t timeout_ms)
+{
+    size_t size = count * sizeof(struct finding);
+    struct finding *shared =
+        mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) {
+        return -errno;
+    }
+    int64_t deadline_ms = signals_after(timeout_ms);
+    for (size_t i = 0; i < count; i++) {
+        set_health(&shared[i], HEALTH_DEAD, "the daemon does not answer");
+        int forked = child_fork(&probes[i].child, false);
+        if (forked < 0) {
+            return forked;
+        }
+        if (forked == 0) {
+            /* It may be stuck beyond SIGKILL, and must not keep the caller's pipes open. */
+            for (int fd = 0; fd <= STDERR_FILENO; fd++) {
+                close(fd);
+            }
+            examine(probes[i].path, &shared[i]);
+            _exit(0);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!child_wait(&probes[i].child, deadline_ms)) {
+            child_signal(&probes[i].child, SIGKILL);
+        }
+        child_release(&probes[i].child);
+        probes[i].finding = shared[i];
+    }
+    munmap(shared, size);
+    return 0;
+}
+
+/* ---- output ------------------------------------------------------------------------------------------------------------ */
+
+static void print_text(struct buf *out, const char *before, const char *text,
+                       enum words_syntax syntax)
+{
+    buf_append_str(out, before);
+    words_escape(out, text, strlen(text), syntax);
+}
+
+static void print_line(struct buf *out, const struct probe *p)
+{
+    const struct finding *f = &p->finding;
+    print_text(out, "", p->path, WORDS_TERMINAL);
+    buf_printf(out, ": %s%s%s", healths[f->health].name, f->reason[0] ? ": " : "", f->reason);
+    if (f->server[0]) {
+        print_text(out, ", server ", f->server, WORDS_TERMINAL);
+    }
+    if (f->round_trip_us) {
+        buf_printf(out, ", round trip %.1f ms", (double)f->round_trip_us / 1e3);
+    }
+    if (f->cache_age_s[0]) {
+        buf_printf(out, ", serving a disk cache that is %lld s old",
+                   strtoll(f->cache_age_s, NULL, 10));
+    }
+    buf_append_str(out, "\n");
+}
+
+static void print_json(struct buf *out, const struct probe *p)
+{
+    const struct finding *f = &p->finding;
+    print_text(out, "{\"path\":\"", p->path, WORDS_JSON);
+    print_text(out, "\",\"health\":\"", healths[f->health].name, WORDS_JSON);
+    print_text(out, "\",\"reason\":\"", f->reason, WORDS_JSON);
+    print_text(out, "\",\"session\":\"", f->session, WORDS_JSON);
+    print_text(out, "\",\"server\":\"", f->server, WORDS_JSON);
+    buf_append_str(out, "\"");
+    if (f->round_trip_us) {
+        buf_printf(out, ",\"round_trip_ms\":%.3f", (double)f->round_trip_us / 1e3);
+    }
+    if (f->cache_age_s[0]) {
+        buf_printf(out, ",\"cache_age_s\":%lld", strtoll(f->cache_age_s, NULL, 10));
+    }
+    buf_append_str(out, "}");
+}
+
+static void print_prometheus(struct buf *out, const struct probe *probes, size_t count)
+{
+    buf_append_str(out, "# HELP zkfs_mount_health 1 for the state that the mount is in.\n"
+                        "# TYPE zkfs_mount_health gauge\n");
+    for (size_t i = 0; i < count; i++) {
+        for (enum health h = 0; h < HEALTH_COUNT; h++) {
+            print_text(out, "zkfs_mount_health{path=\"", probes[i].path, WORDS_PROMETHEUS);
+            buf_printf(out, "\",state=\"%s\"} %d\n", healths[h].name,
+                       probes[i].finding.health == h);
+        }
+    }
+    buf_append_str(out, "# HELP zkfs_mount_round_trip_seconds Time of one request to the server.\n"
+                        "# TYPE zkfs_mount_round_trip_seconds gauge\n");
+    for (size_t i = 0; i < count; i++) {
+        if (probes[i].finding.round_trip_us) {
+            print_text(out, "zkfs_mount_round_trip_seconds{path=\"", probes[i].path,
+                       WORDS_PROMETHEUS);
+            buf_printf(out, "\"} %.6f\n", (double)probes[i].finding.round_trip_us / 1e6);
+        }
+    }
+}
+
+static int print_findings(const struct ctl_options *o, const struct probe *probes, size_t count)
+{
+    struct buf out = BUF_EMPTY;
+    enum health worst = count > 0 ? HEALTH_HEALTHY : HEALTH_UNAVAILABLE;
+    for (size_t i = 0; i < count; i++) {
+        if (o->json) {
+            buf_append_str(&out, i == 0 ? "[" : ",");
+            print_json(&out, &probes[i]);
+        } else if (!o->prometheus) {
+            print_line(&out, &probes[i]);
+        }
+        if (probes[i].finding.health > worst) {
+            worst = probes[i].finding.health;
+        }
+    }
+    if (o->json) {
+        buf_append_str(&out, count == 0 ? "[]\n" : "]\n");
+    } else if (o->prometheus) {
+        print_prometheus(&out, probes, count);
+    }
+    int err = files_write(STDOUT_FILENO, buf_head(&out), buf_readable(&out));
+    buf_fini(&out);
+    return err ? say_cannot("write", "standard output", err) : healths[worst].status;
+}
+
+/* ---- which mounts ------------------------------------------------------------------------------------------------------ */
+
+static void add_probe(struct buf *array, const char *path)
+{
+    for (size_t at = 0; at < array->len; at += sizeof(struct probe)) {
+        if (strcmp(((const struct probe *)(array->data + at))->path, path) == 0) {
+            return;
+        }
+    }
+    const struct probe probe = { .path = xstrdup(path) };
+    buf_append(array, &probe, sizeof(probe));
+}
+
+static void add_all_mounts(struct buf *array)
+{
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    if (!table) {
+        say_cannot("read", "/proc/self/mounts", -errno);
+        return;
+    }
+    for (const struct mntent *m; (m = getmntent(table)) != NULL;) {
+        if (strcmp(m->mnt_type, "fuse.zkfs") == 0) {
+            add_probe(array, m->mnt_dir);
+        }
+    }
+    endmntent(table);
+    if (array->len == 0) {
+        say("there is no zkfs mount");
+    }
+}
+
+int ctl_status(const struct ctl_options *o)
+{
+    struct buf array = BUF_EMPTY;
+    for (int i = 0; i < o->operand_count; i++) {
+        add_probe(&array, o->operands[i]);
+    }
+    if (o->operand_count == 0) {
+        add_all_mounts(&array);
+    }
+    struct probe *probes = (struct probe *)array.data;
+    size_t count = array.len / sizeof(*probes);
+    int err = count > 0 ? run_probes(probes, count, o->timeout_ms) : 0;
+    int status = err ? say_cannot("start", "a process", err) : print_findings(o, probes, count);
+    for (size_t i = 0; i < count; i++) {
+        free(probes[i].path);
+    }
+    buf_fini(&array);
+    return status;
+}

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl lock and barrier."""
+import os
+import signal
+
+import pytest
+
+from harness.bench import BROKEN_LINE
+from harness.ctl import ZKFSCTL, await_log, children_of, is_alive
+from harness.terminal import Terminal
+from harness.waiting import wait_for
+
+# Survives SIGTERM, as does its child, which writes its pid.
+STUBBORN = ["sh", "-c", "trap 'echo term >>signals' TERM; (trap '' TERM; exec sleep 1000) & echo $! >pid; while :; do wait; done"]
+# Prints the state of that process, if it still exists.
+LOOKS = ["sh", "-c", "cut -d' ' -f3 /proc/$(cat pid)/stat 2>/dev/null | grep -v Z; true"]
+
+
+def await_pid(ctl):
+    return int(wait_for("the command runs", lambda: ctl.lines("pid"))[0])
+
+
+def test_lock_excludes_flock_and_kazoo_and_passes_status_and_fence(bench, ctl, mount, zk):
+    path = mount / "jobs/a"
+    first, second = (ctl.run("lock", path, "--", "sh", "-c", "echo $ZKFS_FENCE; exit 7") for _ in range(2))
+    assert first.returncode == 7 and 0 < int(first.stdout) < int(second.stdout)
+    with zk.Lock("/jobs/a"):
+        assert ctl.run("lock", path, "--nonblock", "--", "true").returncode == 75
+        assert ctl.run("lock", path, "--timeout", "50ms", "--", "true").returncode == 75
+    holder = ctl.start("lock", path, "--name", "me", "--", "sh", "-c", "echo $$ >pid; exec sleep 1000")
+    await_pid(ctl)
+    assert zk.get("/jobs/a/leader")[0] == b"me\n"
+    assert not zk.Lock("/jobs/a").acquire(blocking=False)
+    assert bench.run(["flock", "-n", path / ".zk/lock", "true"], check=False).returncode == 1
+    assert holder.terminate() == 128 + signal.SIGTERM
+    assert ctl.run("lock", path, "--nonblock", "--", "true").returncode == 0
+
+
+def test_what_the_command_leaves_behind_is_ended(ctl, mount):
+    assert ctl.run("lock", mount / "l", "--", "sh", "-c", "sleep 1000 & echo $! >pid").returncode == 0
+    assert not is_alive(await_pid(ctl))
+
+
+@pytest.mark.slow
+@pytest.mark.own_server(tickTime=500)
+@pytest.mark.parametrize("fault", ["partition", "frozen daemon", "killed zkfsctl", "killed supervisor"])
+def test_group_has_ended_before_the_next_holder_runs(bench, ctl, new_mount, tap, fault):
+    bench.expect_log(BROKEN_LINE, " WARN +lock lost")
+    here, there = new_mount("here", hosts=tap.hosts, options=["session_timeout=4"]), new_mount("there")
+    holder = ctl.start("lock", here / "l", "--", *STUBBORN)
+    await_pid(ctl)
+    holder.killed_by_test = True
+    {
+        "partition": tap.hold,
+        "frozen daemon": lambda: here.process.signal(signal.SIGSTOP),
+        "killed zkfsctl": holder.kill9,
+        "killed supervisor": lambda: os.kill(children_of(holder.pid)[0], signal.SIGKILL),
+    }[fault]()
+    successor = ctl.run("lock", there / "l", "--", *LOOKS)
+    tap.release()
+    here.process.signal(signal.SIGCONT)
+    assert (successor.returncode, successor.stdout) == (0, "")
+    assert holder.wait() == {"killed zkfsctl": -9, "killed supervisor": 137}.get(fault, 76)
+
+
+def test_group_is_killed_with_both_processes_of_zkfsctl(ctl, mount):
+    holder = ctl.start("lock", mount / "l", "--", *STUBBORN)
+    pid = await_pid(ctl)
+    holder.signal(signal.SIGSTOP)
+    wait_for("zkfsctl has stopped", holder.stands_still)
+    os.kill(children_of(holder.pid)[0], signal.SIGKILL)
+    wait_for("the kernel has killed the group", lambda: not is_alive(pid))
+    holder.kill9()
+
+
+def test_leader_campaigns_again_after_a_loss(bench, ctl, mount, zk):
+    bench.expect_log(" WARN +lock lost")
+    leader = ctl.start("lock", mount / "e", "--campaign", "--", "sh", "-c", "echo leads >>log; exec sleep 1000")
+    ctl.await_lines("log", ["leads"])
+    for name in set(zk.get_children("/e")) - {"leader"}:
+        zk.delete(f"/e/{name}")
+    ctl.await_lines("log", ["leads", "leads"])
+    await_log(leader, "lost the lock")
+
+
+def test_command_can_read_the_terminal(bench, mount):
+    script = f"{ZKFSCTL} lock {mount / 'l'} -- sh -c 'read a; echo inner $a'; read b; echo outer $b"
+    terminal = Terminal(bench, ["sh", "-c", script])
+    for word, answer in (("one", "inner one"), ("two", "outer two")):
+        terminal.press(f"{word}\n")
+        terminal.wait_to_see(answer)
+    assert terminal.end() == 0
+
+
+def test_barrier_can_be_reused_and_ignores_the_dead(bench, ctl, mount):
+    path = mount / "b"
+    dead = ctl.start("barrier", path, 2, "--name", "dead")
+    mount.shows("b/dead")
+    dead.kill9()
+    mount.write("b/.ready", b"zkfsctl 1\nstate running\nversion 0x1\n")  # as a crash leaves it
+    assert ctl.run("barrier", path, 2, "--timeout", "0.1", "--", "touch", "early").returncode == 75
+    rounds = f"for r in 1 2 3 4; do {ZKFSCTL} barrier {path} 3 --name $0 -- sh -c 'echo $0 >>log' $r || exit; done"
+    members = [bench.spawn(["sh", "-c", rounds, name], name) for name in "abc"]
+    assert [member.wait() for member in members] == [0, 0, 0]
+    assert ctl.lines("log") == sorted("1234" * 3)
+    assert os.listdir(path) == [] and not bench.path("early").exists()

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl status, the command line, and where the program runs."""
+import json
+import re
+import shutil
+import signal
+
+import pytest
+
+from harness.bench import REPO
+from harness.ctl import ZKFSCTL, Ctl
+from harness.waiting import wait_for
+
+VERBS = ["follow", "wait", "lock", "register", "enqueue", "consume", "barrier", "status"]
+
+
+@pytest.mark.own_server(tickTime=500)
+def test_status_tells_healthy_from_stale_offline_and_dead(ctl, new_mount, tap):
+    mount = new_mount('a "b', hosts=tap.hosts, options=["session_timeout=2"])
+
+    def status(*more):
+        done = ctl.run("status", "--json", *more)
+        (found,) = [entry for entry in json.loads(done.stdout) if entry["path"] == str(mount.path)]
+        return done.returncode, found["health"]
+
+    assert status("--timeout", 60, mount.path) == (0, "healthy")
+    assert status("--timeout", 60)[1] == "healthy"
+    metrics = ctl.run("status", "--prometheus", "--timeout", 60, mount.path).stdout
+    assert 'a \\"b",state="healthy"} 1\n' in metrics
+    mount.process.signal(signal.SIGSTOP)
+    wait_for("the daemon has stopped", mount.process.stands_still)
+    frozen = status("--timeout", 0.1, mount.path)
+    mount.process.signal(signal.SIGCONT)
+    assert frozen == (5, "dead")
+    tap.hold()
+    wait_for("a silent server makes it stale", lambda: status("--timeout", 0.1, mount.path) == (3, "stale"))
+    tap.cut()
+    tap.release()
+    wait_for("it is offline", lambda: status(mount.path) == (4, "offline"), pause=0.1)
+
+
+def test_path_that_is_not_on_a_mount_is_refused(bench):
+    for words in (
+        "follow x -- true", "wait x --group g", "lock x -- true", "register x v", "enqueue x", "consume x -- true",
+        "barrier x 1", "status x",
+    ):
+        done = Ctl(bench).run(*words.split(), stdin="item")
+        assert done.returncode == 69 and "not on a zkfs mount" in done.stderr + done.stdout, words
+    assert not bench.path("x").exists()
+
+
+def test_wrong_command_lines(bench):
+    for words, message in {
+        "": "usage",
+        "folow": "unknown command",
+        "follow x": "give --to",
+        "follow x --to": "needs a value",
+        "follow x --to y --group x/g": "inside the source",
+        "follow x --to y --timeout soon": "takes a time",
+        "lock x true": "a command must follow --",
+        "lock x --": "the command is missing",
+        "lock x --name a/b -- true": "must be a file name",
+        "wait x": "--group is missing",
+        "barrier x 0": "must be a number",
+        "status --json=1": "takes no value",
+        "status -": None,
+    }.items():
+        done = Ctl(bench).run(*words.split())
+        assert (done.returncode == 2 and message in done.stderr) if message else done.returncode == 69, words
+
+
+def test_manual_and_completion_have_every_option(bench):
+    page = (REPO / "docs/man/zkfsctl.1").read_text()
+
+    def complete(*words):
+        script = f'. {REPO}/completions/zkfsctl; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _zkfsctl "$1" "${{!#}}"; echo "${{COMPREPLY[@]}}"'
+        return bench.run(["bash", "-c", script, "bash", ZKFSCTL, *words]).stdout.split()
+
+    assert complete("") == [*VERBS, "--help", "--version"]
+    for verb in VERBS:
+        section = re.search(rf"^\.Ss {verb}\n(.*?)^\.S[sh] ", page, re.M | re.S)[1]
+        assert complete(verb, "--") == [*("-" + name for name in re.findall(r"^\.It Fl (\S+)", section, re.M)), "--help"]
+
+
+@pytest.mark.no_sanitizer("the container has no /proc, and no library but libc")
+def test_ordinary_user_in_a_container_with_only_a_part_of_the_mount(bench, new_mount):
+    mount = new_mount(options=["allow_other", "umask=0"])
+    (mount / "part").mkdir()
+    mount.write("part/conf", b"value\n")
+    root = bench.path("root")
+    for program in (ZKFSCTL, "/bin/sh"):
+        for file in re.findall(r"/\S+", bench.run(["ldd", program]).stdout):
+            (root / file[1:]).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(file, root / file[1:])
+    for name in ("bin", "zk", "etc", "dev"):
+        (root / name).mkdir()
+    (root / "etc").chmod(0o777)
+    (root / "dev/null").touch()
+    shutil.copy(ZKFSCTL, root / "bin")
+    shutil.copy("/bin/sh", root / "bin")
+    script = """set -e
+        zkfsctl status /zk --timeout 60 >/etc/log
+        zkfsctl follow /zk/conf --to /etc/conf --group /zk/g --check true &
+        zkfsctl wait /zk/conf --group /zk/g --hosts 1 >/etc/log
+        kill $!; wait
+        zkfsctl lock /zk/l -- zkfsctl enqueue /zk/q /etc/conf >/etc/log
+        zkfsctl consume /zk/q --until-empty -- sh -c 'read item; echo $item'
+    """
+    enter = f'mount --bind {mount / "part"} {root}/zk && exec chroot --userspec=65534:65534 {root} /bin/sh -c "$0"'
+    assert bench.run(["unshare", "-m", "sh", "-c", enter, script]).stdout == "value\n"

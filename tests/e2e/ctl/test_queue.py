@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl enqueue and consume."""
+import os
+
+from harness.waiting import wait_for
+
+ITEM_BYTES_MAX = 255 * 4096
+
+
+def test_items_arrive_whole_and_in_order(bench, ctl, mount):
+    items = [b"%d\0\n" % number for number in range(10)] + [os.urandom(ITEM_BYTES_MAX)]
+    for number, item in enumerate([*items, b"x" * (ITEM_BYTES_MAX + 1), b""]):
+        bench.path(str(number)).write_bytes(item)
+    assert len(ctl.run("enqueue", mount / "q", *range(11)).stdout.split()) == 11
+    assert [ctl.run("enqueue", mount / "q", invalid).returncode for invalid in (11, 12, "missing")] == [1, 1, 1]
+    mount.write("q/being-copied", b"")
+    assert ctl.run("consume", mount / "q", "--", "no-such-program").returncode == 127
+    assert ctl.run("consume", mount / "q", "--until-empty", "--", "sh", "-c", "cat >>got").returncode == 0
+    assert bench.path("got").read_bytes() == b"".join(items)
+    assert os.listdir(mount / "q") == ["being-copied"]
+
+
+def test_item_that_keeps_failing_is_set_aside(ctl, mount):
+    name = ctl.run("enqueue", mount / "q", stdin="bad\n").stdout.strip()
+    ctl.run("enqueue", mount / "q", stdin="good\n")
+    handler = ["--", "sh", "-c", 'read item; echo "$item $ZKFS_ATTEMPT" >>log; [ $item = good ]']
+    assert ctl.run("consume", mount / "q", "--until-empty", "--attempts", 2, "--delay", 0, *handler).returncode == 0
+    assert ctl.lines("log") == ["bad 1", "bad 2", "good 1"]
+    assert mount.read(f"q/.failed/{name}") == b"bad\n"
+    record = mount.read(f"q/.failed/.{name}.attempts")
+    assert record.startswith(b"zkfsctl 1\n") and b"exited with status 1" in record
+
+
+def test_item_of_a_dead_consumer_returns(ctl, new_mount):
+    here, there = new_mount("here"), new_mount("there")
+    first = ctl.start("consume", here / "q", "--", "sh", "-c", "cat >>log; exec sleep 1000")
+    ctl.run("enqueue", there / "q", stdin="a\n")
+    ctl.await_lines("log", ["a"])
+    ctl.start("consume", there / "q", "--", "sh", "-c", 'echo "$(cat) $ZKFS_ATTEMPT" >>log')
+    ctl.run("enqueue", there / "q", stdin="b\n")
+    ctl.await_lines("log", ["a", "b 1"])
+    first.kill9()
+    ctl.await_lines("log", ["a", "b 1", "a 2"])
+    wait_for("the queue is empty", lambda: not os.listdir(there / "q"))
+
+
+def test_stop_lets_the_attempt_finish(bench, ctl, mount):
+    ctl.run("enqueue", mount / "q", stdin="a\n")
+    second = ctl.run("enqueue", mount / "q", stdin="b\n").stdout.split()
+    consumer = ctl.start("consume", mount / "q", "--", "sh", "-c", "cat >>log; until [ -e go ]; do sleep 0.02; done")
+    ctl.await_lines("log", ["a"])
+    consumer.popen.terminate()
+    bench.path("go").touch()
+    assert consumer.wait() == 0
+    assert os.listdir(mount / "q") == second

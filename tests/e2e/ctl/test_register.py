@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl register."""
+import signal
+
+from harness.ctl import await_log, is_alive
+from harness.waiting import wait_for
+
+
+def test_listed_while_healthy_and_removed_before_the_signal(bench, ctl, mount, zk):
+    server = f"trap 'ls {mount / 'web'} >at-term; exit 3' TERM; echo up >log; while :; do sleep 0.02; done"
+    health = ["--health", "test -e healthy", "--interval", "20ms", "--drain", 0]
+    instance = ctl.start("register", mount / "web", "10.0.0.7:80", *health, "--", "sh", "-c", server)
+    await_log(instance, "not listed")
+    assert zk.get_children("/web") == []
+    bench.path("healthy").touch()
+    await_log(instance, "listed 10.0.0.7:80")
+    assert zk.get("/web/10.0.0.7:80")[0] == b"10.0.0.7:80\n"
+    bench.path("healthy").unlink()
+    wait_for("it is removed", lambda: not zk.get_children("/web"))
+    bench.path("healthy").touch()
+    await_log(instance, "listed 10.0.0.7:80", 2)
+    ctl.await_lines("log", ["up"])
+    assert instance.terminate() == 3
+    assert bench.path("at-term").read_text() == ""
+
+
+def test_entry_returns_and_ends_with_the_process(ctl, mount, zk):
+    instance = ctl.start("register", mount / "web", "v", "--", "sh", "-c", "echo $$ >pid; exec sleep 1000")
+    await_log(instance, "listed v")
+    twin = ctl.run("register", mount / "web", "v", "--", "sleep", "1000")
+    assert twin.returncode == 69 and "another instance has the name v" in twin.stderr
+    zk.delete("/web/v")
+    await_log(instance, "listed v", 2)
+    pid = int(wait_for("the command runs", lambda: ctl.lines("pid"))[0])
+    instance.kill9()
+    wait_for("both are gone", lambda: not zk.get_children("/web") and not is_alive(pid))
+    assert ctl.run("register", mount / "web", "v", "--", "false").returncode == 1
+    wait_for("it is removed", lambda: not zk.get_children("/web"))
+
+
+def test_command_is_stopped_while_the_daemon_is_frozen(ctl, mount):
+    instance = ctl.start("register", mount / "web", "v", "--drain", 0, "--", "sleep", "1000")
+    await_log(instance, "listed v")
+    mount.process.signal(signal.SIGSTOP)
+    try:
+        assert instance.terminate() == 128 + signal.SIGTERM
+    finally:
+        mount.process.signal(signal.SIGCONT)

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <signal.h>
+#include <stdlib.h>
+
+#include "ctl/core/lease.h"
+#include "ctl/core/report.h"
+#include "ctl/core/words.h"
+
+static void test_lease_terminates_at_a_third_and_kills_at_half(void **state)
+{
+    struct lease lease = { .phase = LEASE_HELD };
+    (void)state;
+    lease_confirm(&lease, 1000, 6000);
+    assert_int_equal(lease.renew_ms, 1600);
+    assert_int_equal(lease_step(&lease, 2999), 0);
+    lease_confirm(&lease, 2000, 6000);
+    assert_int_equal(lease_step(&lease, 3999), 0);
+    assert_int_equal(lease_step(&lease, 4000), SIGTERM);
+    lease_confirm(&lease, 4001, 6000); /* too late */
+    assert_int_equal(lease_deadline(&lease), 5000);
+    assert_int_equal(lease_step(&lease, 4999), 0);
+    assert_int_equal(lease_step(&lease, 5000), SIGKILL);
+    assert_int_equal(lease_step(&lease, 9000), 0);
+}
+
+static void test_lost_lock_kills_at_once_and_surrender_does_not(void **state)
+{
+    struct lease lease = { .phase = LEASE_HELD };
+    (void)state;
+    lease_confirm(&lease, 1000, 6000);
+    lease_surrender(&lease);
+    assert_int_equal(lease_step(&lease, 1001), SIGTERM);
+    assert_int_equal(lease_step(&lease, 1002), 0);
+    lease_confirm(&lease, 1003, 0);
+    assert_int_equal(lease_step(&lease, 1003), SIGKILL);
+}
+
+static struct report parse(const char *text)
+{
+    struct report r;
+    report_parse(&r, text, strlen(text));
+    return r;
+}
+
+static void test_report_has_a_stable_format(void **state)
+{
+    static const char text[] = "zkfsctl 1\nstate failed\nversion v\nhost h\nattempts 2\n\na\nb\n";
+    struct buf out = BUF_EMPTY;
+    struct report r = parse(text);
+    (void)state;
+    assert_string_equal(r.message, "a\nb");
+    report_format(&r, &out);
+    char *again = buf_take_str(&out);
+    assert_string_equal(again, text);
+    free(again);
+    assert_int_equal(parse("").state, REPORT_NONE);
+    assert_int_equal(parse("zkfsctl 1\nnew\nkey x\nstate applied").state, REPORT_APPLIED);
+    assert_int_equal(parse("zkfsctl 2\nstate applied\n").state, REPORT_UNKNOWN);
+    assert_int_equal(parse("zkfsctl 1\nstate new\n").state, REPORT_UNKNOWN);
+    assert_true(words_hash(WORDS_HASH_START, "a", 1) == UINT64_C(0xaf63dc4c8601ec8c));
+}
+
+static void test_long_message_is_cut_between_characters(void **state)
+{
+    struct report r;
+    (void)state;
+    report_set(&r, REPORT_FAILED, "%*s\xc3\xa4", REPORT_MESSAGE_BYTES - 2, "");
+    assert_int_equal(strlen(r.message), REPORT_MESSAGE_BYTES - 2);
+}
+
+static bool holds(const char *text, bool is_vacant)
+{
+    struct report turn = parse(text);
+    struct report outcome = { .state = REPORT_PENDING };
+    bool result = report_holds_version(&turn, is_vacant, "v", &outcome);
+    assert_int_equal(outcome.state, result ? REPORT_HELD : REPORT_PENDING);
+    return result;
+}
+
+static void test_failed_abandoned_or_unknown_turn_holds_the_version(void **state)
+{
+    (void)state;
+    assert_true(holds("zkfsctl 1\nstate failed\nversion v\n", false));
+    assert_true(holds("zkfsctl 1\nstate running\nversion v\n", true));
+    assert_true(holds("zkfsctl 2\n", false));
+    assert_false(holds("zkfsctl 1\nstate running\nversion v\n", false));
+    assert_false(holds("zkfsctl 1\nstate failed\nversion other\n", true));
+    assert_false(holds("zkfsctl 1\nstate applied\nversion v\n", true));
+    assert_false(holds("", true));
+}
+
+static void test_durations(void **state)
+{
+    static const struct {
+        const char *text;
+        int64_t ms; /* -1: invalid */
+    } cases[] = { { "0", 0 },       { "2", 2000 },     { ".25", 250 },
+                  { "250ms", 250 }, { "1.5m", 90000 }, { "0.0001", 1 },
+                  { "", -1 },       { ".", -1 },       { "-1", -1 },
+                  { "1.2.3", -1 },  { "1x", -1 },      { "99999999999999999999h", -1 } };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        int64_t ms = -1;
+        assert_int_equal(words_parse_duration(cases[i].text, &ms), cases[i].ms >= 0);
+        assert_int_equal(ms, cases[i].ms);
+    }
+}
+
+static void assert_escaped(enum words_syntax syntax, const char *expected)
+{
+    static const char text[] = "\"\\\n\x1b\xff\xc3\xa4";
+    struct buf out = BUF_EMPTY;
+    words_escape(&out, text, strlen(text), syntax);
+    char *escaped = buf_take_str(&out);
+    assert_string_equal(escaped, expected);
+    free(escaped);
+}
+
+static void test_escapes_and_names(void **state)
+{
+    (void)state;
+    assert_escaped(WORDS_TERMINAL, "\"\\\n\\x1b\\xff\xc3\xa4");
+    assert_escaped(WORDS_JSON, "\\\"\\\\\\n\\u001b\\\\xff\xc3\xa4");
+    assert_escaped(WORDS_PROMETHEUS, "\\\"\\\\\\n\\\\x1b\\\\xff\xc3\xa4");
+    assert_true(words_is_name("[::1]:80 \xc3\xa4"));
+    assert_false(words_is_name(""));
+    assert_false(words_is_name(".."));
+    assert_false(words_is_name("a/b"));
+    assert_false(words_is_name("a\n"));
+    assert_false(words_is_name("\xf0\x9f\x98\x80"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_lease_terminates_at_a_third_and_kills_at_half),
+        cmocka_unit_test(test_lost_lock_kills_at_once_and_surrender_does_not),
+        cmocka_unit_test(test_report_has_a_stable_format),
+        cmocka_unit_test(test_long_message_is_cut_between_characters),
+        cmocka_unit_test(test_failed_abandoned_or_unknown_turn_holds_the_version),
+        cmocka_unit_test(test_durations),
+        cmocka_unit_test(test_escapes_and_names),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
