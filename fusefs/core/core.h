@@ -110,7 +110,7 @@ struct core {
     struct htable files; /* struct handle by fh, until it is freed */
     uint64_t last_fh;    /* of files and directories */
     struct deferred_creates creates;
-    struct list appenders; /* struct handle, oldest first; see append_writeback.h */
+    struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
     struct writeback_timer writeback;
     bool has_warned_of_mode; /* posix.h */
 

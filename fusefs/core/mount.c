@@ -13,7 +13,7 @@
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/compat/compat.h"
 #include "fusefs/core/compat/deferred_unlink.h"
-#include "fusefs/core/control/control_deferred.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -276,7 +276,7 @@ void mount_each_unstored(const struct core *core,
     list_for_each (l, &core->creates.files) {
         const struct memfile *s = list_entry(l, struct memfile, link);
         if (!s->inode->dead && (!s->is_new || s->is_complete || s->appends)) {
-            fn(arg, s->inode->path, s->data, s->len);
+            fn(arg, s->inode->path, s->buffer.data, s->buffer.len);
         }
     }
 }

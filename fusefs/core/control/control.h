@@ -5,7 +5,7 @@
 /*
  * The control directory of each directory: D/.zk/data (a handle on D's own data), and generated text:
  * D/.zk/stat, D/.zk/acl, ROOT/.zk/session, ROOT/.zk/stats (control_file.h); D/.zk/lock, an empty file to lock D by;
- * and directories in which znodes of other kinds are made: ephemeral, sequential ... (control_make.h). It is reached by name, and
+ * and directories in which znodes of other kinds are made: ephemeral, sequential ... (control_made.h). It is reached by name, and
  * listed only if the option says so. Its inodes are no znodes and cost no request until they are read.
  */
 #include <stdbool.h>

@@ -3,9 +3,11 @@
 #define FUSEFS_CORE_CONTROL_CONTROL_CREATE_H
 
 /*
- * The request behind a name in the control directory (control_make.h): one create, certainty about its outcome also if the
+ * The request behind a name in the control directory (control_made.h): one create, certainty about its outcome also if the
  * connection was lost under it, and a look at what was made. An ephemeral znode that this session owns and that nobody holds
  * makes way: it is what an earlier try, or a descriptor that was closed a moment ago, has left.
+ *
+ * An ephemeral is deleted once nobody holds it, however long the ensemble takes, and never one that has replaced it.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -51,5 +53,12 @@ size_t control_create_acl_bytes(const struct core *core);
 
 /* Whether ZooKeeper adds digits to the name. */
 bool control_is_sequential(enum inode_kind kind);
+
+/* Deletes the node's znode in the background, if it still is one of that session. */
+void control_gone(struct core *core, struct inode *node, int64_t session_id);
+
+/* Deletes in the background what the create of an ephemeral may have left, if nobody waits for its outcome any
+ * more. Without a name it deletes every unheld ephemeral of the session in dir, but for those of locks. */
+void control_forsake(struct core *core, struct inode *dir, const char *name, bool is_sequential);
 
 #endif

@@ -116,7 +116,9 @@ struct acl_flush {
 static void on_acl_committed(void *arg, int err)
 {
     struct acl_flush *f = arg;
-    f->handle->writer.is_dirty = f->handle->writer.is_dirty || err != 0;
+    if (err) {
+        writer_step(&f->handle->writer, WRITE_ON_REFUSED);
+    }
     action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
     reply_err(&f->r, err);
     handle_unref(f->handle);
@@ -127,14 +129,14 @@ static void on_acl_committed(void *arg, int err)
 static int parse_written(struct core *core, const struct handle *h, struct ACL_vector *out)
 {
     struct buf text = BUF_EMPTY;
-    size_t old_len = h->writer.is_append && h->value ? h->value->len : 0;
-    if (!buf_try_reserve(&text, old_len + h->writer.len)) {
+    size_t old_len = h->writer.mode == WRITE_APPEND && h->value ? h->value->len : 0;
+    if (!buf_try_reserve(&text, old_len + h->writer.buffer.len)) {
         return ENOMEM;
     }
     if (old_len > 0) {
         buf_append(&text, h->value->bytes, old_len);
     }
-    buf_append(&text, h->writer.data, h->writer.len);
+    buf_append(&text, h->writer.buffer.data, h->writer.buffer.len);
     int err = -acl_parse((const char *)buf_head(&text), buf_readable(&text), out);
     if (err == EINVAL) {
         int line;
@@ -150,7 +152,8 @@ static int parse_written(struct core *core, const struct handle *h, struct ACL_v
 static void acl_flush(struct request *r, struct handle *h)
 {
     /* A shell closes a duplicate between truncating and writing. */
-    bool has_text = h->writer.is_dirty && !h->writer.only_truncated && !h->writer.sticky_error;
+    bool has_text =
+        writer_is_dirty(&h->writer) && !writer_is_emptied(&h->writer) && !h->writer.sticky_error;
     struct ACL_vector acl = { 0, NULL };
     int err = has_text ? parse_written(r->core, h, &acl) : h->writer.sticky_error;
     if (!has_text || err) {
@@ -159,7 +162,7 @@ static void acl_flush(struct request *r, struct handle *h)
     }
     struct acl_flush *f = request_keep(r, sizeof(*f), REQUEST_CHANGES);
     if (f) {
-        h->writer.is_dirty = false;
+        writer_step(&h->writer, WRITE_ON_SENT);
         f->handle = handle_ref(h);
         commit_acl(f->r.core, inode_owner(h->inode), &acl, true, &f->r, on_acl_committed, f);
     }
@@ -168,7 +171,7 @@ static void acl_flush(struct request *r, struct handle *h)
 
 static void acl_release(struct handle *h)
 {
-    h->writer.is_dirty = false; /* close has said why */
+    writer_step(&h->writer, WRITE_ON_DROPPED); /* close has said why */
 }
 
 static const struct handle_ops acl_ops = { .flush = acl_flush, .release = acl_release };

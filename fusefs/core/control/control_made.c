@@ -2,27 +2,198 @@
 #include "fusefs/core/control/control_made.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <fuse_lowlevel.h>
 
-#include "common/list.h"
 #include "client/base/errno_map.h"
+#include "common/list.h"
+#include "common/log.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_create.h"
-#include "fusefs/core/control/control_deferred.h"
-#include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_file.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
+
+static bool control_made_bear(struct handle *h, struct inode *take_node);
+static void control_made_release(struct handle *h);
+
+/* ==== deferred creates ==================================================================================================== */
+
+/* Returns the pending create of the handle's file, or NULL. */
+static struct control_deferred *control_deferred_find(const struct handle *h)
+{
+    list_for_each (l, &h->core->creates.control) {
+        struct control_deferred *create = list_entry(l, struct control_deferred, link);
+        if (create->handle->inode == h->inode) {
+            return create;
+        }
+    }
+    return NULL;
+}
+
+/* ---- its end ----------------------------------------------------------------------------------------------------------- */
+
+static void control_deferred_unref(struct control_deferred *create)
+{
+    if (--create->refs == 0) {
+        value_unref(create->first);
+        free(create);
+    }
+}
+
+/* It has its znode, or will never have one. */
+static void control_deferred_end(struct control_deferred *create)
+{
+    list_remove(&create->link);
+    create->core->creates.count--;
+    if (create->is_closed && create->rc != ZOK) {
+        action_log(create->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
+                   create->handle->inode->path, strerror(errno_from_zk(create->rc)));
+    } else if (create->is_closed) {
+        control_made_release(create->handle);
+    }
+    wait_queue_wake(&create->waiters, create->rc);
+    handle_unref(create->handle);
+    control_deferred_unref(create);
+}
+
+static void on_deferred_delivered(struct core *core, uint64_t id)
+{
+    (void)core;
+    control_deferred_end((struct control_deferred *)(uintptr_t)id);
+}
+
+static void on_deferred_created(void *arg, int rc, struct inode *take_node)
+{
+    struct control_deferred *create = arg;
+    create->rc = rc == ZOK && !control_made_bear(create->handle, take_node) ? ZKC_NO_MEMORY : rc;
+    create->handle->writer.sticky_error = errno_from_zk(create->rc);
+    control_service_set_value(create->handle->inode, create->first);
+    create->is_shown = true;
+    wait_queue_wake(&create->lookers, create->rc);
+    notify_after(create->core, on_deferred_delivered, (uint64_t)(uintptr_t)create);
+}
+
+static void end_unsent(struct control_deferred *create)
+{
+    create->is_sent = true;
+    create->handle->writer.sticky_error = EIO;
+    create->is_shown = true;
+    wait_queue_wake(&create->lookers, ZCLOSING);
+    control_deferred_end(create);
+}
+
+/* Cancels the create of an abandoned handle, unless it has been sent. */
+static void control_deferred_cancel(const struct handle *h)
+{
+    struct control_deferred *create = control_deferred_find(h);
+    if (create && !create->is_sent) {
+        end_unsent(create);
+    }
+}
+
+void control_deferred_stop(struct core *core)
+{
+    list_for_each_safe (l, next, &core->creates.control) {
+        control_deferred_cancel(list_entry(l, struct control_deferred, link)->handle);
+    }
+}
+
+/* ---- the request ------------------------------------------------------------------------------------------------------- */
+
+/* Operations on the directory do not wait for a predecessor's znode to expire. */
+static bool may_wait(void *arg)
+{
+    struct control_deferred *create = arg;
+    create->has_predecessor = true;
+    wait_queue_wake(&create->lookers, ZOK);
+    return !create->is_closed;
+}
+
+void control_deferred_start(struct control_deferred *create, done_fn done, void *arg)
+{
+    wait_queue_add(&create->waiters, done, arg);
+    if (create->is_sent) {
+        return;
+    }
+    const struct inode *made = create->handle->inode;
+    const struct control_spec spec = { .kind = made->parent->kind,
+                                       .ttl_ms = -1,
+                                       .dir = create->handle->node,
+                                       .name = inode_name(made),
+                                       .value = create->first,
+                                       .metadata = made->metadata.stored,
+                                       .may_wait = may_wait };
+    create->is_sent = true;
+    control_create(create->core, &spec, NULL, on_deferred_created, create);
+}
+
+void control_deferred_wait(struct control_deferred *create, done_fn done, void *arg)
+{
+    wait_queue_add(&create->lookers, done, arg);
+}
+
+/* ---- nothing has been written ------------------------------------------------------------------------------------------ */
+
+/* A process may hold an ephemeral znode without ever writing to it. */
+enum { FIRST_WRITE_MS = 500 };
+
+static void on_time(void *arg, bool is_due)
+{
+    struct control_deferred *create = arg;
+    if (create->is_sent) {
+        control_deferred_unref(create);
+    } else if (is_due) {
+        control_deferred_start(create, NULL, NULL);
+        control_deferred_unref(create);
+    } else {
+        create->refs--; /* the list has the other one */
+        end_unsent(create);
+    }
+}
+
+/* Defers the create for h, which this request is opening (control_made_new). */
+static void control_deferred_add(struct handle *h, const struct request *open)
+{
+    struct core *core = h->core;
+    struct control_deferred *create = xmalloc(sizeof(*create));
+    bool has_timer = h->inode->parent->kind != INODE_CONTROL_SEQUENTIAL;
+    *create = (struct control_deferred){ .id = open->id,
+                                         .refs = 1u + has_timer,
+                                         .core = core,
+                                         .handle = handle_ref(h),
+                                         .opener = open->thread,
+                                         .has_timer = has_timer };
+    list_init(&create->waiters);
+    list_init(&create->lookers);
+    list_push_back(&core->creates.control, &create->link);
+    core->creates.count++;
+    if (has_timer) {
+        zk_request_timer(core, FIRST_WRITE_MS, on_time, create);
+    }
+}
+
+/* ==== the open file ======================================================================================================= */
 
 /* The kernel sends 256 pages in one request. A write that may touch more of them, because it does not begin
  * at one's start, would arrive in two and become two setData. */
@@ -110,7 +281,7 @@ static void write_set(struct made_write *w)
     }
 }
 
-static void on_created(void *arg, int rc)
+static void on_created_for_write(void *arg, int rc)
 {
     struct made_write *w = arg;
     (void)rc; /* the handle knows */
@@ -122,23 +293,23 @@ static void on_created(void *arg, int rc)
 }
 
 /* Its first bytes go along with the create, if both fit into one request. */
-static void write_deferred(struct made_write *w, struct control_deferred *u)
+static void write_deferred(struct made_write *w, struct control_deferred *create)
 {
     struct core *core = w->r.core;
     size_t limit =
         core_value_limit(core, w->handle->inode->path); /* which is longer than the znode's */
-    if (!u->is_sent && w->value->len + control_create_acl_bytes(core) <= limit) {
-        u->first = value_ref(w->value);
+    if (!create->is_sent && w->value->len + control_create_acl_bytes(core) <= limit) {
+        create->first = value_ref(w->value);
         w->is_in_create = true;
     }
-    control_deferred_start(u, on_created, w);
+    control_deferred_start(create, on_created_for_write, w);
 }
 
 static void made_write(struct request *r, struct handle *h, const struct op *op)
 {
-    struct control_deferred *u = control_deferred_find(h);
+    struct control_deferred *create = control_deferred_find(h);
     int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
-    if (err && u && !u->is_sent) {
+    if (err && create && !create->is_sent) {
         control_deferred_cancel(h); /* its directory is gone; the close fails too */
         h->writer.sticky_error = err;
     }
@@ -151,15 +322,15 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
         reply_err(r, ENOMEM);
         return;
     }
-    struct made_write *w = request_keep(r, sizeof(*w), u ? REQUEST_STANDS : REQUEST_CHANGES);
+    struct made_write *w = request_keep(r, sizeof(*w), create ? REQUEST_STANDS : REQUEST_CHANGES);
     if (!w) {
         value_unref(value);
         return;
     }
     w->handle = handle_ref(h);
     w->value = value;
-    if (u) {
-        write_deferred(w, u);
+    if (create) {
+        write_deferred(w, create);
     } else {
         write_set(w);
     }
@@ -181,15 +352,16 @@ static bool has_other_handle(const struct handle *h)
     return false;
 }
 
-void control_made_release(struct handle *h)
+/* Ends the handle's hold, which deletes an ephemeral znode if it was the last. Call it before handle_release. */
+static void control_made_release(struct handle *h)
 {
-    struct control_deferred *u = control_deferred_find(h);
+    struct control_deferred *create = control_deferred_find(h);
     if (!has_other_handle(h)) {
         control_service_remove(h->inode);
     }
-    if (u) {
-        u->is_closed = true; /* it is made, and let go, all the same */
-        control_deferred_start(u, NULL, NULL);
+    if (create) {
+        create->is_closed = true; /* it is made, and let go, all the same */
+        control_deferred_start(create, NULL, NULL);
     } else if (!h->writer.sticky_error) {
         control_let_go(h->core, inode_ref(h->node), h->made.session_id);
     }
@@ -201,11 +373,11 @@ static void made_abandon(struct handle *h)
     control_made_release(h);
 }
 
-const struct handle_ops control_made_ops = { .read = made_read,
-                                             .write = made_write,
-                                             .flush = made_flush,
-                                             .release = control_made_release,
-                                             .abandon = made_abandon };
+static const struct handle_ops control_made_ops = { .read = made_read,
+                                                    .write = made_write,
+                                                    .flush = made_flush,
+                                                    .release = control_made_release,
+                                                    .abandon = made_abandon };
 
 static struct handle *open_made(struct core *core, struct inode *made, struct fuse_file_info *fi)
 {
@@ -220,8 +392,9 @@ static struct handle *open_made(struct core *core, struct inode *made, struct fu
     return h;
 }
 
-struct handle *control_made_new(struct core *core, struct inode *maker, const char *name,
-                                struct fuse_file_info *fi)
+/* Returns the open file of a name that is created in maker, which stands for no znode yet, and fills in fi. */
+static struct handle *control_made_new(struct core *core, struct inode *maker, const char *name,
+                                       struct fuse_file_info *fi)
 {
     char *path = name_join(maker->path, name);
     struct inode *made = inode_add(&core->cache.table, maker, path, INODE_CONTROL_MADE);
@@ -240,7 +413,9 @@ static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
     h->value = take_line;
 }
 
-bool control_made_bear(struct handle *h, struct inode *take_node)
+/* Has h hold the znode that control_create has given, from here on. False without memory: the znode is let go, and h is as it
+ * was. */
+static bool control_made_bear(struct handle *h, struct inode *take_node)
 {
     int64_t session_id = control_session(h->inode->parent->kind, take_node);
     const char *name = inode_name(take_node);
@@ -282,4 +457,190 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
         hold(h, inode_ref(first->node), first->made.session_id, value_ref(first->value));
     }
     reply_with_handle(r, h, &fi);
+}
+
+/* ==== CREATE ============================================================================================================== */
+
+/* A container is a directory, which may be entered by who may read it. */
+static struct metadata new_metadata(struct core *core, const struct op *op, struct inode *maker)
+{
+    struct metadata m = posix_for_new(core, op, inode_owner(maker));
+    if (maker->kind == INODE_CONTROL_CONTAINER) {
+        m.mode = (uint16_t)(m.mode | (m.mode & 0444) >> 2);
+    }
+    return m;
+}
+
+static void reply_opened(struct request *r, struct handle *h, const struct fuse_file_info *fi)
+{
+    struct fuse_entry_param e;
+    attr_fill_entry(r->core, h->inode, &e);
+    reply_with_created(r, &e, fi);
+}
+
+/* ---- the znode comes first --------------------------------------------------------------------------------------------- */
+
+struct making {
+    struct request r;
+    struct inode *maker; /* referenced */
+    struct inode *node;  /* as control_create has given it */
+    struct fuse_file_info fi;
+    struct metadata metadata;
+};
+
+static void making_end(struct making *m, int err)
+{
+    reply_err(&m->r, err);
+    core_unref(m->r.core, m->maker);
+    free(m);
+}
+
+static void on_delivered(struct core *core, uint64_t id)
+{
+    struct making *m = (struct making *)(uintptr_t)id;
+    struct handle *h = control_made_new(core, m->maker, inode_name(m->node), &m->fi);
+    h->inode->metadata.stored = m->metadata;
+    if (!control_made_bear(h, m->node)) {
+        handle_release(h);
+    } else if (request_is_open(&m->r)) {
+        reply_opened(&m->r, h, &m->fi);
+    } else {
+        handle_abandon(h);
+    }
+    making_end(m, ENOMEM);
+}
+
+/* The caller goes on when the kernel knows of it. */
+static void on_created(void *arg, int rc, struct inode *take_node)
+{
+    struct making *m = arg;
+    if (rc != ZOK) {
+        making_end(m, errno_from_zk(rc));
+        return;
+    }
+    m->node = take_node;
+    notify_after(m->r.core, on_delivered, (uint64_t)(uintptr_t)m);
+}
+
+static bool is_awaited(void *arg)
+{
+    const struct making *m = arg;
+    return request_is_open(&m->r);
+}
+
+static void create_first(struct request *r, const struct op *op, struct inode *maker)
+{
+    struct making *m = request_keep(r, sizeof(*m), REQUEST_CHANGES);
+    if (!m) {
+        return;
+    }
+    m->maker = inode_ref(maker);
+    m->fi = op->file;
+    m->metadata = new_metadata(r->core, op, maker);
+    bool is_ttl = maker->kind == INODE_CONTROL_TTL_SECONDS;
+    bool may_wait = maker->kind == INODE_CONTROL_SERVICE && !(op->file.flags & O_EXCL);
+    const struct control_spec spec = { .kind = maker->kind,
+                                       .ttl_ms = is_ttl ? control_ttl_ms(inode_name(maker)) : -1,
+                                       .dir = inode_owner(maker),
+                                       .name = op->name,
+                                       .metadata = m->metadata,
+                                       .may_wait = may_wait ? is_awaited : NULL };
+    control_create(r->core, &spec, &m->r, on_created, m);
+}
+
+/* ---- the open file comes first ----------------------------------------------------------------------------------------- */
+
+static void open_first(struct request *r, const struct op *op, struct inode *maker)
+{
+    struct fuse_file_info opened = op->file;
+    struct handle *h = control_made_new(r->core, maker, op->name, &opened);
+    h->inode->metadata.stored = new_metadata(r->core, op, maker);
+    opened.noflush = 0; /* whoever closes it is told whether it was made */
+    control_deferred_add(h, r);
+    reply_opened(r, h, &opened);
+}
+
+/* ---- create ------------------------------------------------------------------------------------------------------------ */
+
+/* Digits that ZooKeeper adds. */
+enum { SEQUENCE_BYTES = 10 };
+
+static int check_name(const struct core *core, enum inode_kind kind, const struct inode *dir,
+                      const char *name)
+{
+    int err = name_check(name);
+    if (!err && control_is_sequential(kind)) {
+        return strlen(name) > NAME_BYTES_MAX - SEQUENCE_BYTES ? ENAMETOOLONG : 0;
+    }
+    return !err && control_is_name(core, dir, name) ? EEXIST : err;
+}
+
+/* Whether opening the file tells nobody that he has won. */
+static bool can_come_later(enum inode_kind kind)
+{
+    return control_is_sequential(kind) || kind == INODE_CONTROL_SERVICE;
+}
+
+void control_make(struct request *r, const struct op *op, struct inode *maker)
+{
+    const struct inode *dir = inode_owner(maker);
+    int err = precheck_open_write(r->core);
+    if (!err) {
+        err = check_name(r->core, maker->kind, dir, op->name);
+    }
+    if (err) {
+        reply_err(r, err);
+        return;
+    }
+    bool may_wait =
+        can_come_later(maker->kind) && deferred_create_is_allowed(r->core, dir, op->file.flags);
+    (may_wait ? open_first : create_first)(r, op, maker);
+}
+
+/* ==== after a takeover ==================================================================================================== */
+
+enum made_stage control_resume_stage(const struct handle *h)
+{
+    if (h->inode->kind != INODE_CONTROL_MADE || h->writer.sticky_error) {
+        return MADE_NONE;
+    }
+    const struct control_deferred *create = control_deferred_find(h);
+    if (!create || create->handle != h) {
+        return h->value ? MADE_HELD : MADE_NONE;
+    }
+    return create->is_shown ? MADE_SHOWN : create->is_sent ? MADE_SENT : MADE_UNSENT;
+}
+
+void control_resume_build(struct handle *h, enum made_stage stage, bool is_released)
+{
+    enum inode_kind kind = h->inode->kind;
+    h->ops = kind == INODE_CONTROL_MADE ? &control_made_ops : control_file_ops(kind);
+    if (stage == MADE_SHOWN || (stage == MADE_HELD && !is_released)) {
+        h->node->made.holders++;
+    }
+}
+
+void control_resume_forsake(struct core *core, struct inode *maker, const char *name)
+{
+    enum inode_kind kind = maker->kind;
+    if (kind == INODE_CONTROL_EPHEMERAL || kind == INODE_CONTROL_SERVICE ||
+        kind == INODE_CONTROL_EPHEMERAL_SEQUENTIAL) {
+        control_forsake(core, inode_owner(maker), name, control_is_sequential(kind));
+    }
+}
+
+void control_resume(struct handle *h, enum made_stage stage, bool is_released)
+{
+    struct inode *maker = h->inode->parent;
+    /* A second create of a service replaces the first. That of a sequential znode would add another. */
+    bool can_send =
+        stage == MADE_UNSENT || (stage == MADE_SENT && !control_is_sequential(maker->kind));
+    if (can_send && !is_released) {
+        control_deferred_add(h, &(struct request){ .id = 0 });
+    } else if (stage == MADE_UNSENT || stage == MADE_SENT) {
+        h->writer.sticky_error = EIO;
+        control_resume_forsake(h->core, maker, inode_name(h->inode));
+    } else if (stage == MADE_SHOWN && is_released) {
+        control_made_release(h);
+    }
 }

@@ -14,7 +14,7 @@
  * is open. A znode that another client has deleted stays deleted. So does one whose directory is gone, or whose ACL was changed,
  * because the mount's ACL might expose its bytes.
  *
- * The functions take the file's INODE_CONTROL_MADE inode, and do nothing for the other kinds of control_make.h.
+ * The functions take the file's INODE_CONTROL_MADE inode, and do nothing for the other kinds of control_made.h.
  */
 #include <stdbool.h>
 

@@ -12,7 +12,7 @@ struct service;
 struct inode_made {
     unsigned holders;        /* of the znode: open control files that stand for it */
     unsigned
-        sweeps; /* of a directory: searches for remains that are under way, see control_gone.h */
+        sweeps; /* of a directory: searches for remains that are under way, see control_create.h */
     struct service *service; /* of the file: see control_service.h; NULL: not recreated */
 };
 

@@ -123,7 +123,9 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
         fill_control(core, inode, out);
     } else {
         const struct handle *mapped = handle_find_writer(inode, handle_is_mapped_writer);
-        h = mapped ? mapped : h;
+        if (mapped) {
+            h = mapped;
+        }
         fill_znode(core, inode, out);
         if (h && handle_has_own_size(h)) {
             set_size(out, handle_size(h));
@@ -163,7 +165,9 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     out->generation = 1;
     attr_fill(core, inode, NULL, &out->attr);
     out->attr_timeout = attr_timeout(core, inode);
-    inode->pages.size_mzxid = out->attr_timeout > 0 ? inode->stat.mzxid : inode->pages.size_mzxid;
+    if (out->attr_timeout > 0) {
+        inode->pages.size_mzxid = inode->stat.mzxid;
+    }
     out->entry_timeout = entry_timeout(inode);
     inode->nlookup++;
     dirty_note(&inode->dirty);

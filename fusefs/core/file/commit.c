@@ -17,6 +17,7 @@
 #include "fusefs/core/file/commit_sm.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/wait_queue.h"
@@ -30,6 +31,7 @@
 struct commit {
     struct core *core;
     struct commit_sm sm;
+    struct zk_write write;
     struct list link;          /* in handle->commit.waiters, then in node->open.appends */
     struct request *requester; /* whose it is; NULL: nobody's */
     bool is_flush;             /* the requester waits for nothing else */
@@ -52,13 +54,13 @@ struct commit {
 static int take_written(struct commit *c)
 {
     struct handle *h = c->handle;
-    const struct value *base = h->writer.is_append ? c->node->value : NULL;
+    const struct value *base = h->writer.mode == WRITE_APPEND ? c->node->value : NULL;
     const struct value *replaced = base || h->writer.any_version ? base : h->value; /* NULL: any */
     size_t at = base ? base->len : 0;
-    if ((base || h->lock.guard) && at + h->writer.len > handle_limit(h)) {
+    if ((base || h->lock.guard) && at + h->writer.buffer.len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
     }
-    c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->writer.len;
+    c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->writer.buffer.len;
     c->value = value_alloc(at + c->sent);
     if (!c->value) {
         return ZKC_NO_MEMORY;
@@ -67,10 +69,12 @@ static int take_written(struct commit *c)
         memcpy(c->value->bytes, base->bytes, at);
     }
     if (c->sent > 0) {
-        memcpy(c->value->bytes + at, h->writer.data, c->sent);
+        memcpy(c->value->bytes + at, h->writer.buffer.data, c->sent);
     }
-    h->writer.is_dirty = c->sent < h->writer.len;
-    c->sm.change.version = replaced ? replaced->version : -1;
+    if (c->sent == h->writer.buffer.len) {
+        writer_step(&h->writer, WRITE_ON_SENT);
+    }
+    c->write.change.version = replaced ? replaced->version : -1;
     return ZOK;
 }
 
@@ -81,7 +85,7 @@ static int prepare(struct commit *c)
     int rc = c->handle ? take_written(c) : ZOK;
     if (c->edit) {
         c->value = c->edit(node->value, c->param);
-        c->sm.change.version = node->value->version;
+        c->write.change.version = node->value->version;
         rc = c->value ? ZOK : ZKC_NO_MEMORY;
     }
     if (rc != ZOK) {
@@ -90,12 +94,13 @@ static int prepare(struct commit *c)
     free(c->path); /* of an earlier try */
     free(c->guard);
     c->path = xstrdup(node->path);
+    c->write.path = c->path;
     c->guard = c->handle && c->handle->lock.guard ? xstrdup(c->handle->lock.guard) : NULL;
-    c->sm.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
-                                            .version = c->sm.change.version,
-                                            .mzxid = node->stat_known ? node->stat.mzxid : 0,
-                                            .bytes = c->value ? c->value->bytes : NULL,
-                                            .len = c->value ? (int)c->value->len : -1 };
+    c->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
+                                               .version = c->write.change.version,
+                                               .mzxid = node->stat_known ? node->stat.mzxid : 0,
+                                               .bytes = c->value ? c->value->bytes : NULL,
+                                               .len = c->value ? (int)c->value->len : -1 };
     node->local.writing++;
     if (node->kind == INODE_DIR && node->stat.cversion == 0 && c->value) {
         node->dir.is_pinned = true; /* a copy sets a directory's data before it creates children */
@@ -110,15 +115,12 @@ static void adopt_written(struct handle *h, size_t sent)
         value_unref(h->value);
         h->value = value_ref(h->node->value);
     }
-    if (h->writer.is_at_end && h->writer.len == sent && !h->writer.is_dirty) {
-        h->writer.is_append = true; /* as it was opened: what others add from now on stays */
-        h->writer.is_at_end = false;
-        h->writer.any_version = false;
-    }
-    if (h->writer.is_append && sent > 0) {
-        memmove(h->writer.data, h->writer.data + sent, h->writer.len - sent);
-        h->writer.len -= sent;
-        dirty_range_add(&h->writer.unsaved, 0, h->writer.len);
+    struct handle_writer *writer = &h->writer;
+    if (writer->mode == WRITE_WHOLE_APPEND && !writer_is_dirty(writer)) {
+        writer_step(writer, WRITE_ON_DROPPED); /* what other clients append from now on stays */
+        writer->any_version = false;
+    } else if (writer->mode == WRITE_APPEND && sent <= writer->buffer.len) {
+        write_buffer_consume(&writer->buffer, sent);
     }
 }
 
@@ -134,8 +136,9 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     c->node->local.is_superseded = c->node->dead;
     if (!c->is_announced) {
         /* Whoever has read it because of the close may have been too early. */
-        c->node->open.read_early =
-            c->node->open.read_early || (c->requester && c->requester->is_given_up);
+        if (c->requester && c->requester->is_given_up) {
+            c->node->open.read_early = true;
+        }
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
         handle_outdate_readers(core, c->node);
     } else if (!c->node->dead) {
@@ -149,37 +152,41 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     }
 }
 
-/* Takes in what has become of the setData. */
-static void learn_settled(struct commit *c, const struct commit_event *ev,
-                          struct commit_actions *out)
+/* Takes in what has become of the setData. Returns ZOK or what failed. */
+static int learn_settled(struct commit *c, const struct zk_write_outcome *outcome)
 {
     struct inode *node = c->node;
-    bool is_longer =
-        ev->answered == COMMIT_ACTION_READ_BACK && c->value && (int)c->value->len != ev->len;
-    if (out->rc == ZOK && is_longer) {
-        value_unref(c->value); /* the stat that was read back is that of the bytes that were */
-        c->value = value_new(ev->bytes, (size_t)ev->len, 0, 0);
-        out->rc = c->value ? ZOK : ZKC_NO_MEMORY;
+    const struct zkc_result *reply = outcome->reply;
+    int rc = MUTANT(FAILED) && outcome->is_read_back && outcome->rc == ZOK ? ZNOAUTH : outcome->rc;
+    if (rc == ZOK && outcome->is_read_back && c->value && (int)c->value->len != reply->value_len) {
+        value_unref(c->value); /* another client has appended, and the Stat is that of its bytes */
+        c->value = value_new(reply->value, (size_t)reply->value_len, 0, 0);
+        rc = c->value ? ZOK : ZKC_NO_MEMORY;
     }
     if (c->handle) {
         /* Unstored bytes are always either sent or dirty; a successor has nothing else. */
         c->handle->commit.sent = (struct commit_sent){ .value = NULL };
-        c->handle->writer.is_dirty = c->handle->writer.is_dirty || out->rc != ZOK;
+        if (rc != ZOK) {
+            writer_step(&c->handle->writer, WRITE_ON_REFUSED);
+        }
     }
     node->local.writing--;
-    if (out->rc == ZOK) {
-        learn_written(c, ev->stat);
-    } else if (out->rc == ZNOAUTH) {
+    if (rc == ZOK) {
+        learn_written(c, reply->stat);
+    } else if (rc == ZNOAUTH) {
         fetch_perms(c->core, node, NULL, NULL); /* no watch has told of this ACL */
     }
     cache_write_settled(&c->core->cache, node);
     if (!watch_has_data(node->watch)) {
         /* The watch told of somebody else's change. */
-        node->local.changed_ms = out->rc == ZOK ? node->local.changed_ms : 0;
+        if (rc != ZOK) {
+            node->local.changed_ms = 0;
+        }
         refetch_note_own(c->core, node, node);
     }
     value_unref(c->value);
     c->value = NULL;
+    return rc;
 }
 
 /* ---- the end ----------------------------------------------------------------------------------------------------------- */
@@ -217,10 +224,11 @@ static void hand_on(struct handle *h)
 static void commit_end(struct commit *c, int rc)
 {
     struct handle *h = c->handle;
-    if (h) {
-        /* Deleted here meanwhile, it lives on with what was written: orphan.h. */
-        rc = memfile_is(h->node) ? ZOK : rc;
-        h->writer.is_dirty = h->writer.is_dirty || rc != ZOK;
+    if (h && memfile_is(h->node)) {
+        rc = ZOK; /* deleted here meanwhile, it lives on with what was written: orphan.h */
+    }
+    if (h && rc != ZOK) {
+        writer_step(&h->writer, WRITE_ON_REFUSED);
     }
     if (h && c->sm.has_turn) {
         end_turn(c->core, h->node, rc);
@@ -244,23 +252,15 @@ static void commit_end(struct commit *c, int rc)
 
 /* ---- its steps --------------------------------------------------------------------------------------------------------- */
 
-static void take_answer(struct commit *c, enum commit_action to, const struct zkc_result *result)
-{
-    take_step(c, &(struct commit_event){ .answered = to,
-                                         .rc = result->rc,
-                                         .stat = result->stat,
-                                         .bytes = result->value,
-                                         .len = result->value_len });
-}
-
 static void on_read(void *arg, int rc)
 {
     take_step(arg, &(struct commit_event){ .answered = COMMIT_ACTION_READ, .rc = rc });
 }
 
-static void on_set(void *arg, const struct zkc_result *result)
+static void on_set(void *arg, const struct zk_write_outcome *outcome)
 {
-    take_answer(arg, COMMIT_ACTION_SEND, result);
+    int rc = learn_settled(arg, outcome);
+    take_step(arg, &(struct commit_event){ .answered = COMMIT_ACTION_SET, .rc = rc });
 }
 
 static void on_guarded(void *arg, const struct zkc_result *result)
@@ -271,30 +271,27 @@ static void on_guarded(void *arg, const struct zkc_result *result)
     } else if (result->rc == ZNONODE && result->results[0].err == ZNONODE) {
         set.rc = ZSYSTEMERROR; /* the lock is lost */
     }
-    on_set(arg, &set);
-}
-
-static void on_looked(void *arg, const struct zkc_result *result)
-{
-    take_answer(arg, COMMIT_ACTION_READ_BACK, result);
+    zk_write_on_reply(arg, &set);
 }
 
 static void note_sent(const struct commit *c)
 {
-    const struct in_doubt_write *set = &c->sm.change;
+    const struct in_doubt_write *set = &c->write.change;
     c->handle->commit.sent = (struct commit_sent){ c->value,     c->guard,   c->sent,
                                                    set->version, set->mzxid, c->sm.only_adds };
+    dirty_note(&c->handle->dirty);
 }
 
-static void send_set(struct commit *c)
+static void send_set(void *arg)
 {
-    const struct in_doubt_write *set = &c->sm.change;
+    struct commit *c = arg;
+    const struct in_doubt_write *set = &c->write.change;
     if (c->handle) {
         note_sent(c);
     }
     if (!c->guard) {
         zk_request_set(c->core, c->path, set->bytes, set->len, MUTANT(VERSION) ? -1 : set->version,
-                       c->requester, on_set, c);
+                       c->requester, zk_write_on_reply, &c->write);
         return;
     }
     const struct zkc_step steps[] = {
@@ -305,8 +302,10 @@ static void send_set(struct commit *c)
           .len = set->len,
           .version = set->version },
     };
-    zk_request_multi(c->core, steps, 2, c->requester, on_guarded, c);
+    zk_request_multi(c->core, steps, 2, c->requester, on_guarded, &c->write);
 }
+
+static const struct zk_write_ops set_ops = { .send = send_set, .done = on_set };
 
 static void carry_out(struct commit *c, const struct commit_actions *out)
 {
@@ -319,7 +318,9 @@ static void carry_out(struct commit *c, const struct commit_actions *out)
         list_push_back(&c->node->open.appends, &c->link);
         break;
     case COMMIT_ACTION_READ:
-        c->node->open.is_appending = c->node->open.is_appending || c->handle;
+        if (c->handle) {
+            c->node->open.is_appending = true;
+        }
         fetch_value(c->core, c->node, on_read, c);
         break;
     case COMMIT_ACTION_SET:
@@ -329,12 +330,6 @@ static void carry_out(struct commit *c, const struct commit_actions *out)
         } else {
             commit_end(c, rc);
         }
-        break;
-    case COMMIT_ACTION_SEND:
-        send_set(c);
-        break;
-    case COMMIT_ACTION_READ_BACK:
-        zk_request_get(c->core, c->path, 0, on_looked, c);
         break;
     case COMMIT_ACTION_END:
         commit_end(c, out->rc);
@@ -348,10 +343,11 @@ static void look_around(const struct commit *c, struct commit_event *ev)
     const struct handle *h = c->handle;
     ev->has_data = c->node->value != NULL;
     ev->is_gone = c->node->dead;
-    ev->is_change = h ? h->writer.is_append : c->edit != NULL;
+    ev->is_change = h ? h->writer.mode == WRITE_APPEND : c->edit != NULL;
     if (h) {
         ev->is_busy = h->commit.in_flight;
-        ev->is_clean = c->sm.only_adds ? handle_appended_lines(h) == 0 : !h->writer.is_dirty;
+        ev->is_clean =
+            c->sm.only_adds ? handle_appended_lines(h) == 0 : !writer_is_dirty(&h->writer);
         ev->is_forbidden = !handle_is_lock_in_order(h) || h->writer.sticky_error == EIO;
         ev->is_appending = c->node->open.is_appending;
     }
@@ -363,9 +359,7 @@ static void take_step(struct commit *c, struct commit_event *ev)
     struct commit_actions out;
     look_around(c, ev);
     commit_step(&c->sm, ev, &out);
-    if (out.is_settled) {
-        learn_settled(c, ev, &out);
-    }
+
     if (c->handle) {
         c->handle->commit.in_flight = true;
         handle_note_writer(c->handle);
@@ -387,13 +381,14 @@ static struct commit *commit_new(struct core *core, struct inode *node, struct r
     *c = (struct commit){
         .core = core, .node = inode_ref(node), .requester = requester, .done = done, .arg = arg
     };
+    c->write = (struct zk_write){ .core = core, .ops = &set_ops, .arg = c };
     return c;
 }
 
 /* Stores these data; null data if len is -1. */
 static void start_with(struct commit *c, const void *data, int len, int32_t version)
 {
-    c->sm.change.version = version;
+    c->write.change.version = version;
     c->value = len < 0 ? NULL : value_new(data, (size_t)len, 0, 0);
     if (len >= 0 && !c->value) {
         commit_end(c, ZKC_NO_MEMORY);
@@ -445,10 +440,10 @@ static void on_flushed(void *arg, int rc)
 void commit_handle(struct request *r, struct handle *h)
 {
     int err = handle_store_errno(h);
-    if (err && h->writer.is_append && !h->commit.in_flight) {
+    if (err && h->writer.mode == WRITE_APPEND && !h->commit.in_flight) {
         handle_discard_appended(h); /* what is added after this is whole again */
     }
-    if (err || (!h->writer.is_dirty && !h->commit.in_flight)) {
+    if (err || (!writer_is_dirty(&h->writer) && !h->commit.in_flight)) {
         reply_err(r, err);
         return;
     }
@@ -462,7 +457,7 @@ void commit_handle(struct request *r, struct handle *h)
 
 void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg)
 {
-    if ((h->writer.is_dirty ? !h->writer.only_truncated : h->commit.in_flight) &&
+    if ((writer_is_dirty(&h->writer) ? !writer_is_emptied(&h->writer) : h->commit.in_flight) &&
         !h->writer.sticky_error) {
         commit_start(commit_of(h, requester, done, arg));
     } else {
@@ -488,7 +483,7 @@ static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
     h->node->local.closing--;
-    bool is_moot = rc == ZNONODE && h->writer.only_truncated; /* no bytes are lost */
+    bool is_moot = rc == ZNONODE && writer_is_emptied(&h->writer); /* no bytes are lost */
     if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
     }
@@ -513,24 +508,28 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
     c->value = take_value;
     c->sent = sent->len;
     c->path = xstrdup(h->node->path);
+    c->write.path = c->path;
     c->guard = guard ? xstrdup(guard) : NULL;
     c->sm.only_adds = sent->only_adds;
-    c->sm.has_turn = h->writer.is_append;
-    c->sm.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
-                                            .version = sent->version,
-                                            .mzxid = sent->mzxid,
-                                            .bytes = c->value->bytes,
-                                            .len = (int)c->value->len };
+    c->sm.has_turn = h->writer.mode == WRITE_APPEND;
+    c->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
+                                               .version = sent->version,
+                                               .mzxid = sent->mzxid,
+                                               .bytes = c->value->bytes,
+                                               .len = (int)c->value->len };
     note_sent(c);
-    h->node->open.is_appending = h->node->open.is_appending || c->sm.has_turn;
+    if (c->sm.has_turn) {
+        h->node->open.is_appending = true;
+    }
     h->node->local.writing++;
     h->node->local.closing++;
-    take_step(c, &(struct commit_event){ .answered = COMMIT_ACTION_SEND, .rc = ZCONNECTIONLOSS });
+    h->commit.in_flight = true;
+    zk_write_on_reply(&c->write, &(struct zkc_result){ .rc = ZCONNECTIONLOSS });
 }
 
 void commit_release(struct handle *h)
 {
-    if (h->writer.is_dirty && !h->writer.is_flushed && !h->writer.sticky_error) {
+    if (h->writer.state == WRITE_DIRTY && !h->writer.sticky_error) {
         h->node->local.closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }

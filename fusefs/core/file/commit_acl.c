@@ -10,8 +10,8 @@
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
-#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/step/action.h"
@@ -29,7 +29,7 @@ struct acl_write {
     bool keeps_metadata;
     int32_t aversion; /* of the ACL that is replaced */
     bool announces;
-    struct in_doubt_write change;
+    struct zk_write write;
     struct request *requester;
     void (*done)(void *arg, int err);
     void *arg;
@@ -60,21 +60,26 @@ static void on_known(void *arg, int rc)
 
 static void on_acl_read(void *arg, const struct zkc_result *result);
 
-static void on_acl_set(void *arg, const struct zkc_result *result)
+static void read_acl(void *arg)
 {
     struct acl_write *w = arg;
-    int rc = in_doubt_step(&w->change, result->rc, NULL, NULL, -1);
-    if (rc == IN_DOUBT_READ_BACK) {
-        zk_request_get_acl(w->core, w->path, 0, on_acl_read, w);
-    } else if (rc != ZOK) {
-        acl_write_end(w, errno_from_zk(rc));
-    } else {
-        if (!w->announces && !(w->requester && w->requester->is_given_up)) {
-            cache_acl_was_set(&w->core->cache, w->inode, w->aversion);
-        }
-        fetch_node(w->core, w->inode, on_known, w); /* no watch tells of a new ACL */
-    }
+    zk_request_get_acl(w->core, w->path, 0, on_acl_read, w);
 }
+
+static void on_acl_set(void *arg, const struct zk_write_outcome *outcome)
+{
+    struct acl_write *w = arg;
+    if (outcome->rc != ZOK) {
+        acl_write_end(w, errno_from_zk(outcome->rc));
+        return;
+    }
+    if (!w->announces && !(w->requester && w->requester->is_given_up)) {
+        cache_acl_was_set(&w->core->cache, w->inode, w->aversion);
+    }
+    fetch_node(w->core, w->inode, on_known, w); /* no watch tells of a new ACL */
+}
+
+static const struct zk_write_ops set_acl_ops = { .read_back = read_acl, .done = on_acl_set };
 
 /* Returns 0 or an errno. */
 static int prepare_acl(struct acl_write *w, const struct zkc_result *now)
@@ -94,7 +99,7 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     int err = 0;
     fetch_learn_acl(w->core, w->inode, result);
     if (result->rc != ZOK && result->rc != ZNONODE) {
-        acl_write_end(w, errno_from_zk(in_doubt_failure(&w->change, result->rc)));
+        acl_write_end(w, errno_from_zk(in_doubt_failure(&w->write.change, result->rc)));
     } else if (result->rc != ZOK || !result->acl || !result->stat) {
         acl_write_end(w, errno_of_inode(result->rc));
     } else if ((err = prepare_acl(w, result)) != 0) {
@@ -106,7 +111,8 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
         acl_write_end(w, commit_acl_refuse_masked(w->core, w->path));
     } else {
         w->aversion = result->stat->aversion;
-        zk_request_set_acl(w->core, w->path, &w->acl, w->aversion, w->requester, on_acl_set, w);
+        zk_request_set_acl(w->core, w->path, &w->acl, w->aversion, w->requester, zk_write_on_reply,
+                           &w->write);
     }
 }
 
@@ -115,14 +121,16 @@ static struct acl_write *acl_write_start(struct core *core, struct inode *inode,
                                          void (*done)(void *arg, int err), void *arg)
 {
     struct acl_write *w = xmalloc(sizeof(*w));
-    *w = (struct acl_write){ .core = core,
-                             .inode = inode,
-                             .path = xstrdup(inode->path),
-                             .change.kind = IN_DOUBT_AFTER_READ,
-                             .requester = requester,
-                             .done = done,
-                             .arg = arg };
-    zk_request_get_acl(w->core, w->path, 0, on_acl_read, w);
+    *w = (struct acl_write){
+        .core = core,
+        .inode = inode,
+        .path = xstrdup(inode->path),
+        .write = { .ops = &set_acl_ops, .arg = w, .change.kind = IN_DOUBT_AFTER_READ },
+        .requester = requester,
+        .done = done,
+        .arg = arg
+    };
+    read_acl(w);
     return w;
 }
 

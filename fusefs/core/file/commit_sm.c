@@ -3,13 +3,17 @@
 
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/base/mutant.h"
-
 /* What has the name of a deleted file now is another's. Its versions begin anew, and may have come to the one meant here. */
 static void set(const struct commit_event *ev, struct commit_actions *out)
 {
-    out->rc = ev->is_forbidden ? ZSYSTEMERROR : ev->is_gone ? ZNONODE : ZOK;
-    out->action = out->rc == ZOK ? COMMIT_ACTION_SET : COMMIT_ACTION_END;
+    if (ev->is_forbidden) {
+        out->rc = ZSYSTEMERROR;
+    } else if (ev->is_gone) {
+        out->rc = ZNONODE;
+    } else {
+        out->rc = ZOK;
+        out->action = COMMIT_ACTION_SET;
+    }
 }
 
 /* Appends take turns. If several read what is there and set it with their lines at a time, all but one of them would do it
@@ -48,27 +52,11 @@ static void on_read(struct commit_sm *c, const struct commit_event *ev, struct c
     }
 }
 
-static void settle(struct commit_sm *c, const struct commit_event *ev, int rc,
-                   struct commit_actions *out)
+static void on_set(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
 {
-    out->is_settled = true;
-    out->rc = rc;
-    if (rc == ZBADVERSION && ev->is_change && ++c->tries < COMMIT_TRIES_MAX) {
+    out->rc = ev->rc;
+    if (ev->rc == ZBADVERSION && ev->is_change && ++c->tries < COMMIT_TRIES_MAX) {
         start(c, ev, out);
-    }
-}
-
-static void on_answer(struct commit_sm *c, const struct commit_event *ev,
-                      struct commit_actions *out)
-{
-    int rc = in_doubt_step(&c->change, ev->rc, ev->stat, ev->bytes, ev->len);
-    if (rc == IN_DOUBT_READ_BACK) {
-        out->action = COMMIT_ACTION_READ_BACK;
-    } else if (rc == IN_DOUBT_RESEND) {
-        out->action = COMMIT_ACTION_SEND;
-    } else {
-        settle(c, ev, MUTANT(FAILED) && ev->answered == COMMIT_ACTION_READ_BACK ? ZNOAUTH : rc,
-               out);
     }
 }
 
@@ -77,8 +65,8 @@ void commit_step(struct commit_sm *c, const struct commit_event *ev, struct comm
     *out = (struct commit_actions){ .action = COMMIT_ACTION_END, .rc = ZOK };
     if (ev->answered == COMMIT_ACTION_READ) {
         on_read(c, ev, out);
-    } else if (ev->answered == COMMIT_ACTION_SEND || ev->answered == COMMIT_ACTION_READ_BACK) {
-        on_answer(c, ev, out);
+    } else if (ev->answered == COMMIT_ACTION_SET) {
+        on_set(c, ev, out);
     } else {
         on_asked(c, ev, out);
     }

@@ -6,15 +6,12 @@
  * The state machine of a commit: commit_step(commit, event) returns the next action. A replacement is sent at once. A
  * read-modify-write, such as an append, is retried on a version conflict. Pure.
  *
- *      start --> WAIT --+--replace---------------------> SET --> SEND --> answer --> END
- *                       |                                 ^       ^          |
- *                       +--change--> WAIT_TURN --> READ --+       READ_BACK <-+ in doubt
- *                                                   ^                        |
- *                                                   +------------------------+ version conflict
+ *      start --> WAIT --+--replace---------------------> SET (zk_write.h) --> END
+ *                       |                                 ^   |
+ *                       +--change--> WAIT_TURN --> READ --+   | version conflict
+ *                                                   ^---------+
  */
 #include <stdbool.h>
-
-#include "fusefs/core/base/in_doubt.h"
 
 /* A change that loses this often in a row gives up; each loss is somebody else's success. */
 enum { COMMIT_TRIES_MAX = 1000 };
@@ -25,24 +22,19 @@ enum commit_action {
     COMMIT_ACTION_WAIT,
     COMMIT_ACTION_WAIT_TURN, /* for the end of another append to the file; then READ */
     COMMIT_ACTION_READ,      /* the data that are there */
-    COMMIT_ACTION_SET,       /* make the new data, and SEND */
-    COMMIT_ACTION_SEND,      /* the setData */
-    COMMIT_ACTION_READ_BACK, /* at the znode: what has become of the setData? */
+    COMMIT_ACTION_SET,       /* make the new data, and write them */
 };
 
 struct commit_sm {
-    struct in_doubt_write change; /* the setData */
-    bool has_turn;                /* as an append to the file, or waits for it, or needs none */
-    bool only_adds;               /* is in vain if the file has been truncated */
+
+    bool has_turn;  /* as an append to the file, or waits for it, or needs none */
+    bool only_adds; /* is in vain if the file has been truncated */
     int tries;
 };
 
 struct commit_event {
-    enum commit_action answered; /* READ, SEND or READ_BACK; END: the commit starts */
+    enum commit_action answered; /* READ or SET; END: the commit starts */
     int rc;
-    const struct Stat *stat; /* SEND, READ_BACK: of the znode */
-    const void *bytes;       /* READ_BACK: its data */
-    int len;
     /* What is known when it comes: */
     bool is_busy;      /* something is being stored for the same handle */
     bool is_clean;     /* there is nothing to be stored */
@@ -55,8 +47,7 @@ struct commit_event {
 
 struct commit_actions {
     enum commit_action action;
-    int rc;          /* END, or is_settled: ZOK or what failed */
-    bool is_settled; /* it is certain what has become of the setData */
+    int rc; /* END: ZOK or what failed */
 };
 
 /* Takes in the event, and fills in what is to be done next. */

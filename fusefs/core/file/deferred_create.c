@@ -12,11 +12,9 @@
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
-#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/compat_hooks.h"
@@ -24,6 +22,7 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/file/writeback_timer.h"
+#include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
@@ -45,14 +44,15 @@ struct deferred_create {
     char *path;               /* owned; where the znode is being made */
     struct value *value;      /* counted; what it gets, or has been found with */
     uint64_t changes;         /* memfile.changes of that */
+    bool lacks_bytes;         /* the znode does not get the file's bytes, which follow */
     struct ACL_vector acl;    /* owned; what it gets; empty: that of new znodes */
     struct metadata metadata; /* what it gets, if that is valid */
     bool is_rival_unlike;     /* the znode that was read back has other metadata */
     bool has_acl;             /* it is known what it gets */
-    bool is_strange;          /* the znode's Stat or ACL is not known */
-    bool sets;                /* another client has created a znode of that name */
+    bool must_refetch;        /* the znode's Stat or ACL is not known */
+    bool znode_exists;        /* another client has created a znode of that name */
     bool owes_acl;            /* acl is yet to be set, since no create has had it */
-    struct in_doubt_write change;
+    struct zk_write write;
     int tries;
     struct list waiters; /* see wait_queue.h */
 };
@@ -64,9 +64,10 @@ void deferred_creates_init(struct deferred_creates *all)
 }
 
 /* Whether the bytes go into another client's znode. Protected bytes replace it instead, so that their ACL applies. */
-static bool keeps_znode(const struct deferred_create *b)
+static bool keeps_znode(const struct deferred_create *create)
 {
-    return b->sets && !perms_follow_bytes(b->core, &b->acl) && b->metadata.state != METADATA_VALID;
+    return create->znode_exists && !perms_follow_bytes(create->core, &create->acl) &&
+           create->metadata.state != METADATA_VALID;
 }
 
 /* ---- the znode is there ------------------------------------------------------------------------------------------------ */
@@ -74,33 +75,35 @@ static bool keeps_znode(const struct deferred_create *b)
 /* Who has the file open and is going to close it: what has been written meanwhile is stored with what he writes next. */
 static bool is_writing(const struct handle *h)
 {
-    return h->is_writable && !h->writer.is_flushed;
+    return h->is_writable && !writer_is_flushed(&h->writer);
 }
 
 /* Gives the writer what the file's bytes are written over. That is nothing, unless he has left a new file's length to the znode,
  * which has this Stat. False without memory. */
-static bool prepare_writer(const struct deferred_create *b, struct handle *h,
+static bool prepare_writer(const struct deferred_create *create, struct handle *h,
                            const struct Stat *stat)
 {
-    if (!b->is_new || !stat || b->inode->memfile->has_own_length) {
+    if (!create->is_new || !stat || create->inode->memfile->has_own_length) {
         return handle_truncate(h, 0) == 0;
     }
-    struct value *there = value_new(b->value->bytes, b->value->len, stat->mzxid, stat->version);
+    struct value *there =
+        value_new(create->value->bytes, create->value->len, stat->mzxid, stat->version);
     handle_start_new(h, there);
     value_unref(there);
     return handle_make_private(h) == 0;
 }
 
 /* Gives what is in the file to its writer, to be stored with what he writes next. False: there is none, or no memory. */
-static bool hand_to_writer(const struct deferred_create *b, const struct Stat *stat)
+static bool hand_to_writer(const struct deferred_create *create, const struct Stat *stat)
 {
-    const struct memfile *s = b->inode->memfile;
-    struct handle *h = handle_find(b->inode, is_writing);
-    if (h && h->writer.sticky_error && !h->writer.is_append) {
+    const struct memfile *file = create->inode->memfile;
+    struct handle *h = handle_find(create->inode, is_writing);
+    if (h && h->writer.sticky_error && h->writer.mode != WRITE_APPEND) {
         return true; /* its close reports the error, and stores nothing */
     }
-    bool has_it = h && (h->writer.is_append || prepare_writer(b, h, stat)) &&
-                  (s->len == 0 || handle_write(h, s->data, s->len, 0) == 0);
+    bool has_it =
+        h && (h->writer.mode == WRITE_APPEND || prepare_writer(create, h, stat)) &&
+        (file->buffer.len == 0 || handle_write(h, file->buffer.data, file->buffer.len, 0) == 0);
     if (has_it) {
         append_writeback_note(h);
     }
@@ -109,17 +112,18 @@ static bool hand_to_writer(const struct deferred_create *b, const struct Stat *s
 
 /* Returns the value for a file that has no writer left, with the version that it may replace; NULL without memory. Without
  * O_TRUNC, a new file's bytes are applied to those of the znode, which has this Stat. */
-static struct value *final_value(const struct deferred_create *b, const struct Stat *stat)
+static struct value *final_value(const struct deferred_create *create, const struct Stat *stat)
 {
-    const struct memfile *s = b->inode->memfile;
-    if (!b->is_new || !stat || s->has_own_length) {
-        return value_new(s->data, s->len, 0, -1);
+    const struct memfile *file = create->inode->memfile;
+    if (!create->is_new || !stat || file->has_own_length) {
+        return value_new(file->buffer.data, file->buffer.len, 0, -1);
     }
-    size_t at = s->appends ? b->value->len : 0;
-    struct value *v = value_alloc(at + s->len > b->value->len ? at + s->len : b->value->len);
+    size_t at = file->appends ? create->value->len : 0;
+    struct value *v = value_alloc(at + file->buffer.len > create->value->len ? at + file->buffer.len
+                                                                             : create->value->len);
     if (v) {
-        memcpy(v->bytes, b->value->bytes, b->value->len);
-        memcpy(v->bytes + at, s->len > 0 ? s->data : "", s->len);
+        memcpy(v->bytes, create->value->bytes, create->value->len);
+        memcpy(v->bytes + at, write_buffer_bytes(&file->buffer), file->buffer.len);
         v->version = stat->version;
     }
     return v;
@@ -127,34 +131,35 @@ static struct value *final_value(const struct deferred_create *b, const struct S
 
 /* Takes out of the file what the znode has not got: bytes that were written since (*newer; else NULL), and an ACL. False without
  * memory. */
-static bool take_rest(struct deferred_create *b, const struct Stat *stat, struct value **newer)
+static bool take_rest(struct deferred_create *create, const struct Stat *stat, struct value **newer)
 {
-    struct memfile *s = b->inode->memfile;
-    if (s->changes != b->changes && !hand_to_writer(b, stat)) {
-        *newer = final_value(b, stat);
+    struct memfile *file = create->inode->memfile;
+    if ((create->lacks_bytes || file->changes != create->changes) &&
+        !hand_to_writer(create, stat)) {
+        *newer = final_value(create, stat);
         if (!*newer) {
             return false;
         }
     }
-    b->owes_acl =
-        memfile_has_own_acl(s) && (keeps_znode(b) || !acl_has_same_grants(&s->acl, &b->acl));
-    if (b->owes_acl) {
-        acl_free(&b->acl);
-        b->acl = acl_take(&s->acl);
-        b->is_strange = true;
+    create->owes_acl = memfile_has_own_acl(file) &&
+                       (keeps_znode(create) || !acl_has_same_grants(&file->acl, &create->acl));
+    if (create->owes_acl) {
+        acl_free(&create->acl);
+        create->acl = acl_take(&file->acl);
+        create->must_refetch = true;
     }
     return true;
 }
 
 /* Has the inode show the znode from now on. */
-static void become_znode(struct deferred_create *b, const struct Stat *stat)
+static void become_znode(struct deferred_create *create, const struct Stat *stat)
 {
-    struct core *core = b->core;
-    struct inode *inode = b->inode;
+    struct core *core = create->core;
+    struct inode *inode = create->inode;
     struct inode *dir = inode->parent;
     char *name = xstrdup(inode_name(inode));
     memfile_end(&core->cache.table, inode);
-    if (b->is_strange) {
+    if (create->must_refetch) {
         cache_renamed(&core->cache, inode, dir, name);
         if (stat) {
             cache_learn_stat(&core->cache, inode, stat, core->now.ms);
@@ -162,7 +167,7 @@ static void become_znode(struct deferred_create *b, const struct Stat *stat)
     } else {
         cache_forget(&core->cache, inode);
         cache_created(&core->cache, dir, name, stat, INODE_FILE);
-        cache_learn_value(&core->cache, inode, stat, b->value->bytes, (int)b->value->len,
+        cache_learn_value(&core->cache, inode, stat, create->value->bytes, (int)create->value->len,
                           core->now.ms);
         list_for_each (l, &inode->open.handles) {
             handle_start_new(list_entry(l, struct handle, link), inode->value);
@@ -178,14 +183,14 @@ static void become_znode(struct deferred_create *b, const struct Stat *stat)
 
 /* ---- its end ----------------------------------------------------------------------------------------------------------- */
 
-static void create_free(struct deferred_create *b, int rc)
+static void create_free(struct deferred_create *create, int rc)
 {
-    wait_queue_wake(&b->waiters, rc);
-    core_unref(b->core, b->inode);
-    value_unref(b->value);
-    acl_free(&b->acl);
-    free(b->path);
-    free(b);
+    wait_queue_wake(&create->waiters, rc);
+    core_unref(create->core, create->inode);
+    value_unref(create->value);
+    acl_free(&create->acl);
+    free(create->path);
+    free(create);
 }
 
 static void on_shown(void *arg, int rc)
@@ -196,76 +201,76 @@ static void on_shown(void *arg, int rc)
 
 static void on_acl_stored(void *arg, int err)
 {
-    struct deferred_create *b = arg;
+    struct deferred_create *create = arg;
     if (err) {
-        action_log(b->core, LOG_ERROR, "scratch",
-                   "cannot set the ACL of a stored scratch file path=%s: %s", b->path,
+        action_log(create->core, LOG_ERROR, "scratch",
+                   "cannot set the ACL of a stored scratch file path=%s: %s", create->path,
                    strerror(err));
     }
-    fetch_node(b->core, b->inode, on_shown, b);
+    fetch_node(create->core, create->inode, on_shown, create);
 }
 
 /* The ACL comes behind the bytes, which it may forbid to write. */
 static void on_newer_stored(void *arg, int rc)
 {
-    struct deferred_create *b = arg;
+    struct deferred_create *create = arg;
     if (rc != ZOK) {
-        action_log(b->core, LOG_ERROR, "scratch",
-                   "cannot store the latest write to a scratch file path=%s: %s", b->path,
+        action_log(create->core, LOG_ERROR, "scratch",
+                   "cannot store the latest write to a scratch file path=%s: %s", create->path,
                    strerror(errno_from_zk(rc)));
     }
-    if (b->owes_acl) {
-        commit_acl(b->core, b->inode, &b->acl, false, NULL, on_acl_stored, b);
+    if (create->owes_acl) {
+        commit_acl(create->core, create->inode, &create->acl, false, NULL, on_acl_stored, create);
     } else {
-        fetch_node(b->core, b->inode, on_shown, b);
+        fetch_node(create->core, create->inode, on_shown, create);
     }
 }
 
-static void end_created(struct deferred_create *b, const struct Stat *stat)
+static void end_created(struct deferred_create *create, const struct Stat *stat)
 {
     struct value *newer = NULL;
-    if (b->inode->memfile && !take_rest(b, stat, &newer)) {
+    if (create->inode->memfile && !take_rest(create, stat, &newer)) {
         writeback_timer_schedule(
-            b->core, RECHECK_MS); /* it stays in memory, and finds its znode at the next try */
-        create_free(b, ZKC_NO_MEMORY);
+            create->core, RECHECK_MS); /* it stays in memory, and finds its znode at the next try */
+        create_free(create, ZKC_NO_MEMORY);
         return;
     }
-    if (b->inode->memfile) {
-        become_znode(b, stat);
+    if (create->inode->memfile) {
+        become_znode(create, stat);
     }
     if (newer) {
-        commit_value(b->core, b->inode, newer->bytes, (int)newer->len, newer->version, NULL,
-                     on_newer_stored, b);
+        commit_value(create->core, create->inode, newer->bytes, (int)newer->len, newer->version,
+                     NULL, on_newer_stored, create);
         value_unref(newer);
-    } else if (b->is_strange) {
-        on_newer_stored(b, ZOK);
+    } else if (create->must_refetch) {
+        on_newer_stored(create, ZOK);
     } else {
-        create_free(b, ZOK);
+        create_free(create, ZOK);
     }
 }
 
 /* A scratch file stays as it was. A new file is none after all, which its writer is told when he closes it. */
-static void note_refused(struct core *core, struct memfile *s, int rc)
+static void note_refused(struct core *core, struct memfile *file, int rc)
 {
-    struct inode *inode = s->inode;
-    if (s->is_new) {
+    struct inode *inode = file->inode;
+    if (file->is_new) {
         memfile_drop(core, inode, errno_from_zk(rc));
         cache_learn_gone(&core->cache, inode);
         return;
     }
-    if (s->retry_ms == 0) {
+    if (file->retry_ms == 0) {
         action_log(core, LOG_WARN, "scratch",
                    "cannot store a scratch file; it stays in memory only path=%s: %s", inode->path,
                    strerror(errno_from_zk(rc)));
     }
-    s->retry_ms = core->now.ms + RETRY_MS;
+    file->retry_ms = core->now.ms + RETRY_MS;
 }
 
-static void create_end(struct deferred_create *b, int rc, const struct Stat *stat)
+static void create_end(struct deferred_create *create, int rc, const struct Stat *stat)
 {
-    struct core *core = b->core;
-    struct inode *inode = b->inode;
-    rc = in_doubt_failure(&b->change, rc);
+    struct core *core = create->core;
+    struct inode *inode = create->inode;
+    rc = in_doubt_failure(&create->write.change, rc);
     core->creates.count--;
     core->creates.in_flight--;
     if (inode->memfile) {
@@ -273,139 +278,160 @@ static void create_end(struct deferred_create *b, int rc, const struct Stat *sta
         list_remove(&inode->memfile->link); /* pending creates come first */
         list_push_back(&core->creates.files, &inode->memfile->link);
     }
-    if (rc == ZOK && !inode->dead && strcmp(inode->path, b->path) == 0) {
-        end_created(b, stat);
+    if (rc == ZOK && !inode->dead && strcmp(inode->path, create->path) == 0) {
+        end_created(create, stat);
         return;
     }
     if (rc == ZOK) {
         /* Deleted, or in another place, since. Without an answer the bytes stay, which is the lesser evil. */
-        zk_request_delete(core, b->path, stat ? stat->version : 0, NULL, NULL, NULL);
+        zk_request_delete(core, create->path, stat ? stat->version : 0, NULL, NULL, NULL);
     } else if (inode->memfile && !inode->dead) {
         note_refused(core, inode->memfile, rc);
-        if (b->is_strange || b->change.was_in_doubt) { /* a znode may have its name */
+        if (create->must_refetch ||
+            create->write.change.was_in_doubt) { /* a znode may have its name */
             refetch_successor(core, inode->parent, inode_name(inode));
         }
     }
     writeback_timer_schedule(core, RECHECK_MS); /* the file may be in memory still */
-    create_free(b, rc);
+    create_free(create, rc);
 }
 
 /* ---- the create -------------------------------------------------------------------------------------------------------- */
 
-static void try_store(struct deferred_create *b);
+static void try_store(struct deferred_create *create);
 
 /* Another client has created the new file first. If the writer has changed anything, it writes that znode as an existing
  * file. */
-static void end_lost_race(struct deferred_create *b, const struct zkc_result *found)
+static void end_lost_race(struct deferred_create *create, const struct zkc_result *found)
 {
-    const struct memfile *s = b->inode->memfile;
-    b->changes -= s && (s->has_own_length || deferred_create_is_written(b->inode));
-    value_unref(b->value);
-    b->value = value_new(found->value, (size_t)found->value_len, 0, 0);
-    create_end(b, b->value ? ZOK : ZKC_NO_MEMORY, found->stat);
+    const struct memfile *file = create->inode->memfile;
+    if (file && (file->has_own_length || deferred_create_is_written(create->inode))) {
+        create->lacks_bytes = true;
+    }
+    value_unref(create->value);
+    create->value = value_new(found->value, (size_t)found->value_len, 0, 0);
+    create_end(create, create->value ? ZOK : ZKC_NO_MEMORY, found->stat);
 }
 
 /* Goes on with a znode that has the name. is_ours: it is the one that was to be made. */
-static void take_found(struct deferred_create *b, const struct zkc_result *found, bool is_ours)
+static void take_found(struct deferred_create *create, const struct zkc_result *found, bool is_ours)
 {
     if (!found->value || found->stat->numChildren > 0) {
-        create_end(b, ZNODEEXISTS, NULL);
-    } else if (b->is_rival_unlike && b->is_new) {
-        create_end(b, ZNOAUTH, NULL); /* the kernel has not checked the writer against that mode */
-    } else if (is_ours && !b->is_rival_unlike) {
-        create_end(b, ZOK, found->stat);
-    } else if (!b->is_new) {
-        b->sets = true;
-        try_store(b);
-    } else if (b->change.was_in_doubt && b->value->len > 0) {
+        create_end(create, ZNODEEXISTS, NULL);
+    } else if (create->is_rival_unlike && create->is_new) {
+        create_end(create, ZNOAUTH,
+                   NULL); /* the kernel has not checked the writer against that mode */
+    } else if (is_ours && !create->is_rival_unlike) {
+        create_end(create, ZOK, found->stat);
+    } else if (!create->is_new) {
+        create->znode_exists = true;
+        try_store(create);
+    } else if (create->write.change.was_in_doubt && create->value->len > 0) {
         /* Its bytes may have been there, and must not be stored twice. */
-        create_end(b, ZSYSTEMERROR, NULL);
+        create_end(create, ZSYSTEMERROR, NULL);
     } else {
-        end_lost_race(b, found);
+        end_lost_race(create, found);
     }
 }
 
 static void on_rival_acl(void *arg, const struct zkc_result *result)
 {
-    struct deferred_create *b = arg;
-    b->is_rival_unlike =
-        result->rc != ZOK || !posix_is_equivalent(b->core, acl_metadata(result->acl), b->metadata);
+    struct deferred_create *create = arg;
+    create->is_rival_unlike =
+        result->rc != ZOK ||
+        !posix_is_equivalent(create->core, acl_metadata(result->acl), create->metadata);
 }
 
-/* Takes the answer to the create, to the setData in its place, or to the look behind either. */
-static void on_answer(void *arg, const struct zkc_result *result)
+static void read_back(void *arg)
 {
-    struct deferred_create *b = arg;
-    bool is_read_back = b->change.is_reading_back;
-    int rc = in_doubt_step(&b->change, result->rc, result->stat, result->value, result->value_len);
-    b->is_strange = b->is_strange || is_read_back;
-    if (rc == IN_DOUBT_READ_BACK) {
-        if (b->metadata.state == METADATA_VALID) {
-            zk_request_get_acl(b->core, b->path, 0, on_rival_acl, b);
-        }
-        zk_request_get(b->core, b->path, 0, on_answer, b);
-    } else if (is_read_back && result->rc == ZOK) {
-        take_found(b, result, rc == ZOK);
-    } else if (rc == IN_DOUBT_RESEND || (rc == ZNONODE && b->sets)) {
-        b->sets = false;
-        try_store(b);
+    struct deferred_create *create = arg;
+    create->must_refetch = true;
+    if (create->metadata.state == METADATA_VALID) {
+        zk_request_get_acl(create->core, create->path, 0, on_rival_acl, create);
+    }
+    zk_request_get(create->core, create->path, 0, zk_write_on_reply, &create->write);
+}
+
+/* There is no znode of that name, or not any more. */
+static void create_again(void *arg)
+{
+    struct deferred_create *create = arg;
+    create->znode_exists = false;
+    try_store(create);
+}
+
+/* Takes the outcome of the create, or of the setData in its place. */
+static void on_written(void *arg, const struct zk_write_outcome *outcome)
+{
+    struct deferred_create *create = arg;
+    if (outcome->is_read_back && outcome->reply->rc == ZOK) {
+        take_found(create, outcome->reply, outcome->rc == ZOK);
+    } else if (outcome->rc == ZNONODE && create->znode_exists) {
+        create_again(create);
     } else {
-        create_end(b, rc, result->stat);
+        create_end(create, outcome->rc, outcome->reply->stat);
     }
 }
+
+static const struct zk_write_ops create_ops = { create_again, read_back, on_written };
 
 /* A copy is not for more eyes than the original. */
 static void on_origin_acl(void *arg, const struct zkc_result *result)
 {
-    struct deferred_create *b = arg;
-    int rc = result->rc == ZOK       ? perms_copy_acl(result->acl, &b->acl)
-             : result->rc == ZNONODE ? ZOK
-                                     : result->rc;
-    b->has_acl = rc == ZOK;
+    struct deferred_create *create = arg;
+    int rc = result->rc;
     if (rc == ZOK) {
-        try_store(b);
+        rc = perms_copy_acl(result->acl, &create->acl);
+    } else if (rc == ZNONODE) {
+        rc = ZOK;
+    }
+    create->has_acl = rc == ZOK;
+    if (rc == ZOK) {
+        try_store(create);
     } else {
-        create_end(b, rc, NULL);
+        create_end(create, rc, NULL);
     }
 }
 
 /* Asks for the ACL of the file that this one is a copy of, by its name. False: there is none. */
-static bool read_origin_acl(struct deferred_create *b)
+static bool read_origin_acl(struct deferred_create *create)
 {
-    char *name = b->core->compat->scratch_origin(inode_name(b->inode));
+    char *name = create->core->compat->scratch_origin(inode_name(create->inode));
     if (!name) {
         return false;
     }
-    char *path = name_join(b->inode->parent->path, name);
-    zk_request_get_acl(b->core, path, 0, on_origin_acl, b);
+    char *path = name_join(create->inode->parent->path, name);
+    zk_request_get_acl(create->core, path, 0, on_origin_acl, create);
     free(path);
     free(name);
     return true;
 }
 
-static void send_create(struct deferred_create *b)
+static void send_create(struct deferred_create *create)
 {
-    if (b->acl.count == 0 && !b->sets) {
-        zk_request_create_mode(b->core, b->path, b->value->bytes, (int)b->value->len, &b->metadata,
-                               ZOO_PERSISTENT, -1, NULL, on_answer, b);
+    if (create->acl.count == 0 && !create->znode_exists) {
+        zk_request_create_mode(create->core, create->path, create->value->bytes,
+                               (int)create->value->len, &create->metadata, ZOO_PERSISTENT, -1, NULL,
+                               zk_write_on_reply, &create->write);
         return;
     }
-    const struct ACL_vector *grants = b->acl.count > 0 ? &b->acl : b->core->new_acl;
-    if (b->metadata.state == METADATA_VALID &&
-        acl_with_metadata(grants, &b->metadata, &b->acl) != 0) {
-        create_end(b, ZKC_NO_MEMORY, NULL);
+    const struct ACL_vector *grants = create->acl.count > 0 ? &create->acl : create->core->new_acl;
+    if (create->metadata.state == METADATA_VALID &&
+        acl_with_metadata(grants, &create->metadata, &create->acl) != 0) {
+        create_end(create, ZKC_NO_MEMORY, NULL);
         return;
     }
     const struct zkc_step steps[] = {
-        { .type = ZKC_STEP_DELETE, .path = b->path, .len = -1, .version = -1 },
+        { .type = ZKC_STEP_DELETE, .path = create->path, .len = -1, .version = -1 },
         { .type = ZKC_STEP_CREATE,
-          .path = b->path,
-          .data = b->value->bytes,
-          .len = (int)b->value->len,
-          .acl = &b->acl },
+          .path = create->path,
+          .data = create->value->bytes,
+          .len = (int)create->value->len,
+          .acl = &create->acl },
     };
-    b->is_strange = true;
-    zk_request_multi(b->core, b->sets ? steps : steps + 1, b->sets ? 2 : 1, NULL, on_answer, b);
+    create->must_refetch = true;
+    zk_request_multi(create->core, create->znode_exists ? steps : steps + 1,
+                     create->znode_exists ? 2 : 1, NULL, zk_write_on_reply, &create->write);
 }
 
 size_t deferred_create_acl_bytes(const struct ACL_vector *acl)
@@ -423,73 +449,76 @@ static bool has_failed(const struct handle *h)
 }
 
 /* Takes what is to be sent: ZOK, ZNONODE if the file is gone, or why it cannot be. */
-static int take_bytes(struct deferred_create *b)
+static int take_bytes(struct deferred_create *create)
 {
-    const struct memfile *s = b->inode->memfile;
-    free(b->path);
-    b->path = xstrdup(b->inode->path);
-    value_unref(b->value);
-    b->value = NULL;
-    if (!s || b->inode->dead) {
+    const struct memfile *file = create->inode->memfile;
+    free(create->path);
+    create->path = xstrdup(create->inode->path);
+    value_unref(create->value);
+    create->value = NULL;
+    if (!file || create->inode->dead) {
         return ZNONODE;
     }
-    if (s->is_new && handle_find(b->inode, has_failed)) {
+    if (file->is_new && handle_find(create->inode, has_failed)) {
         return ZSYSTEMERROR;
     }
-    if (s->acl.count > 0) {
-        int rc = memfile_copy_acl(s, &b->acl);
-        b->has_acl = rc == ZOK;
+    if (file->acl.count > 0) {
+        int rc = memfile_copy_acl(file, &create->acl);
+        create->has_acl = rc == ZOK;
         if (rc != ZOK) {
             return rc;
         }
     }
-    size_t limit = core_value_limit(b->core, b->path);
-    if (s->len > limit) {
+    size_t limit = core_value_limit(create->core, create->path);
+    if (file->buffer.len > limit) {
         return ZKC_TOO_LARGE;
     }
-    size_t acl_bytes = deferred_create_acl_bytes(b->acl.count ? &b->acl : b->core->new_acl);
-    b->metadata = b->inode->metadata.stored;
-    acl_bytes += b->metadata.state == METADATA_VALID ? METADATA_ENTRY_BYTES : 0;
-    bool is_whole = (keeps_znode(b) || s->len + acl_bytes <= limit) &&
-                    (!s->is_new || s->is_complete || s->len == 0);
-    b->value = is_whole ? memfile_value(b->inode) : value_new("", 0, 0, 0);
-    b->changes = is_whole ? s->changes : s->changes - 1; /* the bytes follow */
-    return b->value ? ZOK : ZKC_NO_MEMORY;
+    size_t acl_bytes =
+        deferred_create_acl_bytes(create->acl.count ? &create->acl : create->core->new_acl);
+    create->metadata = create->inode->metadata.stored;
+    acl_bytes += create->metadata.state == METADATA_VALID ? METADATA_ENTRY_BYTES : 0;
+    bool is_whole = (keeps_znode(create) || file->buffer.len + acl_bytes <= limit) &&
+                    (!file->is_new || file->is_complete || file->buffer.len == 0);
+    create->value = is_whole ? memfile_value(create->inode) : value_new("", 0, 0, 0);
+    create->changes = file->changes;
+    create->lacks_bytes = !is_whole;
+    return create->value ? ZOK : ZKC_NO_MEMORY;
 }
 
-static void try_store(struct deferred_create *b)
+static void try_store(struct deferred_create *create)
 {
-    int rc = ++b->tries > TRIES_MAX ? ZSYSTEMERROR : take_bytes(b);
+    int rc = ++create->tries > TRIES_MAX ? ZSYSTEMERROR : take_bytes(create);
     if (rc != ZOK) {
-        create_end(b, rc, NULL);
+        create_end(create, rc, NULL);
         return;
     }
-    b->change.bytes = b->value->bytes;
-    b->change.len = (int)b->value->len;
-    if (keeps_znode(b)) {
-        zk_request_set(b->core, b->path, b->value->bytes, (int)b->value->len, -1, NULL, on_answer,
-                       b);
-    } else if (b->has_acl || !read_origin_acl(b)) {
-        send_create(b);
+    create->write.change.bytes = create->value->bytes;
+    create->write.change.len = (int)create->value->len;
+    if (keeps_znode(create)) {
+        zk_request_set(create->core, create->path, create->value->bytes, (int)create->value->len,
+                       -1, NULL, zk_write_on_reply, &create->write);
+    } else if (create->has_acl || !read_origin_acl(create)) {
+        send_create(create);
     }
 }
 
 static struct deferred_create *create_new(struct core *core, struct inode *inode)
 {
-    struct deferred_create *b = xcalloc(1, sizeof(*b));
-    struct memfile *s = inode->memfile;
-    b->core = core;
-    b->inode = inode;
-    b->is_new = b->has_acl = s->is_new;
-    b->change = (struct in_doubt_write){ .kind = IN_DOUBT_CREATE,
-                                         .has_forerunner = !b->is_new,
-                                         .reads_rival = b->is_new };
-    list_init(&b->waiters);
-    s->create = b;
+    struct deferred_create *create = xcalloc(1, sizeof(*create));
+    struct memfile *file = inode->memfile;
+    create->core = core;
+    create->inode = inode;
+    create->is_new = create->has_acl = file->is_new;
+    create->write = (struct zk_write){ .ops = &create_ops, .arg = create };
+    create->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_CREATE,
+                                                    .has_forerunner = !create->is_new,
+                                                    .reads_rival = create->is_new };
+    list_init(&create->waiters);
+    file->create = create;
     core->creates.count++;
-    list_remove(&s->link); /* pending creates come first */
-    list_push_front(&core->creates.files, &s->link);
-    return b;
+    list_remove(&file->link); /* pending creates come first */
+    list_push_front(&core->creates.files, &file->link);
+    return create;
 }
 
 static bool depends_on_acl(const struct core *core, const struct inode *dir, int flags)
@@ -519,17 +548,17 @@ void deferred_create_add(struct core *core, struct inode *inode, int flags)
 
 void deferred_create_resume(struct core *core, struct inode *inode, int flags, bool was_sent)
 {
-    struct deferred_create *b = create_new(core, inode);
-    b->flags = flags;
-    b->change.was_in_doubt = was_sent;
+    struct deferred_create *create = create_new(core, inode);
+    create->flags = flags;
+    create->write.change.was_in_doubt = was_sent;
     if (was_sent) {
         deferred_create_start(core, inode, NULL, NULL);
     }
 }
 
-int deferred_create_flags(const struct memfile *s)
+int deferred_create_flags(const struct memfile *file)
 {
-    return s->create ? s->create->flags : 0;
+    return file->create ? file->create->flags : 0;
 }
 
 /* Whether the operation asks where the file ends, or moves that. */
@@ -544,18 +573,18 @@ static bool is_about_end(const struct op *op, int flags)
 
 bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op)
 {
-    const struct memfile *s = inode->memfile;
+    const struct memfile *file = inode->memfile;
     bool cannot_write =
         op->has_file && (op->file.fh == HANDLE_HELPER_FH ||
-                         !handle_from_fh(s->create->core, op->file.fh)->is_writable);
-    if (!s->is_new || s->has_own_length || cannot_write) {
+                         !handle_from_fh(file->create->core, op->file.fh)->is_writable);
+    if (!file->is_new || file->has_own_length || cannot_write) {
         return false;
     }
     if (op->kind == OP_WRITE) {
-        return !s->appends && (size_t)op->offset > s->len; /* it leaves a gap */
+        return !file->appends && (size_t)op->offset > file->buffer.len; /* it leaves a gap */
     }
     return !deferred_create_is_written(inode) &&
-           (op->kind == OP_READ || (!s->appends && is_about_end(op, s->create->flags)));
+           (op->kind == OP_READ || (!file->appends && is_about_end(op, file->create->flags)));
 }
 
 bool deferred_create_is_written(const struct inode *inode)
@@ -563,30 +592,30 @@ bool deferred_create_is_written(const struct inode *inode)
     return inode->memfile->changes > 1; /* the first was its beginning */
 }
 
-void deferred_create_cancel(struct deferred_create *b)
+void deferred_create_cancel(struct deferred_create *create)
 {
-    if (!b->is_sent) {
-        b->core->creates.count--;
-        free(b);
+    if (!create->is_sent) {
+        create->core->creates.count--;
+        free(create);
     }
 }
 
 void deferred_create_start(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
-    struct memfile *s = inode->dead ? NULL : inode->memfile;
-    if (!s) {
+    struct memfile *file = inode->dead ? NULL : inode->memfile;
+    if (!file) {
         if (done) {
             done(arg, inode->dead ? ZNONODE : ZOK);
         }
         return;
     }
-    struct deferred_create *b = s->create ? s->create : create_new(core, inode);
-    wait_queue_add(&b->waiters, done, arg);
-    if (!b->is_sent) {
-        b->is_sent = true;
+    struct deferred_create *create = file->create ? file->create : create_new(core, inode);
+    wait_queue_add(&create->waiters, done, arg);
+    if (!create->is_sent) {
+        create->is_sent = true;
         core->creates.in_flight++;
         inode_ref(inode);
-        try_store(b);
+        try_store(create);
     }
 }
 
@@ -607,49 +636,51 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
     if (inode->memfile->create) {
         return; /* which finds the znode */
     }
-    struct deferred_create *b = create_new(core, inode_ref(inode));
-    b->is_sent = b->is_strange = true;
+    struct deferred_create *create = create_new(core, inode_ref(inode));
+    create->is_sent = create->must_refetch = true;
     core->creates.in_flight++;
-    b->path = xstrdup(inode->path);
-    b->changes = changes;
-    b->acl = acl_take(take_acl);
-    create_end(b, ZOK, NULL);
+    create->path = xstrdup(inode->path);
+    create->changes = changes;
+    create->acl = acl_take(take_acl);
+    create_end(create, ZOK, NULL);
 }
 
 /* ---- when -------------------------------------------------------------------------------------------------------------- */
 
-bool deferred_create_is_waiting(const struct memfile *s)
+bool deferred_create_is_waiting(const struct memfile *file)
 {
-    bool waits_for_close = s->is_new && s->create && !(s->appends && s->len > 0);
-    return !waits_for_close && !deferred_create_is_sent(s->inode) && !s->holder && !s->inode->dead;
+    bool waits_for_close = file->is_new && file->create && !(file->appends && file->buffer.len > 0);
+    return !waits_for_close && !deferred_create_is_sent(file->inode) && !file->holder &&
+           !file->inode->dead;
 }
 
-static int64_t due_in_ms(const struct core *core, struct memfile *s)
+static int64_t due_in_ms(const struct core *core, struct memfile *file)
 {
-    if (s->is_new) {
-        return s->made_ms + APPEND_WRITEBACK_MS - core->now.ms;
+    if (file->is_new) {
+        return file->made_ms + APPEND_WRITEBACK_MS - core->now.ms;
     }
-    return core->compat->scratch_due_in_ms(s, core->now.ms);
+    return core->compat->scratch_due_in_ms(file, core->now.ms);
 }
 
-static bool is_untried(const struct memfile *s)
+static bool is_untried(const struct memfile *file)
 {
-    return deferred_create_is_waiting(s) && s->retry_ms == 0;
+    return deferred_create_is_waiting(file) && file->retry_ms == 0;
 }
 
 void deferred_create_start_due(struct core *core)
 {
     list_for_each_safe (l, next, &core->creates.files) {
-        struct memfile *s = list_entry(l, struct memfile, link);
+        struct memfile *file = list_entry(l, struct memfile, link);
         bool is_serving = core->phase == CORE_SERVING;
-        if (!(is_serving ? deferred_create_is_waiting(s) : is_untried(s))) {
+        if (!(is_serving ? deferred_create_is_waiting(file) : is_untried(file))) {
             continue;
         }
-        int64_t left_ms = is_serving ? due_in_ms(core, s) : 0;
-        if (left_ms <= 0 && s->appends && s->len > 0 && s->data[s->len - 1] == '\n') {
-            deferred_create_complete(core, s->inode, NULL, NULL);
+        int64_t left_ms = is_serving ? due_in_ms(core, file) : 0;
+        if (left_ms <= 0 && file->appends && file->buffer.len > 0 &&
+            file->buffer.data[file->buffer.len - 1] == '\n') {
+            deferred_create_complete(core, file->inode, NULL, NULL);
         } else if (left_ms <= 0) {
-            deferred_create_start(core, s->inode, NULL, NULL);
+            deferred_create_start(core, file->inode, NULL, NULL);
         } else {
             writeback_timer_schedule(core, left_ms);
         }
@@ -659,9 +690,9 @@ void deferred_create_start_due(struct core *core)
 struct inode *deferred_create_find_untried(struct core *core)
 {
     list_for_each (l, &core->creates.files) {
-        const struct memfile *s = list_entry(l, struct memfile, link);
-        if (is_untried(s)) {
-            return s->inode;
+        const struct memfile *file = list_entry(l, struct memfile, link);
+        if (is_untried(file)) {
+            return file->inode;
         }
     }
     return NULL;

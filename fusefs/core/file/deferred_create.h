@@ -31,7 +31,7 @@ struct op;
 
 struct deferred_creates {
     struct list files;   /* struct memfile, all; those with a pending create first */
-    struct list control; /* struct control_deferred, see control_deferred.h */
+    struct list control; /* struct control_deferred, see control_made.h */
     unsigned count;      /* pending creates in both lists */
     unsigned in_flight;  /* files whose create has been sent */
 };
@@ -58,7 +58,7 @@ void deferred_create_add(struct core *core, struct inode *inode, int flags);
 /* Does the same for a predecessor's new file. A create that was sent is in doubt, and is resolved at once. */
 void deferred_create_resume(struct core *core, struct inode *inode, int flags, bool was_sent);
 /* Returns those flags; 0 if the file has no pending create. */
-int deferred_create_flags(const struct memfile *s);
+int deferred_create_flags(const struct memfile *file);
 /* Whether this operation of the writer depends on existing contents. It then needs the znode, which another client may have
  * created first. */
 bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op);
@@ -73,10 +73,10 @@ bool deferred_create_needs_acl(const struct core *core, const struct inode *dir,
 bool deferred_create_is_written(const struct inode *inode);
 
 /* Cancels the create of a deleted file, unless it has been sent. For memfile.c. */
-void deferred_create_cancel(struct deferred_create *b);
+void deferred_create_cancel(struct deferred_create *create);
 
 /* Whether the writeback timer is responsible for storing the file. */
-bool deferred_create_is_waiting(const struct memfile *s);
+bool deferred_create_is_waiting(const struct memfile *file);
 
 /* Returns such a file whose create has not failed yet, or NULL. */
 struct inode *deferred_create_find_untried(struct core *core);

@@ -44,11 +44,15 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     h->node = inode_ref(node);
     refetch_note_used(node);
     h->is_writable = (flags & O_ACCMODE) != O_RDONLY;
-    h->writer.is_append = h->is_writable && (flags & O_APPEND);
-    h->writer.any_version = h->is_writable && !h->writer.is_append && (flags & O_TRUNC);
+    if (h->is_writable && (flags & O_APPEND)) {
+        h->writer.mode = WRITE_APPEND;
+    } else if (h->is_writable && (flags & O_TRUNC)) {
+        h->writer.any_version = true;
+    }
     h->poll.seen = node->stat.mzxid;
-    inode->notify.poll_state =
-        list_is_empty(&inode->open.handles) ? h->poll.seen : inode->notify.poll_state;
+    if (list_is_empty(&inode->open.handles)) {
+        inode->notify.poll_state = h->poll.seen;
+    }
     list_init(&h->commit.waiters);
     list_init(&h->writeback.link);
     list_push_back(&inode->open.handles, &h->link);
@@ -135,13 +139,13 @@ void handle_unref(struct handle *h)
     htable_remove(&h->core->files, &h->by_fh);
     action_free_poll(h->core, h->poll.waiter);
     h->core->cache.table.freed_bytes +=
-        h->writer.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
+        h->writer.buffer.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
     value_unref(h->value);
     value_unref(h->cached.left);
     core_unref(h->core, h->node);
     core_unref(h->core, h->inode);
     free(h->lock.guard);
-    free(h->writer.data);
+    write_buffer_fini(&h->writer.buffer);
     free(h);
 }
 
@@ -210,12 +214,8 @@ void handle_reset(struct handle *h)
     dirty_note(&h->dirty);
     value_unref(h->value);
     h->value = NULL;
-    h->writer.has_data = false;
-    h->writer.len = 0;
     h->writer.sticky_error = 0;
-    h->writer.is_dirty = false;
-    h->writer.is_append = h->writer.is_append || h->writer.is_at_end;
-    h->writer.is_at_end = false;
+    writer_step(&h->writer, WRITE_ON_DROPPED);
 }
 
 struct handle *handle_find_made(const struct inode *inode, pid_t opener)
@@ -274,7 +274,7 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 
 bool handle_has_own_size(const struct handle *h)
 {
-    bool has_changed = handle_has_unstored(h) || (h->writer.has_data && !h->writer.is_append);
+    bool has_changed = handle_has_unstored(h) || writer_is_whole(&h->writer);
     bool has_cached = h->inode->open.has_cached && handle_find(h->inode, handle_is_cached);
     return handle_is_old(h) || (has_changed && !has_cached);
 }
@@ -282,13 +282,13 @@ bool handle_has_own_size(const struct handle *h)
 size_t handle_size(const struct handle *h)
 {
     if (h->inode->memfile && !h->value) {
-        return h->inode->memfile->is_new && !h->is_writable ? 0 : h->inode->memfile->len;
+        return h->inode->memfile->is_new && !h->is_writable ? 0 : h->inode->memfile->buffer.len;
     }
-    if (h->writer.has_data && !h->writer.is_append) {
-        return h->writer.len;
+    if (writer_is_whole(&h->writer)) {
+        return h->writer.buffer.len;
     }
     /* Appended bytes follow the present value. */
-    bool is_held = h->value && (h->is_text || !h->writer.is_append);
+    bool is_held = h->value && (h->is_text || h->writer.mode != WRITE_APPEND);
     size_t base = is_held ? h->value->len : (size_t)h->node->stat.dataLength;
-    return base + h->writer.len;
+    return base + h->writer.buffer.len;
 }

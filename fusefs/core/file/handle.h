@@ -15,7 +15,6 @@
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/compat/state.h"
 #include "fusefs/core/control/state.h"
-#include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle_read.h"
 #include "fusefs/core/file/handle_write.h"
@@ -37,6 +36,11 @@ struct handle_ops {
     void (*flush)(struct request *r, struct handle *h); /* fsync too */
     void (*release)(struct handle *h);                  /* before handle_release */
     void (*abandon)(struct handle *h); /* instead, if the kernel never got the handle */
+};
+
+struct handle_writeback {
+    struct list link; /* in core->appenders, while lines wait to be stored */
+    int64_t since_ms; /* monotonic time of the first of them */
 };
 
 struct handle {

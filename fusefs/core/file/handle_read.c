@@ -27,7 +27,8 @@ bool handle_is_stranded(const struct handle *h)
 
 bool handle_is_old(const struct handle *h)
 {
-    bool is_bound = !h->writer.is_append && (h->writer.is_dirty || h->commit.in_flight);
+    bool is_bound =
+        h->writer.mode != WRITE_APPEND && (writer_is_dirty(&h->writer) || h->commit.in_flight);
     return h->value && !h->is_text && !is_bound && h->value->mzxid != h->node->stat.mzxid;
 }
 
@@ -55,8 +56,7 @@ void handle_open_reader(struct handle *h, struct fuse_file_info *fi)
 
 static void drop_committed(struct handle *h)
 {
-    h->writer.has_data = false;
-    h->writer.len = 0;
+    writer_step(&h->writer, WRITE_ON_DROPPED);
     h->writer.any_version = false;
 }
 
@@ -71,7 +71,7 @@ void handle_take_present(struct handle *h)
 {
     handle_advance(h);
     h->reader.was_read = false;
-    if (!h->writer.is_append) {
+    if (h->writer.mode != WRITE_APPEND) {
         drop_committed(h);
     }
 }
@@ -84,11 +84,13 @@ static bool can_move_on(const struct handle *h)
 
 bool handle_start_over(struct handle *h)
 {
-    if (h->is_text || h->writer.is_dirty || h->commit.in_flight) {
+    if (h->is_text || writer_is_dirty(&h->writer) || h->commit.in_flight) {
         return false;
     }
     drop_committed(h);
-    h->reader.pass.is_over = h->reader.pass.is_over || !h->cached.is_cached;
+    if (!h->cached.is_cached) {
+        h->reader.pass.is_over = true;
+    }
     if (!can_move_on(h)) {
         return false;
     }
@@ -134,14 +136,14 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     }
     if (memfile_is(h->inode) && !h->value) {
         *len = handle_size(h);
-        return *len ? h->inode->memfile->data : "";
+        return *len ? h->inode->memfile->buffer.data : "";
     }
     if (h->node->value && handle_moves_on(h, offset, now_ms)) {
         handle_take_present(h);
     }
-    if (h->writer.has_data && !h->writer.is_append) {
-        *len = h->writer.len;
-        return h->writer.data ? h->writer.data : "";
+    if (writer_is_whole(&h->writer)) {
+        *len = h->writer.buffer.len;
+        return write_buffer_bytes(&h->writer.buffer);
     }
     if (!h->value) {
         return NULL;
@@ -170,7 +172,8 @@ void handle_note_read(const struct handle *h)
     }
     list_for_each (l, &inode->open.active_writers) {
         const struct handle *other = list_entry(l, struct handle, writer_link);
-        inode->open.read_early =
-            inode->open.read_early || (other != h && handle_has_unstored(other));
+        if (other != h && handle_has_unstored(other)) {
+            inode->open.read_early = true;
+        }
     }
 }

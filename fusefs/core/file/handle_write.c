@@ -4,17 +4,60 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/assert.h"
 #include "common/list.h"
-#include "common/try_alloc.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/tree/inode.h"
 
+static enum write_state state_of(bool is_dirty, bool is_flushed)
+{
+    if (is_flushed) {
+        return is_dirty ? WRITE_FLUSHING : WRITE_FLUSHED;
+    }
+    return is_dirty ? WRITE_DIRTY : WRITE_CLEAN;
+}
+
+void writer_step(struct handle_writer *writer, enum write_event event)
+{
+    bool is_flushed = writer_is_flushed(writer);
+    switch (event) {
+    case WRITE_ON_COPIED:
+        writer->mode = writer_writes_at_end(writer) ? WRITE_WHOLE_APPEND : WRITE_WHOLE;
+        break;
+    case WRITE_ON_DROPPED:
+        writer->mode = writer_writes_at_end(writer) ? WRITE_APPEND : WRITE_UNBUFFERED;
+        writer->state = state_of(false, is_flushed);
+        writer->buffer.len = 0;
+        break;
+    case WRITE_ON_CHANGED:
+        writer->state = WRITE_DIRTY;
+        break;
+    case WRITE_ON_SHARED:
+        writer->state = state_of(writer_is_dirty(writer), false);
+        break;
+    case WRITE_ON_SENT:
+        writer->state = state_of(false, is_flushed);
+        break;
+    case WRITE_ON_REFUSED:
+        /* The buffer may have been dropped meanwhile, see orphan.h. */
+        writer->state = state_of(writer->mode != WRITE_UNBUFFERED, is_flushed);
+        break;
+    case WRITE_ON_CLOSED:
+        writer->state = state_of(writer_is_dirty(writer), true);
+        break;
+    }
+    if (writer->mode == WRITE_UNBUFFERED) {
+        zk_assert(!writer_is_dirty(writer));
+        zk_assert(writer->buffer.len == 0);
+    }
+}
+
 bool handle_has_unstored(const struct handle *h)
 {
-    return h->writer.is_dirty || h->commit.in_flight ||
+    return writer_is_dirty(&h->writer) || h->commit.in_flight ||
            (h->is_writable && memfile_is_new(h->inode));
 }
 
@@ -31,8 +74,8 @@ bool handle_has_writer(const struct inode *inode, int64_t since_ms)
     }
     list_for_each (l, &inode->open.handles) {
         const struct handle *h = list_entry(l, struct handle, link);
-        bool was_used = !h->writer.is_flushed && h->writer.used_ms >= since_ms;
-        if (h->is_writable && (was_used || h->writer.is_dirty || h->commit.in_flight)) {
+        bool was_used = !writer_is_flushed(&h->writer) && h->writer.used_ms >= since_ms;
+        if (h->is_writable && (was_used || writer_is_dirty(&h->writer) || h->commit.in_flight)) {
             return true;
         }
     }
@@ -52,18 +95,24 @@ int handle_write_errno(const struct handle *h)
     if (h->writer.sticky_error == EIO) {
         return EIO;
     }
-    return h->node->memfile ? h->node->memfile->error : handle_is_deleted(h) ? ESTALE : 0;
+    if (h->node->memfile) {
+        return h->node->memfile->error;
+    }
+    return handle_is_deleted(h) ? ESTALE : 0;
 }
 
 int handle_store_errno(const struct handle *h)
 {
-    bool has_bytes = h->is_writable && (h->writer.is_dirty || h->node->memfile);
-    return h->writer.sticky_error ? h->writer.sticky_error : has_bytes ? handle_write_errno(h) : 0;
+    if (h->writer.sticky_error) {
+        return h->writer.sticky_error;
+    }
+    bool has_bytes = h->is_writable && (writer_is_dirty(&h->writer) || h->node->memfile);
+    return has_bytes ? handle_write_errno(h) : 0;
 }
 
 void handle_start_new(struct handle *h, struct value *made)
 {
-    if (!h->is_writable || h->writer.is_append || h->writer.has_data || !made) {
+    if (!h->is_writable || h->writer.mode != WRITE_UNBUFFERED || !made) {
         return;
     }
     value_unref(h->value);
@@ -71,149 +120,96 @@ void handle_start_new(struct handle *h, struct value *made)
     dirty_note(&h->dirty);
 }
 
-static void note_bytes(struct handle *h, size_t from, size_t to)
+/* Makes room for that length, and for growth. False without memory. */
+static bool reserve(struct handle *h, size_t len)
 {
+    struct write_buffer *buffer = &h->writer.buffer;
     dirty_note(&h->dirty);
-    dirty_range_add(&h->writer.unsaved, from, to);
-}
-
-static int reserve(struct handle *h, size_t len)
-{
-    if (len <= h->writer.cap) {
-        return 0;
-    }
-    size_t cap = len + len / 2 + 64;
-    char *data = try_realloc(h->writer.data, cap);
-    if (!data) {
-        return ENOMEM;
-    }
-    h->writer.data = data;
-    h->writer.cap = cap;
-    return 0;
+    return len <= buffer->cap || write_buffer_reserve(buffer, len + len / 2 + 64);
 }
 
 int handle_make_private(struct handle *h)
 {
     h->is_fresh = false;
-    if (h->writer.has_data || h->writer.is_append) {
-        h->writer.has_data = true;
+    return h->writer.mode == WRITE_APPEND ? 0 : handle_make_whole(h);
+}
+
+int handle_make_whole(struct handle *h)
+{
+    if (writer_is_whole(&h->writer)) {
         return 0;
     }
     if (!h->value) {
         return HANDLE_NOT_LOADED;
     }
-    if (reserve(h, h->value->len)) {
+    if (!reserve(h, h->value->len + h->writer.buffer.len)) {
         return ENOMEM;
     }
-    if (h->value->len > 0) {
-        memcpy(h->writer.data, h->value->bytes, h->value->len);
-    }
-    h->writer.len = h->value->len;
-    note_bytes(h, 0, h->writer.len);
-    h->writer.has_data = true;
+    write_buffer_prepend(&h->writer.buffer, h->value->bytes, h->value->len);
+    writer_step(&h->writer, WRITE_ON_COPIED);
     return 0;
-}
-
-int handle_make_whole(struct handle *h)
-{
-    if (!h->writer.is_append) {
-        return handle_make_private(h);
-    }
-    if (!h->value) {
-        return HANDLE_NOT_LOADED;
-    }
-    size_t old = h->value->len;
-    if (reserve(h, old + h->writer.len)) {
-        return ENOMEM;
-    }
-    memmove(h->writer.data + old, h->writer.data, h->writer.len);
-    memcpy(h->writer.data, h->value->bytes, old);
-    h->writer.len += old;
-    note_bytes(h, 0, h->writer.len);
-    h->writer.has_data = true;
-    h->writer.is_append = false;
-    h->writer.is_at_end = true;
-    return 0;
-}
-
-static int extend(struct handle *h, size_t len)
-{
-    int err = reserve(h, len);
-    if (!err && len > h->writer.len) {
-        memset(h->writer.data + h->writer.len, 0, len - h->writer.len);
-        note_bytes(h, h->writer.len, len);
-        h->writer.len = len;
-    }
-    return err;
 }
 
 int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
 {
-    size_t at = h->writer.is_append || h->writer.is_at_end ? h->writer.len : (size_t)offset;
-    if (extend(h, at + len)) {
+    struct handle_writer *writer = &h->writer;
+    size_t at = writer_writes_at_end(writer) ? writer->buffer.len : (size_t)offset;
+    if (!reserve(h, at + len)) {
         return ENOMEM;
     }
-    if (len > 0) {
-        memcpy(h->writer.data + at, bytes, len);
-    }
-    note_bytes(h, at, at + len);
-    h->writer.has_one_write = !h->writer.is_dirty && !h->commit.in_flight;
-    h->writer.is_dirty = true;
+    write_buffer_write(&writer->buffer, at, bytes, len);
+    writer->has_one_write = !writer_is_dirty(writer) && !h->commit.in_flight;
+    writer_step(writer, WRITE_ON_CHANGED);
     handle_note_writer(h);
-    h->writer.is_flushed = false;
-    h->writer.only_truncated = false;
     return 0;
 }
 
 int handle_truncate(struct handle *h, size_t len)
 {
-    dirty_note(&h->dirty);
+    struct handle_writer *writer = &h->writer;
+    zk_assert(len == 0 || writer_is_whole(writer));
     h->is_fresh = false;
-    if (len > 0 && extend(h, len)) {
+    if (!reserve(h, len)) {
         return ENOMEM;
     }
     if (len == 0) {
-        h->writer.sticky_error = 0; /* any other length would keep the hole of a failed write */
+        writer->sticky_error = 0; /* any other length would keep the hole of a failed write */
         /* The write is conditional if the old value was read. */
-        h->writer.any_version = !h->reader.was_read;
-        h->writer.only_truncated = true;
-        h->writer.has_data = true;
-        h->writer.is_at_end = h->writer.is_at_end || h->writer.is_append;
-        h->writer.is_append = false;
-        h->writer.len = 0;
-    } else {
-        h->writer.len = len;
-        h->writer.only_truncated = false;
+        writer->any_version = !h->reader.was_read;
+        writer_step(writer, WRITE_ON_COPIED);
     }
-    h->writer.has_one_write = false;
-    h->writer.is_dirty = true;
+    write_buffer_resize(&writer->buffer, len);
+    writer->has_one_write = false;
+    writer_step(writer, WRITE_ON_CHANGED);
     handle_note_writer(h);
-    h->writer.is_flushed = false;
     return 0;
 }
 
 size_t handle_appended_lines(const struct handle *h)
 {
-    if (!h->writer.is_append || h->writer.len == 0 || h->writer.sticky_error) {
+    const struct write_buffer *buffer = &h->writer.buffer;
+    if (h->writer.mode != WRITE_APPEND || buffer->len == 0 || h->writer.sticky_error) {
         return 0;
     }
-    const char *last = memrchr(h->writer.data, '\n', h->writer.len);
-    return last ? (size_t)(last - h->writer.data) + 1 : 0;
+    const char *last = memrchr(buffer->data, '\n', buffer->len);
+    return last ? (size_t)(last - buffer->data) + 1 : 0;
 }
 
 void handle_discard_appended(struct handle *h)
 {
-    h->writer.len = 0;
+    zk_assert(h->writer.mode == WRITE_APPEND);
     h->writer.sticky_error = 0;
-    h->writer.is_dirty = false;
+    writer_step(&h->writer, WRITE_ON_DROPPED);
 }
 
 void handle_take_back(struct handle *h, size_t len)
 {
-    if (h->writer.is_append && h->writer.len >= len) {
-        h->writer.len -= len;
-        h->writer.is_dirty = h->writer.len > 0;
+    struct write_buffer *buffer = &h->writer.buffer;
+    if (h->writer.mode != WRITE_APPEND || buffer->len < len) {
+        return;
     }
+    write_buffer_resize(buffer, buffer->len - len);
+    writer_step(&h->writer, buffer->len > 0 ? WRITE_ON_REFUSED : WRITE_ON_DROPPED);
 }
 
 void handle_undo_write(struct handle *h, size_t len)

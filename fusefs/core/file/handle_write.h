@@ -2,36 +2,90 @@
 #ifndef FUSEFS_CORE_FILE_HANDLE_WRITE_H
 #define FUSEFS_CORE_FILE_HANDLE_WRITE_H
 
-/* Writing through a handle. A writer has a private buffer, which one setData stores (commit.h). */
+/*
+ * Writing through a handle. A writer has a private buffer, which one setData stores (commit.h). The mode says what the buffer
+ * holds, and the state whether it has to be stored. Only writer_step changes them.
+ *
+ *      UNBUFFERED --copied--> WHOLE                CLEAN --changed, refused--> DIRTY
+ *          ^---------dropped----+                    |  <------sent---------     |
+ *                                                  closed                      closed
+ *      APPEND ------copied--> WHOLE_APPEND           v  -------refused------>    v
+ *          ^---------dropped----+                 FLUSHED <----sent--------- FLUSHING
+ */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "common/list.h"
-#include "fusefs/core/base/dirty.h"
+#include "fusefs/core/base/write_buffer.h"
 
 struct handle;
 struct inode;
 struct value;
 
-struct handle_writer {
-    char *data; /* owned */
-    size_t len;
-    size_t cap;
-    struct dirty_range unsaved;
-    bool has_data;       /* the buffer is in use */
-    bool is_append;      /* it holds appended bytes only, not the whole content */
-    bool is_at_end;      /* a truncated appender: the whole content, written at its end */
-    bool any_version;    /* the setData is unconditional */
-    bool is_dirty;       /* the buffer has changed since it was last sent */
-    bool has_one_write;  /* dirty by the last write alone */
-    bool only_truncated; /* dirty, but nothing has been written */
-    bool is_flushed;     /* not written since a close that stored it, or reported why not */
-    int sticky_error;    /* errno of a failed write, which prevents storing; 0: none */
-    int64_t used_ms;     /* monotonic time of the open, or of the last write */
-    pid_t thread;        /* that wrote or truncated last */
+enum write_mode {
+    WRITE_UNBUFFERED,   /* the buffer is empty, and the handle's version is the content */
+    WRITE_WHOLE,        /* it holds the whole content */
+    WRITE_APPEND,       /* it holds what is to be appended to the present version */
+    WRITE_WHOLE_APPEND, /* an appender has truncated: the whole content, written at its end */
 };
+
+enum write_state {
+    WRITE_CLEAN,    /* all changes have been sent */
+    WRITE_DIRTY,    /* some have not, and RELEASE stores them unless a close does */
+    WRITE_FLUSHING, /* some have not, and a close stores them or has reported why not */
+    WRITE_FLUSHED,  /* clean, and not written since a close */
+};
+
+enum write_event {
+    WRITE_ON_COPIED,  /* the buffer has the whole content now */
+    WRITE_ON_DROPPED, /* the buffer is discarded */
+    WRITE_ON_CHANGED, /* by a write or a truncation */
+    WRITE_ON_SHARED,  /* the in-memory file was written, which has the bytes of all handles */
+    WRITE_ON_SENT,    /* all changes are in a request */
+    WRITE_ON_REFUSED, /* that request has failed */
+    WRITE_ON_CLOSED,  /* by a close that stores */
+};
+
+struct handle_writer {
+    struct write_buffer buffer;
+    enum write_mode mode;
+    enum write_state state;
+    bool any_version;   /* the setData is unconditional */
+    bool has_one_write; /* dirty by the last write alone */
+    int sticky_error;   /* errno of a failed write, which prevents storing; 0: none */
+    pid_t thread;       /* that wrote or truncated last */
+    int64_t used_ms;    /* monotonic time of the open, or of the last write */
+};
+
+void writer_step(struct handle_writer *writer, enum write_event event);
+
+static inline bool writer_is_dirty(const struct handle_writer *writer)
+{
+    return writer->state == WRITE_DIRTY || writer->state == WRITE_FLUSHING;
+}
+
+static inline bool writer_is_flushed(const struct handle_writer *writer)
+{
+    return writer->state == WRITE_FLUSHING || writer->state == WRITE_FLUSHED;
+}
+
+static inline bool writer_is_whole(const struct handle_writer *writer)
+{
+    return writer->mode == WRITE_WHOLE || writer->mode == WRITE_WHOLE_APPEND;
+}
+
+/* Whether the file was opened with O_APPEND. */
+static inline bool writer_writes_at_end(const struct handle_writer *writer)
+{
+    return writer->mode == WRITE_APPEND || writer->mode == WRITE_WHOLE_APPEND;
+}
+
+/* Whether it has emptied the file, and written nothing since. */
+static inline bool writer_is_emptied(const struct handle_writer *writer)
+{
+    return writer_is_whole(writer) && writer->buffer.len == 0;
+}
 
 /* The value has to be loaded first. */
 enum { HANDLE_NOT_LOADED = -1 };

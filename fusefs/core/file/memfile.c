@@ -38,35 +38,33 @@ static bool has_room(const struct core *core, size_t bytes)
 }
 
 /* What is asked for and nothing more when the room is nearly used up, else with room to grow. */
-static int reserve(struct core *core, struct memfile *s, size_t len)
+static int reserve(struct core *core, struct memfile *file, size_t len)
 {
-    if (len <= s->cap) {
+    if (len <= file->buffer.cap) {
         return 0;
     }
     size_t cap = len + len / 2;
-    if (!has_room(core, cap - s->cap)) {
+    if (!has_room(core, cap - file->buffer.cap)) {
         cap = len;
     }
-    if (!s->is_new && !has_room(core, cap - s->cap)) {
+    if (!file->is_new && !has_room(core, cap - file->buffer.cap)) {
         return ENOSPC;
     }
-    char *data = try_realloc(s->data, cap);
-    if (!data) {
+    size_t old_cap = file->buffer.cap;
+    if (!write_buffer_reserve(&file->buffer, cap)) {
         return ENOMEM;
     }
-    s->data = data;
-    core->cache.table.memfile_bytes += cap - s->cap;
-    s->cap = cap;
+    core->cache.table.memfile_bytes += cap - old_cap;
     return 0;
 }
 
 static void note_change(struct core *core, struct inode *inode)
 {
-    struct memfile *s = inode->memfile;
+    struct memfile *file = inode->memfile;
     times_data_changed(inode);
-    s->changes++;
-    s->used_ms = core->now.ms;
-    const struct Stat stat = { .dataLength = (int32_t)s->len,
+    file->changes++;
+    file->used_ms = core->now.ms;
+    const struct Stat stat = { .dataLength = (int32_t)file->buffer.len,
                                .mtime = core->now.wall_ms,
                                .ctime = core->now.wall_ms };
     inode_set_stat(&core->cache.table, inode, &stat);
@@ -81,33 +79,28 @@ static bool is_too_large(const struct core *core, const struct inode *inode, siz
 
 static int resize(struct core *core, struct inode *inode, size_t len)
 {
-    struct memfile *s = inode->memfile;
-    int err = is_too_large(core, inode, len) ? EFBIG : reserve(core, s, len);
+    struct memfile *file = inode->memfile;
+    int err = is_too_large(core, inode, len) ? EFBIG : reserve(core, file, len);
     if (err) {
         return err;
     }
-    if (len > s->len) {
-        memset(s->data + s->len, 0, len - s->len);
-        dirty_range_add(&s->unsaved, s->len, len);
-    }
-    s->len = len;
+    write_buffer_resize(&file->buffer, len);
     return 0;
 }
 
 int memfile_write(struct core *core, struct inode *inode, const char *bytes, size_t len,
                   size_t offset)
 {
-    size_t old = inode->memfile->len;
+    size_t old = inode->memfile->buffer.len;
     size_t end = offset + len;
     int err = end > old && len > 0 ? resize(core, inode, end) : 0;
     if (!err && len > 0) {
-        memcpy(inode->memfile->data + offset, bytes, len);
-        dirty_range_add(&inode->memfile->unsaved, offset, end);
+        write_buffer_write(&inode->memfile->buffer, offset, bytes, len);
         note_change(core, inode);
     }
     if (inode->memfile->is_new) {
         if (err) {
-            inode->memfile->len = 0; /* a part of a value is none */
+            inode->memfile->buffer.len = 0; /* a part of a value is none */
             note_change(core, inode);
         }
         if (inode->memfile->appends && old == 0) {
@@ -115,7 +108,8 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
         }
         list_for_each (l, &inode->open.handles) {
             struct handle *h = list_entry(l, struct handle, link);
-            h->writer.is_flushed = h->is_fresh = false;
+            h->is_fresh = false;
+            writer_step(&h->writer, WRITE_ON_SHARED);
             h->writer.sticky_error = h->is_writable ? err : 0;
             dirty_note(&h->dirty);
         }
@@ -148,51 +142,47 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
     if (!memfile_has_room(core, len)) {
         return ENOSPC;
     }
-    struct memfile *s = try_calloc(1, sizeof(*s));
-    int err = s ? reserve(core, s, len) : ENOMEM;
+    struct memfile *file = try_calloc(1, sizeof(*file));
+    int err = file ? reserve(core, file, len) : ENOMEM;
     if (err) {
-        free(s);
+        free(file);
         return err;
     }
     core->cache.table.memfile_bytes += MEMFILE_OVERHEAD_BYTES;
     core->cache.table.memfile_count++;
     cache_forget(&core->cache, inode);
-    inode->memfile = s;
-    s->inode = inode;
-    s->maker = maker;
-    s->has_maker = maker != 0;
-    s->made_ms = core->now.ms;
-    list_push_back(&core->creates.files, &s->link);
+    inode->memfile = file;
+    file->inode = inode;
+    file->maker = maker;
+    file->has_maker = maker != 0;
+    file->made_ms = core->now.ms;
+    list_push_back(&core->creates.files, &file->link);
     writeback_timer_schedule(core, FIRST_CHECK_MS);
     inode_set_kind(inode, INODE_MEMFILE);
     inode->stat_known = true;
     inode->perms_known = true;
     inode->perms = PERMS_ALL;
-    if (len > 0) {
-        memcpy(s->data, bytes, len);
-        dirty_range_add(&s->unsaved, 0, len);
-        s->len = len;
-    }
+    write_buffer_write(&file->buffer, 0, bytes, len);
     note_change(core, inode);
     return 0;
 }
 
 void memfile_free(struct inode_table *t, struct inode *inode)
 {
-    struct memfile *s = inode->memfile;
-    if (s) {
-        t->memfile_bytes -= s->cap + MEMFILE_OVERHEAD_BYTES;
+    struct memfile *file = inode->memfile;
+    if (file) {
+        t->memfile_bytes -= file->buffer.cap + MEMFILE_OVERHEAD_BYTES;
         t->memfile_count--;
-        list_remove(&s->link);
-        if (s->create) {
-            deferred_create_cancel(s->create);
+        list_remove(&file->link);
+        if (file->create) {
+            deferred_create_cancel(file->create);
         }
-        if (s->holder) {
-            *s->holder = NULL;
+        if (file->holder) {
+            *file->holder = NULL;
         }
-        acl_free(&s->acl);
-        free(s->data);
-        free(s);
+        acl_free(&file->acl);
+        write_buffer_fini(&file->buffer);
+        free(file);
         inode->memfile = NULL;
     }
 }
@@ -211,32 +201,32 @@ void memfile_end(struct inode_table *t, struct inode *inode)
     inode_set_kind(inode, INODE_FILE);
 }
 
-void memfile_set_acl(struct memfile *s, struct ACL_vector *take_acl)
+void memfile_set_acl(struct memfile *file, struct ACL_vector *take_acl)
 {
-    acl_free(&s->acl);
-    s->acl = acl_take(take_acl);
-    s->is_acl_inherited = false;
-    dirty_note(&s->inode->dirty);
+    acl_free(&file->acl);
+    file->acl = acl_take(take_acl);
+    file->is_acl_inherited = false;
+    dirty_note(&file->inode->dirty);
 }
 
-void memfile_inherit_acl(struct memfile *s, struct ACL_vector *take_acl)
+void memfile_inherit_acl(struct memfile *file, struct ACL_vector *take_acl)
 {
-    memfile_set_acl(s, take_acl);
-    s->is_acl_inherited = true;
+    memfile_set_acl(file, take_acl);
+    file->is_acl_inherited = true;
 }
 
-int memfile_copy_acl(const struct memfile *s, struct ACL_vector *out)
+int memfile_copy_acl(const struct memfile *file, struct ACL_vector *out)
 {
     acl_free(out);
-    if (s->is_acl_inherited) {
-        return perms_copy_acl(&s->acl, out);
+    if (file->is_acl_inherited) {
+        return perms_copy_acl(&file->acl, out);
     }
-    return s->acl.count == 0 || acl_copy(&s->acl, out) == 0 ? ZOK : ZKC_NO_MEMORY;
+    return file->acl.count == 0 || acl_copy(&file->acl, out) == 0 ? ZOK : ZKC_NO_MEMORY;
 }
 
 struct value *memfile_value(const struct inode *inode)
 {
-    return value_new(inode->memfile->data, inode->memfile->len, 0, 0);
+    return value_new(inode->memfile->buffer.data, inode->memfile->buffer.len, 0, 0);
 }
 
 /* ---- names --------------------------------------------------------------------------------------------------- */

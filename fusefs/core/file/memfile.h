@@ -18,7 +18,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/dirty.h"
+#include "fusefs/core/base/write_buffer.h"
 #include "fusefs/core/tree/inode.h"
 
 struct core;
@@ -30,12 +30,9 @@ struct value;
 enum { MEMFILE_OVERHEAD_BYTES = 512 };
 
 struct memfile {
-    char *data; /* owned */
-    size_t len;
-    size_t cap;            /* counted in inode_table.memfile_bytes, with MEMFILE_OVERHEAD_BYTES */
-    struct dirty_range unsaved;
-    uint64_t changes;      /* how often the bytes were changed */
-    struct ACL_vector acl; /* owned; that its znode is to get; empty: nothing is said */
+    struct write_buffer buffer; /* its capacity is counted in inode_table.memfile_bytes */
+    uint64_t changes;           /* how often the bytes were changed */
+    struct ACL_vector acl;      /* owned; that its znode is to get; empty: nothing is said */
     /* that is the ACL of the znode which it was before a rename, and nobody has set one */
     bool is_acl_inherited;
     struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
@@ -87,19 +84,19 @@ int memfile_setattr(struct core *core, struct inode *inode, const struct stat *a
                     unsigned to_set);
 
 /* Takes over the ACL that its znode is to get. */
-void memfile_set_acl(struct memfile *s, struct ACL_vector *take_acl);
+void memfile_set_acl(struct memfile *file, struct ACL_vector *take_acl);
 
 /* Takes over the ACL of the znode that the file was until now, as the ensemble has shown it. */
-void memfile_inherit_acl(struct memfile *s, struct ACL_vector *take_acl);
+void memfile_inherit_acl(struct memfile *file, struct ACL_vector *take_acl);
 
 /* Whether somebody has set an ACL. It holds also where the bytes go into a znode that is there already. */
-static inline bool memfile_has_own_acl(const struct memfile *s)
+static inline bool memfile_has_own_acl(const struct memfile *file)
 {
-    return s->acl.count > 0 && !s->is_acl_inherited;
+    return file->acl.count > 0 && !file->is_acl_inherited;
 }
 
 /* Replaces out by a copy of its ACL, which may be empty. Returns as perms_copy_acl. */
-int memfile_copy_acl(const struct memfile *s, struct ACL_vector *out);
+int memfile_copy_acl(const struct memfile *file, struct ACL_vector *out);
 
 /* Returns a counted copy of its bytes, or NULL without memory. */
 struct value *memfile_value(const struct inode *inode);

@@ -16,7 +16,9 @@ void opener_note_write(struct opener *o, pid_t thread, uint64_t owner)
     o->is_written = true;
     o->has_writer_closed = false;
     if (owner != 0) {
-        o->has_several_writers = o->has_several_writers || (o->writer != 0 && o->writer != owner);
+        if (o->writer != 0 && o->writer != owner) {
+            o->has_several_writers = true;
+        }
         o->writer = o->has_several_writers ? 0 : owner;
     }
 }
@@ -24,7 +26,9 @@ void opener_note_write(struct opener *o, pid_t thread, uint64_t owner)
 enum closer opener_note_close(struct opener *o, pid_t thread, uint64_t owner)
 {
     learn_owner(o, thread, owner);
-    o->has_writer_closed = o->has_writer_closed || opener_may_have_written(o, owner);
+    if (opener_may_have_written(o, owner)) {
+        o->has_writer_closed = true;
+    }
     return o->owner == 0 ? CLOSER_UNKNOWN : o->owner == owner ? CLOSER_IS_OPENER : CLOSER_IS_OTHER;
 }
 

@@ -24,7 +24,7 @@ bool orphan_needs_value(const struct inode *inode)
 /* What was written through the handle and is not in the ensemble. */
 static bool has_unstored_bytes(const struct handle *h)
 {
-    return h->is_writable && (h->writer.is_dirty || h->commit.in_flight);
+    return h->is_writable && (writer_is_dirty(&h->writer) || h->commit.in_flight);
 }
 
 /* The file as its writers have left it: the last whole content, and what was added to it. NULL without memory, or if
@@ -35,16 +35,16 @@ static struct value *compose(const struct inode *inode, struct value *last)
     whole = whole ? value_ref(whole) : NULL;
     list_for_each (l, &inode->open.handles) {
         const struct handle *h = list_entry(l, struct handle, link);
-        size_t kept = h->writer.is_append && whole ? whole->len : 0;
-        if (!has_unstored_bytes(h) || (h->writer.is_append && !whole)) {
+        size_t kept = h->writer.mode == WRITE_APPEND && whole ? whole->len : 0;
+        if (!has_unstored_bytes(h) || (h->writer.mode == WRITE_APPEND && !whole)) {
             continue;
         }
-        struct value *next = value_alloc(kept + h->writer.len);
+        struct value *next = value_alloc(kept + h->writer.buffer.len);
         if (next && kept > 0) {
             memcpy(next->bytes, whole->bytes, kept);
         }
-        if (next && h->writer.len > 0) {
-            memcpy(next->bytes + kept, h->writer.data, h->writer.len);
+        if (next && h->writer.buffer.len > 0) {
+            memcpy(next->bytes + kept, h->writer.buffer.data, h->writer.buffer.len);
         }
         value_unref(whole);
         whole = next;

@@ -128,7 +128,9 @@ int posix_print_acl(const struct core *core, const struct ACL_vector *acl, struc
     }
     struct ACL_vector grants = { 0, NULL };
     int err = acl_combine(acl, NULL, &grants);
-    err = err ? err : acl_print(&grants, out);
+    if (!err) {
+        err = acl_print(&grants, out);
+    }
     acl_free(&grants);
     return err;
 }

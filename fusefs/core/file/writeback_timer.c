@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/writeback_timer.h"
 
+#include "common/list.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/append_writeback.h"
+#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
@@ -12,6 +14,30 @@
 void writeback_timer_init(struct writeback_timer *c)
 {
     c->due_ms = INT64_MAX;
+}
+
+void append_writeback_note(struct handle *h)
+{
+    if (handle_appended_lines(h) > 0 && list_is_empty(&h->writeback.link)) {
+        h->writeback.since_ms = h->core->now.ms;
+        list_push_back(&h->core->appenders, &h->writeback.link);
+        writeback_timer_schedule(h->core, APPEND_WRITEBACK_MS);
+    }
+}
+
+/* Stores the lines whose time has come. */
+static void append_writeback_run(struct core *core)
+{
+    while (!list_is_empty(&core->appenders)) {
+        struct handle *oldest = list_entry(core->appenders.next, struct handle, writeback.link);
+        int64_t left_ms = oldest->writeback.since_ms + APPEND_WRITEBACK_MS - core->now.ms;
+        if (left_ms > 0) {
+            writeback_timer_schedule(core, left_ms);
+            return;
+        }
+        list_remove(&oldest->writeback.link);
+        commit_lines(oldest);
+    }
 }
 
 static void do_due(struct core *core)

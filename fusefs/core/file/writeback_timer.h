@@ -14,6 +14,7 @@
 #include "fusefs/core/mount.h"
 
 struct core;
+struct handle;
 
 struct writeback_timer {
     int64_t due_ms;   /* monotonic; of the earliest timer; INT64_MAX: none runs */
@@ -26,6 +27,13 @@ void writeback_timer_init(struct writeback_timer *c);
 
 /* Schedules a round within delay_ms. */
 void writeback_timer_schedule(struct core *core, int64_t delay_ms);
+
+/* Complete lines that are appended to an open file are stored after this delay, so that other clients can follow a log; the rest
+ * at close or fsync. After a failure the bytes wait for the next write, or for the close, which reports the error. */
+enum { APPEND_WRITEBACK_MS = 1000 };
+
+/* Notes that something has been written through the handle. */
+void append_writeback_note(struct handle *h);
 
 /* Delays the round until PROC_QUERY_IS_ALIVE of the thread has completed. */
 void writeback_timer_query(struct core *core, pid_t thread);

@@ -27,7 +27,7 @@ unsigned poll_report(struct handle *h);
  * copies, so that who is woken reads what is new. */
 void poll_wake(struct core *core, struct inode *inode);
 
-/* Does so for the descriptors of control_make.h, after their session was lost. */
+/* Does so for the descriptors of control_made.h, after their session was lost. */
 void poll_wake_made(struct core *core);
 
 #endif

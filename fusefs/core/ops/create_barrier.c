@@ -11,7 +11,7 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch.h"
-#include "fusefs/core/control/control_deferred.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
@@ -171,12 +171,13 @@ static void wait_for_file(struct request *r, const struct op *op, struct inode *
 }
 
 /* wait: control_deferred_start or control_deferred_wait. */
-static void wait_for_control(struct request *r, const struct op *op, struct control_deferred *u,
-                             void (*wait)(struct control_deferred *u, done_fn done, void *arg))
+static void wait_for_control(struct request *r, const struct op *op,
+                             struct control_deferred *create,
+                             void (*wait)(struct control_deferred *create, done_fn done, void *arg))
 {
     struct deferred_op *deferred = hold(r, op);
     if (deferred) {
-        wait(u, on_created, deferred);
+        wait(create, on_created, deferred);
     }
 }
 
@@ -202,32 +203,34 @@ static bool defers_for_file(struct request *r, const struct op *op)
 }
 
 static bool defers_for_own_control(struct request *r, const struct op *op,
-                                   struct control_deferred *u)
+                                   struct control_deferred *create)
 {
-    bool holds = op->kind == OP_READ || (op->kind == OP_FLUSH && u->is_sent) || !is_of_writer(op);
+    bool holds =
+        op->kind == OP_READ || (op->kind == OP_FLUSH && create->is_sent) || !is_of_writer(op);
     if (holds) {
-        wait_for_control(r, op, u, control_deferred_start);
+        wait_for_control(r, op, create, control_deferred_start);
     }
     return holds;
 }
 
 /* A later operation in the directory may come from the holder, which expects its znode there. */
-static bool defers_in_directory(struct request *r, const struct op *op, struct control_deferred *u)
+static bool defers_in_directory(struct request *r, const struct op *op,
+                                struct control_deferred *create)
 {
-    struct inode *made = u->handle->inode;
+    struct inode *made = create->handle->inode;
     const char *prefix = inode_name(made);
     const char *name = entry_name(op);
     bool may_see_it = name ? strncmp(name, prefix, strlen(prefix)) == 0 : op->kind == OP_OPENDIR;
-    if (op->ino != inode_owner(made)->ino || !may_see_it || op->is_helper || u->is_shown ||
-        u->has_predecessor || r->id < u->id) {
+    if (op->ino != inode_owner(made)->ino || !may_see_it || op->is_helper || create->is_shown ||
+        create->has_predecessor || r->id < create->id) {
         return false;
     }
-    if (thread_is_same(op->thread, u->opener)) {
-        control_deferred_start(u, NULL, NULL);
+    if (thread_is_same(op->thread, create->opener)) {
+        control_deferred_start(create, NULL, NULL);
     }
-    bool holds = !u->is_shown && (u->is_sent || u->has_timer);
+    bool holds = !create->is_shown && (create->is_sent || create->has_timer);
     if (holds) {
-        wait_for_control(r, op, u, control_deferred_wait);
+        wait_for_control(r, op, create, control_deferred_wait);
     }
     return holds;
 }
@@ -235,9 +238,9 @@ static bool defers_in_directory(struct request *r, const struct op *op, struct c
 static bool defers_for_control(struct request *r, const struct op *op)
 {
     list_for_each (l, &r->core->creates.control) {
-        struct control_deferred *u = list_entry(l, struct control_deferred, link);
-        if ((op->ino == u->handle->inode->ino ? defers_for_own_control : defers_in_directory)(r, op,
-                                                                                              u)) {
+        struct control_deferred *create = list_entry(l, struct control_deferred, link);
+        if ((op->ino == create->handle->inode->ino ? defers_for_own_control
+                                                   : defers_in_directory)(r, op, create)) {
             return true;
         }
     }

@@ -3,7 +3,7 @@
 #define FUSEFS_CORE_OPS_CREATE_BARRIER_H
 
 /*
- * Defers operations that need a znode whose create is deferred (deferred_create.h, control_deferred.h): a lock, a rename, a
+ * Defers operations that need a znode whose create is deferred (deferred_create.h, control_made.h): a lock, a rename, a
  * second writer, fsync, and the STATFS that umount(8) sends first. The other operations need not know of deferred creates.
  */
 #include <stdbool.h>

@@ -6,7 +6,6 @@
 
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
-#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
@@ -14,6 +13,7 @@
 #include "fusefs/core/compat/replacers.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/orphan.h"
+#include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
@@ -34,7 +34,7 @@ struct gone {
     struct inode *dir;   /* referenced */
     struct inode *inode; /* referenced; what is to be deleted, if that is known */
     char *path;          /* owned */
-    struct in_doubt_write change;
+    struct zk_write write;
     bool has_successor; /* a look has found another znode of its name */
     int clearings;      /* how often queues of locks in it were deleted */
     /* Monotonic time when the caller started, if it is a replacer; else -1. */
@@ -48,8 +48,8 @@ static void learn_deleted(struct gone *g)
 {
     struct core *core = g->r.core;
     struct inode *inode = core_find_path(core, g->path);
-    bool is_known = inode && inode->stat_known && g->change.czxid != 0;
-    if (inode && (!is_known || inode->stat.czxid == g->change.czxid)) {
+    bool is_known = inode && inode->stat_known && g->write.change.czxid != 0;
+    if (inode && (!is_known || inode->stat.czxid == g->write.change.czxid)) {
         inode_ref(inode);
         orphan_keep(core, inode, g->value);
         cache_removed(&core->cache, inode);
@@ -71,7 +71,9 @@ static void gone_end(struct gone *g, int err)
     if (g->inode) {
         g->inode->local.deleting--;
         /* If the answer was lost, a read may have found it gone, and queued a notification. */
-        g->inode->notify.deleted_here = g->inode->notify.deleted_here || is_own;
+        if (is_own) {
+            g->inode->notify.deleted_here = true;
+        }
         if (!is_own && !g->inode->dead && !watch_has_data(g->inode->watch)) {
             fetch_value(core, g->inode, NULL, NULL); /* its watch event was not of this delete */
         }
@@ -84,12 +86,10 @@ static void gone_end(struct gone *g, int err)
     free(g);
 }
 
-static void on_gone(void *arg, const struct zkc_result *result);
-
 static void gone_send(void *arg)
 {
     struct gone *g = arg;
-    zk_request_delete(g->r.core, g->path, -1, &g->r, on_gone, g);
+    zk_request_delete(g->r.core, g->path, -1, &g->r, zk_write_on_reply, &g->write);
 }
 
 /* A directory in which there is nothing but queues of files' locks that nobody holds is empty. Whether all of them are gone shows
@@ -99,7 +99,8 @@ static void on_gone_listed(void *arg, const struct zkc_result *result)
     struct gone *g = arg;
     bool may_look = result->rc != ZNOAUTH;
     if (result->rc != ZOK && may_look) {
-        on_gone(g, result); /* the deletion would be told the same by now, or nobody knows */
+        /* The delete would get the same reply by now, or is in doubt. */
+        zk_write_on_reply(&g->write, result);
         return;
     }
     bool is_empty = may_look && g->clearings++ < CLEARINGS_MAX;
@@ -118,21 +119,20 @@ static void on_gone_listed(void *arg, const struct zkc_result *result)
     }
 }
 
-static void on_gone(void *arg, const struct zkc_result *result)
+static void on_gone(void *arg, const struct zk_write_outcome *outcome)
 {
     struct gone *g = arg;
-    g->has_successor = g->change.is_reading_back && result->rc == ZOK;
-    int rc = in_doubt_step(&g->change, result->rc, result->stat, NULL, -1);
-    if (rc == IN_DOUBT_READ_BACK) {
-        zk_request_exists(g->r.core, g->path, 0, on_gone, g);
-    } else if (rc == IN_DOUBT_RESEND) {
-        gone_send(g);
-    } else if (rc == ZNOTEMPTY && g->not_empty == ENOTEMPTY) {
+    g->has_successor = outcome->is_read_back && outcome->reply->rc == ZOK;
+    if (outcome->rc != ZNOTEMPTY) {
+        gone_end(g, errno_from_zk(outcome->rc));
+    } else if (g->not_empty == ENOTEMPTY) {
         zk_request_children(g->r.core, g->path, 0, on_gone_listed, g);
     } else {
-        gone_end(g, rc == ZNOTEMPTY ? g->not_empty : errno_from_zk(rc));
+        gone_end(g, g->not_empty);
     }
 }
+
+static const struct zk_write_ops delete_ops = { .send = gone_send, .done = on_gone };
 
 /* ---- deferred ------------------------------------------------------------------------------------------------------------ */
 
@@ -199,7 +199,8 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
     g->path = name_join(dir->path, op->name);
     g->not_empty = not_empty;
     g->replacer_ms = replacer_ms;
-    g->change =
+    g->write = (struct zk_write){ .core = core, .ops = &delete_ops, .arg = g, .path = g->path };
+    g->write.change =
         (struct in_doubt_write){ .kind = IN_DOUBT_DELETE,
                                  .version = -1,
                                  .czxid = inode && inode->stat_known ? inode->stat.czxid : 0 };

@@ -9,7 +9,6 @@
 
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
-#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/deferred_unlink.h"
@@ -18,6 +17,7 @@
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/posix.h"
+#include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/create_run.h"
@@ -37,7 +37,7 @@ struct make {
     struct inode *node; /* referenced, once known */
     char *path;         /* owned */
     enum inode_kind kind;
-    struct in_doubt_write change; /* IN_DOUBT_CLAIM: it must not be there yet */
+    struct zk_write write; /* IN_DOUBT_CLAIM: it must not be there yet */
     bool opens;
     bool is_new;    /* we made it */
     bool is_in_run; /* see create_run.h */
@@ -119,7 +119,7 @@ static void on_known(void *arg, int rc)
         attr_fill_entry(core, node, &e);
         /* If it is as we would have made it, a read that came first has queued a notification of our own doing. */
         node->notify.made_here =
-            m->change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
+            m->write.change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
         if (m->opens) {
             open_made(m, node);
             e.attr_timeout = 0;
@@ -143,10 +143,10 @@ static void learn_new(struct make *m, const struct Stat *stat)
     hold_node(m, (m->r.is_given_up ? cache_made : cache_created)(
                      &core->cache, m->dir, name_base(m->path), stat, m->kind));
     m->node->metadata.stored = m->metadata;
-    if (m->change.kind == IN_DOUBT_CLAIM && request_is_open(&m->r)) {
+    if (m->write.change.kind == IN_DOUBT_CLAIM && request_is_open(&m->r)) {
         lockers_note(&core->lockers, m->r.thread);
         create_run_note_created(core, m->r.thread, m->node,
-                                m->is_in_run && !m->change.was_in_doubt);
+                                m->is_in_run && !m->write.change.was_in_doubt);
     }
     if (m->kind == INODE_DIR && m->is_in_run) {
         fetch_arm(core, m->node, on_armed, m);
@@ -183,22 +183,19 @@ static void open_existing(struct make *m)
     }
 }
 
-static void on_made(void *arg, const struct zkc_result *result)
+static void on_made(void *arg, const struct zk_write_outcome *outcome)
 {
     struct make *m = arg;
-    int rc = in_doubt_step(&m->change, result->rc, result->stat, NULL, -1);
-    if (rc == IN_DOUBT_READ_BACK) {
-        zk_request_exists(m->r.core, m->path, 0, on_made, m);
-    } else if (rc == IN_DOUBT_RESEND) {
-        make_send(m);
-    } else if (rc == ZNODEEXISTS && m->change.kind == IN_DOUBT_ENSURE) {
+    if (outcome->rc == ZNODEEXISTS && m->write.change.kind == IN_DOUBT_ENSURE) {
         open_existing(m);
-    } else if (rc != ZOK) {
-        make_end(m, errno_from_zk(rc));
+    } else if (outcome->rc != ZOK) {
+        make_end(m, errno_from_zk(outcome->rc));
     } else {
-        learn_new(m, result->stat);
+        learn_new(m, outcome->reply->stat);
     }
 }
+
+static const struct zk_write_ops create_ops = { .send = make_send, .done = on_made };
 
 /* Null data is a directory, empty data a file. */
 static void make_send(void *arg)
@@ -206,8 +203,8 @@ static void make_send(void *arg)
     struct make *m = arg;
     struct core *core = m->r.core;
     zk_request_create_mode(core, m->path, m->target, m->kind == INODE_DIR ? -1 : (int)m->target_len,
-                           &m->metadata, ZOO_PERSISTENT, -1, &m->r, on_made, m);
-    m->is_in_run = m->change.kind == IN_DOUBT_CLAIM && !m->change.was_in_doubt &&
+                           &m->metadata, ZOO_PERSISTENT, -1, &m->r, zk_write_on_reply, &m->write);
+    m->is_in_run = m->write.change.kind == IN_DOUBT_CLAIM && !m->write.change.was_in_doubt &&
                    create_run_note_request(core, m->r.thread, m->dir);
     if (m->is_in_run && m->kind == INODE_DIR) {
         /* In the same burst, since the run continues in it. */
@@ -227,7 +224,8 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
     m->dir = inode_ref(dir);
     m->path = name_join(dir->path, op->name);
     m->kind = kind;
-    m->change.kind = is_exclusive ? IN_DOUBT_CLAIM : IN_DOUBT_ENSURE;
+    m->write = (struct zk_write){ .core = r->core, .ops = &create_ops, .arg = m, .path = m->path };
+    m->write.change.kind = is_exclusive ? IN_DOUBT_CLAIM : IN_DOUBT_ENSURE;
     m->opens = op->has_file;
     m->fi = op->file;
     m->metadata = posix_for_new(r->core, op, dir);

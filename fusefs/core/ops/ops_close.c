@@ -39,7 +39,8 @@ static bool knows_closer(struct request *r, struct handle *h, const struct op *o
 static bool does_any_close_store(struct handle *h, uint64_t owner)
 {
     bool unlocks = lock_find_held(&(struct lock_spec){ .handle = h, .owner = owner });
-    return unlocks || (h->opener.is_written && (h->writer.is_append || handle_is_locked(h)));
+    return unlocks ||
+           (h->opener.is_written && (h->writer.mode == WRITE_APPEND || handle_is_locked(h)));
 }
 
 /* A writer that is not the opener stores nothing, but its exit status may be the only one that is checked, as in dash's
@@ -48,8 +49,8 @@ static void close_without_storing(struct request *r, struct handle *h, const str
 {
     bool is_new = memfile_is_new(h->inode);
     struct inode *node = is_new ? h->inode->parent : h->node;
-    bool has_written =
-        (is_new || h->writer.is_dirty) && opener_may_have_written(&h->opener, op->file.lock_owner);
+    bool has_written = (is_new || writer_is_dirty(&h->writer)) &&
+                       opener_may_have_written(&h->opener, op->file.lock_owner);
     int rc = ZOK;
     if (has_written && !handle_store_errno(h)) {
         if (!deferred_op_query_acl(r, op, node, &rc)) {
@@ -73,7 +74,7 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
     if (!stores && !opener_close_stores(&h->opener, closer, owner)) {
         close_without_storing(r, h, op);
     } else if (!create_barrier_defers_close(r, op, h->inode)) {
-        h->writer.is_flushed = true;
+        writer_step(&h->writer, WRITE_ON_CLOSED);
         commit_handle(r, h); /* sent before the lock is released */
         lock_drop_owner(h, owner);
     }

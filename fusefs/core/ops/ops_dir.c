@@ -5,7 +5,7 @@
 
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control.h"
-#include "fusefs/core/control/control_make.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"

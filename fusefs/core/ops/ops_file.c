@@ -12,12 +12,12 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/commit_sm.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
@@ -40,7 +40,7 @@
 static int check_size(const struct handle *h, size_t len, off_t offset)
 {
     size_t limit = handle_limit(h);
-    size_t start = h->writer.is_append || h->writer.is_at_end ? handle_size(h) : (size_t)offset;
+    size_t start = writer_writes_at_end(&h->writer) ? handle_size(h) : (size_t)offset;
     return start > limit || len > limit - start ? EFBIG : 0;
 }
 
@@ -51,24 +51,28 @@ static int copy_in(struct handle *h, const struct op *op)
     h->writer.used_ms = h->core->now.ms;
     opener_note_write(&h->opener, op->thread, op->file.lock_owner);
     /* A dirty page of a shared mapping has an offset, which an append cannot honour. */
-    int err = op->file.writepage && (h->writer.is_append || h->writer.is_at_end)
-                  ? EINVAL
-                  : handle_write_errno(h);
+    int err =
+        op->file.writepage && writer_writes_at_end(&h->writer) ? EINVAL : handle_write_errno(h);
     if (err) {
         h->writer.sticky_error = err;
         return err;
     }
     if (memfile_is(h->inode)) {
-        size_t at = h->writer.is_append ? h->inode->memfile->len : (size_t)op->offset;
+        size_t at =
+            h->writer.mode == WRITE_APPEND ? h->inode->memfile->buffer.len : (size_t)op->offset;
         return h->writer.sticky_error ? h->writer.sticky_error
                                       : memfile_write(h->core, h->inode, op->bytes, op->size, at);
     }
     err = check_size(h, op->size, op->offset);
-    err = err ? err : handle_make_private(h);
-    err = err ? err : handle_write(h, op->bytes, op->size, op->offset);
+    if (!err) {
+        err = handle_make_private(h);
+    }
+    if (!err) {
+        err = handle_write(h, op->bytes, op->size, op->offset);
+    }
     /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
-    bool is_over =
-        !err && h->writer.is_append && h->writer.sticky_error == EFBIG && !h->inode->dead;
+    bool is_over = !err && h->writer.mode == WRITE_APPEND && h->writer.sticky_error == EFBIG &&
+                   !h->inode->dead;
     h->writer.sticky_error = err > 0 ? err : is_over ? 0 : h->writer.sticky_error;
     h->inode->pages.size_moved = true;
     append_writeback_note(h);
@@ -99,7 +103,7 @@ static void on_write_synced(void *arg, int rc)
  * of echo, and an append is whole by itself. */
 static void end_write(struct request *r, struct handle *h, const struct op *op, int err)
 {
-    bool is_doubtful = h->writer.is_append && !r->core->session.is_connected;
+    bool is_doubtful = h->writer.mode == WRITE_APPEND && !r->core->session.is_connected;
     /* O_SYNC includes O_DSYNC. */
     bool is_synchronous = is_doubtful || op->is_begun || (op->file.flags & O_DSYNC);
     if (err || !is_synchronous || op->size == 0 || memfile_is(h->inode)) {
@@ -172,7 +176,7 @@ static void load_first(struct request *r, struct handle *h, const struct op *op)
 /* Whether the reader has no value yet, or moves on to the present one, which is not kept. */
 static bool must_load(const struct handle *h, off_t offset)
 {
-    if (h->is_text || memfile_is(h->inode) || (h->writer.has_data && !h->writer.is_append)) {
+    if (h->is_text || memfile_is(h->inode) || writer_is_whole(&h->writer)) {
         return false;
     }
     if (!h->value || ops_is_lock_uncertain(h) || h->node->local.closing) {
@@ -189,8 +193,8 @@ static bool must_renew(struct handle *h, const struct op *op)
     /* The lock of an unknown caller may be another process's, and must not end the pass of a sequential reader. */
     bool may_renew = op->thread != 0 || !pass_is_sequential(&h->reader.pass, (size_t)op->offset);
     uint64_t last_lock = may_renew ? lockers_last(&h->core->lockers, op->thread) : 0;
-    if (last_lock <= h->lock.last_seen || h->is_text || h->writer.is_dirty || h->commit.in_flight ||
-        memfile_is(h->inode)) {
+    if (last_lock <= h->lock.last_seen || h->is_text || writer_is_dirty(&h->writer) ||
+        h->commit.in_flight || memfile_is(h->inode)) {
         return false;
     }
     h->lock.last_seen = last_lock;

@@ -106,7 +106,7 @@ static int set_times(struct core *core, struct inode *inode, const struct stat *
 /* What has been written and is not in ZooKeeper yet would end the time that is set after it. */
 static bool is_uncommitted(const struct handle *h)
 {
-    return h->writer.is_dirty && !h->writer.only_truncated;
+    return writer_is_dirty(&h->writer) && !writer_is_emptied(&h->writer);
 }
 
 /* ---- one that waits ---------------------------------------------------------------------------------------------------- */

@@ -6,8 +6,8 @@
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
-#include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/xattr.h"
 #include "fusefs/core/read/fetch.h"
@@ -22,7 +22,7 @@ struct turn {
     char *path;          /* owned */
     int64_t czxid;       /* of the life that is meant; 0: not known yet */
     enum inode_kind kind;
-    struct in_doubt_write change;
+    struct zk_write write;
 };
 
 static void turn_end(struct turn *t, int err)
@@ -77,15 +77,18 @@ static void invalidate_then_end(struct turn *t, struct inode *file)
 
 static void on_read(void *arg, int rc);
 
-static void on_set(void *arg, const struct zkc_result *result)
+static void read_value(void *arg)
+{
+    struct turn *t = arg;
+    fetch_value(t->r.core, t->inode, on_read, t);
+}
+
+static void on_set(void *arg, const struct zk_write_outcome *outcome)
 {
     struct turn *t = arg;
     struct core *core = t->r.core;
-    int rc = in_doubt_step(&t->change, result->rc, NULL, NULL, -1);
-    if (rc == IN_DOUBT_READ_BACK) {
-        fetch_value(core, t->inode, on_read, t);
-        return;
-    }
+    const struct zkc_result *result = outcome->reply;
+    int rc = outcome->rc;
     struct inode *live = rc == ZOK ? find_live(t) : NULL;
     if (live && live->kind == INODE_DIR && t->kind == INODE_FILE) {
         cache_turn_into_file(&core->cache, live, result->stat, "", 0, core->now.ms);
@@ -97,6 +100,8 @@ static void on_set(void *arg, const struct zkc_result *result)
     turn_end(t, errno_from_zk(rc));
 }
 
+static const struct zk_write_ops set_ops = { .read_back = read_value, .done = on_set };
+
 static void on_read(void *arg, int rc)
 {
     struct turn *t = arg;
@@ -104,7 +109,7 @@ static void on_read(void *arg, int rc)
     struct inode *live = rc == ZOK ? find_live(t) : NULL;
     if (!live) {
         bool is_gone = rc == ZOK || rc == ZNONODE;
-        turn_end(t, is_gone ? ESTALE : errno_from_zk(in_doubt_failure(&t->change, rc)));
+        turn_end(t, is_gone ? ESTALE : errno_from_zk(in_doubt_failure(&t->write.change, rc)));
     } else if (live->kind == t->kind) {
         turn_end(t, 0);
     } else if (!live->parent ||
@@ -123,7 +128,7 @@ static void on_read(void *arg, int rc)
         turn_end(t, 0);
     } else {
         zk_request_set(core, t->path, "", t->kind == INODE_DIR ? -1 : 0, live->stat.version, &t->r,
-                       on_set, t);
+                       zk_write_on_reply, &t->write);
     }
 }
 
@@ -135,7 +140,8 @@ void xattr_kind_set(struct request *r, struct inode *inode, enum inode_kind kind
         t->path = xstrdup(inode->path);
         t->czxid = inode->stat_known ? inode->stat.czxid : 0;
         t->kind = kind;
-        t->change = (struct in_doubt_write){ .kind = IN_DOUBT_AFTER_READ };
-        fetch_value(t->r.core, inode, on_read, t);
+        t->write =
+            (struct zk_write){ .ops = &set_ops, .arg = t, .change.kind = IN_DOUBT_AFTER_READ };
+        read_value(t);
     }
 }

@@ -121,7 +121,7 @@ static void format_times(struct record *r, struct times *t)
 
 static void format_memfile(struct record *r, struct memfile *s)
 {
-    FIELD(s->len);
+    FIELD(s->buffer.len);
     FIELD(s->changes);
     FIELD(s->is_acl_inherited);
     FIELD(s->is_new);
@@ -198,16 +198,35 @@ static void format_reader(struct record *r, struct handle_reader *reader)
     FIELD(reader->has_filled_pages);
 }
 
+/* The mode and the state are saved as flags. */
+static void format_write_state(struct record *r, struct handle_writer *writer)
+{
+    bool is_buffered = record_number(r, writer->mode != WRITE_UNBUFFERED);
+    bool is_append = record_number(r, writer->mode == WRITE_APPEND);
+    bool is_whole_append = record_number(r, writer->mode == WRITE_WHOLE_APPEND);
+    FIELD(writer->any_version);
+    bool is_dirty = record_number(r, writer_is_dirty(writer));
+    record_number(r, writer_is_emptied(writer));
+    bool is_flushed = record_number(r, writer_is_flushed(writer));
+    if (r->log) {
+        return;
+    }
+    writer->mode = is_append || is_whole_append ? WRITE_APPEND : WRITE_UNBUFFERED;
+    if (!is_append) {
+        writer_step(writer, is_buffered ? WRITE_ON_COPIED : WRITE_ON_DROPPED);
+    }
+    if (is_dirty) {
+        writer_step(writer, WRITE_ON_REFUSED);
+    }
+    if (is_flushed) {
+        writer_step(writer, WRITE_ON_CLOSED);
+    }
+}
+
 static void format_writer(struct record *r, struct handle *h)
 {
-    FIELD(h->writer.len);
-    FIELD(h->writer.has_data);
-    FIELD(h->writer.is_append);
-    FIELD(h->writer.is_at_end);
-    FIELD(h->writer.any_version);
-    FIELD(h->writer.is_dirty);
-    FIELD(h->writer.only_truncated);
-    FIELD(h->writer.is_flushed);
+    FIELD(h->writer.buffer.len);
+    format_write_state(r, &h->writer);
     FIELD(h->writer.sticky_error);
     FIELD(h->writer.thread);
     FIELD(h->commit.sent.len);

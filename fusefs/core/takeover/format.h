@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <zookeeper/zookeeper.h>
 
-#include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/tree/inode.h"
 

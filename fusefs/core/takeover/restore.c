@@ -10,15 +10,15 @@
 #include "client/base/acl_text.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
-#include "fusefs/core/control/control_gone.h"
-#include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_create.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/append_writeback.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/dir_handle.h"
@@ -71,11 +71,15 @@ static struct value *get_value(struct restore *x, uint64_t id)
     return o ? value_ref(o->value) : NULL;
 }
 
-/* Returns a copy of the object's first *len bytes; NULL if there are none. */
-static char *copy_bytes(struct restore *x, const struct saved_object *o, size_t *len)
+/* Fills a buffer of which only the length has been restored. */
+static void build_buffer(struct restore *x, const struct saved_object *o,
+                         struct write_buffer *buffer)
 {
-    *len = expect(x, *len <= o->bytes.len) ? *len : 0;
-    return *len > 0 ? xmemdup(o->bytes.data, *len) : NULL;
+    if (!expect(x, buffer->len <= o->bytes.len)) {
+        buffer->len = 0;
+    }
+    buffer->data = buffer->len > 0 ? xmemdup(o->bytes.data, buffer->len) : NULL;
+    buffer->cap = buffer->len;
 }
 
 /* ---- building ---------------------------------------------------------------------------------------------------------- */
@@ -86,13 +90,12 @@ static void build_memfile(struct restore *x, const struct saved_object *o, struc
     struct core *core = x->core;
     struct memfile *s = inode->memfile;
     s->inode = inode;
-    s->data = copy_bytes(x, o, &s->len);
-    s->cap = s->len;
+    build_buffer(x, o, &s->buffer);
     s->has_maker = s->maker != 0;
     s->used_ms = core->now.ms;
     expect(x, !acl || acl_parse(acl, strlen(acl), &s->acl) == 0);
     list_push_back(&core->creates.files, &s->link);
-    core->cache.table.memfile_bytes += s->cap + MEMFILE_OVERHEAD_BYTES;
+    core->cache.table.memfile_bytes += s->buffer.cap + MEMFILE_OVERHEAD_BYTES;
     core->cache.table.memfile_count++;
     inode->perms_known = true;
     inode->perms = PERMS_ALL;
@@ -193,8 +196,7 @@ static void build_file(struct restore *x, struct saved_object *o)
     o->restored = h;
     format_file(&r, h);
     handle_note_writer(h);
-    h->writer.data = copy_bytes(x, o, &h->writer.len);
-    h->writer.cap = h->writer.len;
+    build_buffer(x, o, &h->writer.buffer);
     h->value = get_value(x, head.value);
     if (h->value) {
         h->value->mzxid = head.mzxid;
@@ -202,7 +204,7 @@ static void build_file(struct restore *x, struct saved_object *o)
     }
     if (head.sent_value) {
         value_unref(get_value(x, head.sent_value));
-        expect(x, h->commit.sent.len <= h->writer.len || !h->writer.is_append);
+        expect(x, h->commit.sent.len <= h->writer.buffer.len || h->writer.mode != WRITE_APPEND);
     }
     value_unref(get_value(x, head.service_value));
     inode->open.has_locked = inode->open.has_locked || h->lock.is_lost;

@@ -7,7 +7,7 @@
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/base/value.h"
-#include "fusefs/core/control/control_resume.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -53,12 +53,13 @@ static void save_names(struct record_log *log, enum record_type type, uint64_t i
     record_end(&r);
 }
 
-static void save_bytes(struct record_log *log, enum record_type type, uint64_t id, const char *data,
-                       size_t len, struct dirty_range *unsaved)
+static void save_bytes(struct record_log *log, enum record_type type, uint64_t id,
+                       struct write_buffer *buffer)
 {
-    size_t to = unsaved->to < len ? unsaved->to : len;
+    struct dirty_range *unsaved = &buffer->unsaved;
+    size_t to = unsaved->to < buffer->len ? unsaved->to : buffer->len;
     if (unsaved->from < to) {
-        struct saved_bytes b = { unsaved->from, data + unsaved->from, to - unsaved->from };
+        struct saved_bytes b = { unsaved->from, buffer->data + unsaved->from, to - unsaved->from };
         struct record r = record_begin(log, type, id);
         format_bytes(&r, &b);
         record_end(&r);
@@ -86,7 +87,7 @@ static enum saved_arming arming_of(const struct inode *dir)
 static void save_memfile(struct record_log *log, struct memfile *s, struct node_head *head,
                          struct buf *acl)
 {
-    save_bytes(log, RECORD_NODE_BYTES, s->inode->ino, s->data, s->len, &s->unsaved);
+    save_bytes(log, RECORD_NODE_BYTES, s->inode->ino, &s->buffer);
     head->has_memfile = true;
     head->create_flags = deferred_create_flags(s);
     head->is_create_sent = deferred_create_is_sent(s->inode);
@@ -153,7 +154,7 @@ static void save_file(struct core *core, struct record_log *log, struct dirty_ma
     struct value *service_value;
     head.service = control_service_save(h->inode, &service_value);
     head.service_value = save_value(core, log, service_value);
-    save_bytes(log, RECORD_FILE_BYTES, h->fh, h->writer.data, h->writer.len, &h->writer.unsaved);
+    save_bytes(log, RECORD_FILE_BYTES, h->fh, &h->writer.buffer);
     struct record r = record_begin(log, RECORD_FILE, h->fh);
     format_file_head(&r, &head);
     format_file(&r, h);
@@ -231,7 +232,7 @@ static void mark_file(struct hlink *link, void *arg)
     struct handle *h = list_entry(link, struct handle, by_fh);
     (void)arg;
     dirty_note(&h->dirty);
-    dirty_range_add(&h->writer.unsaved, 0, h->writer.len);
+    dirty_range_add(&h->writer.buffer.unsaved, 0, h->writer.buffer.len);
 }
 
 static void mark_everything(struct core *core)
@@ -241,7 +242,7 @@ static void mark_everything(struct core *core)
         dirty_note(&inode->dirty);
         inode->dir.is_listing_saved = false;
         if (inode->memfile) {
-            dirty_range_add(&inode->memfile->unsaved, 0, inode->memfile->len);
+            dirty_range_add(&inode->memfile->buffer.unsaved, 0, inode->memfile->buffer.len);
         }
     }
     struct htable_walk walk;

@@ -9,49 +9,23 @@
 
 #include "fusefs/core/file/commit_sm.h"
 
-static const struct Stat old = { .mzxid = 7, .version = 2 };
-static const struct Stat new = { .mzxid = 9, .version = 3 };
-static const struct Stat newer = { .mzxid = 12, .version = 5 };
-
-/* "new" is to take the place of old: of that version only, or of any. */
-static struct commit_sm sm_of(int32_t version)
-{
-    return (struct commit_sm){
-        .change = { .kind = IN_DOUBT_SET,
-                    .version = version,
-                    .mzxid = 7,
-                    .bytes = "new",
-                    .len = 3 },
-    };
-}
-
-static struct commit_event read_back(const struct Stat *stat, const char *bytes)
-{
-    return (struct commit_event){
-        .answered = COMMIT_ACTION_READ_BACK, .stat = stat, .bytes = bytes, .len = 3
-    };
-}
-
 static void check(struct commit_sm *c, struct commit_event ev, enum commit_action action, int rc)
 {
     struct commit_actions out;
-    c->change.is_reading_back = ev.answered == COMMIT_ACTION_READ_BACK;
+
     commit_step(c, &ev, &out);
     assert_int_equal(out.action, action);
     assert_int_equal(out.rc, rc);
-    bool may_settle = ev.answered == COMMIT_ACTION_SEND || ev.answered == COMMIT_ACTION_READ_BACK;
-    bool goes_on = action == COMMIT_ACTION_SEND || action == COMMIT_ACTION_READ_BACK;
-    assert_int_equal(out.is_settled, may_settle && !goes_on);
 }
 
 #define ASKED(...) ((struct commit_event){ .answered = COMMIT_ACTION_END, __VA_ARGS__ })
 #define READ(...)  ((struct commit_event){ .answered = COMMIT_ACTION_READ, __VA_ARGS__ })
-#define SENT(...)  ((struct commit_event){ .answered = COMMIT_ACTION_SEND, __VA_ARGS__ })
+#define SENT(...)  ((struct commit_event){ .answered = COMMIT_ACTION_SET, __VA_ARGS__ })
 
 static void test_what_replaces_the_data_is_set_at_once(void **state)
 {
     (void)state;
-    struct commit_sm c = sm_of(-1);
+    struct commit_sm c = { 0 };
     check(&c, ASKED(.is_busy = true, .is_clean = true), COMMIT_ACTION_WAIT, ZOK);
     check(&c, ASKED(.is_clean = true, .is_forbidden = true), COMMIT_ACTION_END, ZOK);
     check(&c, ASKED(.is_forbidden = true), COMMIT_ACTION_END, ZSYSTEMERROR);
@@ -65,7 +39,7 @@ static void test_what_replaces_the_data_is_set_at_once(void **state)
 static void test_a_change_is_made_of_what_is_there(void **state)
 {
     (void)state;
-    struct commit_sm c = sm_of(2);
+    struct commit_sm c = { 0 };
     check(&c, ASKED(.is_change = true), COMMIT_ACTION_READ, ZOK);
     check(&c, READ(.is_change = true, .rc = ZNOAUTH), COMMIT_ACTION_END, ZNOAUTH);
     check(&c, READ(.is_change = true, .is_gone = true), COMMIT_ACTION_END, ZNONODE);
@@ -95,7 +69,7 @@ static void test_who_is_always_slower_gives_up(void **state)
 static void test_appends_take_turns(void **state)
 {
     (void)state;
-    struct commit_sm c = sm_of(2);
+    struct commit_sm c = { 0 };
     check(&c, ASKED(.is_change = true, .is_appending = true), COMMIT_ACTION_WAIT_TURN, ZOK);
     check(&c, READ(.is_change = true, .is_appending = true), COMMIT_ACTION_READ, ZOK); /* its own */
 }
@@ -109,31 +83,6 @@ static void test_a_file_is_truncated_before_an_append(void **state)
     check(&c, READ(.is_change = false), COMMIT_ACTION_END, ZOK);
 }
 
-static void test_a_lost_setdata_is_looked_for(void **state)
-{
-    (void)state;
-    struct commit_sm c = sm_of(-1);
-    check(&c, SENT(.rc = ZCONNECTIONLOSS), COMMIT_ACTION_READ_BACK, ZOK);
-    check(&c, read_back(&new, "new"), COMMIT_ACTION_END, ZOK);
-    check(&c, read_back(&newer, "xyz"), COMMIT_ACTION_END, ZSYSTEMERROR);
-    check(&c, read_back(&old, "old"), COMMIT_ACTION_SEND, ZOK);
-    assert_int_equal(c.change.version, old.version);
-    check(&c, SENT(.rc = ZBADVERSION), COMMIT_ACTION_READ_BACK,
-          ZOK); /* the first one has come after all */
-    check(&c, read_back(&new, "new"), COMMIT_ACTION_END, ZOK);
-}
-
-static void test_a_lost_change_that_somebody_has_overtaken_is_made_again(void **state)
-{
-    (void)state;
-    struct commit_sm c = sm_of(2);
-    struct commit_event ev = read_back(&new, "xyz");
-    ev.is_change = true;
-    check(&c, ev, COMMIT_ACTION_READ, ZBADVERSION);
-    ev.rc = ZNONODE;
-    check(&c, ev, COMMIT_ACTION_END, ZNONODE);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,8 +91,6 @@ int main(void)
         cmocka_unit_test(test_who_is_always_slower_gives_up),
         cmocka_unit_test(test_appends_take_turns),
         cmocka_unit_test(test_a_file_is_truncated_before_an_append),
-        cmocka_unit_test(test_a_lost_setdata_is_looked_for),
-        cmocka_unit_test(test_a_lost_change_that_somebody_has_overtaken_is_made_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -183,10 +183,11 @@ static void test_file_that_is_open_for_write_is_read_directly(void **state)
     reader = open_reader(&fi, NOW_MS + 1000);
     assert_false(fi.direct_io); /* it is open, and that is all */
     handle_release(reader);
-    writer->writer.is_flushed = true;
+    writer_step(&writer->writer, WRITE_ON_CLOSED);
     reader = open_reader(&fi, NOW_MS);
     assert_false(fi.direct_io); /* it has been closed, and RELEASE is on its way */
     handle_release(reader);
+    handle_make_private(writer);
     handle_write(writer, "x", 1, 0);
     reader = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io); /* it was a duplicate that was closed */
@@ -406,7 +407,7 @@ static void test_write_changes_nothing_but_the_buffer(void **state)
     struct handle *h = open_writer(O_RDWR);
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "Z", 1, 1), 0);
-    assert_true(h->writer.is_dirty);
+    assert_true(writer_is_dirty(&h->writer));
     assert_false(h->writer.any_version);
     assert_reads(h, 0, "aZc");
     assert_memory_equal(file->value->bytes, "abc", 3);
@@ -420,10 +421,10 @@ static void test_write_past_the_end_leaves_zeros(void **state)
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "x", 1, 5), 0);
     assert_int_equal(handle_size(h), 6);
-    assert_memory_equal(h->writer.data, "abc\0\0x", 6);
+    assert_memory_equal(h->writer.buffer.data, "abc\0\0x", 6);
     assert_int_equal(handle_truncate(h, 2), 0);
     assert_int_equal(handle_truncate(h, 4), 0);
-    assert_memory_equal(h->writer.data, "ab\0\0", 4);
+    assert_memory_equal(h->writer.buffer.data, "ab\0\0", 4);
     handle_release(h);
 }
 
@@ -433,9 +434,9 @@ static void test_truncation_replaces_unless_the_old_value_was_read(void **state)
     struct handle *blind = open_writer(O_WRONLY);
     assert_int_equal(handle_truncate(blind, 0), 0);
     assert_true(blind->writer.any_version);
-    assert_true(blind->writer.only_truncated);
+    assert_true(writer_is_emptied(&blind->writer));
     assert_int_equal(handle_write(blind, "new", 3, 0), 0);
-    assert_false(blind->writer.only_truncated);
+    assert_false(writer_is_emptied(&blind->writer));
     assert_true(blind->writer.any_version);
     struct handle *seeing = open_writer(O_RDWR);
     assert_reads(seeing, 0, "abc");
@@ -452,8 +453,8 @@ static void test_append_ignores_the_offset(void **state)
     assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "one", 3, 3), 0);
     assert_int_equal(handle_write(h, "two", 3, 0), 0);
-    assert_int_equal(h->writer.len, 6);
-    assert_memory_equal(h->writer.data, "onetwo", 6);
+    assert_int_equal(h->writer.buffer.len, 6);
+    assert_memory_equal(h->writer.buffer.data, "onetwo", 6);
     assert_int_equal(handle_size(h), 9);
     handle_release(h);
 }
@@ -482,12 +483,12 @@ static void test_without_memory_the_buffer_stays_as_it_is(void **state)
     assert_int_equal(handle_write(h, "x", 1, 100000), ENOMEM);
     alloc_fault_set(1);
     assert_int_equal(handle_truncate(h, 100000), ENOMEM);
-    assert_false(h->writer.is_dirty);
-    assert_int_equal(h->writer.len, 3);
+    assert_false(writer_is_dirty(&h->writer));
+    assert_int_equal(h->writer.buffer.len, 3);
     alloc_fault_set(1);
     assert_int_equal(handle_truncate(h, 0), 0);
     alloc_fault_set(0);
-    assert_true(h->writer.is_dirty);
+    assert_true(writer_is_dirty(&h->writer));
     handle_release(h);
 }
 
