@@ -39,6 +39,7 @@ void client_conn_env_init(struct client_conn_env *env, struct loop *loop,
     *env = (struct client_conn_env){ .loop = loop, .ops = ops, .arg = arg, .limits = *limits };
     list_init(&env->open);
     list_init(&env->ready);
+    list_init(&env->backlogged);
     list_init(&env->closed);
     env->scratch = xmalloc(CLIENT_CONN_READ_BYTES);
     token_bucket_init(&env->drop_lines, DROP_LINES_MAX, DROP_LINES_FILL_MS, 1, loop->now_ms);
@@ -61,6 +62,7 @@ int client_conn_open(struct client_conn_env *env, int fd, const struct peer_addr
     conn->accepted_wall_ms = clock_wall_ms();
     conn->last_read_ms = env->loop->now_ms;
     list_init(&conn->ready_link);
+    list_init(&conn->backlog_link);
     int status = channel_accept(&conn->channel, env->loop, fd, options, on_event, conn);
     if (status < 0) {
         free(conn);
@@ -79,11 +81,16 @@ void client_conn_attach(struct client_conn *conn, void *user, struct buf *out)
     conn->out = out;
 }
 
-/* So many bytes of it wait now. */
-static void count_output(struct client_conn *conn, size_t waiting)
+/* Its output occupies so many bytes now. That includes the sent part of a buffer, which is freed only with the rest. */
+static void count_output(struct client_conn *conn, size_t bytes)
 {
-    conn->env->out_bytes += waiting - conn->out_counted;
-    conn->out_counted = waiting;
+    conn->env->out_bytes += bytes - conn->out_counted;
+    conn->out_counted = bytes;
+    if (bytes == 0) {
+        list_remove(&conn->backlog_link);
+    } else if (list_is_empty(&conn->backlog_link)) {
+        list_push_back(&conn->env->backlogged, &conn->backlog_link);
+    }
 }
 
 void client_conn_close(struct client_conn *conn)
@@ -210,6 +217,7 @@ static void send_output(struct client_conn *conn)
         }
         conn->env->stats.bytes_sent += sent;
         buf_consume(out, (size_t)sent);
+        count_output(conn, 0); /* it is not stalled, so it is counted again at the back */
         prolong_end(conn);
     }
     /* What a burst has needed is not kept for each client. */
@@ -218,19 +226,22 @@ static void send_output(struct client_conn *conn)
     }
 }
 
+static void drop_slow_reader(struct client_conn *conn)
+{
+    client_conn_drop(
+        conn, "it does not read its replies; %zu bytes are queued for it, %zu for all clients",
+        buf_readable(conn->out), conn->env->out_bytes);
+    buf_fini(conn->out); /* more replies may be produced before on_close */
+}
+
 /* Between half and the whole of the limit nothing changes, so that it does not flutter. */
 static void check_output(struct client_conn *conn)
 {
     const struct client_conn_limits *limits = &conn->env->limits;
     size_t waiting = buf_readable(conn->out);
-    count_output(conn, waiting);
-    bool is_slow = waiting > limits->out_pause_bytes;
-    if (waiting > limits->out_bytes_max ||
-        (is_slow && conn->env->out_bytes > limits->out_total_max)) {
-        client_conn_drop(
-            conn, "it does not read its replies; %zu bytes are queued for it, %zu for all clients",
-            waiting, conn->env->out_bytes);
-    } else if (is_slow) {
+    if (waiting > limits->out_bytes_max) {
+        drop_slow_reader(conn);
+    } else if (waiting > limits->out_pause_bytes) {
         client_conn_pause(conn, CLIENT_CONN_PAUSE_OUTPUT);
     } else if ((conn->paused & CLIENT_CONN_PAUSE_OUTPUT) &&
                waiting <= limits->out_pause_bytes / 2) {
@@ -244,13 +255,36 @@ void client_conn_flush(struct client_conn *conn)
         return;
     }
     send_output(conn);
+    if (conn->state == CLIENT_CONN_CLOSED) {
+        return;
+    }
+    count_output(conn, conn->out->len);
     if (conn->state == CLIENT_CONN_DRAINING && buf_readable(conn->out) == 0 &&
         channel_backlog(&conn->channel) == 0) {
         start_linger(conn);
-    } else if (conn->state != CLIENT_CONN_CLOSED) {
+    } else {
         update_interest(conn);
         if (conn->state == CLIENT_CONN_OPEN) {
             check_output(conn);
+        }
+    }
+}
+
+static bool is_over_total(const struct client_conn_env *env)
+{
+    return env->out_bytes > env->limits.out_total_max && !list_is_empty(&env->backlogged);
+}
+
+/* A connection is closed only if its socket takes nothing. */
+static void limit_total_output(struct client_conn_env *env)
+{
+    while (is_over_total(env)) {
+        struct client_conn *conn =
+            list_entry(env->backlogged.next, struct client_conn, backlog_link);
+        size_t waiting = buf_readable(conn->out);
+        client_conn_flush(conn);
+        if (conn->state != CLIENT_CONN_CLOSED && buf_readable(conn->out) == waiting) {
+            drop_slow_reader(conn);
         }
     }
 }
@@ -294,11 +328,15 @@ static void deliver(struct client_conn *conn, const uint8_t *body, size_t len)
         loop_timer_cancel(conn->env->loop, &conn->timer);
     }
     conn->env->ops->on_frame(conn->env->arg, conn, body, len);
-    /* One read can hold thousands of requests for large answers. */
-    if (conn->state == CLIENT_CONN_OPEN &&
-        buf_readable(conn->out) > conn->env->limits.out_pause_bytes) {
+    if (conn->state != CLIENT_CONN_OPEN) {
+        return;
+    }
+    /* One read can hold thousands of requests for large replies, and one turn the reads of hundreds of clients. */
+    if (buf_readable(conn->out) > conn->env->limits.out_pause_bytes) {
         client_conn_pause(conn, CLIENT_CONN_PAUSE_OUTPUT);
     }
+    count_output(conn, conn->out->len);
+    limit_total_output(conn->env);
 }
 
 static int32_t frame_bytes_max(const struct client_conn *conn)
@@ -465,6 +503,7 @@ static void on_event(void *arg, uint32_t events)
 
 void client_conn_serve_ready(struct client_conn_env *env)
 {
+    limit_total_output(env);
     /* Those that become ready meanwhile wait for the next turn. */
     struct list now;
     list_init(&now);
@@ -479,7 +518,7 @@ void client_conn_serve_ready(struct client_conn_env *env)
 
 bool client_conn_has_ready(const struct client_conn_env *env)
 {
-    return !list_is_empty(&env->ready);
+    return !list_is_empty(&env->ready) || is_over_total(env);
 }
 
 /* ---- time

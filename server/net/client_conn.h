@@ -20,7 +20,8 @@
  * the beginning of a frame that has not come whole is kept, and it grows as bytes arrive, never
  * because of the length that a client announced, and the first one is small. Output belongs to the user
  * (client_conn_attach); a client that does not read it is not read from while more than out_pause_bytes wait,
- * and is closed above out_bytes_max, or when all of them have more than out_total_max.
+ * and is closed above out_bytes_max. While all output together exceeds out_total_max, the client whose output has
+ * been stalled longest is closed, however little it has.
  *
  * Loop thread only.
  */
@@ -55,6 +56,7 @@ enum client_conn_pause {
 struct client_conn {
     struct list link;       /* in env's open or closed */
     struct list ready_link; /* in env's ready, or alone */
+    struct list backlog_link; /* in env's backlogged while out_counted > 0 */
     struct client_conn_env *env;
     struct channel channel;
     struct loop_timer timer; /* by state: connect request, idle, or end of draining and lingering */
@@ -109,7 +111,7 @@ struct client_conn_limits {
     int sessionless_timeout_ms; /* from accept to the first whole frame */
     size_t out_pause_bytes;
     size_t out_bytes_max;
-    size_t out_total_max; /* of all connections: then a slow reader goes earlier */
+    size_t out_total_max; /* of all connections */
 };
 
 /* Since the start. */
@@ -133,7 +135,8 @@ struct client_conn_env {
     void *arg;                         /* for ops */
     struct client_conn_limits limits;
     struct client_conn_stats stats;
-    size_t out_bytes;   /* that wait to be sent, since each was flushed */
+    size_t out_bytes;   /* in all output buffers, as of each connection's last frame or flush */
+    struct list backlogged; /* have output; the one that has been stalled longest comes first */
     struct list open;   /* all but the closed ones */
     struct list ready;  /* have buffered bytes that may be cut now */
     struct list closed; /* wait for client_conn_take_closed */
@@ -152,7 +155,7 @@ void client_conn_env_fini(struct client_conn_env *env);
 int client_conn_open(struct client_conn_env *env, int fd, const struct peer_address *peer,
                      const struct channel_options *options);
 
-/* Cuts what resumed connections have buffered. To be called once a turn. */
+/* Enforces out_total_max, and cuts what resumed connections have buffered. To be called once a turn. */
 void client_conn_serve_ready(struct client_conn_env *env);
 /* Whether client_conn_serve_ready has work, so that the loop must not wait. */
 bool client_conn_has_ready(const struct client_conn_env *env);
