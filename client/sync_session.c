@@ -90,6 +90,9 @@ bool sync_session_receive(struct sync_session *s)
         return true;
     }
     const char *cause = got == 0 ? "closed the connection" : strerror(errno);
+    if (connection_is_refused(s->connection)) {
+        s->refusal = SYNC_SESSION_REFUSED_LOGIN;
+    }
     const char *detail = connection_error(s->connection);
     return sync_session_abort(s, *detail ? detail : cause);
 }
@@ -163,7 +166,15 @@ static int await_reply(struct sync_session *s, int32_t xid, struct sync_reply *r
 
 bool sync_session_open(struct sync_session *s, int fd, const struct connection_plan *plan)
 {
+    static const uint8_t no_passwd[16];
+    return sync_session_resume(s, fd, plan, 0, (struct slice){ no_passwd, sizeof(no_passwd) });
+}
+
+bool sync_session_resume(struct sync_session *s, int fd, const struct connection_plan *plan,
+                         int64_t session_id, struct slice passwd)
+{
     sync_session_abort(s, NULL);
+    s->refusal = SYNC_SESSION_REFUSED_NOTHING;
     free(s->error);
     s->error = NULL;
     s->fd = fd;
@@ -171,12 +182,23 @@ bool sync_session_open(struct sync_session *s, int fd, const struct connection_p
         return sync_session_abort(s, strerror(errno));
     }
     s->connection = connection_new(fd, plan);
-    client_frame_put_connect(&s->out, s->settings.session_timeout_ms, s->settings.allows_read_only);
+    const struct connect_request request = { .timeout_ms = s->settings.session_timeout_ms,
+                                             .session_id = session_id,
+                                             .passwd = passwd };
+    put_int(&s->out, 0);
+    connect_request_encode(&s->out, &request);
+    put_bool(&s->out, s->settings.allows_read_only);
+    client_frame_end(&s->out, 0);
     while (transfer(s)) {
         struct slice frame;
-        if (next_frame(s, &frame)) {
-            return client_frame_grants_session(frame) || sync_session_abort(s, "gave no session");
+        if (!next_frame(s, &frame)) {
+            continue;
         }
+        if (client_frame_grants_session(frame)) {
+            return true;
+        }
+        s->refusal = SYNC_SESSION_REFUSED_SESSION;
+        return sync_session_abort(s, "gave no session");
     }
     return false;
 }

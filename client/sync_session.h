@@ -4,7 +4,7 @@
 
 /*
  * A small synchronous ZooKeeper session without libzookeeper, over one connection (connection.h adds TLS and SASL). It
- * serves the mount's zxid probe, `zkserver verify`, and the requests of zkcli that libzookeeper cannot send.
+ * serves the mount's probes, `zkserver verify`, and the requests of zkcli that libzookeeper cannot send.
  *
  * It does not reconnect: a timeout, a signal during a wait or a protocol error closes it and sets error. It may then be
  * opened again, as a new session. One thread at a time.
@@ -27,6 +27,13 @@ struct sync_session_settings {
     void *arg;
 };
 
+/* What the server has explicitly rejected in the handshake. */
+enum sync_session_refusal {
+    SYNC_SESSION_REFUSED_NOTHING,
+    SYNC_SESSION_REFUSED_SESSION,
+    SYNC_SESSION_REFUSED_LOGIN,
+};
+
 struct sync_session {
     struct sync_session_settings settings;
     int fd;                        /* owned; -1: closed */
@@ -37,6 +44,7 @@ struct sync_session {
     int32_t last_xid;
     int64_t sent_ms;     /* monotonic */
     int64_t received_ms; /* monotonic */
+    enum sync_session_refusal refusal;
     char *error;         /* owned; why the session was lost, or NULL */
 };
 
@@ -56,6 +64,9 @@ static inline bool sync_session_is_open(const struct sync_session *s)
 
 /* Takes over fd, a connected socket, and performs the handshake. What plan points to is borrowed. */
 bool sync_session_open(struct sync_session *s, int fd, const struct connection_plan *plan);
+/* The same for an existing session, which the server takes from its other connection. sync_session_abort leaves it alive. */
+bool sync_session_resume(struct sync_session *s, int fd, const struct connection_plan *plan,
+                         int64_t session_id, struct slice passwd);
 /* Ends the session on the server and disconnects. Does nothing if it is closed. */
 void sync_session_close(struct sync_session *s);
 /* Disconnects and leaves the session to expire. cause, unless NULL, is copied to error. Returns false. */

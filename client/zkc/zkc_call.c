@@ -145,6 +145,18 @@ static void note_stats_locked(struct zkc *z, const struct zkc_call *call, const 
     }
 }
 
+static void note_anchor_locked(struct zkc *z, const struct zkc_call *call,
+                               const struct zkc_result *result)
+{
+    bool is_missing = result->rc == ZNONODE && zkc_call_is_read(call);
+    bool is_deleted = result->rc == ZOK && call->op == ZKC_OP_DELETE;
+    if (is_missing || is_deleted) {
+        zkc_anchors_forget(&z->anchors, call->path);
+    } else if (result->rc == ZOK && result->stat) {
+        zkc_anchors_note(&z->anchors, result->name ? result->name : call->path, result->stat);
+    }
+}
+
 /* Whether the call has had no answer. The library completes what a lost connection leaves behind with any of its
  * codes, and without data. */
 static bool is_unanswered_locked(struct zkc *z, int rc)
@@ -163,6 +175,11 @@ static void on_watch(zhandle_t *zh, int type, int state, const char *path, void 
     (void)zh;
     (void)state;
     struct zkc *z = context;
+    if (type == ZOO_DELETED_EVENT) {
+        pthread_mutex_lock(&z->lock);
+        zkc_anchors_forget(&z->anchors, path);
+        pthread_mutex_unlock(&z->lock);
+    }
     if (type != ZOO_SESSION_EVENT) {
         z->callbacks.on_watch(z->callbacks.owner, type, path);
     }
@@ -184,6 +201,7 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
     bool is_unanswered = !is_unknown && is_unanswered_locked(z, result->rc);
     if (!is_unanswered) {
         z->answered_ms = clock_now_ms();
+        note_anchor_locked(z, call, result);
     }
     if (result->rc == ZOK && !is_unanswered) {
         note_stats_locked(z, call, result->stat);

@@ -22,6 +22,7 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "client/zkc/zkc.h"
+#include "client/zkc/zkc_anchors.h"
 #include "client/zkc/zkc_dial.h"
 #include "client/zkc/zkc_regression.h"
 #include "client/zkc/zkc_io.h"
@@ -81,6 +82,7 @@ struct zkc {
     bool stopping;              /* by lock */
     _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
     struct zkc_regression history; /* by lock */
+    struct zkc_anchors anchors;    /* by lock */
     uint64_t connections;       /* by lock */
     int64_t asked_ms;           /* by lock: monotonic, of the last call or ping that was sent */
     int64_t answered_ms;        /* by lock: monotonic, of the last answer to a call */

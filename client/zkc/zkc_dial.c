@@ -19,6 +19,7 @@
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_read_only.h"
 #include "client/zkc/zkc_discovery.h"
+#include "client/zkc/zkc_probe.h"
 #include "client/zkc/zkc_session.h"
 #include "client/security.h"
 #include "client/ticket.h"
@@ -287,8 +288,8 @@ static bool has_ticket(const struct zkc *z)
     return ticket_is_valid(security, host);
 }
 
-/* Gives the library an address; false: there is none to be tried before *wait_ms have passed. */
-static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
+/* Starts an attempt at the next address; false: there is none to be tried before *wait_ms have passed. */
+static bool begin_attempt(struct zkc *z, int *wait_ms)
 {
     struct zkc_dial *d = &z->dial;
     int64_t now_ms = clock_now_ms();
@@ -314,9 +315,56 @@ static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
         *wait_ms = TICKET_MS;
         return false;
     }
-    configure_transport(z);
-    give_address(z, zh, address);
     d->is_trying = true;
+    const struct address *target = &d->rotation.targets[d->rotation.current].address;
+    if (target->is_learned) {
+        struct zkc_evidence evidence;
+        zkc_session_get_evidence(z, &evidence);
+        zkc_discovery_verify(d->discovery, target, &evidence, &d->security, d->tls);
+    }
+    return true;
+}
+
+/* Whether the attempt may connect. A learned name can lead to another ensemble, which would declare the session expired
+ * and offer a new one. */
+static bool is_verified(struct zkc *z, int *wait_ms)
+{
+    struct zkc_dial *d = &z->dial;
+    int error;
+    enum zkc_verification state = zkc_discovery_get_verification(d->discovery, &error);
+    if (state == ZKC_VERIFICATION_NONE) {
+        return true; /* a given server */
+    }
+    if (state != ZKC_VERIFICATION_DONE) {
+        *wait_ms =
+            zkc_rotation_left_ms(&d->rotation, clock_now_ms(), state == ZKC_VERIFICATION_ASKING);
+        if (*wait_ms > 0) {
+            return false;
+        }
+        error = ETIMEDOUT;
+    }
+    zkc_discovery_end_verification(d->discovery);
+    if (error) {
+        note_failed(z, error);
+        *wait_ms = 0;
+        return false;
+    }
+    zkc_rotation_note_verified(&d->rotation, clock_now_ms());
+    return true;
+}
+
+/* Gives the library an address; false: there is none before *wait_ms have passed. */
+static bool choose_server(struct zkc *z, zhandle_t *zh, int *wait_ms)
+{
+    struct zkc_dial *d = &z->dial;
+    int error;
+    bool is_verifying =
+        zkc_discovery_get_verification(d->discovery, &error) != ZKC_VERIFICATION_NONE;
+    if ((!is_verifying && !begin_attempt(z, wait_ms)) || !is_verified(z, wait_ms)) {
+        return false;
+    }
+    configure_transport(z);
+    give_address(z, zh, d->rotation.targets[d->rotation.current].address.text);
     return true;
 }
 
@@ -359,6 +407,7 @@ void zkc_dial_begin(struct zkc *z)
     z->dial.is_listed_twice = false;
     z->dial.is_retired = false;
     z->watches.failures = 0;
+    zkc_discovery_end_verification(z->dial.discovery);
     note_failed(z, 0);
 }
 
@@ -402,6 +451,9 @@ struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh)
 
 bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events)
 {
+    if (!has_socket(zh)) {
+        return false; /* an attempt may be waiting for its verification */
+    }
     bool gave_connection = zoo_state(zh) == ZOO_ASSOCIATING_STATE;
     if (zkc_read_only_is_on(zh)) {
         events |= ZOOKEEPER_WRITE; /* nobody waits for room */

@@ -9,6 +9,8 @@
  *
  *      disconnected --> resolve names (zkc_discovery.h), with a short timeout --> next address (zkc_rotation.h)
  *           ^                                                                           |
+ *           |                                                          verify it, if it is a learned one
+ *           |                                                                           |
  *           +---------------------- error, timeout, or no quorum <----------------------+--> connected
  *
  * I/O thread only (zkc_io.h) unless noted. Private to zkc*.c.

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/zkc/zkc_discovery.h"
 
+#include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
 
+#include "common/assert.h"
 #include "common/buf.h"
 #include "common/hosts.h"
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "client/zkc/zkc_probe.h"
 #include "client/connection.h"
+#include "client/probe_connection.h"
 #include "client/security.h"
 #include "client/ticket.h"
 
@@ -40,12 +44,16 @@ struct zkc_discovery {
     unsigned users;                 /* by lock: the owner, and each thread; the last one frees */
     void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
     void *owner;
-    struct security security;     /* owned; its threads may outlive the caller's options */
-    struct list servers;          /* by lock; owned; the given ones first */
-    bool is_seeking;              /* by lock */
-    char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
-    bool is_asking;               /* by lock: for a zxid */
-    int64_t zxid;                 /* by lock; 0: no answer */
+    struct security security;           /* owned; its threads may outlive the caller's options */
+    struct list servers;                /* by lock; owned; the given ones first */
+    bool is_seeking;                    /* by lock */
+    char writable[ADDRESS_BYTES];       /* by lock; "": none was found */
+    bool is_asking;                     /* by lock: for a zxid */
+    int64_t zxid;                       /* by lock; 0: no answer */
+    char *chroot;                       /* owned */
+    enum zkc_verification verification; /* by lock */
+    uint64_t verifications_ended;       /* by lock; a job of an earlier one is abandoned */
+    int verification_error;             /* by lock */
 };
 
 static void leave_locked(struct zkc_discovery *s)
@@ -63,6 +71,7 @@ static void leave_locked(struct zkc_discovery *s)
         free(server);
     }
     security_fini(&s->security);
+    free(s->chroot);
     pthread_mutex_destroy(&s->lock);
     free(s);
 }
@@ -127,6 +136,7 @@ struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
     struct zkc_discovery *s = xcalloc(1, sizeof(*s));
     pthread_mutex_init(&s->lock, NULL);
     s->users = 1;
+    s->chroot = xstrdup(hosts_chroot(options->hosts));
     security_copy(&s->security, &options->security);
     s->on_result = on_result;
     s->owner = owner;
@@ -139,6 +149,7 @@ void zkc_discovery_free(struct zkc_discovery *s)
 {
     pthread_mutex_lock(&s->lock);
     s->on_result = NULL;
+    s->verifications_ended++;
     leave_locked(s);
 }
 
@@ -158,6 +169,8 @@ struct job {
     struct address address;      /* of the server that is asked */
     struct security security;    /* owned; for questions, as all that follows */
     struct connection_plan plan; /* the TLS context is the thread's own */
+    struct zkc_evidence evidence;
+    uint64_t verification; /* verifications_ended when it started */
 };
 
 /* False: there is no thread, and nothing of the job is used. */
@@ -313,12 +326,16 @@ static void end_probe(struct job *e)
 
 /* Sends a thread out for a question, with the certificate that the next connection would use. False: there is no thread. */
 static bool start_probe(struct zkc_discovery *s, void *(*run)(void *job),
-                        const struct address *address, const struct security *security,
-                        struct tls_context *tls)
+                        const struct address *address, const struct zkc_evidence *evidence,
+                        const struct security *security, struct tls_context *tls)
 {
     struct job e = { .discovery = s,
+                     .verification = s->verifications_ended,
                      .address = *address,
                      .plan = { .tls = tls ? tls_context_ref(tls) : NULL, .may_wait = true } };
+    if (evidence) {
+        e.evidence = *evidence;
+    }
     free(security_reload_tls(security, &e.plan.tls));
     security_copy(&e.security, security);
     bool is_out = (e.plan.tls || !security->has_tls) && start_job(s, run, &e);
@@ -336,6 +353,108 @@ static void take_probe(void *arg, struct job *out)
     free(arg);
 }
 
+enum { VERIFY_CONNECT_S = 30, SEEK_CONNECT_S = 2 };
+
+/* Connects for the job's verification. Returns a socket or -errno. An abandoned one must not go on: it could take the
+ * session from the mount's next connection. */
+static int dial_to_verify(const struct job *e)
+{
+    struct zkc_discovery *s = e->discovery;
+    int fd = probe_connection_dial(e->address.text, VERIFY_CONNECT_S);
+    if (fd < 0) {
+        return fd;
+    }
+    pthread_mutex_lock(&s->lock);
+    bool is_wanted = e->verification == s->verifications_ended;
+    if (is_wanted) {
+        s->verification = ZKC_VERIFICATION_ASKING;
+    }
+    pthread_mutex_unlock(&s->lock);
+    if (!is_wanted) {
+        close(fd);
+        return -ECANCELED;
+    }
+    return fd;
+}
+
+static int check_evidence(const struct job *e)
+{
+    int error = ZKC_ROTATION_UNVERIFIED;
+    if (e->evidence.anchors.count > 0) {
+        int fd = dial_to_verify(e);
+        if (fd < 0) {
+            return -fd;
+        }
+        error = zkc_probe_anchors(fd, &e->address, &e->plan, e->discovery->chroot, &e->evidence);
+    }
+    if (error != ZKC_ROTATION_UNVERIFIED || e->evidence.session.client_id == 0) {
+        return error;
+    }
+    int fd = dial_to_verify(e);
+    return fd < 0 ? -fd : zkc_probe_session(fd, &e->address, &e->plan, &e->evidence);
+}
+
+static void *verify(void *arg)
+{
+    struct job e;
+    take_probe(arg, &e);
+    struct zkc_discovery *s = e.discovery;
+    int error = check_evidence(&e);
+    end_probe(&e);
+    pthread_mutex_lock(&s->lock);
+    if (e.verification == s->verifications_ended) {
+        s->verification = ZKC_VERIFICATION_DONE;
+        s->verification_error = error;
+    }
+    report(s);
+    return NULL;
+}
+
+void zkc_discovery_verify(struct zkc_discovery *s, const struct address *address,
+                          const struct zkc_evidence *evidence, const struct security *security,
+                          struct tls_context *tls)
+{
+    pthread_mutex_lock(&s->lock);
+    zk_assert(s->verification == ZKC_VERIFICATION_NONE);
+    s->verification = ZKC_VERIFICATION_CONNECTING;
+    if (!start_probe(s, verify, address, evidence, security, tls)) {
+        s->verification = ZKC_VERIFICATION_DONE;
+        s->verification_error = EAGAIN;
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+enum zkc_verification zkc_discovery_get_verification(struct zkc_discovery *s, int *error)
+{
+    pthread_mutex_lock(&s->lock);
+    enum zkc_verification verification = s->verification;
+    *error = s->verification_error;
+    pthread_mutex_unlock(&s->lock);
+    return verification;
+}
+
+void zkc_discovery_end_verification(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->verification = ZKC_VERIFICATION_NONE;
+    s->verifications_ended++;
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* Otherwise the mount would keep leaving its read-only server for another ensemble's. */
+static bool is_worth_moving_to(const struct job *e, const struct address *address)
+{
+    if (!zkc_probe_is_writable(address, &e->plan)) {
+        return false;
+    }
+    if (!address->is_learned) {
+        return true;
+    }
+    int fd = probe_connection_dial(address->text, SEEK_CONNECT_S);
+    return fd >= 0 &&
+           zkc_probe_anchors(fd, address, &e->plan, e->discovery->chroot, &e->evidence) == 0;
+}
+
 static void *seek_writable(void *arg)
 {
     struct job e;
@@ -346,7 +465,7 @@ static void *seek_writable(void *arg)
     struct address *all = gather_locked(s, &count);
     pthread_mutex_unlock(&s->lock);
     size_t at = 0;
-    while (at < count && !zkc_probe_is_writable(&all[at], &e.plan)) {
+    while (at < count && !is_worth_moving_to(&e, &all[at])) {
         at++;
     }
     end_probe(&e);
@@ -360,12 +479,13 @@ static void *seek_writable(void *arg)
     return NULL;
 }
 
-void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct security *security,
-                                 struct tls_context *tls)
+void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct zkc_evidence *evidence,
+                                 const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    s->is_seeking = s->is_seeking ||
-                    start_probe(s, seek_writable, &(struct address){ .host = NULL }, security, tls);
+    s->is_seeking =
+        s->is_seeking ||
+        start_probe(s, seek_writable, &(struct address){ .host = NULL }, evidence, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -396,7 +516,7 @@ void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *add
                               const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    s->is_asking = s->is_asking || start_probe(s, ask_zxid, address, security, tls);
+    s->is_asking = s->is_asking || start_probe(s, ask_zxid, address, NULL, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -17,6 +17,7 @@ struct buf;
 struct security;
 struct tls_context;
 struct zkc_discovery;
+struct zkc_evidence;
 
 /* options: borrowed until zkc_discovery_free. on_result(owner) is called when a job has finished, with a lock held that
  * these functions take. */
@@ -37,10 +38,28 @@ void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *r
 /* Appends what is wrong with each name: "zk1:2181: Name or service not known". */
 void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out);
 
-/* Looks for a server with a quorum among the addresses, with the login as it is now. One search at a time.
+enum zkc_verification {
+    ZKC_VERIFICATION_NONE,
+    ZKC_VERIFICATION_CONNECTING,
+    ZKC_VERIFICATION_ASKING,
+    ZKC_VERIFICATION_DONE,
+};
+
+/* Starts to check that a learned server belongs to the mount's ensemble: it has one of the anchors, or else it can resume
+ * the session. The mount must have no connection meanwhile. tls: as below. */
+void zkc_discovery_verify(struct zkc_discovery *s, const struct address *address,
+                          const struct zkc_evidence *evidence, const struct security *security,
+                          struct tls_context *tls);
+/* Once it is done, *error is 0 for a member, or else an error of zkc_rotation.h. */
+enum zkc_verification zkc_discovery_get_verification(struct zkc_discovery *s, int *error);
+/* Discards the result, or abandons the check. */
+void zkc_discovery_end_verification(struct zkc_discovery *s);
+
+/* Looks for a server with a quorum among the addresses, with the login as it is now. One search at a time. A learned
+ * server must have one of the anchors.
  * tls: the context in use, or NULL; it is the fallback if the files cannot be used. */
-void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct security *security,
-                                 struct tls_context *tls);
+void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct zkc_evidence *evidence,
+                                 const struct security *security, struct tls_context *tls);
 /* Whether one was found since the last call: its address. */
 bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
 

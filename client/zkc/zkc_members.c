@@ -26,6 +26,23 @@ static char *parse(struct zkc *z, const char *text, size_t len)
     return list;
 }
 
+static void ignore_result(void *arg, const struct zkc_result *result)
+{
+    (void)arg;
+    (void)result;
+}
+
+/* An anchor may have been deleted while it had no watch. Each reply updates its anchor. */
+static void renew_anchors(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    const struct zkc_anchors anchors = z->anchors;
+    pthread_mutex_unlock(&z->lock);
+    for (size_t i = 0; i < anchors.count; i++) {
+        zkc_exists(z, anchors.entries[i].path, 0, ignore_result, NULL);
+    }
+}
+
 /* A throttled read is repeated. Any other failure keeps the known members until the next connection. */
 static void on_config(int rc, const char *text, int len, const struct Stat *stat, const void *arg)
 {
@@ -46,6 +63,8 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     m->list = list;
     if (list[0] && !m->is_watched) {
         m->is_watched = m->is_stale = true;
+    } else if (list[0]) {
+        renew_anchors(z);
     }
 }
 

@@ -4,7 +4,7 @@
 
 /*
  * Follows /zookeeper/config, and passes the members to zkc_discovery.h. It is read on each connection, regardless of the chroot,
- * and watched if it names a client port. I/O thread only. Private to zkc*.c.
+ * and watched if it names a client port. A member is verified before each use (zkc_discovery_verify). I/O thread only. Private to zkc*.c.
  */
 #include <stdbool.h>
 

@@ -2,13 +2,17 @@
 #include "client/zkc/zkc_probe.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/address.h"
 #include "client/probe_connection.h"
+#include "client/security.h"
 #include "client/sync_session.h"
+#include "client/zkc/zkc_rotation.h"
 #include "common/proto/opcode.h"
 #include "common/proto/zk_err.h"
+#include "common/xalloc.h"
 
 enum { WAIT_S = 2 };
 
@@ -64,4 +68,107 @@ int zkc_probe_zxid(const struct address *address, const struct connection_plan *
     int err = sync_session_open(&s, fd, &own) ? sync_root(&s, zxid) : -EIO;
     sync_session_fini(&s);
     return err;
+}
+
+/* ---- is it our ensemble? --------------------------------------------------------------------- */
+
+/* The caller has a shorter timeout of its own. */
+enum { VERIFY_REPLY_MS = 30000, VERIFY_FRAME_BYTES = 256 };
+
+static void init_session(struct sync_session *s, const struct zkc_evidence *evidence)
+{
+    const struct sync_session_settings settings = {
+        .session_timeout_ms = evidence->session_timeout_ms,
+        .reply_timeout_ms = VERIFY_REPLY_MS,
+        .frame_bytes_max = VERIFY_FRAME_BYTES,
+        .allows_read_only = evidence->allows_read_only,
+    };
+    sync_session_init(s, &settings);
+}
+
+static int handshake_error(const struct sync_session *s)
+{
+    if (s->refusal == SYNC_SESSION_REFUSED_LOGIN) {
+        return ZKC_ROTATION_REFUSES_LOGIN;
+    }
+    return s->refusal == SYNC_SESSION_REFUSED_SESSION ? ZKC_ROTATION_UNVERIFIED : ECONNRESET;
+}
+
+/* Recent servers require read permission for exists. False: the server rejects an identity. */
+static bool add_identities(struct sync_session *s, const struct security *security)
+{
+    for (size_t i = 0; i < security->auths.count; i++) {
+        const struct auth *auth = &security->auths.entry[i];
+        if (strcmp(auth->scheme, "sasl") != 0 &&
+            sync_session_auth(s, auth->scheme, auth->credentials) != ZK_OK) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_anchor(struct sync_session *s, const char *chroot, const struct zkc_anchor *anchor)
+{
+    bool is_chroot = chroot[0] && anchor->path_len == 1;
+    char *path = xasprintf("%s%s", chroot, is_chroot ? "" : anchor->path);
+    struct buf body = BUF_EMPTY;
+    put_slice(&body, slice_of_str(path));
+    put_bool(&body, false);
+    struct sync_reply reply;
+    struct znode_stat stat;
+    bool exists = sync_session_call(s, OP_EXISTS, &body, &reply) == ZK_OK &&
+                  znode_stat_decode(&reply.body, &stat);
+    buf_fini(&body);
+    free(path);
+    return exists && stat.czxid == anchor->czxid && stat.ctime_ms == anchor->ctime_ms;
+}
+
+static int find_anchor(struct sync_session *s, const char *chroot,
+                       const struct zkc_anchors *anchors)
+{
+    for (size_t i = 0; i < anchors->count; i++) {
+        if (has_anchor(s, chroot, &anchors->entries[i])) {
+            return 0;
+        }
+        if (!sync_session_is_open(s)) {
+            return ECONNRESET;
+        }
+    }
+    return ZKC_ROTATION_UNVERIFIED;
+}
+
+int zkc_probe_anchors(int fd, const struct address *address, const struct connection_plan *plan,
+                      const char *chroot, const struct zkc_evidence *evidence)
+{
+    const struct connection_plan own = plan_for(address, plan);
+    struct sync_session s;
+    init_session(&s, evidence);
+    int error;
+    if (!sync_session_open(&s, fd, &own)) {
+        error = handshake_error(&s);
+    } else if (!add_identities(&s, plan->security)) {
+        error = sync_session_is_open(&s) ? ZKC_ROTATION_REFUSES_LOGIN : ECONNRESET;
+    } else {
+        error = find_anchor(&s, chroot, &evidence->anchors);
+    }
+    sync_session_fini(&s);
+    return error;
+}
+
+int zkc_probe_session(int fd, const struct address *address, const struct connection_plan *plan,
+                      const struct zkc_evidence *evidence)
+{
+    const struct connection_plan own = plan_for(address, plan);
+    const clientid_t *id = &evidence->session;
+    const struct slice passwd = { (const uint8_t *)id->passwd, sizeof(id->passwd) };
+    struct sync_session s;
+    init_session(&s, evidence);
+    s.settings.allows_read_only = false; /* such a server cannot validate a session */
+    int error = 0;
+    if (!sync_session_resume(&s, fd, &own, id->client_id, passwd)) {
+        error = handshake_error(&s);
+    }
+    sync_session_abort(&s, NULL);
+    sync_session_fini(&s);
+    return error;
 }

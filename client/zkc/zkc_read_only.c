@@ -4,6 +4,8 @@
 #include "common/clock.h"
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_discovery.h"
+#include "client/zkc/zkc_probe.h"
+#include "client/zkc/zkc_session.h"
 
 /* Between two searches; the first pause, doubled each time. */
 enum { SEEK_MS = 200, SEEK_MS_MAX = 60000 };
@@ -46,7 +48,9 @@ bool zkc_read_only_find_writable(struct zkc *z, char address[ADDRESS_BYTES])
     }
     int64_t now_ms = clock_now_ms();
     if (now_ms >= r->seek_ms) {
-        zkc_discovery_seek_writable(z->dial.discovery, &z->dial.security, z->dial.tls);
+        struct zkc_evidence evidence;
+        zkc_session_get_evidence(z, &evidence);
+        zkc_discovery_seek_writable(z->dial.discovery, &evidence, &z->dial.security, z->dial.tls);
         r->pause_ms = r->pause_ms < SEEK_MS_MAX / 2 ? 2 * r->pause_ms : SEEK_MS_MAX;
         r->seek_ms = now_ms + r->pause_ms;
     }

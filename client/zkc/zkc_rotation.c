@@ -160,6 +160,11 @@ int zkc_rotation_left_ms(const struct zkc_rotation *l, int64_t now_ms, bool is_h
     return left_ms > 0 ? (int)left_ms : 0;
 }
 
+void zkc_rotation_note_verified(struct zkc_rotation *l, int64_t now_ms)
+{
+    l->since_ms = now_ms;
+}
+
 void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms)
 {
     l->is_connected = true;
@@ -191,7 +196,7 @@ void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error)
         l->targets[l->current].failed = ++l->failures;
         l->targets[l->current].error = error;
         l->targets[l->current].refused = was_served ? 0 : l->targets[l->current].refused;
-        if (error == ZKC_ROTATION_REFUSES_LOGIN) {
+        if (error == ZKC_ROTATION_REFUSES_LOGIN || error == ZKC_ROTATION_UNVERIFIED) {
             begin_rest(&l->targets[l->current], now_ms);
         }
     }
@@ -223,9 +228,16 @@ bool zkc_rotation_is_login_refused(const struct zkc_rotation *l)
 
 static const char *error_text(int error)
 {
-    return error == ZKC_ROTATION_REFUSES_SESSION ? "closed the connection without a session"
-           : error == ZKC_ROTATION_REFUSES_LOGIN ? "refuses the login"
-                                                 : strerror(error);
+    switch (error) {
+    case ZKC_ROTATION_REFUSES_SESSION:
+        return "closed the connection without a session";
+    case ZKC_ROTATION_REFUSES_LOGIN:
+        return "refuses the login";
+    case ZKC_ROTATION_UNVERIFIED:
+        return "may belong to another ensemble";
+    default:
+        return strerror(error);
+    }
 }
 
 void zkc_rotation_describe(const struct zkc_rotation *l, struct buf *out)

@@ -8,7 +8,7 @@
  *
  *      round           tries each address once: given before learned ones, then least recently failed first
  *      round backoff   follows a failed round, and grows with each
- *      login backoff   an address whose server rejects the login is skipped for up to 30 seconds
+ *      login backoff   an address whose server rejects the login, or is unverified, is skipped for up to 30 seconds
  *
  * The connect timeout is 500 ms in the first round and doubles with each, so that a slow or distant server is reached too.
  */
@@ -21,8 +21,12 @@
 struct buf;
 
 /* Errors in addition to errno values: the server closed the connection without replying; it rejected the login, or
- * requires one (which shows only after connecting). */
-enum { ZKC_ROTATION_REFUSES_SESSION = -1, ZKC_ROTATION_REFUSES_LOGIN = -2 };
+ * requires one (which shows only after connecting); it is a learned one, and may belong to another ensemble. */
+enum {
+    ZKC_ROTATION_REFUSES_SESSION = -1,
+    ZKC_ROTATION_REFUSES_LOGIN = -2,
+    ZKC_ROTATION_UNVERIFIED = -3,
+};
 
 struct zkc_target {
     struct address address;
@@ -55,6 +59,8 @@ void zkc_rotation_reset_backoff(struct zkc_rotation *l);
 const char *zkc_rotation_next(struct zkc_rotation *l, int64_t now_ms, int *wait_ms);
 /* Time left for the current attempt: first for the TCP connect, then for the session handshake. */
 int zkc_rotation_left_ms(const struct zkc_rotation *l, int64_t now_ms, bool is_host_there);
+/* The current address has been verified: the timeout starts again for the connection itself. */
+void zkc_rotation_note_verified(struct zkc_rotation *l, int64_t now_ms);
 void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
 /* The attempt has failed, or the connection has ended. */
 void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error);

@@ -15,6 +15,7 @@
 #include "common/xalloc.h"
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_io.h"
+#include "client/zkc/zkc_probe.h"
 
 /* "host:port" in numbers. */
 static void get_server_address(zhandle_t *zh, char *out, size_t size)
@@ -90,6 +91,16 @@ void zkc_session_reset_zxid(struct zkc *z)
     pthread_cond_signal(&z->wake);
     pthread_mutex_unlock(&z->lock);
     z->dial.is_retired = true;
+}
+
+void zkc_session_get_evidence(struct zkc *z, struct zkc_evidence *out)
+{
+    out->session = *zoo_client_id(z->io.zh);
+    out->session_timeout_ms = zoo_recv_timeout(z->io.zh);
+    out->allows_read_only = z->options->ro_ok;
+    pthread_mutex_lock(&z->lock);
+    out->anchors = z->anchors;
+    pthread_mutex_unlock(&z->lock);
 }
 
 static void on_disconnected(struct zkc *z)

@@ -7,6 +7,7 @@
  * zkc's lock, by zkc_start, zkc_stop and the keeper only: no two of these at a time.
  */
 struct zkc;
+struct zkc_evidence;
 
 /* Opens a session, or takes the last one over; its events may arrive before this returns. 0 or -errno. */
 int zkc_session_open(struct zkc *z);
@@ -23,5 +24,7 @@ void zkc_session_note_refused(struct zkc *z, const char *why);
 /* The I/O thread, while disconnected: the library has seen a zxid that the ensemble has lost, so every server refuses it.
  * The keeper resumes the session in a new handle. The old one never connects again, so closing it does not end the session. */
 void zkc_session_reset_zxid(struct zkc *z);
+/* The I/O thread: what a learned server is checked against. */
+void zkc_session_get_evidence(struct zkc *z, struct zkc_evidence *out);
 
 #endif
