@@ -6,7 +6,7 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [PART ...]      parts: server crowds capacity metrics mounts walks trips fleet
-                                            secured ensembles; all without one
+                                            sizing secured ensembles; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept."""
 import argparse
@@ -29,6 +29,7 @@ from mounts import bench_mounts
 from programs import exit_status, scratch_bench
 from report import write_report
 from secured import bench_secured
+from sizing import bench_sizing
 from trips import bench_trips
 from walks import bench_walks
 from harness.bench import REPO
@@ -72,6 +73,7 @@ PARTS = {
     "walks": on_two_servers(bench_walks),
     "trips": bench_trips,
     "fleet": on_two_servers(bench_fleet),
+    "sizing": bench_sizing,
     "secured": bench_secured,
     "ensembles": bench_ensembles,
 }

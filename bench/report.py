@@ -215,6 +215,19 @@ def fleet_text(fleet):
     return table([title, "zkserver", "Apache"], rows)
 
 
+def sizing_text(sizes):
+    rows = [
+        [f"{step}, {int(znodes):,} znodes", f"{figures['requests']:,}"]
+        + [f"{figures['cpu_seconds']:.2f}", f"{figures['seconds']:.2f}"]
+        + [f"{figures['peak_mb']:,}", f"{figures['after_mb']:,}"]
+        for step in next(iter(sizes.values()))
+        for znodes, steps in sizes.items()
+        for figures in [steps[step]]
+    ]
+    head = ["daemon and helper", "requests", "CPU time, s", "elapsed, s", "peak memory, MB", "memory afterwards, MB"]
+    return table(head, rows) + "\nA burst creates a tenth as many znodes as the tree has. Memory is the daemon's.\n"
+
+
 def secured_text(rows):
     columns = list(next(iter(rows.values())))
     lines = [
@@ -253,6 +266,7 @@ SECTIONS = [
     ("walks", "Walks through a mount", walks_text),
     ("trips", "Across a network", trips_text),
     ("fleet", "A hundred mounts", fleet_text),
+    ("sizing", "Large mounts", sizing_text),
     ("secured", "What TLS and SASL cost a client", secured_text),
 ]
 
