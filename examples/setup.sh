@@ -8,7 +8,7 @@
 # Gives $dir, a directory that is removed at the end, and mount_as NAME [ARGUMENT...], which mounts the tree at $dir/NAME.
 # Each mount is a session of its own, as on a host of its own. Nothing is left behind.
 set -eu
-PATH=$(realpath -m "${BIN:-$(dirname "$0")/../../build/bin}"):$PATH
+PATH=$(realpath -m "${BIN:-$(dirname "$0")/../../build/bin}"):$PATH:/usr/sbin
 PORT=${PORT:-21810}
 dir=$(mktemp -d)
 started=
@@ -29,11 +29,20 @@ stop_servers() {
     [ -z "$started" ] || zkserver stop "$dir/zoo.cfg" >/dev/null 2>&1 || true
 }
 
-cleanup() {
+stop_jobs() {
     for group in $jobs; do
         kill -- "-$group" 2>/dev/null || true
+    done
+    for group in $jobs; do
         wait "$group" || true
     done
+    jobs=
+}
+
+# An example may set before_unmount to a command that stops its own daemons.
+cleanup() {
+    stop_jobs
+    "${before_unmount:-true}" || true
     for name in $mounts; do
         fusermount3 -q -u -z "$dir/$name" || true
     done

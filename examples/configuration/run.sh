@@ -1,48 +1,55 @@
 #!/bin/sh
-# Three hosts follow one configuration file; a fourth changes it, and then publishes several files at once.
+# Three hosts run nginx on one configuration file. A fourth changes it, and then publishes several files at once.
+# PORT and the three behind it are used.
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
-here=$(dirname "$0")
-
-# What an application would do with its new configuration. Here it only says so.
-cat >"$dir/apply.sh" <<'END'
-#!/bin/sh
-echo "$1 listens on $(sed -n 's/^port=//p')" >>"$2"
-END
-chmod +x "$dir/apply.sh"
-
-# All three have applied it.
-applied() {
-    for host in web1 web2 web3; do
-        [ "$(tail -n 1 "$dir/$host.log")" = "$host listens on $1" ] || return 1
-    done
+here=$(cd "$(dirname "$0")" && pwd)
+stop_nginx() {
+    cat "$dir"/web?.etc/nginx.pid 2>/dev/null | xargs -r kill
 }
+before_unmount=stop_nginx
 
 mount_as admin -o posix
 mkdir "$dir/admin/configuration"
-cat >"$dir/admin/configuration/app.conf" <<'END'
-# read by all web servers
-port=8080
-END
+conf=$dir/admin/configuration/nginx.conf
+cat "$here/nginx.conf" >"$conf"
 
-for host in web1 web2 web3; do
+for number in 1 2 3; do
+    host=web$number
     mount_as $host -o posix
-    : >"$dir/$host.log"
-    background "$here/follow.sh" "$dir/$host/configuration/app.conf" \
-        "$dir/apply.sh" $host "$dir/$host.log"
+    mkdir "$dir/$host.etc"
+    echo "listen 127.0.0.1:$((PORT + number));" >"$dir/$host.etc/listen.conf"
+    # shellcheck disable=SC2016 # zkfsctl's shell expands
+    background zkfsctl follow "$dir/$host/configuration/nginx.conf" --to "$dir/$host.etc/nginx.conf" \
+        --group "$dir/$host/configuration/rollout" --name $host \
+        --check 'nginx -t -q -e stderr -p "${ZKFS_FILE%/*}" -c "$ZKFS_FILE"' \
+        --verify "curl -fsS http://127.0.0.1:$((PORT + number))/" --settle 0 \
+        -- "$here/reload-nginx" "$dir/$host.etc/nginx.pid" 2>"$dir/$host.log"
 done
-await applied 8080
-echo '$ three hosts run with the configuration'
-tail -q -n 1 "$dir"/web?.log
 
-echo '$ sed -i on a fourth'
-sed -i s/8080/8081/ "$dir/admin/configuration/app.conf"
-await applied 8081
-tail -q -n 1 "$dir"/web?.log
+# Prints how many hosts are in each state, since the order of their turns varies, and then what they serve.
+outcome() {
+    zkfsctl wait "$conf" --group "$dir/admin/configuration/rollout" --hosts 3 2>/dev/null |
+        awk '/^web/ { sub(/:/, ""); print $2 }' | sort | uniq -c | xargs
+    for number in 1 2 3; do
+        curl -s "http://127.0.0.1:$((PORT + number))/"
+    done | xargs
+}
 
-echo '$ too large to be a znode: refused, and nobody sees half of it'
-head -c 2000000 /dev/zero 2>/dev/null >"$dir/admin/configuration/app.conf" || echo refused
-cat "$dir/web1/configuration/app.conf"
+echo '$ three hosts start'
+outcome
+echo '$ a good change'
+sed -i s/first/second/ "$conf"
+outcome
+echo '$ a syntax error'
+sed -i s/return/retrun/ "$conf"
+outcome
+echo '$ valid, but it fails every request'
+sed -i 's/retrun 200/return 500/' "$conf"
+outcome
+echo '$ corrected'
+sed -i 's/500 "second/200 "third/' "$conf"
+outcome
 
 # Writes a version into a directory of its own, then renames a link to it over "current".
 publish() (
@@ -54,24 +61,28 @@ publish() (
     mv -T new current
 )
 
-# The host resolves the link once, by changing into it, so both files are of one version.
-show() (
-    cd -P "$dir/$1/configuration/current" 2>/dev/null && echo "$1 has $(cat cert.pem) and $(cat key.pem)"
-)
-
 has_version() {
-    [ "$(show "$1")" = "$1 has certificate $2 and key $2" ]
+    grep -qs "$1" "$dir/web1.etc/tls/key.pem"
 }
 
+background zkfsctl follow "$dir/web1/configuration/current" --to "$dir/web1.etc/tls" 2>"$dir/tls.log"
 for version in v1 v2; do
     echo "\$ publish $version: two files, one rename"
     publish $version
-    for host in web1 web2 web3; do
-        await has_version $host $version
-        show $host
-    done
+    await has_version $version
+    cat "$dir/web1.etc/tls/cert.pem" "$dir/web1.etc/tls/key.pem"
 done
-echo '$ the key is private on every host'
-stat -L -c %A "$dir/web1/configuration/current/key.pem"
+echo '$ the key stays private'
+stat -c %A "$dir/web1.etc/tls/key.pem"
 
-rm -r "$dir/admin/configuration"
+echo '$ the bare mechanism'
+inotifywait -m -e close_write "$dir/web1/configuration/nginx.conf" >"$dir/events" 2>&1 &
+watcher=$!
+await grep -q established "$dir/events"
+sed -i s/third/fourth/ "$conf"
+await grep -q CLOSE_WRITE "$dir/events"
+kill $watcher
+grep -o fourth "$dir/web1/configuration/nginx.conf"
+
+stop_jobs
+await rm -rf "$dir/admin/configuration"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# One lock for two hosts, with nothing but flock(1).
+# One lock for two hosts, with zkfsctl and with flock(1).
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
 
@@ -14,7 +14,7 @@ echo '$ two hosts start the nightly job at the same time'
 # The job runs until the other host has given up.
 mkfifo "$dir/done"
 nightly() {
-    flock -n "$dir/$1/locks/nightly/.zk/lock" sh -c "echo ran; cat '$dir/done'" ||
+    zkfsctl lock "$dir/$1/locks/nightly" --nonblock -- sh -c "echo ran; cat '$dir/done'" 2>/dev/null ||
         { echo skipped; : >"$dir/done"; }
 }
 nightly host1 >"$dir/1.log" &
@@ -38,28 +38,25 @@ for shell in $shells; do
 done
 cat "$dir/host2/locks/number"
 
-# A process that takes the lock, says with which token, and keeps it.
-cat >"$dir/keep.sh" <<'END'
-#!/bin/sh
-exec 9<"$1"
-flock 9
-getfattr --absolute-names --only-values -n user.zk.fence /dev/fd/9 >"$2"
-exec sleep 1000
-END
-chmod +x "$dir/keep.sh"
+# Takes the lock, writes its token, and keeps it.
+keep() {
+    # shellcheck disable=SC2016 # the inner shell expands
+    background zkfsctl lock "$dir/$1/locks/number" -- sh -c 'echo "$ZKFS_FENCE" >"$0"; exec sleep 1000' "$dir/$1.token"
+}
 
-echo '$ the holder is killed; who has waited on the other host gets the lock'
-background "$dir/keep.sh" "$dir/host1/locks/number" "$dir/token1"
-await test -s "$dir/token1"
-background "$dir/keep.sh" "$dir/host2/locks/number" "$dir/token2"
+echo '$ the holder is killed; the waiter on the other host gets the lock'
+keep host1
+holder=$!
+await test -s "$dir/host1.token"
+keep host2
 flock -n "$dir/host2/locks/number" true || echo "the lock is taken"
-kill -9 "$(echo "$jobs" | cut -d" " -f2)"
-await test -s "$dir/token2"
+kill -9 "$holder"
+await test -s "$dir/host2.token"
 echo "the lock has passed on"
 
 echo '$ its fencing token is greater'
-[ $(($(cat "$dir/token2"))) -gt $(($(cat "$dir/token1"))) ] && echo yes
+[ "$(cat "$dir/host2.token")" -gt "$(cat "$dir/host1.token")" ] && echo yes
 
-kill -9 "$(echo "$jobs" | cut -d" " -f3)"
+stop_jobs
 await flock -n "$dir/host1/locks/number" true
 rm -r "$dir/host1/locks"

@@ -28,8 +28,10 @@ spec:
           # No liveness probe: a restart during an outage would only lose the cache.
           readinessProbe:
             exec:
-              command: [grep, -qx, state connected, /run/zkfs/tree/.zk/session]
+              command: [zkfsctl, status, /run/zkfs/tree]
             periodSeconds: 5
+            # zkfsctl gives up after 2 seconds.
+            timeoutSeconds: 3
           resources:
             requests: {cpu: 50m, memory: 128Mi}
           # Only so the node, and the other pods, see what is mounted here.

@@ -1,51 +1,40 @@
 #!/bin/sh
-# Three hosts elect a leader; it is killed, and the next takes over.
+# Three hosts elect a leader. Each leader is killed, and another takes over.
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
 here=$(dirname "$0")
 
 mount_as admin
 mkdir "$dir/admin/election"
-
-cat >"$dir/lead.sh" <<'END'
-#!/bin/sh
-echo "$1 leads" >>"$2"
-exec sleep 1000
-END
-chmod +x "$dir/lead.sh"
-
-# Who has written its name.
-candidates() {
-    [ "$(find "$dir/admin/election" -type f -size +0 | wc -l)" -eq "$1" ]
-}
-leads() {
-    [ "$(tail -n 1 "$dir/log")" = "$1 leads" ]
-}
-
 : >"$dir/log"
-count=0
-for host in host1 host2 host3; do
-    mount_as $host
-    await test -d "$dir/$host/election"
-    background "$here/campaign.sh" "$dir/$host/election" $host "$dir/lead.sh" $host "$dir/log"
-    count=$((count + 1))
-    await candidates $count
-done
+
+leads() {
+    [ "$(tail -n 1 "$dir/log")" = "$1 leads" ] && grep -qsx "$1" "$dir/admin/election/leader"
+}
+
+# campaign.sh runs zkfsctl lock --campaign.
+candidate() {
+    mount_as "$1"
+    background "$here/campaign.sh" "$dir/$1/election" "$1" sh -c "echo $1 leads >>'$dir/log'; exec sleep 1000"
+}
+
+candidate host1
+leader=$!
 await leads host1
-
-# shellcheck disable=SC2086 # a list
-set -- $jobs
-echo '$ cat election/*'
-cat "$dir"/admin/election/*
-echo '$ the second is killed, then the leader'
-kill -9 "$2"
-await candidates 2
-kill -9 "$1"
-await leads host3
+for host in host2 host3; do
+    candidate $host
+    echo "\$ cat election/leader"
+    cat "$dir/admin/election/leader"
+    echo "\$ $host is a candidate, and the leader is killed"
+    kill -9 "$leader"
+    leader=$!
+    await leads $host
+done
 cat "$dir/log"
-echo '$ cat election/*'
-cat "$dir"/admin/election/*
+stop_jobs
 
-kill -9 "$3"
-await candidates 0
-rmdir "$dir/admin/election"
+echo '$ the bare mechanism'
+exec 9>"$dir/host1/election/.zk/ephemeral/bare" && echo host1 leads
+true 2>/dev/null 9>"$dir/host2/election/.zk/ephemeral/bare" || echo host2 does not
+exec 9>&-
+await rmdir "$dir/admin/election" 2>/dev/null

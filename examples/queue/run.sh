@@ -1,42 +1,43 @@
 #!/bin/sh
-# Two producers and four consumers, each on a host of its own; every item is taken exactly once.
+# Two producers and four consumers, each on a host of its own. One order cannot be handled, and is set aside.
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
-here=$(dirname "$0")
 
 mount_as admin
-mkdir "$dir/admin/queue" "$dir/admin/claimed"
+mkdir "$dir/admin/queue"
+: >"$dir/log"
 
 for consumer in 1 2 3 4; do
     mount_as consumer$consumer
-    mkdir "$dir/consumer$consumer/claimed/$consumer"
-    : >"$dir/$consumer.log"
-    background "$here/consume.sh" "$dir/consumer$consumer/queue" \
-        "$dir/consumer$consumer/claimed/$consumer" tee -a "$dir/$consumer.log" >/dev/null
+    background zkfsctl consume "$dir/consumer$consumer/queue" --attempts 2 --delay 0 -- grep order >>"$dir/log" 2>/dev/null
 done
 
-# An item appears in the queue whole: it is written elsewhere first and renamed.
 produce() {
-    for number in $(seq 1 50); do
-        echo "order $1-$number" >"$dir/$1/order.$1.$number"
-        mv "$dir/$1/order.$1.$number" "$dir/$1/queue/$(printf '%03d' "$number")-$1"
+    for number in $(seq 1 20); do
+        echo "order $1-$number" | zkfsctl enqueue "$dir/$1/queue" >/dev/null
     done
 }
 for producer in north south; do
     mount_as $producer
 done
+echo nonsense | zkfsctl enqueue "$dir/north/queue" >/dev/null
 produce north &
 north=$!
 produce south
 wait $north
 
 all_done() {
-    [ "$(cat "$dir"/?.log | wc -l)" -ge 100 ] &&
-        [ -z "$(find "$dir/admin/queue" "$dir/admin/claimed" -type f)" ]
+    [ "$(wc -l <"$dir/log")" -ge 40 ] && [ -z "$(ls "$dir/admin/queue" 2>/dev/null)" ]
 }
 await all_done
-echo "items done: $(cat "$dir"/?.log | wc -l)"
-echo "different items: $(sort -u "$dir"/?.log | wc -l)"
-echo "left in the queue: $(find "$dir/admin/queue" -type f | wc -l)"
+stop_jobs
+echo "orders done: $(sort -u "$dir/log" | wc -l)"
+echo "set aside: $(cat "$dir"/admin/queue/.failed/*)"
 
-rm -r "$dir/admin/queue" "$dir/admin/claimed"
+echo '$ the bare mechanism'
+mkdir "$dir/north/queue/claimed"
+echo "two coffees" >"$dir/north/queue/.zk/sequential/order-"
+mv "$dir"/north/queue/order-* "$dir/north/queue/claimed"
+cat "$dir"/north/queue/claimed/*
+
+await rm -rf "$dir/north/queue"

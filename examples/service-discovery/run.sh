@@ -8,13 +8,14 @@ front=127.0.0.1:$((PORT + 1))
 
 mount_as balancer
 mkdir -p "$dir/balancer/services/web"
-background "$here/balance.sh" "$dir/balancer/services/web" "$front" "$dir"
+background "$here/balance.sh" "$dir/balancer/services/web" "$front" "$dir" 2>"$dir/balance.log"
 
 # A web server whose one page is its name.
 instance() {
     mkdir "$dir/$1.www"
     echo "$1" >"$dir/$1.www/index.html"
-    background "$here/instance.sh" "$dir/$1/services/web" "$1" "127.0.0.1:$2" \
+    background zkfsctl register "$dir/$1/services/web" "127.0.0.1:$2" --name "$1" \
+        --health "curl -fs http://127.0.0.1:$2/" --drain 0.5 -- \
         python3 -m http.server --bind 127.0.0.1 --directory "$dir/$1.www" "$2" >/dev/null 2>&1
 }
 
@@ -36,7 +37,6 @@ instance green $((PORT + 3))
 green=$!
 mount_as blue
 instance blue $((PORT + 4))
-blue=$!
 await served_by 'blue green red'
 echo '$ ls services/web'
 ls "$dir/balancer/services/web"
@@ -51,11 +51,23 @@ echo "answers come from: $(answers)"
 echo '$ it is started again'
 rm -r "$dir/green.www"
 instance green $((PORT + 3))
-green=$!
 await served_by 'blue green red'
 echo "answers come from: $(answers)"
 
-kill "$red" "$green" "$blue"
+echo '$ an entry that is no address, by the bare mechanism'
+exec 9>"$dir/red/services/web/.zk/service/odd"
+echo '{"address": "10.0.0.7"}' >&9
+await grep -q odd "$dir/haproxy.cfg"
+grep odd "$dir/haproxy.cfg"
+exec 9>&-
+
+echo '$ red is stopped'
+kill "$red"
+wait "$red" || true
+await served_by 'blue green'
+echo "answers come from: $(answers)"
+
+stop_jobs
 is_removed() {
     rmdir "$dir/balancer/services/web" 2>/dev/null
 }

@@ -17,6 +17,7 @@ ENSEMBLE = {
     "docs/ensemble.md": "admin",
     "docs/try-it.md": "admin",
     "docs/from-zkcli.md": "web1",
+    "docs/zkfsctl.md": "web1",
     "docs/tls.md": "admin",
     "docs/security.md": "admin",
     "docs/man/zkfs.8": "app",

@@ -52,7 +52,7 @@ ELSEWHERE = {
     "mkdir -p /mnt/zk": ("docs/try-it.md", "$ mkdir /mnt/zk"),
     "build/bin/zkfs zk1": ("docs/try-it.md", "$ zkfs zk1"),
     "umount /mnt/zk": ("docs/try-it.md", "$ umount /mnt/zk"),
-    "(echo 10.0.0.7:8000 >&9; exec ./server)": ("examples/service-discovery/instance.sh", ".zk/service/"),
+    "(echo 10.0.0.7:8000 >&9; exec ./server)": ("examples/service-discovery/run.sh", ".zk/service/"),
     "systemctl restart zkserver": ("tests/packages/story", "systemctl restart zkserver"),
     "zkserver start": ("docs/ensemble.md", "zkserver start zoo$n.cfg"),
     "zkserver check-config": ("tests/packages/story", "zkserver check-config"),
