@@ -42,6 +42,8 @@ const char *say_reason(int err)
         return "inotify is at its limit; raise fs.inotify.max_user_instances or max_user_watches";
     case EHOSTDOWN:
         return "the mount has no server";
+    case ESHUTDOWN:
+        return "the mount's daemon is stopping";
     case ENOTCONN:
         return "the mount's daemon has ended";
     default:

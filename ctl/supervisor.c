@@ -25,7 +25,7 @@ enum { GROUP_POLL_MS = 10, CONFIRM_RETRY_MS = 100 };
 /* To the supervisor. */
 struct confirmation {
     int64_t asked_ms;
-    int64_t timeout_ms; /* 0: the lock is lost */
+    int64_t timeout_ms; /* 0: the lock is lost; -1: it will not be confirmed again */
 };
 
 /* From the supervisor: when the command has started, and when its group has ended. */
@@ -42,7 +42,11 @@ static bool receive_confirmations(int link, struct lease *lease)
     struct confirmation c;
     ssize_t count;
     while ((count = recv(link, &c, sizeof(c), MSG_DONTWAIT)) == sizeof(c)) {
-        lease_confirm(lease, c.asked_ms, c.timeout_ms);
+        if (c.timeout_ms < 0) {
+            lease_surrender(lease);
+        } else {
+            lease_confirm(lease, c.asked_ms, c.timeout_ms);
+        }
     }
     return count < 0 && (errno == EAGAIN || errno == EINTR);
 }
@@ -143,12 +147,17 @@ static int64_t renew_lease(int lock, uint64_t fence, int link, struct lease *lea
     int err = confirm(lock, &confirmed, &c);
     if (err == -ENODATA || err == -ENOTCONN || err == -ECONNABORTED || confirmed != fence) {
         c.timeout_ms = 0;
+    } else if (err == -ESHUTDOWN) {
+        c.timeout_ms = -1;
     } else if (err) {
         return signals_after(CONFIRM_RETRY_MS);
     }
     send(link, &c, sizeof(c), MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (c.timeout_ms <= 0) {
+        return CTL_NEVER;
+    }
     lease_confirm(lease, c.asked_ms, c.timeout_ms);
-    return c.timeout_ms == 0 ? CTL_NEVER : lease->renew_ms;
+    return lease->renew_ms;
 }
 
 /* Renews the lease and passes signals on until the supervisor has reported the end, or has ended. */

@@ -34,7 +34,7 @@
 #include "client/libzookeeper/transport.h"
 
 /* At the end, the ensemble gets this long to take what is in memory only, and then requests that are under way. */
-enum { STORE_MS = 5000, DRAIN_MS = 2000 };
+enum { STORE_MS = 5000, DRAIN_MS = 2000, LEASE_POLL_MS = 20 };
 
 /* ---- options --------------------------------------------------------------------------------------------------- */
 
@@ -292,6 +292,17 @@ static void wait_until_settled(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 }
 
+/* No lease is given after MOUNT_ON_STOP, so this takes at most half a session timeout. */
+static void wait_for_leases(struct fusefs *fs)
+{
+    pthread_mutex_lock(&fs->lock);
+    while (mount_has_lease(fs->core, clock_now_ms())) {
+        const struct timespec until = clock_deadline(LEASE_POLL_MS);
+        pthread_cond_timedwait(&fs->settled_wake, &fs->lock, &until);
+    }
+    pthread_mutex_unlock(&fs->lock);
+}
+
 /* Everybody is answered who waits for the ensemble, and the notifier ends: it may wait for requests of the mount, and must not
  * write to a descriptor that unmounting has closed. */
 static void wind_down(void *arg)
@@ -308,6 +319,7 @@ static void wind_down(void *arg)
     }
     step(fs, MOUNT_ON_STOP);
     wait_until_settled(fs);
+    wait_for_leases(fs);
     disk_cache_stop(fs->cache, DRAIN_MS);
     zkc_drain(fs->zkc, DRAIN_MS);
     zkc_stop(fs->zkc);

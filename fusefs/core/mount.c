@@ -269,6 +269,17 @@ bool mount_is_changing(const struct core *core)
     return core->pending_changes > 0 || !list_is_empty(&core->unlinks.waiters);
 }
 
+bool mount_has_lease(const struct core *core, int64_t now_ms)
+{
+    list_for_each (i, &core->locks.all) {
+        const struct lock *l = list_entry(i, struct lock, link);
+        if (lock_sm_is_granted(&l->sm) && now_ms < l->leased_until_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
                          void *arg)

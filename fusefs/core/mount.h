@@ -376,6 +376,9 @@ void mount_save(struct core *core, struct record_log *log, bool is_whole);
 /* Whether a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);
 
+/* Whether the holder of a lock may still rely on its user.zk.lease. Closing the session would release the lock early. */
+bool mount_has_lease(const struct core *core, int64_t now_ms);
+
 /* Calls fn for each file that is still only in memory, so that the caller can rescue it. */
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),

@@ -54,12 +54,13 @@ struct lock {
     char identity[LOCK_IDENTITY_BYTES];
     char *queue; /* owned; path of the znode whose children are the entries */
     bool has_made_lock_dir;
-    bool has_made_queue;    /* together with its last create */
-    bool has_removed_queue; /* together with its entries, unless others were in it */
-    bool has_early_look;    /* a listing has been sent together with its last create */
-    bool awaits_early_look; /* ... and will answer LOCK_ACTION_LOOK */
-    bool is_just_created;   /* during the step of that create's success */
-    bool is_next;           /* only a released lock is before it, see lock_local.h */
+    bool has_made_queue;     /* together with its last create */
+    bool has_removed_queue;  /* together with its entries, unless others were in it */
+    bool has_early_look;     /* a listing has been sent together with its last create */
+    bool awaits_early_look;  /* ... and will answer LOCK_ACTION_LOOK */
+    bool is_just_created;    /* during the step of that create's success */
+    bool is_next;            /* only a released lock is before it, see lock_local.h */
+    int64_t leased_until_ms; /* monotonic; its holder may rely on user.zk.lease until then */
     struct lock_sm sm;
 };
 
@@ -96,7 +97,7 @@ void lock_drop_handle(const struct handle *h);
 
 /* Returns the lock that this process, or else another of this host, holds of the file; NULL: none. Its token, sm.fence, is
  * greater than those of all who held a conflicting lock before. */
-const struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid);
+struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid);
 
 /* Adopts a predecessor's lock, of which the saved members are filled in. With a handle it is held. Without one its entries are
  * deleted, and a process that waited for it asks again. is_downgrading: LOCK_ACTION_LESS was in flight. */

@@ -75,11 +75,11 @@ void lock_query(struct request *r, const struct lock_spec *spec)
     free(queue);
 }
 
-const struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid)
+struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid)
 {
-    const struct lock *newest = NULL;
+    struct lock *newest = NULL;
     list_for_each (i, &core->locks.all) {
-        const struct lock *l = list_entry(i, struct lock, link);
+        struct lock *l = list_entry(i, struct lock, link);
         if (!lock_sm_is_granted(&l->sm) || l->inode != inode) {
             continue;
         }

@@ -223,8 +223,13 @@ static void on_lease_checked(void *arg, const struct zkc_result *result)
 }
 
 /* Checks the lock's entry in a multi, which a quorum commits. A server that has lost its leader still answers reads. */
-static void get_lease(struct request *r, const struct lock *l, size_t size)
+static void get_lease(struct request *r, struct lock *l, size_t size)
 {
+    if (r->core->phase != CORE_SERVING) {
+        reply_err(r, ESHUTDOWN);
+        return;
+    }
+    l->leased_until_ms = r->core->now.ms + r->core->session.timeout_ms / 2;
     struct lease *lease = request_keep(r, sizeof(*lease), REQUEST_READS);
     if (!lease) {
         return;
@@ -240,7 +245,7 @@ static void get_lease(struct request *r, const struct lock *l, size_t size)
 static void get_of_lock(struct request *r, struct inode *inode, const struct op *op)
 {
     bool stands_for_dir = inode->kind == INODE_CONTROL_LOCK || inode->kind == INODE_CONTROL_DATA;
-    const struct lock *l =
+    struct lock *l =
         lock_of_caller(r->core, stands_for_dir ? inode_owner(inode) : inode, r->thread);
     if (!l || l->sm.fence == 0) {
         reply_err(r, ENODATA);

@@ -43,23 +43,26 @@ def test_what_the_command_leaves_behind_is_ended(ctl, mount):
 
 @pytest.mark.slow
 @pytest.mark.own_server(tickTime=500)
-@pytest.mark.parametrize("fault", ["partition", "frozen daemon", "killed zkfsctl", "killed supervisor"])
-def test_group_has_ended_before_the_next_holder_runs(bench, ctl, new_mount, tap, fault):
+@pytest.mark.parametrize("fault", ["partition", "frozen daemon", "stopped daemon", "killed zkfsctl", "killed supervisor"])
+def test_group_has_ended_before_the_next_holder_runs(bench, ctl, new_mount, tap, zk, fault):
     bench.expect_log(BROKEN_LINE, " WARN +lock lost")
     here, there = new_mount("here", hosts=tap.hosts, options=["session_timeout=4"]), new_mount("there")
     holder = ctl.start("lock", here / "l", "--", *STUBBORN)
     await_pid(ctl)
     holder.killed_by_test = True
+    successor = ctl.start("lock", there / "l", "--", *LOOKS)
+    wait_for("it waits", lambda: sum("__lock__" in name for name in zk.get_children("/l")) == 2)
     {
         "partition": tap.hold,
         "frozen daemon": lambda: here.process.signal(signal.SIGSTOP),
+        "stopped daemon": lambda: here.process.signal(signal.SIGTERM),
         "killed zkfsctl": holder.kill9,
         "killed supervisor": lambda: os.kill(children_of(holder.pid)[0], signal.SIGKILL),
     }[fault]()
-    successor = ctl.run("lock", there / "l", "--", *LOOKS)
+    status = successor.wait()
     tap.release()
     here.process.signal(signal.SIGCONT)
-    assert (successor.returncode, successor.stdout) == (0, "")
+    assert (status, successor.log()) == (0, "")
     assert holder.wait() == {"killed zkfsctl": -9, "killed supervisor": 137}.get(fault, 76)
 
 
