@@ -381,6 +381,7 @@ static void answer_export(struct question *q)
                   copy->record_count - copy->unreadable_count, copy->ephemeral_count,
                   copy->unreadable_count, masked)
     };
+    r->headers[1] = (struct http_header){ "Export-Quotas", xasprintf("%d", copy->quota_count) };
     http_request_done(r);
 }
 
@@ -431,6 +432,7 @@ static void answer_edit(struct question *q)
         { ZK_NODE_EXISTS, HTTP_CONFLICT, "it exists already" },
         { ZK_NOT_EMPTY, HTTP_CONFLICT, "it has children" },
         { ZK_NO_CHILDREN_FOR_EPHEMERALS, HTTP_CONFLICT, "an ephemeral znode has no children" },
+        { ZK_INVALID_ACL, HTTP_CONFLICT, "the server rejects the parent's ACL for a new znode" },
         { ZK_QUOTA_EXCEEDED, HTTP_CONFLICT, "over the quota" },
     };
     struct http_request *r = (struct http_request *)q;

@@ -61,6 +61,11 @@ static json_t *member_to_json(const struct question *q, const struct quorum_serv
     put_int64(out, "id", member->sid);
     put(out, "host", json_string(member->addresses[0].host));
     put_int64(out, "quorum_port", member->addresses[0].quorum_port);
+    int client_port = member->clients[CLIENT_ENTRANCE_PLAIN].port;
+    if (member->sid == v->server_id) {
+        client_port = v->client_port;
+    }
+    put(out, "client_port", client_port > 0 ? json_integer(client_port) : json_null());
     put(out, "role",
         json_string(is_leader             ? "leader"
                     : member->is_observer ? "observer"
@@ -148,7 +153,8 @@ static json_t *stat_to_json(const struct znode_stat *stat)
 /* As text if it is some; else in hexadecimal. */
 static void put_data(json_t *out, const struct znode_view *v)
 {
-    json_t *text = json_stringn((const char *)buf_head(&v->data), buf_readable(&v->data));
+    size_t len = buf_readable(&v->data);
+    json_t *text = json_stringn(len > 0 ? (const char *)buf_head(&v->data) : "", len);
     put(out, "is_text", json_boolean(text != NULL));
     if (!text) {
         struct buf hex = BUF_EMPTY;

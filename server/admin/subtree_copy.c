@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/proto/export.h"
+#include "common/proto/quota_text.h"
 #include "common/xalloc.h"
 
 void subtree_copy_free(struct subtree_copy *copy)
@@ -23,6 +24,16 @@ static const struct znode *skip_subtree(const struct znode *n, const struct znod
     return n == root ? NULL : n->next_sibling;
 }
 
+static bool has_quota(const struct data_tree *tree, struct slice path, struct acl_rules rules,
+                      struct vec ids)
+{
+    char *limits_path = xasprintf("%s%.*s/%s", QUOTA_ROOT, (int)path.len, (const char *)path.data,
+                                  QUOTA_LIMITS_NAME);
+    const struct znode *limits = data_tree_find(tree, slice_of_str(limits_path));
+    free(limits_path);
+    return limits && acl_permits(rules, data_tree_acl(tree, limits), PERM_READ, ids);
+}
+
 /* Returns whether n's children belong to the export too. */
 static bool copy_znode(struct subtree_copy *copy, const struct data_tree *tree,
                        const struct znode *n, struct slice path, struct acl_rules rules,
@@ -40,6 +51,7 @@ static bool copy_znode(struct subtree_copy *copy, const struct data_tree *tree,
     put_slice(&copy->records, path);
     put_bool(&copy->records, is_readable);
     if (is_readable) {
+        copy->quota_count += path.len > 1 && has_quota(tree, path, rules, ids);
         put_slice(&copy->records, znode_data(n));
         acl_put_visible(&copy->records, rules, acl, ids);
         put_int(&copy->records, export_sequence(stat.cversion, stat.num_children));

@@ -16,6 +16,7 @@ struct subtree_copy {
     struct buf records; /* path and is_readable; if it is, data, ACL and sequence counter */
     int32_t record_count;
     int32_t ephemeral_count;  /* left out */
+    int32_t quota_count;      /* of the copied znodes; left out */
     int32_t unreadable_count; /* among the records */
 };
 

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "common/proto/client_frames.h"
+#include "common/proto/metadata.h"
 #include "common/proto/opcode.h"
 #include "common/proto/records.h"
+#include "common/xalloc.h"
 
 /* No other answer begins with it. */
 enum { EDIT_XID = 1, CLOSE_XID = 2 };
@@ -20,6 +22,7 @@ void znode_edit_free(struct znode_edit *e)
     free(e->path);
     free(e->user);
     free(e->password);
+    buf_fini(&e->acl);
     free(e);
 }
 
@@ -33,16 +36,35 @@ static void print_auth(const struct znode_edit *e, struct buf *out)
     buf_fini(&proof);
 }
 
-/* As zkCli.sh makes one: for everybody. */
+static bool is_metadata(const struct acl *entry)
+{
+    if (!slice_eq_str(entry->scheme, METADATA_SCHEME)) {
+        return false;
+    }
+    char *id = xstrndup((const char *)entry->id.data, slice_size(entry->id));
+    bool is_entry = metadata_is_entry(METADATA_SCHEME, id);
+    free(id);
+    return is_entry;
+}
+
+void znode_edit_inherit_acl(struct znode_edit *e, struct vec parent_acl)
+{
+    struct wire w;
+    wire_init_vec(&w, parent_acl);
+    for (int32_t i = 0; i < parent_acl.count; i++) {
+        struct acl entry;
+        acl_decode(&w, &entry);
+        if (!is_metadata(&entry)) {
+            acl_encode(&e->acl, &entry);
+            e->acl_count++;
+        }
+    }
+}
+
 static void print_create(const struct znode_edit *e, struct buf *out)
 {
-    const struct acl open = { 31, slice_of_str("world"), slice_of_str("anyone") };
-    struct buf acl = BUF_EMPTY;
-    acl_encode(&acl, &open);
-    create_request_encode(
-        out, &(struct create_request){
-                 slice_of_str(e->path), e->data, { 1, { acl.data, (int32_t)acl.len } }, 0 });
-    buf_fini(&acl);
+    struct vec acl = { e->acl_count, { e->acl.data, (int32_t)e->acl.len } };
+    create_request_encode(out, &(struct create_request){ slice_of_str(e->path), e->data, acl, 0 });
 }
 
 static void print_edit(const struct znode_edit *e, struct buf *out)

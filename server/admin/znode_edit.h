@@ -21,6 +21,8 @@ struct znode_edit {
     char *path;    /* this, user and password are owned, data is borrowed */
     int32_t version; /* that it must have; -1: any. Nothing to a create */
     struct slice data;
+    struct buf acl; /* the entries for a create, from znode_edit_inherit_acl */
+    int32_t acl_count;
     char *user;
     char *password;
     struct sockaddr_storage address; /* where it comes from */
@@ -31,6 +33,9 @@ struct znode_edit {
 
 /* NULL is fine. */
 void znode_edit_free(struct znode_edit *e);
+
+/* Gives the znode to be created its parent's ACL, without the parent's mode and owner. */
+void znode_edit_inherit_acl(struct znode_edit *e, struct vec parent_acl);
 
 /* All that the client says. */
 void znode_edit_print(const struct znode_edit *e, struct buf *out);

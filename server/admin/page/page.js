@@ -42,16 +42,22 @@ function showServer(server) {
   at("version").textContent = `ZooKeeper ${server.version.split(",")[0]}, last zxid ${server.zxid}`;
 }
 
+/* A server knows another's client port only from its server line. */
+function addressOf(one) {
+  if (!one.client_port) return one.host;
+  return one.host.includes(":") ? `[${one.host}]:${one.client_port}` : `${one.host}:${one.client_port}`;
+}
+
 function member(one) {
   return element("li", { class: one.role, "data-id": one.id },
     element("b", {}, `Server ${one.id}${one.is_self ? " (this one)" : ""}`),
     element("span", { class: "role" }, one.role),
-    element("span", { class: "host" }, `${one.host}:${one.quorum_port}`),
+    element("span", { class: "host", title: `${one.host}, quorum port ${one.quorum_port}` }, addressOf(one)),
     element("span", { class: `state ${one.state}` }, STATES[one.state]));
 }
 
 function showFigures(figures, server) {
-  const shown = [["Sessions", whole(figures.sessions)], ["Connections", whole(figures.connections)], ["In process", whole(figures.outstanding)],
+  const shown = [["Sessions", whole(figures.sessions)], ["Connections", whole(figures.connections)], ["Outstanding", whole(figures.outstanding)],
     ["Znodes", whole(figures.znodes)], ["Ephemerals", whole(figures.ephemerals)], ["Watches", whole(figures.watches)],
     ["Data", bytes(figures.data_bytes)], ["Up for", duration(server.uptime_ms)]];
   at("figures").replaceChildren(...shown.map(([name, value]) =>
@@ -86,20 +92,33 @@ function chart(figure, title, unit, points) {
   const now = points.length ? fine(points[points.length - 1][1]) : "0";
   figure.replaceChildren(
     element("figcaption", {}, element("span", {}, element("b", {}, now), ` ${unit}`), title),
+    element("div", { class: "scale" }, `${whole(top)} ${unit}`),
     svg,
-    element("div", { class: "scale" }, element("span", {}, `${minutes} min ago`), element("span", {}, `up to ${whole(top)}`),
-      element("span", {}, "now")));
+    element("div", { class: "scale" }, element("span", {}, `${minutes} min ago`), element("span", {}, "now")));
 }
 
 /* ---- znodes ---- */
 
 const byName = new Intl.Collator(undefined, { numeric: true }).compare;
-let path = "/", user = "", authorization = null, extra = [], lastChild = null, shownZnode = "";
+let path = "/", user = "", authorization = null, extra = [], lastChild = null;
+let shownZnode = "", shownChildren = "", shownSiblings = ""; /* as JSON, so that only a change replaces elements */
+let base = null; /* the znode that the editor's text is based on */
 
 const parts = (of) => of.split("/").filter(Boolean);
 const below = (of, name) => (of === "/" ? `/${name}` : `${of}/${name}`);
 const hashOf = (to) => `#${to.split("/").map(encodeURIComponent).join("/")}`;
 const link = (to, text) => element("a", { href: hashOf(to) }, text);
+
+const parentOf = (of) => `/${parts(of).slice(0, -1).join("/")}`;
+
+/* Dubbo names its znodes by percent-encoded URLs. */
+function readableName(name) {
+  try {
+    return /^[\w+.-]+%3A%2F%2F/i.test(name) ? decodeURIComponent(name) : name;
+  } catch (error) {
+    return name;
+  }
+}
 
 function showCrumbs() {
   const crumbs = [link("/", "/")];
@@ -123,10 +142,62 @@ function rows(znode) {
     element("tr", {}, element("td", {}, key), element("td", { class: "mono" }, value)));
 }
 
-/* Text becomes a form for those who may change it; a browser would change \r itself. What is saved takes the place of the
-   version that was shown, and of no other. */
+/* Calls onYes only if the user presses the button with that label. The second click of a double click does not confirm, even if
+   the dialog opens under the pointer. */
+function confirmFirst(question, label, onYes, onNo) {
+  const dialog = at("confirm");
+  const decide = (action) => {
+    dialog.close();
+    if (action) action();
+  };
+  at("question").textContent = question;
+  at("really").textContent = label;
+  at("really").onclick = (event) => event.detail > 1 || decide(onYes);
+  at("cancel").onclick = dialog.oncancel = () => decide(onNo);
+  if (!dialog.open) dialog.showModal();
+}
+
+const isEdited = () => Boolean(at("text")) && at("text").value !== at("text").defaultValue;
+const hasUnsavedText = () => isEdited() || at("value").value !== "";
+
+function jsonErrorOf(text) {
+  try {
+    JSON.parse(text);
+    return null;
+  } catch (error) {
+    return error.message;
+  }
+}
+
+const isJson = (text) => /^\s*[{[]/.test(text || "") && !jsonErrorOf(text);
+
+/* Calls write at once, unless the text is broken JSON where JSON is expected. */
+function checkJson(target, oldText, text, write) {
+  const error = (isJson(oldText) || (!oldText && text && target.endsWith(".json"))) && jsonErrorOf(text);
+  if (error) confirmFirst(`The text is not valid JSON: ${error}`, "Save anyway", write);
+  else write();
+}
+
+/* The text replaces the version that it is based on, and no other. A version does not tell a recreated znode from the old one. */
+async function save(text) {
+  const edited = base, value = text.value;
+  const now = await ask(`/znode?path=${encodeURIComponent(edited.path)}`).catch(() => null);
+  if (now && now.stat && now.stat.cZxid !== edited.stat.cZxid) {
+    return showFailure("another client has deleted and created it meanwhile");
+  }
+  if (!await change("PUT", edited.path, edited.stat.dataVersion, value)) return;
+  edited.stat.dataVersion++; /* for what has been typed since */
+  edited.data = value;
+  text.value = text.value; /* so that the next line leaves it alone */
+  text.defaultValue = value;
+  await refreshZnode().catch(() => {});
+}
+
+/* Text becomes a form for those who may change it; a browser would change \r itself. */
 function editorOf(znode) {
-  const text = element("textarea", { id: "text", rows: 8, spellcheck: "false", "aria-label": "Data" }, znode.data || "");
+  const lines = (znode.data || "").split("\n", 40).length;
+  const text = element("textarea", { id: "text", rows: Math.max(10, lines + 1), spellcheck: "false", "aria-label": "Data" },
+    znode.data || "");
   const remove = element("button", { type: "button", id: "delete" }, "Delete");
   const fields = znode.is_text && !text.textContent.includes("\r")
     ? [...formattedOf(znode), text, element("button", { id: "save" }, "Save"), element("button", { type: "reset" }, "Undo")]
@@ -134,21 +205,15 @@ function editorOf(znode) {
   const form = element("form", { id: "edit" }, ...fields, remove);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    change("PUT", znode.path, znode.stat.dataVersion, text.value);
+    checkJson(znode.path, znode.data, text.value, () => save(text));
   });
-  remove.addEventListener("click", () => confirmDelete(znode.path, znode.stat.dataVersion));
+  remove.addEventListener("click", () => confirmFirst(`Delete ${znode.path}?`, "Delete for good", async () => {
+    if (!await change("DELETE", znode.path, znode.stat.dataVersion) || path !== znode.path) return;
+    discardText();
+    location.hash = hashOf(parentOf(znode.path));
+  }));
+  base = znode;
   return form;
-}
-
-/* The second click of a double click does not confirm, even if the dialog opens under the pointer. */
-function confirmDelete(target, version) {
-  at("question").textContent = `Delete ${target}?`;
-  at("really").onclick = (event) => {
-    if (event.detail > 1) return;
-    at("confirm").close();
-    change("DELETE", target, version);
-  };
-  at("confirm").showModal();
 }
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, INDENT_MAX = 30;
@@ -170,17 +235,10 @@ function indentJson(text) {
 
 /* One element if the data is a JSON object or array that is not stored in that form already; otherwise none. */
 function formattedOf(znode) {
-  if (!znode.is_text || !/^\s*[{[]/.test(znode.data)) return [];
-  try {
-    JSON.parse(znode.data);
-  } catch (error) {
-    return [];
-  }
+  if (!znode.is_text || !isJson(znode.data)) return [];
   const text = indentJson(znode.data);
   return text === znode.data.trim() ? [] : [element("pre", { id: "json" }, text)];
 }
-
-const isEdited = () => at("text") && at("text").value !== at("text").defaultValue;
 
 function dataOf(znode) {
   if (!znode.data) return element("p", { class: "note" }, znode.data === null ? "null" : "no data");
@@ -204,6 +262,7 @@ function showLogin(login) {
     "unverified": `Cannot verify the password here: this znode's ACL does not name ${user}.`,
   };
   showMessage("signed", texts[login] || "", login === "wrong password");
+  at("logout").hidden = !user;
 }
 
 function refusalOf(reply) {
@@ -213,23 +272,68 @@ function refusalOf(reply) {
     ? "the password is wrong" : `its ACL does not give ${user} read access`}.`;
 }
 
+function listItem(parent, child) {
+  const item = link(below(parent, child.name), readableName(child.name));
+  if (item.textContent !== child.name) item.title = child.name;
+  if (below(parent, child.name) === path) item.setAttribute("aria-current", "page");
+  return element("li", {}, item, ...(child.children ? [element("span", {}, whole(child.children))] : []));
+}
+
+const listItems = (parent, children) =>
+  [...children].sort((a, b) => byName(a.name, b.name)).map((child) => listItem(parent, child));
+
+/* parent is null unless the znode is a leaf, which is shown among its siblings. */
+function showSiblings(parent) {
+  const siblings = (parent && parent.children) || [], text = JSON.stringify([path, siblings]);
+  if (text === shownSiblings) return;
+  const isFirst = !shownSiblings;
+  shownSiblings = text;
+  at("siblings").replaceChildren(...listItems(parentOf(path), siblings));
+  if (parent && parent.has_more) at("siblings").append(element("li", {}, link(parent.path, `more in ${parent.path}`)));
+  const current = at("siblings").querySelector("[aria-current]"), box = at("listing");
+  if (isFirst && current && (current.offsetTop < box.scrollTop || current.offsetTop > box.scrollTop + box.clientHeight)) {
+    box.scrollTop = current.offsetTop - box.clientHeight / 2;
+  }
+}
+
+function showChildren(znode) {
+  const children = znode.error ? [] : [...znode.children, ...extra]; /* in the server's own order */
+  const hasSiblings = at("siblings").hasChildNodes();
+  at("more").hidden = Boolean(znode.error) || !(extra.length ? extra.has_more : znode.has_more);
+  at("create").hidden = (!znode.is_editor || Boolean(znode.error)) && !at("value").value;
+  const text = JSON.stringify([path, children, znode.error, hasSiblings]);
+  if (text === shownChildren) return;
+  shownChildren = text;
+  lastChild = children.length ? children[children.length - 1].name : null;
+  at("children").replaceChildren(...listItems(path, children));
+  if (!children.length && !hasSiblings) {
+    at("children").append(element("li", { class: "note" }, znode.error ? "cannot be listed" : "no children"));
+  }
+}
+
+/* Why the text in the editor cannot be saved, or "". */
+function conflictOf(znode) {
+  if (znode.error) return `Your text is not saved: ${refusalOf(znode)}`;
+  const isNewer = znode.stat.cZxid !== base.stat.cZxid || znode.stat.dataVersion > base.stat.dataVersion;
+  return isNewer ? "Another client has changed this znode. Copy your text, then press Undo to see the new value." : "";
+}
+
 function showZnode(znode) {
-  const text = JSON.stringify([znode, extra, user]);
+  const text = JSON.stringify([znode, user]);
   showLogin(znode.login);
+  showChildren(znode);
+  showMessage("outdated", isEdited() ? conflictOf(znode) : "");
   if (text === shownZnode || isEdited()) return; /* whoever selects, scrolls or writes is not disturbed */
   shownZnode = text;
-  const children = znode.error ? [] : [...znode.children, ...extra]; /* in the server's own order */
-  lastChild = children.length ? children[children.length - 1].name : null;
-  children.sort((a, b) => byName(a.name, b.name));
-  at("children").replaceChildren(...children.map((child) =>
-    element("li", {}, link(below(path, child.name), child.name),
-      ...(child.children ? [element("span", {}, whole(child.children))] : []))));
-  if (!children.length) at("children").append(element("li", { class: "note" }, znode.error ? "cannot be listed" : "no children"));
-  at("more").hidden = Boolean(znode.error) || !(extra.length ? extra.has_more : znode.has_more);
-  at("create").hidden = !znode.is_editor || Boolean(znode.error);
+  const old = at("text"), hasFocus = old && old === document.activeElement;
+  const selection = hasFocus && [old.selectionStart, old.selectionEnd];
   at("znode").replaceChildren(...(znode.error
     ? [element("p", { class: "note", id: "refused" }, refusalOf(znode))]
     : [znode.is_editor ? editorOf(znode) : dataOf(znode), element("table", {}, element("tbody", {}, ...rows(znode)))]));
+  if (hasFocus && at("text")) {
+    at("text").focus({ preventScroll: true });
+    at("text").setSelectionRange(...selection);
+  }
 }
 
 const get = (url) => fetch(url, { headers: authorization ? { Authorization: authorization } : {} });
@@ -240,10 +344,17 @@ async function ask(url) {
   return answer.json();
 }
 
+let askedSerial = 0, shownSerial = 0; /* replies may overtake each other */
+
 async function refreshZnode() {
-  const asked = path, askedAs = authorization;
+  const asked = path, askedAs = authorization, serial = ++askedSerial;
   const znode = await ask(`/znode?path=${encodeURIComponent(asked)}`);
-  if (asked === path && askedAs === authorization) showZnode(znode);
+  const isLeaf = !znode.error && !znode.children.length && asked !== "/";
+  const parent = isLeaf ? await ask(`/znode?path=${encodeURIComponent(parentOf(asked))}`) : null;
+  if (asked !== path || askedAs !== authorization || serial < shownSerial) return;
+  shownSerial = serial;
+  showSiblings(parent);
+  showZnode(znode);
 }
 
 const counted = (count, noun) => `${whole(count)} ${noun}${count === 1 ? "" : "s"}`;
@@ -277,8 +388,10 @@ async function exportSubtree() {
   if (!answer.ok) return showMessage("exported", `Cannot export: ${refusalOf(await answer.json())}`, true);
   download(`${parts(root).pop() || "root"}.jsonl`, await answer.blob());
   const { znodes, ephemerals, unreadable, masked } = JSON.parse(answer.headers.get("Export-Counts"));
+  const quotas = Number(answer.headers.get("Export-Quotas"));
   const sentences = [`Exported ${counted(znodes, "znode")} of ${root}.`,
     ephemerals && `Left out ${counted(ephemerals, "ephemeral")}.`,
+    quotas && `Left out ${counted(quotas, "quota")}; zkcli export names each.`,
     unreadable && `No permission to read ${counted(unreadable, "znode")}, marked "unreadable" in the file.`,
     masked && `No admin permission on ${counted(masked, "znode")}: password hashes in the ACL are replaced by "x".`];
   showMessage("exported", sentences.filter(Boolean).join(" "), unreadable || masked);
@@ -289,21 +402,26 @@ function showFailure(text) {
   at("failed").hidden = !text;
 }
 
-/* version null: it is made. Then shows what is there now. */
+/* A PUT with version null creates the znode. Returns whether the change was applied. */
 async function change(method, to, version, body) {
   const which = version === null ? "" : `&version=${version}`;
   try {
     const answer = await fetch(`/znode?path=${encodeURIComponent(to)}${which}`,
       { method, body, headers: { Authorization: authorization } });
     const { error } = await answer.json();
-    showFailure(error || "");
-    if (error) return;
-    if (at("text")) at("text").defaultValue = at("text").value;
-    if (method === "DELETE") location.hash = hashOf(`/${parts(to).slice(0, -1).join("/")}`);
-    else await refreshZnode();
+    showFailure(error === "it has children" ? `${error}; zkcli deleteall deletes a subtree` : error || "");
+    return !error;
   } catch (error) {
     showFailure("the server does not answer");
+    return false;
   }
+}
+
+async function createChild(target, value) {
+  const name = at("child").value;
+  if (!await change("PUT", target, null, value)) return;
+  if (at("child").value === name && at("value").value === value) at("create").reset();
+  await refreshZnode().catch(() => {});
 }
 
 async function showMore() {
@@ -322,16 +440,53 @@ function pathOf(hash) {
   }
 }
 
+function discardText() {
+  if (at("edit")) at("edit").reset();
+  at("create").reset();
+}
+
 function go() {
   path = pathOf(location.hash);
   extra = [];
-  shownZnode = "";
-  if (isEdited()) at("znode").replaceChildren();
+  shownZnode = shownSiblings = "";
+  discardText();
+  if (at("edit")) at("znode").replaceChildren(); /* so that nobody types into the previous znode */
   showFailure("");
+  showMessage("outdated", "");
   showMessage("exported", "");
   at("confirm").close();
   at("path").value = path;
+  at("under").textContent = `New child of ${path}, with the same ACL`;
   showCrumbs();
+  refreshZnode().catch(() => {});
+}
+
+/* The address has changed already, by a link or the browser's history. */
+function onHashChange() {
+  if (!hasUnsavedText()) return go();
+  if (pathOf(location.hash) === path) return at("confirm").close();
+  confirmFirst(`Discard the unsaved text at ${path}?`, "Discard", go, () => {
+    history.pushState(null, "", hashOf(path));
+    at("path").value = path;
+  });
+}
+
+/* The login lasts as long as the browser's tab. A browser may forbid that storage. */
+function storedLogin(login) {
+  try {
+    if (login) sessionStorage.setItem("login-1", JSON.stringify(login));
+    return JSON.parse(sessionStorage.getItem("login-1")) || ["", null];
+  } catch (error) {
+    return ["", null];
+  }
+}
+
+function signIn(name, password) {
+  const text = new TextEncoder().encode(`${name}:${password}`);
+  user = name;
+  authorization = user ? `Basic ${btoa(String.fromCharCode(...text))}` : null;
+  storedLogin([user, authorization]);
+  search("");
   refreshZnode().catch(() => {});
 }
 
@@ -359,11 +514,16 @@ async function refresh() {
 
 at("login").addEventListener("submit", (event) => {
   event.preventDefault();
-  user = at("user").value;
-  const text = new TextEncoder().encode(`${user}:${at("password").value}`);
-  authorization = user ? `Basic ${btoa(String.fromCharCode(...text))}` : null;
-  search("");
-  refreshZnode().catch(() => {});
+  signIn(at("user").value, at("password").value);
+});
+at("logout").addEventListener("click", () => {
+  const signOut = () => {
+    discardText();
+    at("login").reset();
+    signIn("", "");
+  };
+  if (hasUnsavedText()) confirmFirst(`Discard the unsaved text at ${path}?`, "Discard", signOut);
+  else signOut();
 });
 at("goto").addEventListener("submit", (event) => {
   event.preventDefault();
@@ -377,12 +537,17 @@ at("find").addEventListener("submit", (event) => {
 at("needle").addEventListener("input", () => at("needle").value || search(""));
 at("export").addEventListener("click", () =>
   exportSubtree().catch(() => showMessage("exported", "Cannot export: the server does not answer", true)));
-at("cancel").addEventListener("click", () => at("confirm").close());
 at("create").addEventListener("submit", (event) => {
   event.preventDefault();
-  change("PUT", below(path, at("child").value), null, "").then(() => at("create").reset());
+  const target = below(path, at("child").value), value = at("value").value;
+  checkJson(target, "", value, () => createChild(target, value));
 });
 at("more").addEventListener("click", () => showMore().catch(() => {}));
-addEventListener("hashchange", go);
+addEventListener("hashchange", onHashChange);
+addEventListener("beforeunload", (event) => {
+  if (hasUnsavedText()) event.preventDefault();
+});
+[user, authorization] = storedLogin();
+at("user").value = user;
 go();
 refresh();

@@ -8,6 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/proto/opcode.h"
+#include "common/proto/path.h"
 #include "common/xalloc.h"
 #include "server/admin/znode_edit.h"
 
@@ -74,6 +76,24 @@ static int connect_to(struct admin *admin, const struct sockaddr_storage *addres
     return ends[0];
 }
 
+/* Fails if this server does not have the parent, even if the leader has: its ACL is unknown then. */
+static enum zk_err inherit_acl(const struct admin *admin, struct znode_edit *edit)
+{
+    const struct data_tree *tree = admin->rt->peer->tree;
+    struct slice path = slice_of_str(edit->path);
+    struct slice parent_path;
+    struct slice name;
+    if (!path_is_valid(path) || !path_split(path, &parent_path, &name)) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    const struct znode *parent = data_tree_find(tree, path_for_client(parent_path));
+    if (!parent) {
+        return ZK_NO_NODE;
+    }
+    znode_edit_inherit_acl(edit, data_tree_acl(tree, parent));
+    return ZK_OK;
+}
+
 void admin_write_begin(struct admin *admin, struct question *q)
 {
     struct znode_edit *edit = q->edit;
@@ -81,10 +101,17 @@ void admin_write_begin(struct admin *admin, struct question *q)
     bool is_editor =
         admin_is_editor(admin, admin_identify(admin, edit->user, edit->password, &bytes));
     buf_fini(&bytes);
-    int fd = is_editor && !edit->is_greeting ? connect_to(admin, &edit->address) : -EACCES;
+    edit->err = is_editor ? ZK_OK : ZK_AUTH_FAILED;
+    bool is_serving = admin->rt->peer->is_serving;
+    if (is_editor && !edit->is_greeting && edit->type == OP_CREATE && is_serving) {
+        edit->err = inherit_acl(admin, edit);
+    }
+    edit->is_answered = edit->err != ZK_OK || edit->is_greeting;
+    int fd = -ENOTCONN;
+    if (!edit->is_answered && is_serving) {
+        fd = connect_to(admin, &edit->address);
+    }
     if (fd < 0) {
-        edit->is_answered = !is_editor || edit->is_greeting;
-        edit->err = is_editor ? ZK_OK : ZK_AUTH_FAILED;
         answer(admin, q);
         return;
     }

@@ -150,6 +150,114 @@ def test_edit(new_server, browser):
     assert all("409" in entry["message"] for entry in browser.complaints())
 
 
+@pytest.fixture
+def editor(new_server, browser):
+    """A client of bob, who is signed in at /app, which only he may use."""
+    server = new_server("zkserver")
+    port = AdminPort(server, admin__editors=make_digest_acl("bob", "pw").id.id)
+    server.start()
+    zk = server.client(auth_data=[("digest", "bob:pw")])
+    zk.create("/app", b"first", acl=[make_digest_acl("bob", "pw", all=True)])
+    zk.create("/app/conf", b'{"a": 1}')
+    zk.create("/app/dubbo%3A%2F%2Fhost%3A20880%2FService")
+    browser.open(port.url + "/#/app")
+    browser.type("#user", "bob")
+    browser.type("#password", "pw\n")
+    wait_for("it can be edited", lambda: typed(browser) == "first")
+    return zk
+
+
+def typed(browser, name="text"):
+    return browser.driver.execute_script("return document.getElementById(arguments[0])?.value", name)
+
+
+def test_a_new_znode_gets_a_value_and_its_parents_acl(editor, browser):
+    browser.type("#value", "at once")
+    browser.type("#child", "conf\n")
+    wait_for("it is refused", lambda: "exists already" in browser.text("#failed"))
+    assert typed(browser, "value") == "at once"
+    browser.replace("#child", "one\n")
+    wait_for("it is listed", lambda: "one" in browser.text("#children"))
+    assert editor.get("/app/one")[0] == b"at once"
+    browser.type("#child", "two\n")
+    wait_for("it is listed", lambda: "two" in browser.text("#children"))
+    browser.click_text("#children a", "two")
+    wait_for("it can be edited", lambda: typed(browser) == "")
+    browser.type("#text", "later")
+    browser.click_text("#edit button", "Save")
+    wait_for("it is saved", lambda: editor.get("/app/two")[0] == b"later")
+    for path in ("/app/one", "/app/two"):
+        assert editor.get_acls(path)[0] == editor.get_acls("/app")[0]
+
+
+def test_unsaved_text_is_dropped_only_when_confirmed(editor, browser):
+    def asks_before_unload():
+        return not browser.driver.execute_script("return dispatchEvent(new Event('beforeunload', {cancelable: true}))")
+
+    def answer(button):
+        wait_for("the page asks", lambda: "Discard the unsaved text at /app?" == browser.text("#question"))
+        browser.click_text("#confirm button", button)
+
+    assert not asks_before_unload()
+    browser.type("#text", " draft")
+    assert asks_before_unload()
+    browser.type("#child", "new\n")
+    wait_for("the child is listed", lambda: "new" in browser.text("#children"))
+    for leave in (
+        lambda: browser.click_text("#children a", "conf"),
+        lambda: browser.replace("#path", "/zookeeper\n"),
+        browser.driver.back,
+        lambda: browser.click_text("button", "Sign out"),
+    ):
+        leave()
+        answer("Cancel")
+        assert typed(browser) == "first draft" and browser.driver.current_url.endswith("#/app")
+
+    # A znode that was created again has the same version.
+    editor.delete("/app", recursive=True)
+    editor.create("/app", b"theirs")
+    wait_for("the page warns", lambda: "Another client has changed" in browser.text("#outdated"))
+    browser.click_text("#edit button", "Save")
+    wait_for("it is refused", lambda: "deleted and created" in browser.text("#failed"))
+    assert typed(browser) == "first draft" and editor.get("/app")[0] == b"theirs"
+    browser.click_text("#crumbs a", "/")
+    answer("Discard")
+    wait_for("the root is shown", lambda: "zookeeper" in browser.text("#children"))
+    assert not asks_before_unload()
+
+
+def test_siblings_broken_json_and_reload(editor, browser):
+    browser.click_text("#children a", "conf")
+    wait_for("it can be edited", lambda: typed(browser) == '{"a": 1}')
+    assert browser.text("#siblings").split() == ["conf", "dubbo://host:20880/Service"]
+    browser.type("#text", ",")
+    browser.click_text("#edit button", "Save")
+    assert "not valid JSON" in browser.text("#question") and editor.exists("/app/conf").version == 0
+    browser.click_text("#confirm button", "Save anyway")
+    wait_for("it is saved", lambda: "dataVersion 1" in browser.text("#znode table"))
+    assert editor.get("/app/conf")[0] == b'{"a": 1},'
+
+    browser.driver.refresh()
+    wait_for("bob is still signed in", lambda: browser.text("#signed") == "Signed in as bob.")
+    browser.click_text("button", "Sign out")
+    browser.driver.refresh()
+    wait_for("it is only shown", lambda: browser.text("#data") == '{"a": 1},')
+    assert not browser.complaints()
+
+
+def test_the_tree_is_on_the_first_screen(new_ensemble, browser):
+    ensemble = new_ensemble()
+    ports = [AdminPort(server) for server in ensemble.servers]
+    ensemble.start()
+    browser.open(ports[0].url)
+    wait_for("all is shown", lambda: len(browser.all("#members li")) == 3 and browser.all("#children a"))
+    assert f":{ensemble.servers[0].port}" in browser.text("#members li .host")
+    for width, height in [(1366, 640), (390, 660)]:  # a laptop and a phone, less the browser's bars
+        metrics = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
+        browser.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)
+        assert browser.all("#children a")[0].rect["y"] < height * 0.6
+
+
 def test_find_read_and_export(new_server, browser):
     server = new_server("zkserver")
     port = AdminPort(server)

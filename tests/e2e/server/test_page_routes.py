@@ -61,6 +61,26 @@ def test_login_and_acl(site):
     assert ask(port, "/znode?path=/app/secret-key", "bob:pw")["acl"][0]["id"] == BOB.id.id
 
 
+def test_a_new_znode_has_its_parents_acl_without_the_mode(site):
+    _, port, zk = site
+    eve = make_digest_acl("eve", "pw", all=True)
+    mode = make_acl("digest", "zkfs1;mode=0700;uid=0;gid=33:-")
+    zk.create("/private", acl=[BOB, mode, eve])
+    assert port.edit("PUT", "/private/new", b"", user="eve:pw") == (200, None)
+    assert zk.get_acls("/private/new")[0] == [BOB, eve]
+    shown = ask(port, "/znode?path=/private/new", "eve:pw")
+    assert shown["is_text"] and shown["data"] == ""
+    assert port.edit("PUT", "/private&version=0", b"v", user="eve:pw") == (200, None)
+    assert zk.get_acls("/private")[0] == [BOB, mode, eve]
+
+
+def test_export_counts_quotas(bench, site):
+    server, port, _ = site
+    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-n", "50", "/app"])
+    counts = [get(port, f"/znode/export?path={path}").headers["Export-Quotas"] for path in ("/", "/app", "/key")]
+    assert counts == ["1", "1", "0"]
+
+
 def test_search(site):
     _, port, zk = site
     assert ask(port, "/znode/search?path=/&name=kEy")["paths"] == ["/app/secret-key", "/key"]
