@@ -261,12 +261,14 @@ static int handle(const struct ctl_options *o, struct item *item)
     return err;
 }
 
-static int consume_item(const struct ctl_options *o, const char *name)
+/* Trying a lock costs three transactions. Without is_probing, an item that has a record is taken to be another consumer's. */
+static int consume_item(const struct ctl_options *o, const char *name, bool is_probing)
 {
     struct item item = { .name = name,
+                         .fd = -1,
                          .path = xasprintf("%s/%s", o->path, name),
                          .record = record_path(o->path, name) };
-    int err = claim(&item);
+    int err = !is_probing && access(item.record, F_OK) == 0 ? -EWOULDBLOCK : claim(&item);
     if (!err) {
         err = handle(o, &item);
     }
@@ -295,19 +297,24 @@ struct pass {
 
 /* Tries each listed item, so that a backlog costs one listing. Items that others have are tried again each second, since a lock
  * that ends raises no event. */
-static int consume_listed(const struct ctl_options *o, struct pass *pass)
+static int consume_listed(const struct ctl_options *o, struct pass *pass, int64_t *revisit_ms)
 {
     struct dirent **names;
     int count = scandir(o->path, &names, is_item_name, alphasort);
     if (count < 0) {
         return -errno;
     }
-    int64_t revisit_ms = signals_after(CTL_RETRY_MS);
+    int probed = 0; /* names before this index get their lock tried in any case */
+    if (clock_boot_ms() >= *revisit_ms) {
+        probed = count;
+        *revisit_ms = signals_after(CTL_RETRY_MS);
+    }
     int kept = 0; /* names before this index are to be revisited */
     bool is_reachable = true;
     for (int i = 0; i < count; i++) {
         struct dirent *entry = names[i];
-        int err = signals_stop() || !is_reachable ? -EWOULDBLOCK : consume_item(o, entry->d_name);
+        int err = signals_stop() || !is_reachable ? -EWOULDBLOCK
+                                                  : consume_item(o, entry->d_name, i < probed);
         pass->has_consumed = pass->has_consumed || !err;
         if (files_is_permanent(err)) {
             pass->permanent = err;
@@ -319,11 +326,12 @@ static int consume_listed(const struct ctl_options *o, struct pass *pass)
         } else {
             free(entry);
         }
-        if (!err && kept > 0 && clock_boot_ms() >= revisit_ms) {
+        if (!err && kept > 0 && clock_boot_ms() >= *revisit_ms) {
+            probed = i + 1;
             i -= kept;
             memmove(names + i + 1, names, (size_t)kept * sizeof(struct dirent *));
             kept = 0;
-            revisit_ms = signals_after(CTL_RETRY_MS);
+            *revisit_ms = signals_after(CTL_RETRY_MS);
         }
     }
     pass->left = kept;
@@ -343,6 +351,7 @@ int ctl_consume(const struct ctl_options *o)
         return say_cannot("watch", o->path, err);
     }
     int status = 0;
+    int64_t revisit_ms = 0;
     while (!signals_stop() && !status) {
         struct pass pass = { 0 };
         monitor_begin(&monitor);
@@ -352,7 +361,7 @@ int ctl_consume(const struct ctl_options *o)
         }
         monitor_end(&monitor);
         if (!err) {
-            err = consume_listed(o, &pass);
+            err = consume_listed(o, &pass, &revisit_ms);
         }
         if (!err && o->until_empty && !pass.has_consumed && pass.left == 0) {
             err = files_reach_server(o->path);
@@ -368,7 +377,7 @@ int ctl_consume(const struct ctl_options *o)
         } else if (err) {
             signals_sleep(signals_after(CTL_RETRY_MS));
         } else if (!pass.has_consumed) {
-            int64_t deadline_ms = pass.left > 0 ? signals_after(CTL_RETRY_MS) : CTL_NEVER;
+            int64_t deadline_ms = pass.left > 0 ? revisit_ms : CTL_NEVER;
             while (!signals_stop() && clock_boot_ms() < deadline_ms &&
                    !monitor_wait(&monitor, -1, deadline_ms)) {
                 child_reap();
