@@ -33,6 +33,15 @@ static void add_own(struct lock_judgement *out, int32_t numbers[LOCK_FORM_COUNT]
     }
 }
 
+/* Whether an earlier attempt of the same lock made the entry. A create whose reply was lost can be committed after the listing that
+ * was to find it. Nobody else would ever delete that entry. */
+static bool is_of_earlier_attempt(const struct lock_entry *entry, const struct lock_claim *claim)
+{
+    enum { COUNTER_DIGITS = 8 }; /* see lock_name_next_guid */
+    return strncmp(entry->guid, claim->guid, LOCK_GUID_SIZE - 1 - COUNTER_DIGITS) == 0 &&
+           strcmp(entry->guid, claim->guid) != 0;
+}
+
 /* The claim's own entries; its place in the queue, that of the first of them. */
 static int32_t find_own(const char *const *names, size_t count, const struct lock_claim *claim,
                         struct lock_judgement *out)
@@ -40,9 +49,13 @@ static int32_t find_own(const char *const *names, size_t count, const struct loc
     int32_t numbers[LOCK_FORM_COUNT] = { 0 };
     struct lock_entry entry;
     for (size_t i = 0; i < count; i++) {
-        if (lock_name_parse(names[i], &entry) && entry.mode == claim->mode &&
-            strcmp(entry.guid, claim->guid) == 0) {
+        if (!lock_name_parse(names[i], &entry) || entry.mode != claim->mode) {
+            continue;
+        }
+        if (strcmp(entry.guid, claim->guid) == 0) {
             add_own(out, numbers, &entry, names[i]);
+        } else if (is_of_earlier_attempt(&entry, claim) && out->extra_count < LOCK_EXTRA_MAX) {
+            out->extra[out->extra_count++] = names[i];
         }
     }
     int32_t place = INT32_MAX;
@@ -81,7 +94,7 @@ void lock_queue_judge(const char *const *names, size_t count, const struct lock_
     for (size_t i = 0; i < count; i++) {
         struct lock_entry entry;
         if (!lock_name_parse(names[i], &entry) || entry.number >= place ||
-            !excludes(&entry, claim->mode) ||
+            !excludes(&entry, claim->mode) || is_of_earlier_attempt(&entry, claim) ||
             is_one_of(entry.guid, claim->mine, claim->mine_count)) {
             continue;
         }

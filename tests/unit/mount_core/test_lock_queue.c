@@ -135,6 +135,19 @@ static void test_entries_made_twice(void **state)
     assert_string_equal(out.extra[1], names[3]);
 }
 
+static void test_entry_of_an_earlier_attempt_is_deleted_and_not_awaited(void **state)
+{
+    (void)state;
+    const char *names[] = { "b0000000000000000000000000000001__lock__0000000004",
+                            B "__lock__0000000005" };
+    struct lock_claim claim = { B, LOCK_EXCLUSIVE, NULL, 0, false };
+    struct lock_judgement out;
+    lock_queue_judge(names, 2, &claim, &out);
+    assert_int_equal(out.place, LOCK_FIRST);
+    assert_int_equal(out.extra_count, 1);
+    assert_string_equal(out.extra[0], names[0]);
+}
+
 static void test_owner_is_not_in_its_own_way(void **state)
 {
     (void)state;
@@ -163,6 +176,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_judge),
         cmocka_unit_test(test_entries_made_twice),
+        cmocka_unit_test(test_entry_of_an_earlier_attempt_is_deleted_and_not_awaited),
         cmocka_unit_test(test_owner_is_not_in_its_own_way),
         cmocka_unit_test(test_conflict),
     };
