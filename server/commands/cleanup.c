@@ -107,6 +107,11 @@ static bool is_low(const struct cleanup *c)
     return purge_is_space_low(c->fs, c->snapshot_dir, c->log_dir);
 }
 
+static bool would_compacting_help(const struct cleanup *c)
+{
+    return purge_would_help(c->fs, c->snapshot_dir, c->log_dir, INT64_MAX);
+}
+
 static bool purge_oldest(const struct cleanup *c)
 {
     struct purge_result removed;
@@ -140,9 +145,11 @@ static bool compact_stopped(const struct cleanup *c)
     }
     char *path = snapshot_offline(c->cfg, &dirs, c->spare_dir, &zxid);
     bool ok = path && purge_oldest(c);
-    /* If space is still low, the new snapshot is the only one left, and it includes every log. */
-    if (ok && is_low(c)) {
-        ok = check(c, rebuild_from_snapshot(c->fs, c->snapshot_dir, c->log_dir, zxid));
+    /* The new snapshot includes every log. */
+    if (ok && would_compacting_help(c)) {
+        struct purge_result removed = { 0 };
+        ok = check(c, purge_before(c->fs, c->snapshot_dir, c->log_dir, zxid, &removed)) &&
+             check(c, rebuild_from_snapshot(c->fs, c->snapshot_dir, c->log_dir, zxid));
     }
     free(path);
     data_dirs_release(&dirs);
@@ -152,14 +159,17 @@ static bool compact_stopped(const struct cleanup *c)
 static bool free_space(const struct cleanup *c)
 {
     fflush(stdout);
-    fprintf(stderr, "low disk space: keeping only the snapshots and logs that fit\n");
-    if (!purge_oldest(c)) {
-        return false;
-    }
-    if (!is_low(c)) {
+    if (!would_compacting_help(c)) {
+        fprintf(stderr, "low disk space, but removing the history would not help: remove "
+                        "version-2.before-*, version-2.replaced-* or unrelated files, or enlarge "
+                        "the disk\n");
         return true;
     }
-    bool ok = is_running(c->cfg) ? compact_running(c) : compact_stopped(c);
+    fprintf(stderr, "low disk space: keeping only the snapshots and logs that fit\n");
+    bool ok = purge_oldest(c);
+    if (ok && would_compacting_help(c)) {
+        ok = is_running(c->cfg) ? compact_running(c) : compact_stopped(c);
+    }
     if (is_low(c)) {
         fflush(stdout);
         fprintf(stderr, "disk space is still low: remove version-2.before-*, version-2.replaced-* "

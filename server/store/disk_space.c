@@ -22,3 +22,15 @@ bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes)
     int64_t reserve = quarter < RESERVE_BYTES_MAX ? quarter : RESERVE_BYTES_MAX;
     return space.free_bytes < reserve + 2 * snapshot_bytes;
 }
+
+bool disk_space_wants_purge(struct fs_space space, int64_t snapshot_bytes, int64_t history_bytes)
+{
+    const struct fs_space after = { space.total_bytes, space.free_bytes + history_bytes };
+    if (!disk_space_is_low(space, snapshot_bytes) || history_bytes == 0) {
+        return false;
+    }
+    bool lets_snapshot_fit =
+        space.free_bytes < 2 * snapshot_bytes && after.free_bytes >= 2 * snapshot_bytes;
+    return !disk_space_is_low(after, snapshot_bytes) || lets_snapshot_fit ||
+           history_bytes >= space.free_bytes / 2;
+}

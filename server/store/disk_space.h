@@ -15,4 +15,8 @@ bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t lo
 /* Whether the disk is so full that old snapshots and logs must go. snapshot_bytes: of the newest one. */
 bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes);
 
+/* Whether space is low and removing history_bytes of old files helps: it ends the shortage, makes room for the next
+ * snapshot, or adds half to what is free. Otherwise something else fills the disk, and the history would go in vain. */
+bool disk_space_wants_purge(struct fs_space space, int64_t snapshot_bytes, int64_t history_bytes);
+
 #endif

@@ -209,6 +209,17 @@ static int posix_space(void *ctx, const char *path, struct fs_space *space)
     return 0;
 }
 
+static int posix_used_bytes(void *ctx, const char *path, int64_t *bytes)
+{
+    (void)ctx;
+    struct stat st;
+    if (stat(path, &st) < 0) {
+        return -errno;
+    }
+    *bytes = (int64_t)st.st_blocks * S_BLKSIZE;
+    return 0;
+}
+
 const struct fsops fsops_posix = {
     .open = posix_open,
     .close = posix_close,
@@ -225,6 +236,7 @@ const struct fsops fsops_posix = {
     .lock_dir = posix_lock_dir,
     .is_volume = posix_is_volume,
     .space = posix_space,
+    .used_bytes = posix_used_bytes,
 };
 
 /* ---- built on the table ---------------------------------------------------------------------- */

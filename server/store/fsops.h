@@ -55,6 +55,8 @@ struct fsops {
     /* Whether path is a mount point or a symbolic link: its files cannot be renamed to a sibling directory. */
     bool (*is_volume)(void *ctx, const char *path);
     int (*space)(void *ctx, const char *path, struct fs_space *space); /* of path's file system */
+    /* Disk space that the file takes; a preallocated log is sparse. Only called if space has succeeded. */
+    int (*used_bytes)(void *ctx, const char *path, int64_t *bytes);
 };
 
 /* The real thing; ctx is not used. */

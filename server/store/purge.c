@@ -125,6 +125,19 @@ int purge_run_since(const struct fsops *fs, const char *snapshot_dir, const char
     return rc;
 }
 
+int purge_before(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                 int64_t zxid, struct purge_result *result)
+{
+    struct version_list snapshots;
+    int rc = version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &snapshots);
+    if (rc == 0) {
+        rc = remove_snapshots(fs, snapshot_dir, &snapshots, zxid, &result->snapshots);
+        version_list_fini(&snapshots);
+    }
+    /* Also the log that ends exactly at the snapshot, which purge_run keeps as Apache's purge does. */
+    return rc != 0 ? rc : remove_logs(fs, log_dir, zxid + 1, &result->logs);
+}
+
 /* ---- by free space --------------------------------------------------------------------------- */
 
 static int64_t newest_snapshot_bytes(const struct fsops *fs, const char *dir)
@@ -159,6 +172,56 @@ bool purge_is_space_low(const struct fsops *fs, const char *snapshot_dir, const 
            is_low(fs, log_dir, 0);
 }
 
+/* Disk space of the files that are not needed from the snapshot of zxid on. */
+static int64_t sum_before(const struct fsops *fs, const char *dir, enum version_kind kind,
+                          int64_t zxid)
+{
+    struct version_list list;
+    int64_t sum = 0;
+    if (version_list_read(fs, dir, kind, &list) != 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < list.count; i++) {
+        bool is_old = list.files[i].zxid < zxid;
+        if (kind == VERSION_LOG && zxid != INT64_MAX) {
+            is_old = i + 1 < list.count && list.files[i + 1].zxid <= zxid + 1;
+        }
+        char *path = fs_join(dir, list.files[i].name);
+        int64_t bytes;
+        if (is_old && fs->used_bytes(fs->ctx, path, &bytes) == 0) {
+            sum += bytes;
+        }
+        free(path);
+    }
+    version_list_fini(&list);
+    return sum;
+}
+
+bool purge_would_help(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                      int64_t zxid)
+{
+    struct fs_space snapshots;
+    struct fs_space logs;
+    if (!purge_is_space_low(fs, snapshot_dir, log_dir) ||
+        fs->space(fs->ctx, snapshot_dir, &snapshots) != 0 ||
+        fs->space(fs->ctx, log_dir, &logs) != 0) {
+        return false;
+    }
+    int64_t newest_bytes = newest_snapshot_bytes(fs, snapshot_dir);
+    int64_t snapshot_bytes = sum_before(fs, snapshot_dir, VERSION_SNAPSHOT, zxid);
+    int64_t log_bytes = sum_before(fs, log_dir, VERSION_LOG, zxid);
+    if (zxid == INT64_MAX) {
+        snapshot_bytes = snapshot_bytes > newest_bytes ? snapshot_bytes - newest_bytes : 0;
+    }
+    /* Two disks of equal size pass for one, which errs towards purging. */
+    if (snapshots.total_bytes == logs.total_bytes) {
+        snapshot_bytes += log_bytes;
+        log_bytes = snapshot_bytes;
+    }
+    return disk_space_wants_purge(snapshots, newest_bytes, snapshot_bytes) ||
+           disk_space_wants_purge(logs, 0, log_bytes);
+}
+
 int purge_for_space(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                     struct purge_result *result)
 {
@@ -171,16 +234,17 @@ int purge_for_space(const struct fsops *fs, const char *snapshot_dir, const char
     if (rc != 0) {
         return rc;
     }
+    /* The names are asked first, since finding a whole snapshot means reading it. */
     int64_t newest_whole = -1;
-    int found = find_oldest_kept(fs, snapshot_dir, &snapshots, 1, &newest_whole);
-    rc = found < 0 ? found : 0;
+    if (snapshots.count > 0 &&
+        purge_would_help(fs, snapshot_dir, log_dir, snapshots.files[snapshots.count - 1].zxid)) {
+        int found = find_oldest_kept(fs, snapshot_dir, &snapshots, 1, &newest_whole);
+        rc = found < 0 ? found : 0;
+    }
     for (size_t i = 0; rc == 0 && i < snapshots.count && snapshots.files[i].zxid <= newest_whole &&
-                       purge_is_space_low(fs, snapshot_dir, log_dir);
+                       purge_would_help(fs, snapshot_dir, log_dir, newest_whole);
          i++) {
-        int64_t oldest_kept = snapshots.files[i].zxid;
-        rc = remove_snapshots(fs, snapshot_dir, &snapshots, oldest_kept, &result->snapshots);
-        /* Also the log that ends exactly at the snapshot, which purge_run keeps as Apache's purge does. */
-        rc = rc != 0 ? rc : remove_logs(fs, log_dir, oldest_kept + 1, &result->logs);
+        rc = purge_before(fs, snapshot_dir, log_dir, snapshots.files[i].zxid, result);
     }
     version_list_fini(&snapshots);
     return rc;

@@ -37,10 +37,19 @@ int purge_run_since(const struct fsops *fs, const char *snapshot_dir, const char
 /* The since_ms that keeps the last retain_ms; INT64_MAX, which keeps nothing more, if that is 0. */
 int64_t purge_since_ms(int64_t now_ms, int64_t retain_ms);
 
+/* Deletes what the snapshot of zxid does not need. The caller knows that it is whole. Adds to *result; otherwise as purge_run. */
+int purge_before(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                 int64_t zxid, struct purge_result *result);
+
 /* Whether the disk of either directory is low on space (disk_space.h). False if that is unknown. */
 bool purge_is_space_low(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 
-/* While space is low, deletes the oldest snapshot and the logs that only it needs. The newest whole snapshot and
+/* Whether space is low, and deleting what the snapshot of zxid does not need would help (disk_space.h). INT64_MAX
+ * stands for a new snapshot of the present state. */
+bool purge_would_help(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                      int64_t zxid);
+
+/* While that helps, deletes the oldest snapshot and the logs that only it needs. The newest whole snapshot and
  * the txns after it always stay. Otherwise as purge_run. */
 int purge_for_space(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                     struct purge_result *result);

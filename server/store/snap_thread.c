@@ -54,7 +54,6 @@ struct snap_thread {
     int64_t serial;                 /* the thread's; how many were begun */
     uint64_t digest;                /* the thread's */
     int64_t started_us;             /* the thread's */
-    bool is_purged_to_minimum;      /* the thread's; only a new snapshot can free more */
     int64_t unchecked_log_bytes;    /* the server's */
     atomic_int_least64_t backlog_bytes;
     atomic_int_least64_t log_free_bytes; /* INT64_MAX: unknown */
@@ -137,7 +136,6 @@ static void free_space(struct snap_thread *t)
     } else if (result.logs > 0) {
         log_info(module, "purged snapshots=0 logs=%zu", result.logs);
     }
-    t->is_purged_to_minimum = purge_is_space_low(t->fs, t->snapshot_dir, t->log_dir);
 }
 
 static int64_t free_bytes(const struct snap_thread *t, const char *dir)
@@ -149,7 +147,7 @@ static int64_t free_bytes(const struct snap_thread *t, const char *dir)
 /* On this thread, because statvfs blocks if the disk hangs. */
 static void check_space(struct snap_thread *t)
 {
-    if (t->retain_count > 0 && !t->is_purged_to_minimum && t->writer == NULL) {
+    if (t->retain_count > 0 && t->writer == NULL) {
         free_space(t);
     }
     atomic_store(&t->log_free_bytes, free_bytes(t, t->log_dir));
@@ -178,7 +176,6 @@ static void finish(struct snap_thread *t)
     if (t->retain_count > 0) {
         purge(t, t->retain_count);
     }
-    t->is_purged_to_minimum = false;
     check_space(t);
 }
 
