@@ -203,7 +203,7 @@ int control_start(const struct control *c)
         status = fail_with("FAILED TO WRITE PID", files.pid_path, -status);
     } else {
         pid_t running = instance_running_pid(files.pid_path);
-        if (running > 0) {
+        if (running > 0 && process_uses(c->cfg, running)) {
             printf("already running as process %d.\n", (int)running);
             status = 1;
         } else if ((status = make_parent(files.log_path)) < 0) {
@@ -242,7 +242,7 @@ static int end_process(pid_t pid)
     return err == -ESRCH ? 0 : err;
 }
 
-/* There is no pid file: says who serves in spite of that, as far as can be seen. */
+/* There is no pid file of this server: says who serves in spite of that, as far as can be seen. */
 static void tell_of_others(const struct control *c)
 {
     struct probe_target target;
@@ -266,14 +266,19 @@ int control_stop(const struct control *c)
     struct files files;
     files_init(&files, c->cfg);
     int status = 0;
+    pid_t pid = instance_running_pid(files.pid_path);
     printf("Stopping zookeeper ... ");
     fflush(stdout);
     if (access(files.pid_path, F_OK) < 0 && errno == ENOENT) {
         printf("no zookeeper to stop (could not find file %s)\n", files.pid_path);
         fflush(stdout);
         tell_of_others(c);
+    } else if (pid > 0 && !process_uses(c->cfg, pid)) {
+        printf("no zookeeper to stop (process %d in %s does not use %s)\n", (int)pid,
+               files.pid_path, c->cfg->data_dir);
+        fflush(stdout);
+        tell_of_others(c);
     } else {
-        pid_t pid = instance_running_pid(files.pid_path);
         int err = pid > 0 ? end_process(pid) : pid;
         if (err < 0) {
             status = fail_with("FAILED TO STOP", files.pid_path, -err);

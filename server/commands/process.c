@@ -57,17 +57,52 @@ static pid_t lock_holder(const char *dir)
     return holder;
 }
 
-pid_t process_find(const struct config *cfg)
+static pid_t find_by_lock(const struct config *cfg)
 {
     char *dir = xasprintf("%s/version-2", cfg->data_dir);
     pid_t pid = lock_holder(dir);
     free(dir);
-    if (pid == 0) {
-        char *pid_path = instance_pid_path(cfg);
-        pid = instance_running_pid(pid_path);
-        free(pid_path);
+    return pid;
+}
+
+/* Whether an argument of the process names this file. Apache's server takes no lock. */
+static bool was_started_with(pid_t pid, const char *config_path)
+{
+    struct stat wanted;
+    struct stat st;
+    char *path = xasprintf("/proc/%d/cmdline", (int)pid);
+    FILE *args = stat(config_path, &wanted) == 0 ? fopen(path, "re") : NULL;
+    char *arg = NULL;
+    size_t cap = 0;
+    bool was = false;
+    while (args && !was && getdelim(&arg, &cap, '\0', args) > 0) {
+        free(path);
+        path = arg[0] == '/' ? xstrdup(arg) : xasprintf("/proc/%d/cwd/%s", (int)pid, arg);
+        was = stat(path, &st) == 0 && st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino;
     }
-    return pid > 0 ? pid : 0;
+    if (args) {
+        fclose(args);
+    }
+    free(arg);
+    free(path);
+    return was;
+}
+
+bool process_uses(const struct config *cfg, pid_t pid)
+{
+    return find_by_lock(cfg) == pid || was_started_with(pid, cfg->path);
+}
+
+pid_t process_find(const struct config *cfg)
+{
+    pid_t pid = find_by_lock(cfg);
+    if (pid != 0) {
+        return pid;
+    }
+    char *pid_path = instance_pid_path(cfg);
+    pid = instance_running_pid(pid_path);
+    free(pid_path);
+    return pid > 0 && was_started_with(pid, cfg->path) ? pid : 0;
 }
 
 bool process_answers(const struct config *cfg)

@@ -14,6 +14,9 @@
 /* The process that uses its data directory, however it was started, or whose number is in its pid file,
  * which may be Apache's. 0: none is seen. */
 pid_t process_find(const struct config *cfg);
+/* Whether this server process has locked cfg's data directory or was started with its file. A pid file proves neither:
+ * it may have been copied with the directory. */
+bool process_uses(const struct config *cfg, pid_t pid);
 /* Whether anything answers as a server at its client port: one whose process cannot be seen, too. */
 bool process_answers(const struct config *cfg);
 /* Sends a signal to one that handles it; others would be killed by it. 0; -ENOTSUP: it does not handle it; or
