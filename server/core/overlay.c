@@ -101,7 +101,7 @@ void overlay_put(struct overlay *o, int64_t zxid, struct slice path, const struc
     htable_insert(&o->by_path, &c->by_path, hash);
     list_push_back(&o->fifo, &c->fifo);
     list_init(&c->owned);
-    if (znode_kind(view->stat.ephemeral_owner, true) == ZNODE_EPHEMERAL) {
+    if (znode_kind(view->stat.ephemeral_owner) == ZNODE_EPHEMERAL) {
         list_push_back(&o->owned, &c->owned);
     }
     o->count++;

@@ -192,7 +192,7 @@ static enum zk_err check_new_node(const struct prep_ctx *c, struct slice path,
     if (node.exists) {
         return ZK_NODE_EXISTS;
     }
-    if (znode_kind(parent->stat.ephemeral_owner, c->p->tree->extended_types) == ZNODE_EPHEMERAL) {
+    if (znode_kind(parent->stat.ephemeral_owner) == ZNODE_EPHEMERAL) {
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
     }
     return ZK_OK;

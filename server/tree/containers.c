@@ -33,12 +33,12 @@ bool container_is_over(const struct persisted_stat *stat, int32_t num_children, 
         return false;
     }
     int64_t age_ms = wall_ms - stat->mtime_ms;
-    switch (znode_kind(stat->ephemeral_owner, rule->extended_types)) {
+    switch (znode_kind(stat->ephemeral_owner)) {
     case ZNODE_CONTAINER:
         return stat->cversion != 0 ||
                (rule->never_used_ms_max > 0 && age_ms > rule->never_used_ms_max);
     case ZNODE_TTL:
-        return age_ms > ephemeral_owner_ttl(stat->ephemeral_owner);
+        return rule->extended_types && age_ms > ephemeral_owner_ttl(stat->ephemeral_owner);
     default:
         return false;
     }

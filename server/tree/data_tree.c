@@ -57,7 +57,8 @@ struct znode *data_tree_find(const struct data_tree *t, struct slice path)
 
 struct znode_stat data_tree_stat(const struct data_tree *t, const struct znode *n)
 {
-    return znode_stat_derive(&n->stat, n->data_len, n->num_children, t->extended_types);
+    (void)t;
+    return znode_stat_derive(&n->stat, n->data_len, n->num_children);
 }
 
 /* ---- changing one node --------------------------------------------------------------------------- */
@@ -127,16 +128,15 @@ static void unlink_child(struct znode *n)
 static bool is_undigested(const struct znode *parent)
 {
     static const char system[] = "zookeeper";
-    return parent->undigested ||
-           (parent->parent && !parent->parent->parent &&
-            parent->name_len == (int32_t)strlen(system) &&
-            memcmp(parent->name, system, strlen(system)) == 0);
+    return parent->undigested || (parent->parent && !parent->parent->parent &&
+                                  parent->name_len == (int32_t)strlen(system) &&
+                                  memcmp(parent->name, system, strlen(system)) == 0);
 }
 
 /* Where nodes of this kind are found without looking at all others. */
 static void file_by_kind(struct data_tree *t, struct znode *n)
 {
-    switch (znode_kind(n->stat.ephemeral_owner, t->extended_types)) {
+    switch (znode_kind(n->stat.ephemeral_owner)) {
     case ZNODE_EPHEMERAL:
         ephemerals_add(t, n);
         break;
@@ -149,14 +149,14 @@ static void file_by_kind(struct data_tree *t, struct znode *n)
     }
 }
 
-static bool is_ttl(const struct data_tree *t, const struct znode *n)
+static bool is_ttl(const struct znode *n)
 {
-    return znode_kind(n->stat.ephemeral_owner, t->extended_types) == ZNODE_TTL;
+    return znode_kind(n->stat.ephemeral_owner) == ZNODE_TTL;
 }
 
 static void unfile(struct data_tree *t, struct znode *n)
 {
-    switch (znode_kind(n->stat.ephemeral_owner, t->extended_types)) {
+    switch (znode_kind(n->stat.ephemeral_owner)) {
     case ZNODE_EPHEMERAL:
         ephemerals_remove(t, n);
         break;
@@ -310,6 +310,9 @@ static enum zk_err apply_create(struct data_tree *t, const struct txn_header *hd
     if (!parent) {
         return ZK_NO_NODE;
     }
+    if (parent == t->root && (parent->stat.cversion == 0 || t->origin.zxid == hdr->zxid)) {
+        origin_add(&t->origin, hdr->zxid, hdr->time_ms, name);
+    }
     struct znode *n = data_tree_find(t, op->path);
     if (n) {
         /* Replay over a fuzzy snapshot: the node is newer than this txn, the ACL and the parent's
@@ -333,7 +336,7 @@ static enum zk_err apply_create(struct data_tree *t, const struct txn_header *hd
     };
     n = add_node(t, parent, op->path, name, op->data, acl_table_ref(&t->acls, op->acl), &stat);
     htable_insert(&t->by_path, &n->by_path, n->by_path.hash);
-    t->ttl_created += is_ttl(t, n);
+    t->ttl_created += is_ttl(n);
     r->stat = data_tree_stat(t, n);
     quota_node_created(t, op->path, n);
     notify(t, EVENT_NODE_CREATED, hdr->zxid, op->path, n->acl_id, parent);
@@ -347,7 +350,7 @@ static void delete_node(struct data_tree *t, struct znode *n, struct slice path,
     int32_t data_len = n->data_len;
     int64_t acl_id = n->acl_id;
     acl_table_ref_id(&t->acls, acl_id); /* until the watchers have heard */
-    t->ttl_deleted += is_ttl(t, n);
+    t->ttl_deleted += is_ttl(n);
     remove_node(t, n, path);
     if (zxid > parent->stat.pzxid) {
         begin_change(t, parent);
@@ -628,6 +631,7 @@ static void init_tables(struct data_tree *t)
     t->root = NULL;
     t->last_zxid = 0;
     t->database_id = 0;
+    t->origin = (struct origin){ 0 };
     t->digest = 0;
     t->data_size = 0;
     t->quota_count = 0;

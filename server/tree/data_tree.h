@@ -20,6 +20,7 @@
 #include "common/proto/zk_err.h"
 #include "server/tree/acl.h"
 #include "server/tree/digest_log.h"
+#include "server/tree/origin.h"
 #include "server/tree/znode.h"
 
 struct tree_image;
@@ -60,6 +61,7 @@ struct data_tree {
     struct acl_table acls;
     int64_t last_zxid;         /* last txn applied as a whole (L7) */
     int64_t database_id;       /* see core/identity.h; 0: unknown */
+    struct origin origin;      /* known if that txn was applied to this tree; it may be uncommitted */
     uint64_t digest;           /* sum of znode_digest over all digested nodes */
     struct digest_log digests; /* of before */
     int64_t data_size;         /* bytes of all paths and data */
@@ -68,7 +70,7 @@ struct data_tree {
     int64_t ttl_created;       /* TTL nodes, by txns that were applied */
     int64_t ttl_deleted;
     int64_t quota_count;       /* zookeeper_limits nodes below /zookeeper/quota */
-    bool extended_types;       /* extendedTypesEnabled */
+    bool extended_types;       /* extendedTypesEnabled: TTL nodes may be created, and expire */
     uint64_t hash_seed;
     struct tree_image *image;  /* one being written, or NULL; not owned */
     uint32_t image_mark;

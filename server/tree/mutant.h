@@ -25,6 +25,8 @@ enum zab_mutant {
     MUTANT_F2,  /* a leader begins an epoch for the members in its file without a quorum of the old ones */
     MUTANT_F8,  /* a member record that is older than the data is trusted */
     MUTANT_I1,  /* database identities are not compared */
+    MUTANT_I5,  /* a server with data follows a leader without any, if its own zxid is higher */
+    MUTANT_I6,  /* a history that began on an emptied disk is continued by a DIFF */
     MUTANT_H2,  /* what clients want during a hand-over is forgotten */
     MUTANT_H3,  /* what a learner has sent on is sent again, though it is committed */
     MUTANT_R1,  /* a change of the members is committed by a quorum of the old ones alone */

@@ -10,7 +10,7 @@
 
 #define TTL_MARK 0xff00000000000000u
 
-enum znode_kind znode_kind(int64_t ephemeral_owner, bool extended_types)
+enum znode_kind znode_kind(int64_t ephemeral_owner)
 {
     if (ephemeral_owner == 0) {
         return ZNODE_PERSISTENT;
@@ -18,7 +18,7 @@ enum znode_kind znode_kind(int64_t ephemeral_owner, bool extended_types)
     if (ephemeral_owner == EPHEMERAL_OWNER_CONTAINER) {
         return ZNODE_CONTAINER;
     }
-    if (extended_types && ((uint64_t)ephemeral_owner & TTL_MARK) == TTL_MARK) {
+    if (((uint64_t)ephemeral_owner & ~(uint64_t)TTL_MS_MAX) == TTL_MARK) {
         return ZNODE_TTL;
     }
     return ZNODE_EPHEMERAL;
@@ -35,9 +35,9 @@ int64_t ephemeral_owner_ttl(int64_t ephemeral_owner)
 }
 
 struct znode_stat znode_stat_derive(const struct persisted_stat *p, int32_t data_len,
-                                    int32_t num_children, bool extended_types)
+                                    int32_t num_children)
 {
-    bool ephemeral = znode_kind(p->ephemeral_owner, extended_types) == ZNODE_EPHEMERAL;
+    bool ephemeral = znode_kind(p->ephemeral_owner) == ZNODE_EPHEMERAL;
     /* Java int arithmetic wraps; so does this. */
     uint32_t cversion = 2 * (uint32_t)p->cversion - (uint32_t)num_children;
     return (struct znode_stat){

@@ -55,9 +55,9 @@ static inline struct owned_znode *owned_znode_of(struct znode *n)
 /* Who a stored ephemeralOwner belongs to. */
 enum znode_kind { ZNODE_PERSISTENT, ZNODE_EPHEMERAL, ZNODE_CONTAINER, ZNODE_TTL };
 
-/* Returns the kind that a stored ephemeralOwner stands for. Without extended_types (extendedTypesEnabled) the mark of a
- * TTL reads as a session id. */
-enum znode_kind znode_kind(int64_t ephemeral_owner, bool extended_types);
+/* Returns the kind that a stored ephemeralOwner stands for, whatever extendedTypesEnabled says. A TTL is ff0000 and 40
+ * bits. A session id of server 255 also begins with ff, but has a time in the next 16 bits. */
+enum znode_kind znode_kind(int64_t ephemeral_owner);
 
 #define EPHEMERAL_OWNER_CONTAINER INT64_MIN
 #define TTL_MS_MAX 0xffffffffff
@@ -69,7 +69,19 @@ int64_t ephemeral_owner_ttl(int64_t ephemeral_owner);
 /* Returns the Stat that a client is shown: cversion is 2 * stored - children, and the marks of containers and TTLs are
  * hidden. */
 struct znode_stat znode_stat_derive(const struct persisted_stat *p, int32_t data_len,
-                                    int32_t num_children, bool extended_types);
+                                    int32_t num_children);
+
+/* Returns the node after n in a pre-order walk of the subtree at top; NULL at its end. */
+static inline const struct znode *znode_next_below(const struct znode *top, const struct znode *n)
+{
+    if (n->first_child) {
+        return n->first_child;
+    }
+    while (n != top && !n->next_sibling) {
+        n = n->parent;
+    }
+    return n == top ? NULL : n->next_sibling;
+}
 
 /* Returns a node that is linked nowhere yet. */
 struct znode *znode_new(struct slice name, struct slice data, const struct persisted_stat *stat);
