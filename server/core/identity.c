@@ -7,57 +7,20 @@
 
 #include "server/core/zxid.h"
 #include "common/proto/opcode.h"
+#include "common/proto/path.h"
 #include "common/proto/txn.h"
+#include "server/tree/txn_ops.h"
 
-/* The top byte of an id is the version of its derivation. Ids of other versions count as unknown. */
-enum { ID_VERSION = 1, ID_VERSION_SHIFT = 56 };
+/* The top byte of an id is its version. Ids of other versions count as unknown. */
+enum { ID_FULL = 1, ID_PARTIAL = 2, ID_VERSION_SHIFT = 56 };
 
-enum { BUILT_IN_ZNODES = 4, LINE_BYTES_MAX = 64 };
+/* A partial id stays far below the point at which cversion overflows. */
+enum { PARTIAL_CHANGES_MAX = 1 << 20 };
 
-static const char key[] = "\n#database=1,";
+enum { BUILT_IN_ZNODES = 4, LINE_BYTES_MAX = 64, LINE_FIELDS = 3 };
 
-/* ---- the id ---------------------------------------------------------------------------------- */
-
-/* FNV-1a. The result is stored, so it must not depend on the build or the byte order. */
-static uint64_t hash_znode(const struct znode *n)
-{
-    struct buf bytes = BUF_EMPTY;
-    uint64_t hash = 0xcbf29ce484222325;
-    put_long(&bytes, n->stat.czxid);
-    put_long(&bytes, n->stat.ctime_ms);
-    buf_append(&bytes, n->name, (size_t)n->name_len);
-    for (size_t i = 0; i < bytes.len; i++) {
-        hash = (hash ^ bytes.data[i]) * 0x100000001b3;
-    }
-    buf_fini(&bytes);
-    return hash;
-}
-
-int64_t identity_assign(const struct data_tree *t)
-{
-    int64_t oldest = INT64_MAX;
-    uint64_t sum = 0; /* a multi creates several znodes with one zxid */
-    for (const struct znode *n = t->root->first_child; n; n = n->next_sibling) {
-        if (n->stat.czxid > 0 && n->stat.czxid <= oldest) {
-            sum = (n->stat.czxid == oldest ? sum : 0) + hash_znode(n);
-            oldest = n->stat.czxid;
-        }
-    }
-    uint64_t id = (uint64_t)ID_VERSION << ID_VERSION_SHIFT | sum >> (64 - ID_VERSION_SHIFT);
-    return oldest == INT64_MAX ? 0 : (int64_t)id;
-}
-
-/* The stored cversion counts creations; /zookeeper is a child that was never created. */
-int64_t identity_derive(const struct data_tree *t)
-{
-    int32_t created = t->root->stat.cversion;
-    return created > 0 && created == t->root->num_children - 1 ? identity_assign(t) : 0;
-}
-
-static int64_t known_id(int64_t id)
-{
-    return id > 0 && id >> ID_VERSION_SHIFT == ID_VERSION ? id : 0;
-}
+static const char identity_key[] = "\n#database=1,";
+static const char lineage_key[] = "\n#lineage=1,";
 
 /* ---- the content ----------------------------------------------------------------------------- */
 
@@ -66,6 +29,112 @@ static bool has_data(const struct data_tree *t)
     const struct persisted_stat *root = &t->root->stat;
     return data_tree_count(t) > BUILT_IN_ZNODES || root->version != 0 || root->aversion != 0;
 }
+
+/* The stored cversion counts creations. Without data there are only the built-in znodes to look at. */
+static bool was_used(const struct data_tree *t)
+{
+    const struct znode *system = t->root->first_child;
+    if (has_data(t) || t->root->stat.cversion != 0) {
+        return true;
+    }
+    if (!system) {
+        return false;
+    }
+    bool was = system->stat.cversion != 0;
+    for (const struct znode *n = system->first_child; n; n = n->next_sibling) {
+        was = was || n->stat.cversion != 0;
+    }
+    return was;
+}
+
+/* /zookeeper is a child that was never created. */
+static int64_t count_root_changes(const struct data_tree *t)
+{
+    if (!was_used(t)) {
+        return 0;
+    }
+    int64_t created = (uint32_t)t->root->stat.cversion;
+    int64_t deleted = created - (t->root->num_children - 1);
+    return 1 + created + (deleted > 0 ? deleted : 0);
+}
+
+/* ---- the id ---------------------------------------------------------------------------------- */
+
+static int64_t make_id(int version, uint64_t value)
+{
+    return (int64_t)((uint64_t)version << ID_VERSION_SHIFT | value);
+}
+
+bool identity_is_full(int64_t id)
+{
+    return id >> ID_VERSION_SHIFT == ID_FULL;
+}
+
+static bool is_partial(int64_t id)
+{
+    return id >> ID_VERSION_SHIFT == ID_PARTIAL;
+}
+
+static int64_t known_id(int64_t id)
+{
+    return identity_is_full(id) || is_partial(id) ? id : 0;
+}
+
+int64_t identity_of_origin(struct origin origin)
+{
+    return origin.zxid == 0 ? 0 : make_id(ID_FULL, origin.hash >> (64 - ID_VERSION_SHIFT));
+}
+
+static struct origin find_oldest_children(const struct data_tree *t)
+{
+    struct origin oldest = { 0 };
+    for (const struct znode *n = t->root->first_child; n; n = n->next_sibling) {
+        if (n->stat.czxid > 0 && n->stat.czxid < oldest.zxid) {
+            oldest = (struct origin){ 0 };
+        }
+        if (n->stat.czxid > 0 && (oldest.zxid == 0 || n->stat.czxid == oldest.zxid)) {
+            origin_add(&oldest, n->stat.czxid, n->stat.ctime_ms,
+                       (struct slice){ (const uint8_t *)n->name, n->name_len });
+        }
+    }
+    return oldest;
+}
+
+/* A snapshot does not record the origin, but shows it as long as no child of the root was deleted. */
+static struct origin find_origin(const struct data_tree *t)
+{
+    int32_t created = t->root->stat.cversion;
+    if (t->origin.zxid == 0 && created > 0 && created == t->root->num_children - 1) {
+        return find_oldest_children(t);
+    }
+    return t->origin;
+}
+
+int64_t identity_derive(const struct data_tree *t, int64_t leaders_id)
+{
+    if (t->database_id != 0 && !is_partial(t->database_id)) {
+        return t->database_id;
+    }
+    int64_t id = identity_is_full(leaders_id) ? leaders_id : identity_of_origin(find_origin(t));
+    if (id != 0) {
+        return id;
+    }
+    int64_t changes = count_root_changes(t);
+    if (t->database_id != 0 || changes == 0) {
+        return t->database_id;
+    }
+    return make_id(ID_PARTIAL,
+                   changes < PARTIAL_CHANGES_MAX ? (uint64_t)changes : PARTIAL_CHANGES_MAX);
+}
+
+int64_t identity_assign(const struct data_tree *t)
+{
+    int64_t id = identity_derive(t, 0);
+    int64_t oldest_id = is_partial(id) ? identity_of_origin(find_oldest_children(t)) : 0;
+    return oldest_id != 0 ? oldest_id : id;
+}
+
+/* ---- a server's own -------------------------------------------------------------------------- */
 
 static bool may_change_znodes(const struct proposal *p)
 {
@@ -95,18 +164,77 @@ struct identity identity_of(const struct data_tree *t, const struct history *h,
     struct identity own = { known_id(t->database_id), IDENTITY_DATA,
                             h->logged_zxid > epoch_start ? h->logged_zxid : epoch_start };
     if (!has_data(t) && !has_unapplied_writes(t, h)) {
-        own.content = t->root->stat.cversion == 0 ? IDENTITY_UNUSED : IDENTITY_EMPTY;
+        own.content = was_used(t) ? IDENTITY_EMPTY : IDENTITY_UNUSED;
     }
     return own;
 }
 
+struct lineage_walk {
+    struct lineage lineage;
+    bool has_root_children; /* or had */
+};
+
+static bool is_root_child(struct slice path, struct slice *name)
+{
+    struct slice parent;
+    return path_split(path, &parent, name) && slice_size(path_normal(parent)) == 0;
+}
+
+static void add_op(void *arg, const struct txn_op *op)
+{
+    struct lineage_walk *w = arg;
+    struct lineage *l = &w->lineage;
+    const struct txn_header *hdr = &op->txn.hdr;
+    struct slice name;
+    if (l->root_changes == 0 && hdr->type != OP_RECONFIG) {
+        l->root_changes = 1;
+    }
+    if ((op->kind != TXN_OP_CREATE && op->kind != TXN_OP_DELETE) ||
+        !is_root_child(op->path, &name)) {
+        return;
+    }
+    l->root_changes++;
+    if (op->kind == TXN_OP_CREATE && (!w->has_root_children || l->origin.zxid == hdr->zxid)) {
+        origin_add(&l->origin, hdr->zxid, hdr->time_ms, name);
+        w->has_root_children = true;
+    }
+}
+
+/* The count may be too high, but never too low. */
+struct lineage lineage_of(const struct data_tree *t, const struct history *h)
+{
+    struct lineage_walk w = {
+        { t->last_zxid >= h->delivered_zxid, t->origin, count_root_changes(t) },
+        t->root->stat.cversion != 0,
+    };
+    if (t->database_id == 0) {
+        w.lineage.origin = find_origin(t);
+    }
+    list_for_each (it, &h->inflight) {
+        const struct proposal *p = list_entry(it, struct proposal, line);
+        struct txn txn;
+        if (!txn_decode(p->entry.data, p->entry.len, &txn)) {
+            w.lineage.is_known = false;
+        } else if (txn.hdr.type != OP_CLOSE_SESSION) {
+            txn_for_each_op(&txn, add_op, &w);
+        } else if (txn.body.close_session.paths.count > 0) {
+            w.lineage.root_changes += txn.body.close_session.paths.count;
+        }
+    }
+    return w.lineage;
+}
+
 /* ---- comparing ------------------------------------------------------------------------------- */
 
-/* A replica that is as far as one with an id has the txn that the id is derived from. */
+static bool lacks_data(const struct identity *unused, const struct identity *other)
+{
+    return unused->content == IDENTITY_UNUSED && unused->id == 0 && other->id != 0;
+}
+
+/* A replica that is as far as one with an id has the txn that the id stands for. */
 static bool has_missed_origin(const struct identity *unused, const struct identity *other)
 {
-    return unused->content == IDENTITY_UNUSED && unused->id == 0 && other->id != 0 &&
-           other->zxid > 0 && unused->zxid >= other->zxid;
+    return lacks_data(unused, other) && other->zxid > 0 && unused->zxid >= other->zxid;
 }
 
 enum identity_verdict identity_compare(const struct identity *own, const struct identity *other,
@@ -118,7 +246,10 @@ enum identity_verdict identity_compare(const struct identity *own, const struct 
     if (has_missed_origin(other, own)) {
         return IDENTITY_PREVAIL;
     }
-    if (own->id == 0 || other->id == 0 || own->id == other->id) {
+    if (lacks_data(own, other)) {
+        return IDENTITY_BEHIND;
+    }
+    if (!identity_is_full(own->id) || !identity_is_full(other->id) || own->id == other->id) {
         return IDENTITY_ACCEPT;
     }
     if (own->content == IDENTITY_DATA) {
@@ -127,40 +258,81 @@ enum identity_verdict identity_compare(const struct identity *own, const struct 
     return other->content == IDENTITY_DATA || other_leads ? IDENTITY_YIELD : IDENTITY_ACCEPT;
 }
 
+bool lineage_lacks(const struct lineage *leader, int64_t leaders_id, int64_t own_id)
+{
+    if (!leader->is_known || own_id == 0) {
+        return false;
+    }
+    if (is_partial(own_id)) {
+        return leader->root_changes < own_id - make_id(ID_PARTIAL, 0);
+    }
+    if (leaders_id == 0 && leader->origin.zxid != 0) {
+        return identity_of_origin(leader->origin) != own_id;
+    }
+    return leader->root_changes < 2; /* no child of the root was ever created */
+}
+
 /* ---- text ------------------------------------------------------------------------------------ */
+
+static void print_line(struct buf *out, const char *key, int64_t a, int64_t b, int64_t c)
+{
+    buf_printf(out, "%s%" PRIx64 ",%" PRIx64 ",%" PRIx64, key, (uint64_t)a, (uint64_t)b,
+               (uint64_t)c);
+}
 
 void identity_print(const struct identity *identity, struct buf *out)
 {
     if (identity->id != 0 || (identity->content == IDENTITY_UNUSED && identity->zxid > 0)) {
-        buf_printf(out, "%s%" PRIx64 ",%x,%" PRIx64, key, (uint64_t)identity->id,
-                   (unsigned)identity->content, (uint64_t)identity->zxid);
+        print_line(out, identity_key, identity->id, identity->content, identity->zxid);
     }
 }
 
-struct identity identity_parse(struct slice text)
+void lineage_print(const struct lineage *lineage, struct buf *out)
 {
-    const struct identity none = { 0 };
+    if (lineage->is_known) {
+        print_line(out, lineage_key, lineage->origin.zxid, identity_of_origin(lineage->origin),
+                   lineage->root_changes);
+    }
+}
+
+static bool parse_line(struct slice text, const char *key, int64_t fields[LINE_FIELDS])
+{
     size_t size = slice_size(text);
     const uint8_t *found = size > 0 ? memmem(text.data, size, key, strlen(key)) : NULL;
     if (!found) {
-        return none;
+        return false;
     }
     char line[LINE_BYTES_MAX] = { 0 };
     size_t left = size - (size_t)(found - text.data) - strlen(key);
     memcpy(line, found + strlen(key), left < sizeof(line) ? left : sizeof(line) - 1);
-    int64_t fields[3];
     const char *at = line;
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < LINE_FIELDS; i++) {
         char *end;
         fields[i] = strtoll(at, &end, 16);
-        bool is_ended = i < 2 ? *end == ',' : *end == '\0' || *end == '\n';
+        bool is_ended = i < LINE_FIELDS - 1 ? *end == ',' : *end == '\0' || *end == '\n';
         if (end == at || !is_ended || fields[i] < 0) {
-            return none;
+            return false;
         }
         at = end + 1;
     }
-    if (fields[1] > IDENTITY_DATA) {
-        return none;
+    return true;
+}
+
+struct identity identity_parse(struct slice text)
+{
+    int64_t fields[LINE_FIELDS];
+    if (!parse_line(text, identity_key, fields) || fields[1] > IDENTITY_DATA) {
+        return (struct identity){ 0 };
     }
     return (struct identity){ known_id(fields[0]), (enum identity_content)fields[1], fields[2] };
+}
+
+struct lineage lineage_parse(struct slice text)
+{
+    int64_t fields[LINE_FIELDS];
+    if (!parse_line(text, lineage_key, fields)) {
+        return (struct lineage){ 0 };
+    }
+    const struct origin origin = { fields[0], (uint64_t)fields[1] << (64 - ID_VERSION_SHIFT) };
+    return (struct lineage){ true, origin, fields[2] };
 }

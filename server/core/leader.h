@@ -53,6 +53,8 @@ struct handler {
     int64_t sid;
     bool is_observer;
     bool understands_handover; /* and so, what our PINGs say */
+    bool has_no_id;            /* ZAB_HAS_NO_ID, */
+    int64_t origin_id;         /* and the id that its history would get */
     uint64_t wanted_votes;        /* in its file; 0: it does not say */
     struct quorum_config *wanted; /* owned reference; of a new file; else NULL */
     bool is_leaving; /* it waits for LEAVE */

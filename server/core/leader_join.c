@@ -27,6 +27,7 @@ static void send_leaderinfo(struct zab *z, struct handler *h)
     put_int(&data, ZAB_PROTOCOL_VERSION);
     if (h->understands_handover) {
         zab_print_identity(z, &data);
+        zab_print_lineage(z, &data);
     }
     leader_send(z, h->link, ZAB_LEADERINFO, zxid_make(z->leader.epoch, 0),
                 (struct slice){ data.data, (int32_t)data.len });
@@ -96,6 +97,8 @@ void leader_on_info(struct zab *z, struct handler *h, const struct quorum_packet
     h->understands_handover = (bits & ZAB_UNDERSTANDS_HANDOVER) != 0;
     h->wanted_votes = wire_left(&w) >= 8 ? (uint64_t)wire_long(&w) : 0;
     h->wanted = bits & ZAB_WANTS_NEWS ? zab_read_wish(wire_slice(&w)) : NULL;
+    h->has_no_id = (bits & ZAB_HAS_NO_ID) != 0;
+    h->origin_id = h->has_no_id ? wire_long(&w) : 0;
     h->accepted_epoch = accepted_epoch;
     h->state = HANDLER_INFO;
     drop_older_links(z, h);
@@ -141,6 +144,19 @@ static void send_history(struct zab *z, const struct handler *h, struct proposal
     }
 }
 
+/* I6: its zxids may be those of another history, whose sessions no digest would reveal. */
+static bool may_be_unrelated(const struct zab *z, const struct handler *h)
+{
+    if (!h->has_no_id || MUTANT(I6)) {
+        return false;
+    }
+    int64_t id = z->tree->database_id;
+    if (id == 0) {
+        id = identity_of_origin(z->tree->origin);
+    }
+    return id != 0 && id != h->origin_id;
+}
+
 static struct sync_plan choose(const struct zab *z, const struct handler *h)
 {
     int64_t epoch_start = zxid_make(z->leader.epoch, 0);
@@ -150,7 +166,7 @@ static struct sync_plan choose(const struct zab *z, const struct handler *h)
         .peer_zxid = h->last_zxid,
         .applied_zxid = serves && max < epoch_start ? epoch_start : max,
         .max_zxid = max,
-        .force_snap = z->config.force_snap,
+        .force_snap = z->config.force_snap || may_be_unrelated(z, h),
         .size_percent = z->config.snap_size_percent,
         .disk = h->disk,
     };
@@ -189,6 +205,20 @@ static void count_plan(struct sync_stats *stats, enum quorum_packet_type type)
     stats->snaps += type == ZAB_SNAP;
 }
 
+/* S15: with SNAP a zkserver is told how much of its log it may keep. */
+static void send_plan(struct zab *z, const struct handler *h, const struct sync_plan *plan)
+{
+    struct buf data = BUF_EMPTY;
+    struct slice payload = SLICE_NULL;
+    if (plan->type == ZAB_SNAP && h->understands_handover) {
+        bool is_comparable = !may_be_unrelated(z, h);
+        put_long(&data, is_comparable ? sync_find_shared(&z->history, h->last_zxid, &h->disk) : 0);
+        payload = (struct slice){ data.data, (int32_t)data.len };
+    }
+    leader_send(z, h->link, plan->type, plan->zxid, payload);
+    buf_fini(&data);
+}
+
 /* S6: the missing history, the proposals under way and NEWLEADER, in one step, and from here on the
  * learner gets every new proposal. */
 static void synchronise(struct zab *z, struct handler *h)
@@ -202,7 +232,7 @@ static void synchronise(struct zab *z, struct handler *h)
         return; /* the tree has one image at a time (tree/image.h) */
     }
     count_plan(&z->sync_stats, plan.type);
-    leader_send(z, h->link, plan.type, plan.zxid, SLICE_NULL);
+    send_plan(z, h, &plan);
     if (plan.type == ZAB_SNAP) {
         zab_add(z, ZAB_DO_SNAP_SEND)->link = h->link;
         z->leader.snap_link = h->link;

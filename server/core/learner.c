@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "server/core/zab_identity.h"
 #include "server/core/zxid.h"
 
 /* The leader opens its port a moment after it was elected, so the first tries come quickly. */
@@ -117,11 +118,16 @@ void learner_on_link_up(struct zab *z, int64_t link)
     struct learner_info info = { z->ensemble.self_sid, ZAB_PROTOCOL_VERSION,
                                  active->is_static ? 0 : active->version };
     learner_info_encode(&data, &info);
-    put_int(&data,
-            ZAB_UNDERSTANDS_HANDOVER | (ensemble_wants_news(&z->ensemble) ? ZAB_WANTS_NEWS : 0));
+    int64_t origin_id;
+    bool has_no_id = zab_may_be_unrelated(z, &origin_id);
+    put_int(&data, ZAB_UNDERSTANDS_HANDOVER | (has_no_id ? ZAB_HAS_NO_ID : 0) |
+                       (ensemble_wants_news(&z->ensemble) ? ZAB_WANTS_NEWS : 0));
     put_long(&data, (int64_t)quorum_config_votes(z->ensemble.wanted));
     if (ensemble_wants_news(&z->ensemble)) {
         put_slice(&data, slice_of_str(z->ensemble.wanted->text));
+    }
+    if (has_no_id) {
+        put_long(&data, origin_id);
     }
     learner_send(z, z->role == STATE_OBSERVING ? ZAB_OBSERVERINFO : ZAB_FOLLOWERINFO,
                  zxid_make(z->accepted_epoch, 0), (struct slice){ data.data, (int32_t)data.len });

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "common/buf.h"
+#include "server/tree/origin.h"
 #include "common/list.h"
 #include "server/core/held.h"
 #include "common/proto/records.h"
@@ -42,6 +43,8 @@ struct learner {
     int64_t link;         /* 0: none */
     int64_t epoch;        /* the leader's */
     int64_t database_id;  /* the leader's; 0: unknown */
+    struct origin origin; /* of the leader's history, if it has said so */
+    int64_t shared_zxid;  /* SNAP: the own log is part of the leader's history up to here; 0: unknown */
     bool is_rebuilding;   /* a tree from SNAP is being saved, or the log cut: nothing is logged */
     bool must_reload;     /* memory is not what is on disk: is_rebuilding (S5), or a cut failed */
     bool wants_snap;      /* the disk has no way back to where the leader wanted it, or S14 */

@@ -78,8 +78,31 @@ void learner_on_not_truncated(struct zab *z)
     learner_dial(z);
 }
 
-static void on_snap(struct zab *z, int64_t zxid)
+/* S15. Apache's leader does not say; but within an epoch one leader assigns each zxid once. */
+static int64_t find_shared(const struct zab *z, const struct quorum_packet *snap)
 {
+    int64_t logged = z->history.logged_zxid;
+    int64_t shared = 0;
+    struct wire w;
+    if (z->learner.wants_snap || logged <= 0) {
+        return 0; /* the leader was not told where the log ends */
+    }
+    wire_init(&w, snap->data.data, slice_size(snap->data));
+    if (wire_left(&w) >= 8) {
+        shared = wire_long(&w);
+    } else if (zxid_epoch(logged) == zxid_epoch(snap->zxid) && zxid_epoch(logged) != 0) {
+        shared = logged;
+    }
+    if (shared < 0 || shared > logged) {
+        return 0;
+    }
+    return shared < snap->zxid ? shared : snap->zxid;
+}
+
+static void on_snap(struct zab *z, const struct quorum_packet *packet)
+{
+    int64_t zxid = packet->zxid;
+    z->learner.shared_zxid = find_shared(z, packet);
     handover_let_clients_go(z);
     z->learner.state = LEARNER_SNAP;
     z->learner.is_rebuilding = true;
@@ -103,7 +126,7 @@ void learner_on_sync_packet(struct zab *z, const struct quorum_packet *packet)
     if (packet->type == ZAB_TRUNC) {
         on_trunc(z, packet->zxid);
     } else if (packet->type == ZAB_SNAP) {
-        on_snap(z, packet->zxid);
+        on_snap(z, packet);
     } else {
         z->learner.state = LEARNER_SYNC;
     }
@@ -118,7 +141,9 @@ void learner_on_snap_loaded(struct zab *z)
     history_reset(&z->history, z->tree->last_zxid);
     l->acked_zxid = z->tree->last_zxid;
     l->state = LEARNER_SYNC;
-    zab_add(z, ZAB_DO_SNAP_SAVE)->zxid = z->tree->last_zxid;
+    struct zab_action *save = zab_add(z, ZAB_DO_SNAP_SAVE);
+    save->zxid = z->tree->last_zxid;
+    save->until_zxid = l->shared_zxid;
     if (MUTANT(S5)) {
         l->is_rebuilding = false;
         l->must_reload = false;

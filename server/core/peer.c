@@ -42,17 +42,26 @@ static void show_config(struct peer *p)
 /* A member stores a new id at once: after a restart it cannot tell whether its log is committed. */
 static void set_database_id(struct peer *p, int64_t id)
 {
-    p->tree->database_id = id;
-    if (id != 0 && !p->zab.ensemble.is_alone) {
+    if (id != p->tree->database_id && !p->zab.ensemble.is_alone) {
         peer_act(p, (struct peer_action){ .type = PEER_DO_SNAPSHOT });
     }
+    p->tree->database_id = id;
 }
 
 void peer_identify(struct peer *p)
 {
-    if (p->is_serving && p->tree->database_id == 0) {
-        int64_t id = p->zab.role == STATE_LEADING ? 0 : p->zab.learner.database_id;
-        set_database_id(p, id != 0 ? id : identity_derive(p->tree));
+    if (p->is_serving) {
+        int64_t leaders_id = p->zab.role == STATE_LEADING ? 0 : p->zab.learner.database_id;
+        set_database_id(p, identity_derive(p->tree, leaders_id));
+    }
+}
+
+/* The stream has no header. */
+static void identify_leaders_tree(struct peer *p)
+{
+    p->tree->database_id = p->zab.learner.database_id;
+    if (p->tree->root->stat.cversion != 0) {
+        p->tree->origin = p->zab.learner.origin;
     }
 }
 
@@ -410,7 +419,7 @@ void peer_step(struct peer *p, const struct peer_event *event)
     case PEER_ZAB:
         if (event->zab->type == ZAB_ON_SNAP_LOADED) {
             p->is_tree_fuzzy = true;
-            p->tree->database_id = p->zab.learner.database_id; /* the stream has no header */
+            identify_leaders_tree(p);
         }
         peer_run_zab(p, event->zab);
         break;
@@ -494,7 +503,7 @@ int64_t peer_start(struct peer *p, const struct zab_start *start)
     watch_tree(p);
     bool has_no_replica =
         start->accepted_epoch == 0 && start->last_zxid > 0 && zxid_epoch(start->last_zxid) == 0;
-    if (has_no_replica && p->tree->database_id == 0) {
+    if (has_no_replica) {
         set_database_id(p, identity_assign(p->tree));
     }
     zab_begin(&p->zab, p->now_ms);

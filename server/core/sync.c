@@ -121,6 +121,19 @@ struct sync_plan sync_choose(const struct history *h, const struct sync_input *i
     return walk_disk(h, in);
 }
 
+int64_t sync_find_shared(const struct history *h, int64_t peer_zxid, const struct log_place *disk)
+{
+    int64_t epoch = zxid_epoch(peer_zxid);
+    if (peer_zxid <= 0 || epoch == 0) {
+        return 0; /* every standalone server counts in epoch 0 */
+    }
+    if (peer_zxid >= h->before_recent) {
+        int64_t known = last_known_until(h, peer_zxid);
+        return zxid_epoch(known) == epoch ? known : 0;
+    }
+    return zxid_epoch(h->before_recent) == epoch ? peer_zxid : disk->shared_zxid;
+}
+
 static void encode(struct buf *out, int32_t type, int64_t zxid, struct slice data)
 {
     struct quorum_packet p = { type, zxid, data, VEC_NULL };

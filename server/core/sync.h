@@ -34,6 +34,7 @@ struct log_place {
     int64_t previous_zxid;  /* the one in front of it; 0: the log does not reach back so far */
     int64_t log_bytes;      /* of the files from here to the end */
     int64_t snapshot_bytes; /* of the newest snapshot */
+    int64_t shared_zxid;    /* last txn of that zxid's epoch, up to it, that the files vouch for; or 0 */
 };
 
 struct sync_input {
@@ -56,6 +57,10 @@ struct sync_plan {
 
 /* Returns how the learner is to be synchronised, by the table above. */
 struct sync_plan sync_choose(const struct history *h, const struct sync_input *in);
+
+/* Returns the last zxid of P's epoch, at most P, that is known to be in the leader's history; 0 if there is none. The
+ * learner's log is part of that history up to there (ZAB-1). */
+int64_t sync_find_shared(const struct history *h, int64_t peer_zxid, const struct log_place *disk);
 
 /* Appends what a learner gets of a txn from the log on disk: PROPOSAL and COMMIT, an observer
  * INFORM. */

@@ -116,7 +116,9 @@ enum zab_action_type {
      * and LOG_UNREADABLE follows. */
     ZAB_DO_LOG_SEND,
     ZAB_DO_SNAP_LOAD,    /* link, zxid: the stream behind SNAP is to be the tree; SNAP_LOADED */
-    ZAB_DO_SNAP_SAVE,    /* zxid: make the loaded tree durable and begin a log behind it (S5) */
+    /* zxid, until_zxid: make the loaded tree durable and begin a log behind it (S5). The old log stays up to until_zxid,
+     * or not at all if that is 0 (S15). */
+    ZAB_DO_SNAP_SAVE,
     ZAB_DO_RELOAD,       /* read tree and sessions from the disk again; RELOADED follows (S5) */
     ZAB_DO_DELIVER,      /* proposal: committed; apply its txn, answer its origin */
     ZAB_DO_DELIVER_SYNC, /* origin, cxid: everything before it has been delivered */

@@ -15,6 +15,20 @@ void zab_print_identity(const struct zab *z, struct buf *out)
     identity_print(&own, out);
 }
 
+void zab_print_lineage(const struct zab *z, struct buf *out)
+{
+    const struct lineage own = lineage_of(z->tree, &z->history);
+    lineage_print(&own, out);
+}
+
+bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id)
+{
+    const struct lineage own = lineage_of(z->tree, &z->history);
+    *origin_id = identity_of_origin(own.origin);
+    return z->tree->database_id == 0 && z->history.logged_zxid > 0 &&
+           (own.root_changes == 0 || *origin_id != 0);
+}
+
 /* The server takes no part in anything until RELOADED. */
 static void discard(struct zab *z, const char *reason)
 {
@@ -47,6 +61,11 @@ static enum identity_verdict judge(const struct zab *z, const struct identity *o
     return MUTANT(I1) ? IDENTITY_ACCEPT : identity_compare(&own, other, leads);
 }
 
+static bool is_compatible(enum identity_verdict verdict)
+{
+    return verdict == IDENTITY_ACCEPT || verdict == IDENTITY_BEHIND;
+}
+
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
 {
     const struct ensemble *e = &z->ensemble;
@@ -60,28 +79,39 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
         yield(z);
         return false;
     }
+    /* The sender will not follow this server, and wins the next election. */
+    if (verdict == IDENTITY_BEHIND && is_voter && z->role == STATE_LEADING && !MUTANT(I5)) {
+        zab_look(z, "another member has data, and this one has never had a znode");
+        return false;
+    }
     /* Nobody yields to a server without a vote. */
     if (verdict == IDENTITY_CONFLICT ||
         (verdict == IDENTITY_PREVAIL && n->state == STATE_LEADING && !ensemble_is_self_voter(e))) {
         tell_unrelated(z, sid);
     }
     /* A settled server only answers, which tells the sender of the conflict. */
-    return verdict == IDENTITY_ACCEPT || z->role != STATE_LOOKING;
+    return is_compatible(verdict) || z->role != STATE_LOOKING;
 }
 
 bool zab_admit_leader(struct zab *z, struct slice leaderinfo)
 {
     const struct identity leader = identity_parse(leaderinfo);
+    const struct lineage lineage = lineage_parse(leaderinfo);
     enum identity_verdict verdict = judge(z, &leader, true);
-    if (verdict == IDENTITY_ACCEPT) {
+    if (is_compatible(verdict) && !MUTANT(I1) && !MUTANT(I5) &&
+        lineage_lacks(&lineage, leader.id, own_identity(z).id)) {
+        verdict = lineage.root_changes == 0 ? IDENTITY_PREVAIL : IDENTITY_CONFLICT;
+    }
+    if (is_compatible(verdict)) {
         z->learner.database_id = leader.id;
+        z->learner.origin = lineage.origin;
         return true;
     }
     if (verdict == IDENTITY_YIELD) {
         yield(z);
         return false;
     }
-    if (verdict == IDENTITY_CONFLICT) {
+    if (verdict == IDENTITY_CONFLICT || !ensemble_is_self_voter(&z->ensemble)) {
         tell_unrelated(z, z->learner.leader_sid);
     }
     zab_look(z, "the elected leader has an unrelated database");

@@ -8,6 +8,11 @@
 
 /* Appends this server's identity line to a message. */
 void zab_print_identity(const struct zab *z, struct buf *out);
+/* Appends its lineage line, for LEADERINFO. */
+void zab_print_lineage(const struct zab *z, struct buf *out);
+/* Whether this server has a history without an id that may have begun on an emptied disk (I6). *origin_id is the id
+ * that it would get; 0 if it never had a znode. */
+bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id);
 
 /* Checks the sender of a notification. False: the election must not see it. */
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);

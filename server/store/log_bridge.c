@@ -48,7 +48,7 @@ static int check_until(struct txnlog_reader *reader, const struct version_list *
 {
     struct txnlog_entry entry;
     int rc = 1;
-    while (rc == 1 && !version_list_has_between(snapshots, previous, zxid)) {
+    while (rc == 1 && !version_list_may_hide_gap(snapshots, previous, zxid)) {
         if (zxid >= until_zxid) {
             return 0;
         }
@@ -69,7 +69,9 @@ static int find(const struct log_dirs *dirs, struct txnlog_reader *reader,
         return rc < 0 ? rc : -ENODATA;
     }
     place->first_zxid = entry.zxid;
-    place->previous_zxid = entry.previous_zxid;
+    if (!version_list_may_hide_gap(snapshots, entry.previous_zxid, entry.zxid)) {
+        place->previous_zxid = entry.previous_zxid;
+    }
     rc = measure_log(dirs, txnlog_reader_files(reader), entry.file_index, newest_bytes,
                      &place->log_bytes);
     if (rc == 0 && snapshots->count > 0) {
@@ -77,6 +79,27 @@ static int find(const struct log_dirs *dirs, struct txnlog_reader *reader,
                        &place->snapshot_bytes);
     }
     return rc != 0 ? rc : check_until(reader, snapshots, zxid, entry.zxid, until_zxid);
+}
+
+static bool has_later_of_epoch(const struct version_list *files, int64_t zxid)
+{
+    for (size_t i = 0; i < files->count; i++) {
+        if (files->files[i].zxid >= zxid && zxid_epoch(files->files[i].zxid) == zxid_epoch(zxid)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* S15: a history that has a txn has all earlier ones of its epoch, whether the log still holds them or not. */
+static int64_t find_shared(const struct txnlog_reader *reader, const struct version_list *snapshots,
+                           int64_t zxid, const struct log_place *place)
+{
+    if (zxid_epoch(place->first_zxid) == zxid_epoch(zxid) || has_later_of_epoch(snapshots, zxid) ||
+        has_later_of_epoch(txnlog_reader_files(reader), zxid)) {
+        return zxid;
+    }
+    return zxid_epoch(place->previous_zxid) == zxid_epoch(zxid) ? place->previous_zxid : 0;
 }
 
 int log_bridge_find(const struct log_dirs *dirs, int64_t zxid, int64_t until_zxid,
@@ -92,12 +115,14 @@ int log_bridge_find(const struct log_dirs *dirs, int64_t zxid, int64_t until_zxi
     rc = txnlog_reader_open(dirs->fs, dirs->log_dir, zxid - 1, dirs->entry_bytes_max, &reader);
     if (rc == 0) {
         rc = find(dirs, reader, &snapshots, zxid, until_zxid, newest_bytes, &found);
+        found.shared_zxid = find_shared(reader, &snapshots, zxid, &found);
         txnlog_reader_close(reader);
     }
     version_list_fini(&snapshots);
     if (rc == 0) {
         *place = found;
     }
+    place->shared_zxid = found.shared_zxid;
     return rc;
 }
 
@@ -114,8 +139,8 @@ static int step_to(const struct log_dirs *dirs, int64_t after_zxid, struct txnlo
 {
     struct txnlog_entry entry;
     bool is_epoch_start = zxid_counter(after_zxid) == 0; /* no txn has that zxid */
-    int rc = txnlog_reader_open(dirs->fs, dirs->log_dir, after_zxid - 1, dirs->entry_bytes_max,
-                                reader);
+    int rc =
+        txnlog_reader_open(dirs->fs, dirs->log_dir, after_zxid - 1, dirs->entry_bytes_max, reader);
     if (rc != 0) {
         return rc;
     }

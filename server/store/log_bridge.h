@@ -26,7 +26,8 @@ struct log_dirs {
 /*
  * Looks for zxid. From it to until_zxid, if that is larger, the log is read to see that it has no
  * gap. The newest file counts with newest_bytes, since it may have been made longer in advance; <
- * 0: with its size. 0 or -errno: it cannot be read, or there is a gap.
+ * 0: with its size. 0 or -errno: it cannot be read, or there is a gap; then only
+ * place->shared_zxid is set.
  */
 int log_bridge_find(const struct log_dirs *dirs, int64_t zxid, int64_t until_zxid,
                     int64_t newest_bytes, struct log_place *place);

@@ -3,14 +3,17 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "common/log.h"
 #include "server/store/log_pair.h"
+#include "server/store/replaced.h"
 #include "server/store/txnlog_truncate.h"
 #include "server/store/version_dir.h"
 
-/* Removes the files of one kind whose zxid is above zxid, newest first, durably. */
-static int remove_newer(const struct fsops *fs, const char *dir, enum version_kind kind,
-                        int64_t zxid)
+/* Removes the files of one kind whose zxid is above zxid and is not spared_zxid, newest first, durably. */
+static int remove_newer_but(const struct fsops *fs, const char *dir, enum version_kind kind,
+                            int64_t zxid, int64_t spared_zxid)
 {
     struct version_list list;
     int rc = version_list_read(fs, dir, kind, &list);
@@ -18,12 +21,20 @@ static int remove_newer(const struct fsops *fs, const char *dir, enum version_ki
         return rc;
     }
     for (size_t i = list.count; rc == 0 && i > 0 && list.files[i - 1].zxid > zxid; i--) {
-        char *path = fs_join(dir, list.files[i - 1].name);
-        rc = fs->unlink(fs->ctx, path);
-        free(path);
+        if (list.files[i - 1].zxid != spared_zxid) {
+            char *path = fs_join(dir, list.files[i - 1].name);
+            rc = fs->unlink(fs->ctx, path);
+            free(path);
+        }
     }
     version_list_fini(&list);
     return rc != 0 ? rc : fs->fsync_dir(fs->ctx, dir);
+}
+
+static int remove_newer(const struct fsops *fs, const char *dir, enum version_kind kind,
+                        int64_t zxid)
+{
+    return remove_newer_but(fs, dir, kind, zxid, -1);
 }
 
 /* The zxid of the newest snapshot at or below zxid, or -ENOENT. */
@@ -97,4 +108,42 @@ int rebuild_from_snapshot(const struct fsops *fs, const char *snapshot_dir, cons
         rc = remove_newer(fs, snapshot_dir, VERSION_SNAPSHOT, zxid);
     }
     return rc != 0 ? rc : log_pair_begin(fs, snapshot_dir, log_dir);
+}
+
+/* The copy is rarely needed, so a failure does not stop the server. */
+static void check_kept(const char *log_dir, int rc)
+{
+    if (rc < 0) {
+        log_warn("store", "cannot keep a copy of the history that the leader replaces in %s: %s",
+                 log_dir, strerror(-rc));
+    }
+}
+
+/* -ENOENT or -EBADMSG if the log cannot be cut there. */
+static int keep_until(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                      int64_t zxid, int64_t shared_zxid, size_t entry_bytes_max)
+{
+    int64_t logged_zxid = 0;
+    int rc = txnlog_find_last(fs, log_dir, entry_bytes_max, &logged_zxid);
+    if (rc == 0) {
+        rc = remove_newer_but(fs, snapshot_dir, VERSION_SNAPSHOT, shared_zxid, zxid);
+    }
+    if (rc == 0 && logged_zxid > shared_zxid) {
+        check_kept(log_dir, replaced_copy_txns(fs, log_dir, shared_zxid, entry_bytes_max));
+        rc = txnlog_truncate(fs, log_dir, shared_zxid, entry_bytes_max);
+    }
+    return rc != 0 ? rc : log_pair_begin(fs, snapshot_dir, log_dir);
+}
+
+int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                       int64_t zxid, int64_t shared_zxid, size_t entry_bytes_max)
+{
+    if (shared_zxid > 0) {
+        int rc = keep_until(fs, snapshot_dir, log_dir, zxid, shared_zxid, entry_bytes_max);
+        if (rc != -ENOENT && rc != -EBADMSG) {
+            return rc;
+        }
+    }
+    check_kept(log_dir, replaced_move_files(fs, snapshot_dir, log_dir, zxid));
+    return rebuild_from_snapshot(fs, snapshot_dir, log_dir, zxid);
 }

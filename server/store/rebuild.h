@@ -8,7 +8,7 @@
  * that this server has ever acknowledged: at worst the old history, which the next leader cuts again.
  *
  *      TRUNC 25   snapshot.10  snapshot.30x            log.1 (1..20)  log.21 (21..25|26..34x)
- *      SNAP 50    snapshot.10  snapshot.50 (durable)   log.1x  log.21x            then log.51
+ *      SNAP 50    snapshot.10  snapshot.50 (durable)   log.1  log.21 (21..25|26..34x)   a gap, then log.51
  *
  * No log writer may have the log open; it begins anew behind the zxid (txnlog_new).
  */
@@ -26,9 +26,16 @@ int rebuild_truncate(const struct fsops *fs, const char *snapshot_dir, const cha
                      int64_t zxid, size_t entry_bytes_max);
 
 /*
- * snapshot.<zxid>, the tree that came as SNAP, is durable: makes it the state that recovery finds. The
- * whole log goes, newest file first, since it may be of another history or leave a gap; then every newer
- * snapshot. 0 or -errno; may be repeated.
+ * snapshot.<zxid>, the tree that came as SNAP, is durable: makes it the state that recovery finds. Snapshots
+ * and txns up to shared_zxid, which is at most zxid, are part of the leader's history and stay (S15). The
+ * others are set aside (replaced.h), all of them if shared_zxid is 0. 0 or -errno; may be repeated.
+ */
+int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                       int64_t zxid, int64_t shared_zxid, size_t entry_bytes_max);
+
+/*
+ * snapshot.<zxid> is durable: makes it the state that recovery finds. The whole log goes, newest file
+ * first; then every newer snapshot. 0 or -errno; may be repeated.
  */
 int rebuild_from_snapshot(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                           int64_t zxid);

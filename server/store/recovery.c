@@ -10,6 +10,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "server/core/zxid.h"
 #include "server/store/log_pair.h"
 #include "server/store/log_resync.h"
 #include "server/store/snapshot_tree.h"
@@ -336,6 +337,18 @@ static void apply(struct run *r, const struct txn *txn)
     compare_digests(r, txn);
 }
 
+/* S8: a snapshot of a txn that the log lacks came from a leader. Zxids do not show that gap at the end of an epoch. */
+static bool skips_snapshot(const struct run *r, int64_t next_zxid)
+{
+    for (size_t i = r->valid_index + 1; i < r->snapshots.count; i++) {
+        int64_t zxid = r->snapshots.files[i].zxid;
+        if (zxid > r->out->last_zxid && zxid < next_zxid && zxid_counter(zxid) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int replay(struct run *r)
 {
     struct recovery *out = r->out;
@@ -350,6 +363,13 @@ static int replay(struct run *r)
                           out->log_dir,
                           txnlog_reader_files(r->reader)->files[entry.file_index].name,
                           entry.offset, (uint64_t)entry.zxid);
+        }
+        if (skips_snapshot(r, entry.zxid)) {
+            return refuse(r, -ENODATA,
+                          "%s: the log has a gap after zxid 0x%" PRIx64
+                          ", and the snapshot that fills it is damaged. Restore that snapshot, or "
+                          "run zkserver initialize --force --join to copy from the other members",
+                          out->log_dir, (uint64_t)out->last_zxid);
         }
         apply(r, &txn);
         out->last_zxid = entry.zxid;

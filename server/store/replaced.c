@@ -195,10 +195,7 @@ int replaced_move_files(const struct fsops *fs, const char *snapshot_dir, const 
     txnlog_find_last(fs, log_dir, 0, &logged); /* of a damaged log, as far as it goes */
     int64_t saved = newest_snapshot_but(fs, snapshot_dir, zxid);
     int64_t last = logged > saved ? logged : saved;
-    /* Within an epoch one leader assigns each zxid once. Epoch 0 is that of every standalone server. */
-    bool leads_to_it =
-        last <= zxid && zxid_epoch(last) == zxid_epoch(zxid) && zxid_epoch(zxid) != 0;
-    if (last == 0 || leads_to_it) {
+    if (last == 0) {
         return 0;
     }
     char *to_dir = NULL;

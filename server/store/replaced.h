@@ -19,8 +19,8 @@
  * none. 0 or -errno. */
 int replaced_copy_txns(const struct fsops *fs, const char *log_dir, int64_t zxid,
                        size_t entry_bytes_max);
-/* Before rebuild_from_snapshot: moves all other snapshots and logs into one, durably, unless
- * they are known to lead to it. A crash in between leaves what is said there. 0 or -errno. */
+/* Before rebuild_from_snapshot: moves all other snapshots and logs into one, durably.
+ * A crash in between leaves what is said there. 0 or -errno. */
 int replaced_move_files(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                         int64_t zxid);
 /* Removes those that have had their time. 0 or -errno. */

@@ -41,16 +41,16 @@ static void append(struct history_tail *tail, const struct txnlog_entry *entry, 
 static void forget_before_gap(struct history_tail *tail, const struct version_list *snapshots,
                               int64_t last, int64_t next)
 {
-    if (version_list_has_between(snapshots, last, next) && !MUTANT(S8)) {
+    if (version_list_may_hide_gap(snapshots, last, next) && !MUTANT(S8)) {
         forget(tail);
         tail->before_zxid = next - 1;
     }
 }
 
 /* All from the file that begins with first_zxid on. */
-static int read_from(const struct fsops *fs, const char *dir,
-                     const struct version_list *snapshots, int64_t first_zxid, int64_t last_zxid,
-                     size_t count, size_t entry_bytes_max, struct history_tail *tail)
+static int read_from(const struct fsops *fs, const char *dir, const struct version_list *snapshots,
+                     int64_t first_zxid, int64_t last_zxid, size_t count, size_t entry_bytes_max,
+                     struct history_tail *tail)
 {
     struct txnlog_reader *reader;
     struct txnlog_entry entry;

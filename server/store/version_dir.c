@@ -125,6 +125,16 @@ bool version_list_has_between(const struct version_list *list, int64_t first_zxi
     return false;
 }
 
+bool version_list_may_hide_gap(const struct version_list *snapshots, int64_t previous_zxid,
+                               int64_t next_zxid)
+{
+    if (next_zxid <= previous_zxid + 1 || snapshots->count == 0) {
+        return false;
+    }
+    return previous_zxid < snapshots->files[0].zxid ||
+           version_list_has_between(snapshots, previous_zxid, next_zxid);
+}
+
 void version_list_fini(struct version_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {

@@ -39,6 +39,10 @@ int version_list_read(const struct fsops *fs, const char *dir, enum version_kind
  * neighbours in the log it says that the log has a gap there (rule S8). */
 bool version_list_has_between(const struct version_list *list, int64_t first_zxid,
                               int64_t last_zxid);
+/* Whether txns may be missing between two neighbours in the log. That includes the end of an epoch before the oldest
+ * snapshot, because an interrupted purge may have removed the snapshot that showed the gap. */
+bool version_list_may_hide_gap(const struct version_list *snapshots, int64_t previous_zxid,
+                               int64_t next_zxid);
 void version_list_fini(struct version_list *list);
 
 #endif

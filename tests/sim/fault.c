@@ -359,6 +359,7 @@ static int32_t weight_of(struct world *w, enum fault_kind kind)
     case STORY_FILES:
         return members[kind];
     case STORY_DISKS:
+    case STORY_EMPTIED:
         return disks[kind];
     case STORY_HANDOVER:
         return kind == FAULT_YIELD;
@@ -379,6 +380,7 @@ static int64_t interval_us(struct world *w)
     case STORY_MEMBERS:
     case STORY_FILES:
     case STORY_DISKS:
+    case STORY_EMPTIED:
         return 1000000;
     default:
         return 30000 + world_below(w, 800000);

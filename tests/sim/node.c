@@ -119,6 +119,7 @@ void node_finish_turn(struct world *w, struct node *n)
     node_flush_clients(w, n);
     take_log_batch(w, n);
     truth_check_node(w, n);
+    operator_watch_copy(w, n);
     if (n->outbox.snapshot_due && n->peer->is_serving && !n->is_imaging) {
         node_begin_snapshot(w, n);
     }

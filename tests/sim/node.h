@@ -67,6 +67,7 @@ struct node {
     bool is_snapping;       /* SNAP_LOAD waits for its stream */
     int64_t snap_link;
     int64_t snap_zxid;
+    int64_t shared_zxid; /* of SNAP_SAVE */
     uint64_t job_serial; /* the last SNAP_SAVE, LOG_TRUNCATE or RELOAD; an older one was given up */
     /* clock: its own pace */
     int64_t clock_base_ms;

@@ -418,7 +418,9 @@ static void snap_saved_event(struct world *w, const struct event *ev)
         return;
     }
     if (rc == 0) {
-        rc = rebuild_from_snapshot(fake_fs_ops(n->fs), n->snapshot_dir, n->log_dir, ev->a);
+        rc = rebuild_after_snap(fake_fs_ops(n->fs), n->snapshot_dir, n->log_dir, ev->a,
+                                n->shared_zxid, ENTRY_BYTES_MAX);
+        world_saw(w, n->shared_zxid > 0 ? SEEN_LOG_KEPT : SEEN_LOG_SET_ASIDE);
     }
     world_note(w, n->index, "snap saved", ev->a, rc);
     if (rc != 0) {
@@ -433,8 +435,10 @@ static void snap_saved_event(struct world *w, const struct event *ev)
     node_zab_turn(w, n, (struct zab_event){ .type = ZAB_ON_SNAP_SAVED });
 }
 
-void node_save_tree_later(struct world *w, struct node *n, int64_t zxid)
+void node_save_tree_later(struct world *w, struct node *n, int64_t zxid, int64_t shared_zxid)
 {
+    truth_shared(w, n, shared_zxid, zxid);
+    n->shared_zxid = shared_zxid;
     struct event *ev = world_plan_event(w, node_job_us(w, n), n->index, snap_saved_event);
     ev->a = zxid;
     ev->b = (int64_t)++n->job_serial;

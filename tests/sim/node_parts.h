@@ -65,7 +65,7 @@ void node_write_log_in_part(struct world *w, struct node *n);
 void node_save_epoch(struct world *w, struct node *n, const struct zab_action *a);
 void node_save_members(struct world *w, struct node *n, const struct ensemble *e);
 void node_truncate_log(struct world *w, struct node *n, int64_t zxid);
-void node_save_tree_later(struct world *w, struct node *n, int64_t zxid);
+void node_save_tree_later(struct world *w, struct node *n, int64_t zxid, int64_t shared_zxid);
 void node_reload_later(struct world *w, struct node *n);
 void node_discard_later(struct world *w, struct node *n);
 bool node_disk_hangs(const struct world *w, const struct node *n);

@@ -94,7 +94,7 @@ void node_on_action(struct node *n, const struct zab *z, const struct zab_action
         n->snap_zxid = a->zxid;
         break;
     case ZAB_DO_SNAP_SAVE:
-        node_save_tree_later(w, n, a->zxid);
+        node_save_tree_later(w, n, a->zxid, a->until_zxid);
         break;
     case ZAB_DO_RELOAD:
         node_reload_later(w, n);
@@ -118,7 +118,7 @@ void node_on_action(struct node *n, const struct zab *z, const struct zab_action
         node_discard_later(w, n);
         break;
     case ZAB_DO_TELL_UNRELATED:
-        if (w->sights[SEEN_STRANGER] == 0) {
+        if (w->sights[SEEN_STRANGER] == 0 && !w->truth.is_over) {
             sim_fail(w, "server %d refuses server %d, a replica", n->index + 1, (int)a->sid);
         }
         break;

@@ -129,6 +129,9 @@ void operator_init(struct world *w)
         operator_init_disks(w);
         operator_init_restore(w);
     }
+    if (w->plan.story == STORY_EMPTIED) {
+        operator_init_emptied(w);
+    }
 }
 
 void operator_fini(struct world *w)

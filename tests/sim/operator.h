@@ -3,15 +3,16 @@
 #define TESTS_SIM_OPERATOR_H
 
 /*
- * Who runs the servers, and has three things to do with them, while faults go on:
+ * Who runs the servers, and has these things to do with them, while faults go on:
  *
  *      operator.c           decides again and again who the members are to be, and tells the servers by their files
  *                           (ZAB-21): one after the other, in any order, each with a restart, and without waiting for
  *                           anything. Who is to be none keeps its old file, and may be stopped
  *      operator_disks.c     gives a server another disk: an empty one, one of yesterday, or that of another server
  *      operator_restore.c   stops all servers, and begins anew with a backup (zkserver restore)
+ *      operator_emptied.c   empties the disks of any servers but one, at any time and without any care
  *
- * Careful as docs/operations.md asks for: a disk is given away only while the others can do without it
+ * Otherwise careful as docs/operations.md asks for: a disk is given away only while the others can do without it
  * (truth_can_spare), a new one that is empty is said to be so, and an old one comes back only when that is safe
  * (truth_can_go_back). Then nothing is lost.
  */
@@ -33,6 +34,13 @@ enum disk_change {
     DISK_CHANGES,
 };
 
+/* What a server is known to hold. */
+struct copy {
+    int32_t creations; /* of children of the root, in the last tree that it has served */
+    bool must_last;    /* it kept its disk when others were emptied, and knows the database id */
+    uint64_t life;     /* in which it was last seen to know that */
+};
+
 struct operator
 {
     struct quorum_config *wanted; /* owned reference; NULL: nothing was decided yet */
@@ -48,6 +56,12 @@ struct operator
     int64_t image_members;   /* the version of those that its server knew */
     struct fake_fs *backup;  /* owned; NULL: none was taken; a disk with one snapshot */
     bool is_restoring;       /* all servers are stopped for it */
+    struct copy copies[SERVERS_MAX];
+    int64_t database_id;  /* that the servers had before disks were emptied; 0: none had one */
+    int32_t creations;    /* of children of the root, that all servers which kept their disks had committed */
+    bool is_majority;     /* the emptied servers are a quorum */
+    bool has_other_data;  /* a server has shown a znode of another database since */
+    bool forbids_writes;  /* users only open sessions and read */
 };
 
 void operator_init(struct world *w);
@@ -66,8 +80,17 @@ void operator_rejoin_stranger(struct world *w, struct node *n);
 /* Restarts all servers as after a member change under Apache's server. False: not possible in this run. */
 bool operator_outdate_records(struct world *w);
 
+/* ---- operator_emptied.c ---- */
+
+/* A step of this server is over. If it had the data when others were emptied, it must still have them. */
+void operator_watch_copy(struct world *w, struct node *n);
+/* After the healing. Checks that all serve the old database. If the emptied servers have begun another one, empties
+ * them again and returns true; rounds counts those calls. */
+bool operator_settle_copies(struct world *w, int rounds);
+
 /* ---- for operator.c ---- */
 
+void operator_init_emptied(struct world *w);
 void operator_init_disks(struct world *w);
 void operator_init_restore(struct world *w);
 

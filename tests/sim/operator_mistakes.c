@@ -58,7 +58,7 @@ static struct node *find_replaceable(struct world *w)
     struct node *leader = NULL;
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         struct node *n = &w->nodes[i];
-        if (n->tree->database_id == 0) {
+        if (!identity_is_full(n->tree->database_id)) {
             return NULL;
         }
         leader = n->peer->is_leader ? n : leader;

@@ -140,6 +140,9 @@ void truth_proposed(struct world *w, struct node *n, int64_t zxid, const void *e
     struct truth *t = &w->truth;
     int64_t prev = n->appended_zxid;
     struct known_txn *k = find(t, zxid);
+    if (t->is_over) {
+        return;
+    }
     if (zxid <= prev) {
         sim_fail(w, "server %d logs 0x%" PRIx64 " behind 0x%" PRIx64, n->index + 1, zxid, prev);
     }
@@ -167,7 +170,7 @@ void truth_proposed(struct world *w, struct node *n, int64_t zxid, const void *e
 
 static int64_t last_committed(const struct truth *t)
 {
-    return t->committed_count > 0 ? t->committed[t->committed_count - 1] : 0;
+    return t->committed_count > 0 && !t->is_over ? t->committed[t->committed_count - 1] : 0;
 }
 
 static void add_committed(struct truth *t, int64_t zxid)
@@ -184,7 +187,7 @@ static void add_committed(struct truth *t, int64_t zxid)
 void truth_neighbours(const struct world *w, const struct node *n, int64_t last, int64_t zxid)
 {
     const struct known_txn *k = find(&w->truth, zxid);
-    if (k && k->prev != last && zxid_counter(k->prev) != 0) {
+    if (k && k->prev != last && zxid_counter(k->prev) != 0 && !w->truth.is_over) {
         sim_fail(w,
                  "server %d reads 0x%" PRIx64 " behind 0x%" PRIx64 ", which was behind 0x%" PRIx64,
                  n->index + 1, zxid, last, k->prev);
@@ -201,6 +204,15 @@ bool truth_leads_to(const struct truth *t, int64_t zxid, int64_t end)
     return zxid_counter(end) == 0 ? zxid < end : zxid == end;
 }
 
+void truth_shared(const struct world *w, const struct node *n, int64_t shared_zxid, int64_t zxid)
+{
+    if (zxid_counter(shared_zxid) != 0 && !w->truth.is_over &&
+        !truth_leads_to(&w->truth, shared_zxid, zxid)) {
+        sim_fail(w, "server %d keeps 0x%" PRIx64 ", which does not lead to the tree of 0x%" PRIx64,
+                 n->index + 1, shared_zxid, zxid);
+    }
+}
+
 /* A server may cut what it has not acked, and it may be committed without it. */
 void truth_durable(struct world *w, struct node *n, int64_t zxid)
 {
@@ -210,7 +222,8 @@ void truth_durable(struct world *w, struct node *n, int64_t zxid)
         had = find(t, had->prev);
     }
     n->durable_zxid = zxid;
-    if (had && !truth_leads_to(t, had->zxid, zxid) && !truth_is_durable(w, had->zxid)) {
+    if (had && !t->is_over && !truth_leads_to(t, had->zxid, zxid) &&
+        !truth_is_durable(w, had->zxid)) {
         sim_fail(w, "0x%" PRIx64 " was committed, and server %d has taken it off too many disks",
                  had->zxid, n->index + 1);
     }
@@ -343,6 +356,9 @@ static void see_delivered(struct world *w, struct node *n)
 void truth_check_node(struct world *w, struct node *n)
 {
     const struct peer *p = n->peer;
+    if (w->truth.is_over) {
+        return;
+    }
     if (p->stats.digest_mismatches > 0) {
         sim_fail(w, "server %d has another tree than its leader had", n->index + 1);
     }
@@ -380,7 +396,7 @@ void truth_expired(struct world *w, int64_t session_id)
         }
         is_everybodys |= txn.hdr.type == OP_CREATE_SESSION && txn.hdr.session_id == session_id;
     }
-    if (is_everybodys) {
+    if (is_everybodys && !w->truth.is_over) {
         sim_fail(w, "session 0x%" PRIx64 " was called expired, but it is alive", session_id);
     }
 }
@@ -418,6 +434,9 @@ bool truth_servers_agree(const struct world *w)
             !knows_the_others(w, n)) {
             return false;
         }
+        if (w->truth.is_over && n->tree->last_zxid != w->nodes[0].tree->last_zxid) {
+            return false;
+        }
     }
     return true;
 }
@@ -447,6 +466,8 @@ static void check_servers_agree(struct world *w)
 void truth_check_end(struct world *w)
 {
     check_servers_agree(w);
-    replay_check(w);
-    registers_check(w);
+    if (!w->truth.is_over) {
+        replay_check(w);
+        registers_check(w);
+    }
 }

@@ -131,6 +131,7 @@ struct truth {
     int64_t watch_count;
     struct change_seen *changes; /* of the replay */
     int64_t change_count;
+    bool is_over; /* disks were emptied without care, so zxids may be reused: only the end is checked */
     bool is_restored;      /* all servers have begun anew with a backup, ... */
     int64_t restored_zxid; /* which ends here, */
     uint64_t restored_digest;
@@ -173,6 +174,11 @@ void truth_told_gone_back(struct world *w, struct node *n);
  * is checked; their sessions are over, and a new history begins behind the old one's. */
 void truth_begin_anew(struct world *w, int64_t zxid, struct data_tree *tree);
 
+/* Checks what users were told so far, and stops following the history (is_over). */
+void truth_end_history(struct world *w);
+
+/* The node keeps its log up to shared_zxid beside a leader's tree of zxid (S15). */
+void truth_shared(const struct world *w, const struct node *n, int64_t shared_zxid, int64_t zxid);
 /* The node hands this txn to its log. */
 void truth_proposed(struct world *w, struct node *n, int64_t zxid, const void *entry, size_t len);
 /* The node takes zxid for the next txn behind last in its log (S8). */

@@ -134,7 +134,7 @@ bool truth_can_swap(const struct world *w, const struct node *a, const struct no
 
 void truth_told_gone_back(struct world *w, struct node *n)
 {
-    if (!n->has_other_disk) {
+    if (!n->has_other_disk && !w->truth.is_over) {
         sim_fail(w, "server %d is said to have gone back, but has its own disk", n->index + 1);
     }
     n->has_other_disk = false;

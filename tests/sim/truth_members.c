@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/assert.h"
+#include "server/core/identity.h"
 #include "server/core/zxid.h"
 #include "common/proto/txn.h"
 #include "tests/sim/world.h"
@@ -117,7 +118,10 @@ void truth_check_members(const struct world *w, const struct node *n)
         sim_fail(w, "server %d shows its members with mzxid 0x%" PRIx64, n->index + 1,
                  shown->stat.mzxid);
     }
-    if (n->tree->database_id != 0 && w->nodes[0].tree->database_id != 0 &&
+    if (n->tree->database_id == 0 && n->tree->root->stat.cversion != 0) {
+        sim_fail(w, "server %d ends without a database id", n->index + 1);
+    }
+    if (identity_is_full(n->tree->database_id) && identity_is_full(w->nodes[0].tree->database_id) &&
         n->tree->database_id != w->nodes[0].tree->database_id) {
         sim_fail(w, "servers 1 and %d end with different database ids", n->index + 1);
     }

@@ -63,3 +63,13 @@ void truth_begin_anew(struct world *w, int64_t zxid, struct data_tree *tree)
     forget_answers(t);
     registers_remember(w, tree);
 }
+
+void truth_end_history(struct world *w)
+{
+    w->truth.is_over = true;
+    for (int32_t i = 0; i < w->plan.user_count; i++) {
+        user_outlive(w, &w->users[i]);
+    }
+    replay_check(w);
+    registers_check(w);
+}

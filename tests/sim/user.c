@@ -50,8 +50,8 @@ static void go_down(struct world *w, struct user *u)
     u->is_read_only = false;
     buf_reset(&u->in);
     forget_line(w, u);
-    if (u->is_born_read_only) {
-        begin_session(w, u); /* nobody else knows the last one */
+    if (u->is_born_read_only || w->truth.is_over) {
+        begin_session(w, u); /* nobody else knows the last one, or may know it */
     }
 }
 
@@ -60,6 +60,9 @@ void user_outlive(struct world *w, struct user *u)
     user_drop_all_watches(w, u);
     if (u->state != USER_DIALING) {
         go_down(w, u);
+    }
+    if (w->truth.is_over) {
+        begin_session(w, u);
     }
     u->is_outlived = u->session_id != 0;
 }

@@ -289,7 +289,8 @@ void user_begin_something(struct world *w, struct user *u)
     char eph[16];
     snprintf(reg, sizeof(reg), "/r%d", (int)world_below(w, 4));
     snprintf(eph, sizeof(eph), "/e%d", (int)world_below(w, 3));
-    if (faults_want_quiet(w, u->server) || (u->is_reader && w->is_hostile && !world_chance(w, 5))) {
+    if (w->operator.forbids_writes || faults_want_quiet(w, u->server) ||
+        (u->is_reader && w->is_hostile && !world_chance(w, 5))) {
         user_sync_and_read(w, u, reg);
         return;
     }

@@ -129,17 +129,63 @@ void world_note(struct world *w, int32_t node, const char *what, int64_t a, int6
 const char *sight_name(enum sight sight)
 {
     static const char *const names[SIGHTS] = {
-        "reign",        "diff",           "log-sent",       "trunc",        "half-cut",
-        "not-trunc",    "snap",           "half-saved",     "reload",       "disk-failed",
-        "disk-works",   "snapshot",       "session-moved",  "expiry",       "watch-fired",
-        "watch-again",  "sync-read",      "multi-failed",   "denied",       "observing",
-        "informed",     "observer-snap",  "observer-write", "read-only",    "ro-read",
-        "ro-refused",   "ro-over",        "local-write",    "upgrade",      "handover",
-        "roll",         "held",           "left",           "joined",       "demoted",
-        "promoted",     "leader-left",    "change-refused", "installed",    "hanging",
-        "disk-empty",   "disk-forgotten", "disk-old",       "disk-swapped", "gone-back",
-        "restored",     "outlived",       "missing",        "stranger",     "empty-stranger",
+        "reign",
+        "diff",
+        "log-sent",
+        "trunc",
+        "half-cut",
+        "not-trunc",
+        "snap",
+        "half-saved",
+        "reload",
+        "disk-failed",
+        "disk-works",
+        "snapshot",
+        "session-moved",
+        "expiry",
+        "watch-fired",
+        "watch-again",
+        "sync-read",
+        "multi-failed",
+        "denied",
+        "observing",
+        "informed",
+        "observer-snap",
+        "observer-write",
+        "read-only",
+        "ro-read",
+        "ro-refused",
+        "ro-over",
+        "local-write",
+        "upgrade",
+        "handover",
+        "roll",
+        "held",
+        "left",
+        "joined",
+        "demoted",
+        "promoted",
+        "leader-left",
+        "change-refused",
+        "installed",
+        "hanging",
+        "disk-empty",
+        "disk-forgotten",
+        "disk-old",
+        "disk-swapped",
+        "gone-back",
+        "restored",
+        "outlived",
+        "missing",
+        "stranger",
+        "empty-stranger",
         "stale-record",
+        "log-kept",
+        "log-set-aside",
+        "emptied-minority",
+        "emptied-majority",
+        "last-copy-won",
+        "last-copy-refused",
     };
     return names[sight];
 }
@@ -330,6 +376,18 @@ static void wait_for_blank_disks(struct world *w)
     }
 }
 
+/* Emptied servers get the data back by themselves, unless they have taken writes. */
+static void wait_for_last_copy(struct world *w)
+{
+    if (!w->truth.is_over) {
+        return;
+    }
+    run_until(w, w->now_us + w->plan.heal_us);
+    for (int rounds = 0; operator_settle_copies(w, rounds); rounds++) {
+        run_until(w, w->now_us + w->plan.heal_us);
+    }
+}
+
 /* Now, or as soon as the files have their way. */
 static bool may_have_two_voters(const struct world *w)
 {
@@ -423,6 +481,7 @@ struct world *world_live(uint64_t seed, bool is_verbose)
     operator_mend_files(w);
     faults_heal(w);
     world_note(w, NOBODY, "healed", 0, 0);
+    wait_for_last_copy(w);
     wait_for_service(w);
     serve_around_a_grey_failure(w);
     serve_despite_a_mistake(w);

@@ -98,6 +98,12 @@ enum sight {
     SEEN_STRANGER,       /* a member is replaced by a host with unrelated data, ... */
     SEEN_EMPTY_STRANGER, /* or with an unrelated history that has no znodes */
     SEEN_STALE_RECORD,   /* the member records are older than the data */
+    SEEN_LOG_KEPT,       /* a learner keeps its log beside the leader's tree, ... */
+    SEEN_LOG_SET_ASIDE,  /* or cannot tell how much of it the leader shares */
+    SEEN_EMPTIED_MINORITY, /* members lose their disks at once, and vote with the empty ones */
+    SEEN_EMPTIED_MAJORITY,
+    SEEN_LAST_COPY_WON,     /* an emptied majority has got the data back, ... */
+    SEEN_LAST_COPY_REFUSED, /* or has begun another database, and is emptied again */
     SIGHTS,
 };
 
@@ -111,6 +117,7 @@ enum story {
     STORY_MEMBERS, /* members come and go, and little else happens (ZAB-15) */
     STORY_FILES,   /* the same by their files (ZAB-21) */
     STORY_DISKS,   /* servers get other disks, and all of them a backup (ZAB-22) */
+    STORY_EMPTIED, /* any servers lose their disks at once, and nobody tells them (ZAB-23) */
     STORIES,
 };
 

@@ -314,7 +314,8 @@ static void report_unrelated(struct replication *r, const struct zab *z, int64_t
         log_error(module,
                   "refusing server.%" PRId64 ": its database is unrelated to the one in %s (id "
                   "0x%" PRIx64 "). Stop the server whose data you do not need, and run `zkserver "
-                  "initialize --force --join` there, which keeps a copy",
+                  "initialize --force --join` there, which keeps a copy; omit --join if such "
+                  "servers are a majority",
                   sid, r->storage->recovered.snapshot_dir, (uint64_t)z->tree->database_id);
     }
 }
@@ -464,7 +465,7 @@ void replication_on_action(struct replication *r, const struct zab *z, const str
         receive_snapshot(r, a);
         break;
     case ZAB_DO_SNAP_SAVE:
-        storage_save_received(r->storage);
+        storage_save_received(r->storage, a->until_zxid);
         break;
     case ZAB_DO_RELOAD:
         stop_receiving(r);

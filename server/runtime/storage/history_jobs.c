@@ -108,6 +108,7 @@ struct disk_job {
     struct storage *storage;
     enum disk_work work;
     int64_t zxid;
+    int64_t shared_zxid;      /* RESTART_LOG: the old log stays up to here */
     bool is_tree_beyond;      /* TRUNCATE: the tree in memory goes further */
     struct log_thread *log;   /* taken over; may be NULL */
     struct snap_thread *snap; /* likewise */
@@ -268,9 +269,10 @@ static void run_disk_work(struct store_job *job)
         }
         break;
     case DISK_RESTART_LOG:
-        check_kept(r, replaced_move_files(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid));
-        failed(d, rebuild_from_snapshot(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid),
-               "remove the old log");
+        failed(d,
+               rebuild_after_snap(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid,
+                                  d->shared_zxid, storage_entry_bytes_max(d->storage)),
+               "end the old log");
         break;
     case DISK_STOP:
         break;
@@ -415,6 +417,7 @@ static void push(struct storage *s, enum disk_work work, int64_t zxid,
                             .storage = s,
                             .work = work,
                             .zxid = zxid,
+                            .shared_zxid = s->shared_zxid,
                             .is_tree_beyond = s->rt->peer->tree->last_zxid > zxid,
                             .log = s->log,
                             .snap = s->snap,

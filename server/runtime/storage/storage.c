@@ -449,8 +449,9 @@ void storage_cancel_snapshot(struct storage *s)
     s->is_saving_received = false;
 }
 
-void storage_save_received(struct storage *s)
+void storage_save_received(struct storage *s, int64_t shared_zxid)
 {
+    s->shared_zxid = shared_zxid;
     s->is_saving_received = true;
     snapshotter_begin(&s->snapshotter, true);
 }

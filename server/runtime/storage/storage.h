@@ -54,6 +54,7 @@ struct storage {
     atomic_bool snapshot_wanted;
     int64_t log_bytes;       /* since the last snapshot */
     bool is_saving_received; /* the running snapshot is storage_save_received's */
+    int64_t shared_zxid;     /* of that call */
 
     struct loop_timer sync_tick; /* set while the log has data to sync */
     struct sync_limit sync_limit;
@@ -96,8 +97,8 @@ bool storage_turn(struct storage *s);
 
 /* Any thread, and safe in a signal handler. */
 void storage_request_snapshot(struct storage *s);
-/* Writes the tree that the leader sent as a snapshot, at full speed. */
-void storage_save_received(struct storage *s);
+/* Writes the tree that the leader sent as a snapshot, at full speed. The old log will stay up to shared_zxid. */
+void storage_save_received(struct storage *s, int64_t shared_zxid);
 void storage_cancel_snapshot(struct storage *s);
 
 /* Logs "cannot <what>". A standalone server then exits; a member leaves the quorum until its disk works again (S13). */
@@ -116,7 +117,7 @@ void storage_install_tree(struct storage *s, struct data_tree *tree, struct save
 void storage_truncate(struct storage *s, int64_t zxid);
 void storage_reload(struct storage *s);
 void storage_discard(struct storage *s);
-/* The leader's tree is durable as snapshot.<zxid>: sets the old files aside and starts a new log. */
+/* The leader's tree is durable as snapshot.<zxid>: sets aside what the leader does not share, and starts a new log. */
 void storage_restart_log(struct storage *s, int64_t zxid);
 /* Standalone only. Begins a new history with the backup's tree, which it takes, and keeps the old files for a week. No client is
  * served until on_restored. */

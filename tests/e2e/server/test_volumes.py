@@ -106,7 +106,8 @@ def test_no_start_after_an_interrupted_restore(new_server, on_volume, bench):
 
 
 def test_a_replaced_history_is_kept_on_the_volume(new_ensemble, on_volume):
-    ensemble = new_ensemble(forceSnapshotSync="true")
+    """The leader looks neither at its log nor far back, so it cannot tell how much of the history it shares."""
+    ensemble = new_ensemble(forceSnapshotSync="true", commitLogCount=1)
     member = ensemble.servers[0]
     disk = on_volume(member)
     create(ensemble.start().leader(), "/first")
@@ -172,6 +173,19 @@ def test_one_value_does_not_fill_the_disk(new_server, tmpfs, bench, retained):
     assert retained == 3 or "keeping fewer snapshots" in server.process.log()
     server.kill9()
     assert value(server.start()) == b"000399"
+
+
+def test_history_stays_if_removing_it_cannot_help(new_server, tmpfs):
+    server = new_server("zkserver", autopurge__retainTime="7d")
+    tmpfs(server.data, "16m")
+    create(server.start(), "/early")
+    (server.data / "unrelated").write_bytes(bytes(13 * MIB))
+    for number in range(3):
+        create(server, f"/{number}")
+        tool(server, "snapshot")
+    server.stop()
+    assert "would not help" in tool(server, "cleanup", "-n", "3")
+    assert "create /early" in server.bench.run([ZKSERVER, "history", "/early", server.config]).stdout
 
 
 @pytest.mark.parametrize("state", ["stopped", "running"])

@@ -13,6 +13,7 @@
 
 static const int64_t ID_A = 0x0100000000000aaa;
 static const int64_t ID_B = 0x0100000000000bbb;
+static const int64_t PARTIAL = 0x0200000000000000;
 
 /* With one child of the root, the last of `created' ones; or with none if path is NULL. */
 static struct data_tree *tree_with(const char *path, int64_t ctime_ms, int32_t created)
@@ -37,16 +38,21 @@ static int64_t id_of(const char *path, int64_t ctime_ms, int32_t created,
     return id;
 }
 
+static int64_t derive(const struct data_tree *t)
+{
+    return identity_derive(t, 0);
+}
+
 static void test_the_id_is_derived_from_the_first_znode(void **state)
 {
     (void)state;
-    int64_t id = id_of("/a", 5, 1, identity_derive);
+    int64_t id = id_of("/a", 5, 1, derive);
     assert_int_equal(id, 0x011c9eedf8cb48ae); /* it is stored, so it must never change */
-    assert_int_not_equal(id, id_of("/b", 5, 1, identity_derive));
-    assert_int_not_equal(id, id_of("/a", 6, 1, identity_derive));
-    assert_int_equal(id_of(NULL, 0, 0, identity_derive), 0);
-    assert_int_equal(id_of(NULL, 0, 1, identity_assign), 0);
-    assert_int_equal(id_of("/a", 5, 2, identity_derive), 0); /* an earlier one was deleted */
+    assert_int_not_equal(id, id_of("/b", 5, 1, derive));
+    assert_int_not_equal(id, id_of("/a", 6, 1, derive));
+    assert_int_equal(id_of(NULL, 0, 0, derive), 0);
+    assert_int_equal(id_of(NULL, 0, 1, identity_assign), PARTIAL + 3);
+    assert_int_equal(id_of("/a", 5, 2, derive), PARTIAL + 4); /* an earlier one was deleted */
     assert_int_equal(id_of("/a", 5, 2, identity_assign), id);
 }
 
@@ -74,6 +80,93 @@ static void test_a_logged_write_counts_as_data(void **state)
     data_tree_free(t);
 }
 
+/* Creates the paths with "+", and deletes those with "-", in one multi. */
+static void encode_multi(struct buf *entry, int64_t zxid, const char *const *ops, int32_t count)
+{
+    struct buf subs = BUF_EMPTY;
+    for (int32_t i = 0; i < count; i++) {
+        struct slice path = slice_of_str(ops[i] + 1);
+        int32_t type = ops[i][0] == '+' ? OP_CREATE : OP_DELETE;
+        union txn_body body = { .delete = { path } };
+        if (type == OP_CREATE) {
+            body.create = (struct create_txn){ path, SLICE_EMPTY, acl_open(), false, -1 };
+        }
+        struct buf bytes = BUF_EMPTY;
+        txn_body_encode(&bytes, type, &body);
+        sub_txn_encode(&subs, &(struct sub_txn){ type, { bytes.data, (int32_t)bytes.len } });
+        buf_fini(&bytes);
+    }
+    struct txn txn = { .hdr = { .zxid = zxid, .time_ms = 5, .type = OP_MULTI } };
+    txn.body.multi.txns = (struct vec){ count, { subs.data, (int32_t)subs.len } };
+    txn_encode(entry, &txn);
+    buf_fini(&subs);
+}
+
+/* Returns the id after that first txn. The lineage must not depend on whether it is applied yet. */
+static int64_t id_after(const char *const *ops, int32_t count)
+{
+    struct data_tree *t = data_tree_new(&(struct data_tree_config){ 0 });
+    struct buf entry = BUF_EMPTY;
+    struct history h;
+    struct txn txn;
+    encode_multi(&entry, 2, ops, count);
+    history_init(&h, 0, 0);
+    history_append(&h, 2, entry.data, entry.len);
+    const struct lineage logged = lineage_of(t, &h);
+    assert_true(txn_decode(entry.data, entry.len, &txn));
+    data_tree_apply(t, &txn, NULL);
+    history_reset(&h, 2);
+    const struct lineage applied = lineage_of(t, &h);
+    assert_true(logged.is_known && applied.is_known);
+    assert_int_equal(logged.root_changes, applied.root_changes);
+    assert_int_equal(identity_of_origin(logged.origin), identity_of_origin(applied.origin));
+    int64_t id = derive(t);
+    history_fini(&h);
+    buf_fini(&entry);
+    data_tree_free(t);
+    return id;
+}
+
+static void test_every_first_write_gives_an_id(void **state)
+{
+    (void)state;
+    const char *const import[] = { "+/a", "+/b", "+/.scratch", "-/.scratch" };
+    const char *const system[] = { "+/zookeeper/quota/a", "-/zookeeper/quota/a" };
+    assert_int_equal(id_after(import, 1), id_of("/a", 5, 1, derive));
+    assert_true(identity_is_full(id_after(import, 4)));
+    assert_true(identity_is_full(id_after(import + 2, 2)));
+    assert_int_not_equal(id_after(import, 4), id_after(import, 2));
+    assert_int_equal(id_after(system, 2), PARTIAL + 1);
+}
+
+static void test_I5_a_leader_that_lacks_committed_data_is_recognised(void **state)
+{
+    (void)state;
+    const struct origin origin = { 2, 0xaaa << 8 };
+    const struct lineage unused = { true, { 0 }, 0 };
+    const struct lineage begun = { true, origin, 2 };
+    const struct lineage old = { true, { 0 }, 40 };
+    const struct lineage silent = { 0 };
+    assert_true(lineage_lacks(&unused, 0, ID_A));
+    assert_true(lineage_lacks(&unused, 0, PARTIAL + 1));
+    assert_true(lineage_lacks(&begun, 0, ID_B));
+    assert_true(lineage_lacks(&begun, ID_A, PARTIAL + 40));
+    assert_false(lineage_lacks(&begun, 0, ID_A));
+    assert_false(lineage_lacks(&old, 0, ID_A));
+    assert_false(lineage_lacks(&old, ID_A, PARTIAL + 40));
+    assert_false(lineage_lacks(&unused, 0, 0));
+    assert_false(lineage_lacks(&silent, 0, ID_A));
+
+    struct buf text = BUF_EMPTY;
+    lineage_print(&begun, &text);
+    char *line = buf_take_str(&text);
+    assert_string_equal(line, "\n#lineage=1,2,100000000000aaa,2");
+    const struct lineage parsed = lineage_parse(slice_of_str(line));
+    assert_int_equal(identity_of_origin(parsed.origin), ID_A);
+    assert_int_equal(parsed.root_changes, 2);
+    free(line);
+}
+
 static void test_verdicts(void **state)
 {
     (void)state;
@@ -85,6 +178,7 @@ static void test_verdicts(void **state)
     const struct identity emptied_unknown = { 0, IDENTITY_EMPTY, 9 };
     const struct identity behind = { 0, IDENTITY_UNUSED, 1 };
     const struct identity ahead = { 0, IDENTITY_UNUSED, 9 };
+    const struct identity partial = { PARTIAL + 4, IDENTITY_DATA, 5 };
     const struct identity silent = { 0 };
     const struct {
         const struct identity *own, *other;
@@ -94,10 +188,13 @@ static void test_verdicts(void **state)
         { &a, &emptied_b, IDENTITY_PREVAIL, IDENTITY_YIELD },
         { &a, &ahead, IDENTITY_PREVAIL, IDENTITY_YIELD },
         { &a, &emptied_a, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
-        { &a, &behind, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
+        { &a, &behind, IDENTITY_ACCEPT, IDENTITY_BEHIND },
+        { &partial, &behind, IDENTITY_ACCEPT, IDENTITY_BEHIND },
+        { &partial, &ahead, IDENTITY_PREVAIL, IDENTITY_YIELD },
+        { &partial, &a, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
         { &a, &unknown, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
         { &a, &emptied_unknown, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
-        { &a, &silent, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
+        { &a, &silent, IDENTITY_ACCEPT, IDENTITY_BEHIND },
         { &ahead, &unknown, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
         { &emptied_a, &emptied_b, IDENTITY_ACCEPT, IDENTITY_ACCEPT },
     };
@@ -128,7 +225,7 @@ static void test_the_line_is_parsed_or_ignored(void **state)
         "\n#database=1,100000000000aaa,3,1",
         "\n#database=1,100000000000aaa,2,-1",
         "\n#database=1,100000000000aaa,2,1x",
-        "\n#database=1,200000000000aaa,2,1",
+        "\n#database=1,300000000000aaa,2,1",
         "\n#database=2,100000000000aaa,2,1",
     };
     for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++) {
@@ -141,6 +238,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_id_is_derived_from_the_first_znode),
         cmocka_unit_test(test_a_logged_write_counts_as_data),
+        cmocka_unit_test(test_every_first_write_gives_an_id),
+        cmocka_unit_test(test_I5_a_leader_that_lacks_committed_data_is_recognised),
         cmocka_unit_test(test_verdicts),
         cmocka_unit_test(test_the_line_is_parsed_or_ignored),
     };

@@ -26,8 +26,9 @@ struct fixture {
 static int setup(void **state)
 {
     static struct fixture f;
-    f = (struct fixture){ .in = { .max_zxid = zxid_make(E5, 3), .applied_zxid = zxid_make(E5, 3),
-                                  .size_percent = 33 } };
+    f = (struct fixture){
+        .in = { .max_zxid = zxid_make(E5, 3), .applied_zxid = zxid_make(E5, 3), .size_percent = 33 }
+    };
     history_init(&f.h, zxid_make(E4, 10), 100);
     for (int64_t i = 1; i <= 5; i++) {
         history_append(&f.h, zxid_make(E5, i), "", 1);
@@ -71,7 +72,7 @@ static void expect_nothing_from_disk(const struct fixture *f)
 
 static void disk_has(struct fixture *f, int64_t previous, int64_t first)
 {
-    f->in.disk = (struct log_place){ true, first, previous, 100, 1000 };
+    f->in.disk = (struct log_place){ true, first, previous, 100, 1000, 0 };
 }
 
 static void test_case_1_forced_snap(void **state)
@@ -265,8 +266,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_case_1_forced_snap, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_case_2_equal_gets_what_is_outstanding,
-                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_case_2_equal_gets_what_is_outstanding, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_case_2_the_start_of_an_idle_leaders_epoch, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_case_3_outstanding_is_cut_off_and_proposed_again,

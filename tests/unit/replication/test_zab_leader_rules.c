@@ -282,7 +282,7 @@ static void test_S6_S8_a_diff_from_disk_stands_in_front_of_the_rest(void **state
     assert_int_equal(f.z.actions[asked].until_zxid, 0x40000000a); /* looked through so far */
     assert_false(sends(&f, ZAB_DIFF));
     propose(&f, 1);
-    struct log_place place = { true, 0x400000003, 0x400000002, 10, 1000 };
+    struct log_place place = { true, 0x400000003, 0x400000002, 10, 1000, 0 };
     step(&f, (struct zab_event){ .type = ZAB_ON_LOG_FOUND, .log_found = { -2, &place } });
     int diff = sent(&f, ZAB_DIFF, &p);
     int log = find(&f, ZAB_DO_LOG_SEND);
@@ -318,7 +318,7 @@ static void test_S8_a_diff_that_breaks_off_drops_the_learner(void **state)
     lead_to_broadcast(&f);
     join(&f, -2, 2, 4);
     ack_epoch(&f, -2, 4, 0x400000003);
-    struct log_place place = { true, 0x400000003, 0x400000002, 10, 1000 };
+    struct log_place place = { true, 0x400000003, 0x400000002, 10, 1000, 0 };
     step(&f, (struct zab_event){ .type = ZAB_ON_LOG_FOUND, .log_found = { -2, &place } });
     step(&f, (struct zab_event){ .type = ZAB_ON_LOG_UNREADABLE, .link = -2 });
     assert_int_equal(f.z.actions[find(&f, ZAB_DO_CLOSE)].link, -2);

@@ -11,6 +11,7 @@
 
 #include "common/log.h"
 #include "server/store/epoch_file.h"
+#include "server/store/log_bridge.h"
 #include "server/store/number_file.h"
 #include "server/store/rebuild.h"
 #include "server/store/recovery.h"
@@ -238,15 +239,76 @@ static void test_history_that_a_snapshot_replaces_is_kept_whole(void **state)
     }
 }
 
-static void test_history_that_a_snapshot_continues_is_not_kept(void **state)
+/* The leader shares all of the log, a part of it, or more than its tree has. */
+static void test_S15_the_shared_log_stays_at_any_call(void **state)
+{
+    (void)state;
+    static const int64_t cases[][2] = { { 1000, 50 }, { 0x100000005, 35 }, { 45, 45 } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const int64_t zxid = cases[i][0];
+        const int64_t shared = cases[i][1];
+        bool has_failed = true;
+        for (uint64_t call = 1; has_failed; call++) {
+            struct fake_fs *f = history();
+            int64_t last;
+            put_foreign_snapshot(f, zxid);
+            fake_fs_fail_at(f, call, EIO);
+            int rc = rebuild_after_snap(fake_fs_ops(f), dir, dir, zxid, shared, FRAME_MAX);
+            has_failed = fake_fs_has_failed(f);
+            assert_true(rc == 0 || has_failed);
+            fake_fs_fail_at(f, 0, 0);
+            fake_fs_crash(f, call % 3 * 77);
+            assert_int_equal(recover(f, &last), 0);
+            assert_true(last >= zxid);
+            assert_int_equal(rebuild_after_snap(fake_fs_ops(f), dir, dir, zxid, shared, FRAME_MAX),
+                             0);
+            assert_int_equal(recover(f, &last), 0);
+            assert_int_equal(last, zxid);
+            struct fixture_read kept = fixture_read_log(f, dir, 0);
+            assert_int_equal(kept.first_zxid, 1);
+            assert_int_equal(kept.last_zxid, shared);
+            assert_true(fake_fs_has(f, "/d/version-2/snapshot.1e"));
+            assert_int_equal(fake_fs_has(f, "/d/version-2/snapshot.28"), shared >= 40);
+            fake_fs_free(f);
+        }
+    }
+}
+
+static void test_S15_recovery_does_not_cross_the_gap(void **state)
 {
     (void)state;
     struct fake_fs *f = history();
-    put_foreign_snapshot(f, 0x100000005);
-    put_foreign_snapshot(f, 0x100001000);
-    assert_int_equal(replaced_move_files(fake_fs_ops(f), dir, dir, 0x100001000), 0);
-    assert_int_equal(rebuild_from_snapshot(fake_fs_ops(f), dir, dir, 0x100001000), 0);
-    assert_int_equal(fake_fs_count(f, "/d"), 1);
+    int64_t last;
+    put_foreign_snapshot(f, 1000);
+    assert_int_equal(rebuild_after_snap(fake_fs_ops(f), dir, dir, 1000, 50, FRAME_MAX), 0);
+    write_log(f, 0x100000001, 0x100000003);
+    fake_fs_put(f, "/d/version-2/snapshot.3e8", "damaged", 7);
+    assert_int_equal(recover(f, &last), -ENODATA);
+    fake_fs_free(f);
+}
+
+/* A learner at the snapshot's zxid must not be cut back to the end of the old log. */
+static void test_S8_the_txn_before_a_gap_is_no_predecessor(void **state)
+{
+    (void)state;
+    struct fake_fs *f = history();
+    const struct log_dirs dirs = { fake_fs_ops(f), dir, dir, FRAME_MAX };
+    struct log_place place = { 0 };
+    put_foreign_snapshot(f, 1000);
+    write_log(f, 0x100000001, 0x100000003);
+    assert_int_equal(log_bridge_find(&dirs, 1000, 0, -1, &place), 0);
+    assert_int_equal(place.previous_zxid, 0);
+    assert_int_equal(place.shared_zxid, 1000);
+    /* An interrupted purge has removed the snapshot that showed the gap. */
+    const char *const names[] = { "snapshot.0", "snapshot.1e", "snapshot.28", "snapshot.3e8" };
+    put_foreign_snapshot(f, 0x100000003);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        char *path = fs_join(dir, names[i]);
+        fake_fs_remove(f, path);
+        free(path);
+    }
+    assert_int_equal(log_bridge_find(&dirs, 45, 0x100000002, -1, &place), -ENODATA);
+    assert_int_equal(place.shared_zxid, 45);
     fake_fs_free(f);
 }
 
@@ -300,7 +362,9 @@ int main(void)
         cmocka_unit_test(test_S5_snapshot_replaces_the_history_at_any_call),
         cmocka_unit_test(test_E3_E4_epochs),
         cmocka_unit_test(test_history_that_a_snapshot_replaces_is_kept_whole),
-        cmocka_unit_test(test_history_that_a_snapshot_continues_is_not_kept),
+        cmocka_unit_test(test_S15_the_shared_log_stays_at_any_call),
+        cmocka_unit_test(test_S15_recovery_does_not_cross_the_gap),
+        cmocka_unit_test(test_S8_the_txn_before_a_gap_is_no_predecessor),
         cmocka_unit_test(test_txns_that_are_cut_off_are_kept),
         cmocka_unit_test(test_what_was_kept_goes_after_a_week),
     };
