@@ -5,17 +5,22 @@
 
 #include "common/clock.h"
 #include "common/proto/export.h"
+#include "common/proto/quota_text.h"
 #include "common/xalloc.h"
 #include "server/commands/history_tool.h"
 #include "server/commands/point_text.h"
+#include "server/commands/removal.h"
 #include "server/commands/tools.h"
 #include "server/store/past_tree.h"
 
-enum { OPTION_AT = 256, OPTION_BEFORE };
+enum { OPTION_AT = 256, OPTION_BEFORE, OPTION_BEFORE_DELETE, OPTION_SINCE };
 
 struct export_run {
     struct history_tool tool;
     struct point at;
+    bool is_before_delete;
+    struct point since; /* the last point at which no removal is looked for */
+    struct removal_finder *finder;
     int64_t znode_count;
     int64_t ephemeral_count;
     int64_t typed_count; /* containers and TTL znodes */
@@ -25,26 +30,163 @@ struct export_run {
 static const struct argp_option option_table[] = {
     { "at", OPTION_AT, "POINT", 0, "include the changes up to POINT (default: the whole log)", 0 },
     { "before", OPTION_BEFORE, "POINT", 0, "the same, without the change at POINT", 0 },
+    { "before-delete", OPTION_BEFORE_DELETE, NULL, 0,
+      "just before the removal of PATH, or of a part of it, began", 0 },
+    { "since", OPTION_SINCE, "POINT", 0, "look for that removal only from POINT on", 0 },
     { 0 },
 };
 
 static const char program_doc[] =
-    "Writes the subtree at PATH as it was at a past point, for `zkcli import`. Only reads the "
-    "data directory of ZOO.CFG, which may be Apache's; the server may be running.\v"
-    "POINT is " POINT_FORMS ". `zkserver history` lists the changes with their zxids.";
+    "Writes the subtree at PATH as it was at a past point, for `zkcli import`. Only reads "
+    "SOURCE.\v" DATA_SOURCE_FORMS " POINT is " POINT_FORMS
+    ". `zkserver history` lists the changes with their zxids.";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
     struct export_run *e = state->input;
-    if (key != OPTION_AT && key != OPTION_BEFORE) {
+    if (key == ARGP_KEY_END && e->since.kind != POINT_NONE && !e->is_before_delete) {
+        argp_error(state, "--since needs --before-delete");
+    }
+    if (key == OPTION_SINCE) {
+        e->since = history_tool_parse_point(&e->tool, arg, state);
+        e->since.value--;
+        return 0;
+    }
+    if (key != OPTION_AT && key != OPTION_BEFORE && key != OPTION_BEFORE_DELETE) {
         return history_tool_parse(&e->tool, key, arg, state);
     }
-    if (e->at.kind != POINT_NONE) {
-        argp_error(state, "only one of --at and --before may be given");
+    if (e->at.kind != POINT_NONE || e->is_before_delete) {
+        argp_error(state, "only one of --at, --before and --before-delete may be given");
+    }
+    if (key == OPTION_BEFORE_DELETE) {
+        e->is_before_delete = true;
+        return 0;
     }
     e->at = history_tool_parse_point(&e->tool, arg, state);
     e->at.value -= key == OPTION_BEFORE;
     return 0;
+}
+
+/* ---- --before-delete ------------------------------------------------------------------------- */
+
+static void apply_op(void *tree, const struct txn_op *op)
+{
+    data_tree_apply(tree, &op->txn, NULL);
+}
+
+static int scan_txns(void *arg)
+{
+    struct export_run *e = arg;
+    struct replay *r = &e->tool.replay;
+    struct txn txn;
+    int rc;
+    while ((rc = replay_read(r, &txn)) == 1) {
+        if (e->since.kind == POINT_NONE || point_precedes(e->since, &txn.hdr)) {
+            removal_finder_take(e->finder, r->tree, &txn);
+        }
+        rc = history_tool_apply(&e->tool, &txn, apply_op, r->tree);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return rc != 0 ? rc : history_tool_check_end(&e->tool);
+}
+
+static void note_removal(struct history_tool *t, const char *what, const struct removal *r,
+                         const char *advice)
+{
+    char time[32];
+    clock_format_utc(r->time_ms, time);
+    history_tool_note(
+        t, "%s began at zxid 0x%" PRIx64 ", %s: session=0x%" PRIx64 " deleted=%" PRId64 "%s", what,
+        (uint64_t)r->zxid, time, (uint64_t)r->session_id, r->deleted_count, advice);
+}
+
+static void note_doubts(struct export_run *e, const struct removal *chosen)
+{
+    static const char advice[] = "; to undo that one, pass its zxid to --before";
+    struct history_tool *t = &e->tool;
+    const struct removal *previous = removal_find_previous(chosen);
+    const struct removal *later = removal_find_later(e->finder, chosen);
+    if (previous) {
+        note_removal(t, "an earlier removal", previous, advice);
+    }
+    if (later) {
+        note_removal(t, "a later removal", later, advice);
+    }
+    if (chosen->write_count > 0) {
+        history_tool_note(t,
+                          "writes to %s during the removal are not included: %" PRId64
+                          "; see zkserver history --since=0x%" PRIx64,
+                          t->path, chosen->write_count, (uint64_t)chosen->zxid);
+    }
+}
+
+/* Sets e->at. False after a message. */
+static bool find_removal(struct export_run *e)
+{
+    struct history_tool *t = &e->tool;
+    const struct point first = { e->since.kind, e->since.value + 1 };
+    if (!history_tool_check_not_late(t, "--since", first)) {
+        return false;
+    }
+    e->finder = removal_finder_new(t->path);
+    bool is_complete = history_tool_walk(t, e->since, scan_txns, e);
+    bool has_root = data_tree_find(t->replay.tree, slice_of_str(t->path)) != NULL;
+    const struct removal *chosen = removal_find_best(e->finder, has_root);
+    if (chosen) {
+        note_removal(t, "the removal", chosen, "");
+        note_doubts(e, chosen);
+        e->at = (struct point){ POINT_ZXID, chosen->zxid - 1 };
+    } else {
+        history_tool_note(t, "cannot export %s: this history has no removal of it%s", t->path,
+                          is_complete ? "" : "; try another member");
+    }
+    removal_finder_free(e->finder);
+    return e->at.kind != POINT_NONE;
+}
+
+/* ---- quotas ---------------------------------------------------------------------------------- */
+
+static void put_limit(struct buf *out, const char *option, int64_t limit)
+{
+    if (limit >= 0) {
+        buf_printf(out, " %s %" PRId64, option, limit);
+    }
+}
+
+static void note_quota(struct history_tool *t, const struct znode *limits_node)
+{
+    struct slice text = znode_data(limits_node);
+    struct quota_limits limits = quota_text_parse((const char *)text.data, slice_size(text));
+    struct buf path = BUF_EMPTY;
+    struct buf options = BUF_EMPTY;
+    znode_append_path(limits_node->parent, &path);
+    put_limit(&options, "-n", limits.count);
+    put_limit(&options, "-b", limits.bytes);
+    put_limit(&options, "-N", limits.count_hard);
+    put_limit(&options, "-B", limits.bytes_hard);
+    char *quota_path = buf_take_str(&path);
+    char *option_text = buf_take_str(&options);
+    const char *governed = quota_path + strlen(QUOTA_ROOT);
+    history_tool_note(t, "%s: its quota is not exported; to set it again: setquota%s %s", governed,
+                      option_text, governed);
+    free(option_text);
+    free(quota_path);
+}
+
+/* They are stored outside the subtree. */
+static void note_quotas(struct history_tool *t)
+{
+    char *path = xasprintf(QUOTA_ROOT "%s", strcmp(t->path, "/") == 0 ? "" : t->path);
+    const struct znode *top = data_tree_find(t->replay.tree, slice_of_str(path));
+    for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
+        const struct slice name = { (const uint8_t *)n->name, n->name_len };
+        if (n != top && slice_eq_str(name, QUOTA_LIMITS_NAME)) {
+            note_quota(t, n);
+        }
+    }
+    free(path);
 }
 
 /* ---- the walk, without recursion: a path may have 500,000 components ------------------------- */
@@ -145,6 +287,7 @@ static bool run(struct export_run *e)
         return false;
     }
     put_subtree(e, top);
+    note_quotas(t);
     if (e->typed_count > 0) {
         history_tool_note(t, "%" PRId64 " container or TTL znode%s exported as persistent",
                           e->typed_count, e->typed_count == 1 ? " is" : "s are");
@@ -162,16 +305,13 @@ static bool run(struct export_run *e)
 
 int tool_export(int argc, char **argv)
 {
-    static const struct argp argp = { option_table, parse_option,      "PATH [ZOO.CFG]",
+    static const struct argp argp = { option_table, parse_option,      "PATH [SOURCE]",
                                       program_doc,  tool_target_child, NULL,
                                       NULL };
     struct export_run e = { 0 };
-    struct config *cfg = tool_config_parse(&argp, argc, argv, &e, &e.tool.target);
-    if (!cfg) {
+    if (!data_source_parse(&argp, argc, argv, &e, &e.tool.target, &e.tool.source)) {
         return 2;
     }
-    size_t oldest;
-    int status = history_tool_end(&e.tool, history_tool_begin(&e.tool, cfg, &oldest) && run(&e));
-    config_free(cfg);
-    return status;
+    bool ok = history_tool_begin(&e.tool) && (!e.is_before_delete || find_removal(&e)) && run(&e);
+    return history_tool_end(&e.tool, ok);
 }

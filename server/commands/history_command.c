@@ -9,10 +9,8 @@
 #include "common/xalloc.h"
 #include "server/commands/change_text.h"
 #include "server/commands/history_tool.h"
-#include "server/commands/instance.h"
 #include "server/commands/point_text.h"
 #include "server/commands/tools.h"
-#include "server/store/txnlog_time.h"
 #include "server/tree/ephemerals.h"
 
 enum { OPTION_SINCE = 256, OPTION_UNTIL, OPTION_NO_RECURSION, OPTION_JSON, OPTION_AUDIT_LOG };
@@ -44,9 +42,8 @@ static const struct argp_option option_table[] = {
 };
 
 static const char program_doc[] =
-    "Lists the changes at and below PATH, oldest first. Only reads the data directory of ZOO.CFG, "
-    "which may be Apache's; the server may be running.\v"
-    "POINT is " POINT_FORMS ". `zkserver export --before=ZXID` gives the subtree before a change.";
+    "Lists the changes at and below PATH, oldest first. Only reads SOURCE.\v" DATA_SOURCE_FORMS
+    " POINT is " POINT_FORMS ". `zkserver export --before=ZXID` gives the subtree before a change.";
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
@@ -88,20 +85,19 @@ static bool read_audit_log(struct history_run *h, const char *name)
     return rc == 0;
 }
 
-static bool read_audit_logs(struct history_run *h, const struct config *cfg)
+static bool read_audit_logs(struct history_run *h)
 {
+    const char *path = h->tool.source.audit_log;
     bool ok = true;
     for (size_t i = 0; ok && i < h->audit_log_count; i++) {
         ok = read_audit_log(h, h->audit_logs[i]);
     }
-    if (h->audit_log_count == 0 && cfg->audit_enabled) {
-        char *path = instance_log_path(cfg);
+    if (h->audit_log_count == 0 && path) {
         if (access(path, R_OK) == 0) {
             ok = read_audit_log(h, path);
         } else {
             history_tool_note(&h->tool, "for users and addresses, pass --audit-log=FILE");
         }
-        free(path);
     }
     return ok;
 }
@@ -169,25 +165,26 @@ static void list_ephemerals(struct history_run *h, const struct txn *txn)
 
 /* Lists from the loaded snapshot to the end of the log or to --until, and reads on until no gap can precede that point. 0 or
  * an error of replay.h. */
-static int list_txns(struct history_run *h)
+static int list_txns(void *arg)
 {
+    struct history_run *h = arg;
     struct replay *r = &h->tool.replay;
     struct txn txn;
-    bool is_past = false;
+    bool is_past = h->until.kind == POINT_ZXID && r->zxid >= h->until.value;
     int rc;
+    if (is_past) {
+        return 0;
+    }
     while ((rc = replay_read(r, &txn)) == 1) {
         is_past |= point_precedes(h->until, &txn.hdr);
         h->is_listing |= h->since.kind == POINT_NONE || point_precedes(h->since, &txn.hdr);
         h->is_listing &= !is_past;
         if (txn.hdr.type == OP_CLOSE_SESSION) {
             list_ephemerals(h, &txn);
-            data_tree_apply(r->tree, &txn, NULL);
         }
-        txn_for_each_op(&txn, list_and_apply, h);
+        rc = history_tool_apply(&h->tool, &txn, list_and_apply, h);
         h->done_zxid = txn.hdr.zxid > h->done_zxid ? txn.hdr.zxid : h->done_zxid;
-        rc = replay_check(r, &txn);
         if (rc != 0) {
-            replay_seek(r, r->previous_zxid);
             return rc;
         }
         is_past |= h->until.kind == POINT_ZXID && r->zxid == h->until.value;
@@ -196,87 +193,52 @@ static int list_txns(struct history_run *h)
             return 0;
         }
     }
-    if (rc == 0 && replay_count_snapshots(r, r->zxid) < r->snapshots.count) {
-        return replay_fail(r, -ENODATA, "the log in %s has a gap after zxid 0x%" PRIx64, r->log_dir,
-                           (uint64_t)r->zxid);
-    }
-    if (rc == 0 && r->digest == REPLAY_DIFFERS) {
-        return replay_fail(r, -ENODATA, "the log in %s does not fit its snapshot (digest mismatch)",
-                           r->log_dir);
-    }
-    return rc;
+    return rc != 0 ? rc : history_tool_check_end(&h->tool);
 }
 
-static size_t find_first_snapshot(struct history_run *h, size_t oldest)
+/* False after a message if the range holds nothing of the history, or ends after it. */
+static bool check_range(struct history_run *h)
 {
-    struct replay *r = &h->tool.replay;
-    int64_t zxid = h->since.kind == POINT_ZXID ? h->since.value : -1;
-    if (h->since.kind == POINT_TIME &&
-        txnlog_find_file_at(r->options.fs, r->log_dir, h->since.value, &zxid) != 0) {
-        return oldest;
+    struct history_tool *t = &h->tool;
+    const struct point first = { h->since.kind, h->since.value + 1 };
+    if (!history_tool_check_not_late(t, "--since", first) ||
+        !history_tool_check_not_late(t, "--until", h->until)) {
+        return false;
     }
-    size_t count = replay_count_snapshots(r, zxid);
-    return count > oldest ? count - 1 : oldest;
+    if (history_tool_is_early(t, h->until)) {
+        history_tool_note(t, "--until is before the start of the history");
+        return false;
+    }
+    if (first.kind != POINT_NONE && first.kind == h->until.kind && first.value > h->until.value) {
+        history_tool_note(t, "--since is after --until");
+        return false;
+    }
+    return true;
 }
 
-/* After a gap the list continues at the next snapshot. False if it is incomplete. */
-static bool list_changes(struct history_run *h, size_t oldest)
+/* False after a message if --since asks for changes that have been purged. */
+static bool check_start(struct history_run *h)
 {
-    struct replay *r = &h->tool.replay;
-    size_t index = find_first_snapshot(h, oldest);
-    bool ok = true;
-    int rc = replay_load(r, index);
-    while (rc == -EBADMSG && index > oldest) { /* Apache's server may still be writing it */
-        rc = replay_load(r, --index);
+    struct history_tool *t = &h->tool;
+    struct point since = h->since;
+    if (since.kind == POINT_TIME) {
+        since.value++;
     }
-    for (;;) {
-        bool is_loaded = rc == 0;
-        rc = is_loaded ? list_txns(h) : rc;
-        if (rc == 0) {
-            return ok;
-        }
-        ok = false;
-        history_tool_note(&h->tool, "changes are missing: %s", r->error);
-        index = is_loaded ? replay_count_snapshots(r, r->zxid) : index + 1;
-        if (index == r->snapshots.count) {
-            return false;
-        }
-        history_tool_note(&h->tool, "continuing after zxid 0x%" PRIx64,
-                          (uint64_t)r->snapshots.files[index].zxid);
-        rc = replay_load(r, index);
+    if (t->replay.snapshots.files[t->oldest].zxid == 0 || !history_tool_is_early(t, since)) {
+        return true;
     }
+    history_tool_note(t, "changes may be missing: --since is before the start of the history");
+    return false;
 }
 
-static bool is_before_history(const struct history_run *h, struct point p, int64_t oldest_zxid)
+static int run(struct history_run *h)
 {
-    int64_t oldest_ms = h->tool.oldest_ms;
-    return p.kind == POINT_ZXID
-               ? p.value < oldest_zxid
-               : p.kind == POINT_TIME && (oldest_ms == 0 || p.value + 1 < oldest_ms);
-}
-
-/* False after a message if --since or --until asks for changes that have been purged. */
-static bool check_range(struct history_run *h, size_t oldest)
-{
-    int64_t zxid = h->tool.replay.snapshots.files[oldest].zxid;
-    bool is_early =
-        zxid > 0 && is_before_history(h, h->since.kind != POINT_NONE ? h->since : h->until, zxid);
-    if (is_early) {
-        history_tool_note(&h->tool, "changes may be missing: %s is before the start of the history",
-                          h->since.kind != POINT_NONE ? "--since" : "--until");
-    }
-    return !is_early;
-}
-
-static int run(struct history_run *h, const struct config *cfg)
-{
-    size_t oldest;
     h->root = strcmp(h->tool.path, "/") == 0 ? "" : h->tool.path;
     htable_init(&h->identities);
-    bool ok = history_tool_begin(&h->tool, cfg, &oldest) && read_audit_logs(h, cfg);
+    bool ok = history_tool_begin(&h->tool) && check_range(h) && read_audit_logs(h);
     if (ok) {
-        bool is_in_range = check_range(h, oldest);
-        ok = list_changes(h, oldest) && is_in_range;
+        bool has_start = check_start(h);
+        ok = history_tool_walk(&h->tool, h->since, list_txns, h) && has_start;
     }
     if (ok && !h->has_listed) {
         history_tool_note(&h->tool, "no change of %s found", h->tool.path);
@@ -287,15 +249,13 @@ static int run(struct history_run *h, const struct config *cfg)
 
 int tool_history(int argc, char **argv)
 {
-    static const struct argp argp = { option_table, parse_option,      "PATH [ZOO.CFG]",
+    static const struct argp argp = { option_table, parse_option,      "PATH [SOURCE]",
                                       program_doc,  tool_target_child, NULL,
                                       NULL };
     struct history_run h = { .audit_logs = xcalloc((size_t)argc, sizeof(char *)) };
-    struct config *cfg = tool_config_parse(&argp, argc, argv, &h, &h.tool.target);
     int status = 2;
-    if (cfg) {
-        status = run(&h, cfg);
-        config_free(cfg);
+    if (data_source_parse(&argp, argc, argv, &h, &h.tool.target, &h.tool.source)) {
+        status = run(&h);
     }
     free(h.audit_logs);
     return status;

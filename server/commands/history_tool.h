@@ -2,14 +2,16 @@
 #ifndef SERVER_COMMANDS_HISTORY_TOOL_H
 #define SERVER_COMMANDS_HISTORY_TOOL_H
 
-/* What `zkserver history` and `zkserver export` share: the arguments PATH [ZOO.CFG], the replay, and output. */
+/* What `zkserver history` and `zkserver export` share: the arguments PATH [SOURCE], the replay, and output. */
+#include "server/commands/data_source.h"
 #include "server/commands/file_progress.h"
-#include "server/commands/tool_config.h"
-#include "server/store/replay.h"
+#include "server/tree/txn_ops.h"
 
 struct history_tool {
     struct tool_target target;
+    struct data_source source;
     const char *path; /* valid */
+    size_t oldest;    /* index of the snapshot at which the history begins */
     int64_t now_ms;
     int64_t oldest_ms; /* the time of the first txn in the history; 0: it has none */
     struct file_progress progress;
@@ -24,9 +26,26 @@ error_t history_tool_parse(struct history_tool *t, int key, char *arg, struct ar
 struct point history_tool_parse_point(const struct history_tool *t, const char *arg,
                                       struct argp_state *state);
 
-/* Opens the data directory, prints how far back it reaches, and sets *oldest to the snapshot at that point. False after it has
- * printed an error. Call history_tool_end in any case. */
-bool history_tool_begin(struct history_tool *t, const struct config *cfg, size_t *oldest);
+/* Opens the source and prints how far back it reaches. False after it has printed an error. Call history_tool_end in
+ * any case. */
+bool history_tool_begin(struct history_tool *t);
+
+/* Whether the point is before the start of the history. */
+bool history_tool_is_early(const struct history_tool *t, struct point p);
+/* False, after a note that names the option, if the point is in the future or after the last zxid. */
+bool history_tool_check_not_late(struct history_tool *t, const char *option, struct point p);
+
+/* Replays from the loaded snapshot as far as it wants to. Returns 0 or an error of replay.h. */
+typedef int history_stretch_fn(void *arg);
+/* Applies the txn that was read, op by op through fn, which must apply each op. Returns as replay_check; after an error
+ * the position is before the txn. */
+int history_tool_apply(struct history_tool *t, const struct txn *txn, txn_op_fn *fn, void *arg);
+/* At the end of the log: 0, or the error if a snapshot shows that txns are missing. */
+int history_tool_check_end(struct history_tool *t);
+/* Loads the last snapshot before `since` and calls fn; after a gap, again from the next snapshot. False, after a note, if
+ * changes of the subtree may be missing. */
+bool history_tool_walk(struct history_tool *t, struct point since, history_stretch_fn *fn, void *arg);
+
 /* Writes t->out once it is large. False if output has failed. */
 bool history_tool_drain(struct history_tool *t);
 /* Prints a line on standard error, after all output so far. */

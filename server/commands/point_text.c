@@ -7,6 +7,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "server/core/zxid.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static const char no_point[] = "is not " POINT_FORMS;
+
 /* Returns what follows the number, or NULL. */
 static const char *parse_number(const char *text, int base, int64_t *value)
 {
@@ -16,62 +22,284 @@ static const char *parse_number(const char *text, int base, int64_t *value)
     return errno == 0 && isdigit((unsigned char)text[0]) ? end : NULL;
 }
 
-static bool parse_age(const char *text, int64_t now_ms, int64_t *wall_ms)
+static const char *skip_blanks(const char *at)
 {
-    static const char units[] = "smhd";
-    static const int64_t unit_ms[] = { 1000, 60000, 3600000, 86400000 };
-    int64_t count;
-    const char *rest = parse_number(text, 10, &count);
-    const char *unit = rest && rest[0] && !rest[1] ? strchr(units, rest[0]) : NULL;
-    if (!unit || count > now_ms / unit_ms[unit - units]) {
-        return false;
-    }
-    *wall_ms = now_ms - count * unit_ms[unit - units];
-    return true;
+    return at + strspn(at, " \t\r\n");
 }
 
-/* HH:MM[:SS[.fraction]] */
-static const char *parse_clock(const char *at, struct tm *tm, int *ms)
+static size_t word_length(const char *at)
 {
-    at = strptime(at, "%H:%M", tm);
-    if (at && *at == ':') {
-        at = strptime(at, ":%S", tm);
-        if (at && (*at == '.' || *at == ',') && isdigit((unsigned char)at[1])) {
-            at++;
-            for (int weight = 100; isdigit((unsigned char)*at); at++, weight /= 10) {
-                *ms += (*at - '0') * weight;
-            }
+    size_t len = 0;
+    while (isalpha((unsigned char)at[len])) {
+        len++;
+    }
+    return len;
+}
+
+/* Reads ".123" if it is there. */
+static const char *parse_fraction(const char *at, int *ms)
+{
+    if ((*at == '.' || *at == ',') && isdigit((unsigned char)at[1])) {
+        at++;
+        for (int weight = 100; isdigit((unsigned char)*at); at++, weight /= 10) {
+            *ms += (*at - '0') * weight;
         }
     }
     return at;
 }
 
-static bool parse_time(const char *text, int64_t *wall_ms)
+/* ---- numbers --------------------------------------------------------------------------------- */
+
+/* 20260131, 202601311200 or 20260131120000 */
+static bool looks_like_date(int64_t number)
 {
-    struct tm tm = { .tm_isdst = -1 };
-    int ms = 0;
-    const char *at = strptime(text, "%Y-%m-%d", &tm);
-    if (at && (*at == 'T' || *at == ' ')) {
-        at = parse_clock(at + 1, &tm, &ms);
+    for (int fields = 0; fields < 3 && number > 99999999; fields++) {
+        number /= 100;
     }
-    bool has_zone = at && *at;
-    if (has_zone) {
-        at = strcmp(at, " UTC") == 0 ? "" : strptime(at, "%z", &tm);
-    }
-    if (!at || *at) {
-        return false;
-    }
-    const struct tm given = tm;
-    int64_t seconds = has_zone ? timegm(&tm) - given.tm_gmtoff : mktime(&tm);
-    *wall_ms = seconds * 1000 + ms;
-    /* Both functions normalize February 30, and the hour that daylight saving time skips. */
-    return tm.tm_mday == given.tm_mday && tm.tm_hour == given.tm_hour;
+    int64_t month = number / 100 % 100;
+    int64_t day = number % 100;
+    return number >= 20000101 && number <= 20991231 && month >= 1 && month <= 12 && day >= 1 &&
+           day <= 31;
 }
 
-bool point_parse(const char *text, int64_t now_ms, struct point *out)
+/* From 2001 to ten years ahead, in seconds or finer. */
+static bool looks_like_unix_time(int64_t number, int64_t now_ms)
 {
-    const char *rest = parse_number(text, strncasecmp(text, "0x", 2) == 0 ? 16 : 10, &out->value);
-    out->kind = rest && !*rest ? POINT_ZXID : POINT_TIME;
-    return out->kind == POINT_ZXID || parse_age(text, now_ms, &out->value) ||
-           parse_time(text, &out->value);
+    for (; number >= 1000000000; number /= 1000) {
+        if (number <= now_ms / 1000 + 10 * 365 * 86400) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *check_decimal_zxid(int64_t number, int64_t now_ms)
+{
+    /* One time in 256 has so low a counter, but most zxids of an ensemble do. */
+    if (zxid_epoch(number) > 0 && zxid_counter(number) < 1 << 24) {
+        return NULL;
+    }
+    if (looks_like_date(number)) {
+        return "looks like a date: write it as 2026-01-31T12:00, or a zxid in hexadecimal with 0x";
+    }
+    if (looks_like_unix_time(number, now_ms)) {
+        return "looks like a Unix time: write it as @SECONDS, or a zxid in hexadecimal with 0x";
+    }
+    return NULL;
+}
+
+static const char *parse_unix_time(const char *text, int64_t *wall_ms)
+{
+    int64_t seconds;
+    int ms = 0;
+    const char *at = parse_number(text, 10, &seconds);
+    if (!at || *parse_fraction(at, &ms) || seconds >= INT64_MAX / 1000) {
+        return no_point;
+    }
+    *wall_ms = seconds * 1000 + ms;
+    return NULL;
+}
+
+/* ---- ages ------------------------------------------------------------------------------------ */
+
+/* 0 if the word is no unit. "M" is none, because it means months elsewhere. */
+static int64_t find_unit_ms(const char *word, size_t len)
+{
+    static const struct {
+        const char *names[5];
+        int64_t ms;
+    } units[] = {
+        { { "ms" }, 1 },
+        { { "s", "sec", "secs", "second", "seconds" }, 1000 },
+        { { "m", "min", "mins", "minute", "minutes" }, 60000 },
+        { { "h", "hr", "hrs", "hour", "hours" }, 3600000 },
+        { { "d", "day", "days" }, 86400000 },
+        { { "w", "week", "weeks" }, 604800000 },
+    };
+    for (size_t i = 0; i < COUNT(units); i++) {
+        for (size_t k = 0; k < COUNT(units[i].names) && units[i].names[k]; k++) {
+            if (strlen(units[i].names[k]) == len && strncmp(units[i].names[k], word, len) == 0) {
+                return units[i].ms;
+            }
+        }
+    }
+    return 0;
+}
+
+/* 10m, 1h30m, -1.5h, "2 days ago" */
+static bool parse_age(const char *at, int64_t now_ms, int64_t *wall_ms)
+{
+    *wall_ms = now_ms;
+    if (*at == '-') {
+        at++;
+    }
+    do {
+        int64_t count;
+        int thousandths = 0;
+        at = parse_number(at, 10, &count);
+        if (!at) {
+            return false;
+        }
+        at = skip_blanks(parse_fraction(at, &thousandths));
+        int64_t unit_ms = find_unit_ms(at, word_length(at));
+        if (unit_ms == 0 || count > *wall_ms / unit_ms) {
+            return false;
+        }
+        *wall_ms -= count * unit_ms + thousandths * unit_ms / 1000;
+        at = skip_blanks(at + word_length(at));
+    } while (*at && strcmp(at, "ago") != 0);
+    return true;
+}
+
+/* ---- times ----------------------------------------------------------------------------------- */
+
+/* The parts of a time, which date(1) prints in an order that depends on the locale. */
+struct parts {
+    struct tm tm; /* -1 in year, month, day, weekday and hour: not read yet */
+    int ms;
+    bool has_offset;
+    const char *zone; /* an abbreviation such as CET; NULL: none */
+};
+
+/* HH:MM[:SS[.fraction]] */
+static const char *parse_clock(const char *at, struct parts *p)
+{
+    at = p->tm.tm_hour < 0 ? strptime(at, "%H:%M", &p->tm) : NULL;
+    if (at && *at == ':') {
+        at = strptime(at, ":%S", &p->tm);
+        at = at ? parse_fraction(at, &p->ms) : NULL;
+    }
+    return at;
+}
+
+static const char *parse_digits(const char *at, struct parts *p)
+{
+    int64_t number;
+    struct tm date = { 0 };
+    const char *end = parse_number(at, 10, &number);
+    if (!end || *end == ':') {
+        return parse_clock(at, p);
+    }
+    if (*end == '-' && end - at == 4 && p->tm.tm_year < 0 && p->tm.tm_mon < 0) {
+        end = strptime(at, "%Y-%m-%d", &date);
+        p->tm.tm_year = date.tm_year;
+        p->tm.tm_mon = date.tm_mon;
+        p->tm.tm_mday = date.tm_mday;
+        return end && *end == 'T' ? parse_clock(end + 1, p) : end;
+    }
+    if (end - at == 4 && p->tm.tm_year < 0) {
+        p->tm.tm_year = (int)number - 1900;
+    } else if (end - at <= 2 && p->tm.tm_mday < 0) {
+        p->tm.tm_mday = (int)number;
+    } else {
+        return NULL;
+    }
+    return end;
+}
+
+static bool is_word(const char *at, const char *word)
+{
+    return word_length(at) == strlen(word) && strncasecmp(at, word, strlen(word)) == 0;
+}
+
+static const char *parse_word(const char *at, struct parts *p)
+{
+    const char *end = at + word_length(at);
+    struct tm *tm = &p->tm;
+    struct tm name = { 0 };
+    if (tm->tm_wday < 0 && strptime(at, "%a", &name) == end) {
+        tm->tm_wday = name.tm_wday;
+    } else if (tm->tm_mon < 0 && strptime(at, "%b", &name) == end) {
+        tm->tm_mon = name.tm_mon;
+    } else if (is_word(at, "AM") || is_word(at, "PM")) {
+        if (tm->tm_hour < 1 || tm->tm_hour > 12) {
+            return NULL;
+        }
+        tm->tm_hour = tm->tm_hour % 12 + (is_word(at, "PM") ? 12 : 0);
+    } else if (p->zone || tm->tm_hour < 0) {
+        return NULL;
+    } else {
+        p->zone = at;
+    }
+    return end;
+}
+
+static bool parse_parts(const char *at, struct parts *p)
+{
+    while (at && *(at += strspn(at, " ,\t\r\n"))) {
+        if (isdigit((unsigned char)*at)) {
+            at = parse_digits(at, p);
+        } else if (isalpha((unsigned char)*at)) {
+            at = parse_word(at, p);
+        } else if ((*at == '+' || *at == '-') && p->tm.tm_hour >= 0 && !p->has_offset) {
+            at = strptime(at, "%z", &p->tm);
+            p->has_offset = true;
+        } else {
+            return false;
+        }
+    }
+    if (p->tm.tm_hour < 0) {
+        p->tm.tm_hour = 0;
+    }
+    return at && p->tm.tm_year >= 0 && p->tm.tm_mon >= 0 && p->tm.tm_mday >= 0;
+}
+
+/* mktime and timegm normalize February 30, and the hour that daylight saving time skips. */
+static bool is_unchanged(const struct tm *given, const struct tm *tm)
+{
+    return tm->tm_mday == given->tm_mday && tm->tm_hour == given->tm_hour &&
+           (given->tm_wday < 0 || tm->tm_wday == given->tm_wday);
+}
+
+/* An abbreviation is not unique, so only those of the local zone are known. */
+static const char *convert_local(const struct parts *p, int64_t *seconds)
+{
+    for (int is_dst = -1; is_dst <= (p->zone ? 1 : -1); is_dst++) {
+        struct tm tm = p->tm;
+        tm.tm_isdst = is_dst;
+        *seconds = mktime(&tm);
+        if (is_unchanged(&p->tm, &tm) && (!p->zone || is_word(p->zone, tm.tm_zone))) {
+            return NULL;
+        }
+    }
+    return p->zone ? "is not a time of the local zone or of UTC: give an offset such as +01:00"
+                   : no_point;
+}
+
+static const char *parse_time(const char *text, int64_t *wall_ms)
+{
+    struct parts p = {
+        .tm = { .tm_year = -1, .tm_mon = -1, .tm_mday = -1, .tm_wday = -1, .tm_hour = -1 }
+    };
+    if (!parse_parts(text, &p)) {
+        return no_point;
+    }
+    bool is_utc =
+        p.zone && (is_word(p.zone, "Z") || is_word(p.zone, "UTC") || is_word(p.zone, "GMT"));
+    const char *error = NULL;
+    int64_t seconds;
+    if (p.has_offset || is_utc) {
+        struct tm tm = p.tm;
+        seconds = timegm(&tm) - p.tm.tm_gmtoff;
+        error = is_unchanged(&p.tm, &tm) ? NULL : no_point;
+    } else {
+        error = convert_local(&p, &seconds);
+    }
+    *wall_ms = seconds * 1000 + p.ms;
+    return error;
+}
+
+const char *point_parse(const char *text, int64_t now_ms, struct point *out)
+{
+    bool is_hex = strncasecmp(text, "0x", 2) == 0;
+    const char *rest = parse_number(text, is_hex ? 16 : 10, &out->value);
+    if (rest && !*rest) {
+        out->kind = POINT_ZXID;
+        return is_hex ? NULL : check_decimal_zxid(out->value, now_ms);
+    }
+    out->kind = POINT_TIME;
+    if (text[0] == '@') {
+        return parse_unix_time(text + 1, &out->value);
+    }
+    return parse_age(text, now_ms, &out->value) ? NULL : parse_time(text, &out->value);
 }

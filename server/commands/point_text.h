@@ -6,10 +6,11 @@
 #include "server/store/replay.h"
 
 #define POINT_FORMS                                                                                \
-    "a zxid (0x1f), a time (2026-01-31T12:00:00.123Z; local without a zone) or an age (10m; "      \
-    "units s, m, h, d)"
+    "a zxid (0x1f), an age (10min, 1h30m) or a time (2026-01-31T12:00:00.123Z, @SECONDS or the "   \
+    "output of date; local without a zone)"
 
-/* False if the text has none of POINT_FORMS. A number without 0x is a decimal zxid. */
-bool point_parse(const char *text, int64_t now_ms, struct point *out);
+/* Returns NULL, or why the text is no point: static text that continues a sentence which begins with it. A number
+ * without 0x is a decimal zxid, unless it looks like a date or a Unix time. */
+const char *point_parse(const char *text, int64_t now_ms, struct point *out);
 
 #endif

@@ -643,7 +643,21 @@ static bool settle(struct load *l)
     return (quorum_config_finish(l->cfg->members, 0, &error) || fail(l, 0, "%s", error)) && ok;
 }
 
-struct config *config_parse(const char *text, size_t len, const char *name,
+static bool take_storage_entry(struct load *l, const char *full_name, const char *value)
+{
+    static const char *const names[] = { "dataDir", "dataLogDir", "jute.maxbuffer",
+                                         "digest.enabled", "audit.enable" };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strcmp(without_prefix(full_name), names[i]) == 0) {
+            return take_entry(l, full_name, value);
+        }
+    }
+    return true;
+}
+
+enum scope { SCOPE_ALL, SCOPE_STORAGE };
+
+static struct config *parse(const char *text, size_t len, const char *name, enum scope scope,
                             struct config_report *report)
 {
     struct load l = { .name = name, .report = report };
@@ -654,11 +668,16 @@ struct config *config_parse(const char *text, size_t len, const char *name,
     l.cfg = xcalloc(1, sizeof(*l.cfg));
     l.cfg->members = quorum_config_new();
     l.lines = xcalloc(config_key_count, sizeof(*l.lines));
-    bool is_read = set_defaults(&l) && for_each_entry(&l, text, len, take_entry) &&
-                   for_each_entry(&l, text, len, annotate_entry);
+    bool is_read = set_defaults(&l);
+    if (scope == SCOPE_STORAGE) {
+        is_read = is_read && for_each_entry(&l, text, len, take_storage_entry);
+    } else {
+        is_read = is_read && for_each_entry(&l, text, len, take_entry) &&
+                  for_each_entry(&l, text, len, annotate_entry);
+    }
     /* A missing dataDir is told in any case; the rest means nothing while a value is wrong. */
     bool has_dirs = settle_dirs(&l);
-    bool ok = is_read && settle(&l) && has_dirs;
+    bool ok = is_read && (scope == SCOPE_STORAGE || settle(&l)) && has_dirs;
     free(l.lines);
     if (!ok) {
         config_free(l.cfg);
@@ -667,7 +686,13 @@ struct config *config_parse(const char *text, size_t len, const char *name,
     return l.cfg;
 }
 
-struct config *config_load(const char *path, struct config_report *report)
+struct config *config_parse(const char *text, size_t len, const char *name,
+                            struct config_report *report)
+{
+    return parse(text, len, name, SCOPE_ALL, report);
+}
+
+static struct config *load(const char *path, enum scope scope, struct config_report *report)
 {
     struct config *cfg = NULL;
     char *text = secure_memory_new(CONFIG_FILE_BYTES_MAX);
@@ -677,9 +702,9 @@ struct config *config_load(const char *path, struct config_report *report)
                     xasprintf("%s: %s%s", path, strerror((int)-status),
                               status == -ENOENT ? "; `man zoo.cfg` has one to begin with" : ""));
     } else {
-        cfg = config_parse(text, (size_t)status, path, report);
+        cfg = parse(text, (size_t)status, path, scope, report);
     }
-    if (cfg) {
+    if (cfg && scope == SCOPE_ALL) {
         char *error = NULL;
         cfg->path = realpath(path, NULL);
         if (!cfg->path || !config_dynamic_load(cfg, &error)) {
@@ -691,6 +716,16 @@ struct config *config_load(const char *path, struct config_report *report)
     }
     secure_memory_free(text, CONFIG_FILE_BYTES_MAX);
     return cfg;
+}
+
+struct config *config_load(const char *path, struct config_report *report)
+{
+    return load(path, SCOPE_ALL, report);
+}
+
+struct config *config_load_storage(const char *path, struct config_report *report)
+{
+    return load(path, SCOPE_STORAGE, report);
 }
 
 static void free_family(struct config_family *family)

@@ -181,6 +181,9 @@ void config_report_fini(struct config_report *report);
 
 /* Reads the file. NULL on failure, and report->errors say why. Free with config_free. */
 struct config *config_load(const char *path, struct config_report *report);
+/* For tools that only read data files: takes dataDir, dataLogDir, jute.maxbuffer, digest.enabled and audit.enable, and
+ * leaves all other keys at their defaults. path is not set. */
+struct config *config_load_storage(const char *path, struct config_report *report);
 /* The same from memory; name stands for the file in messages. The text may hold any bytes. */
 struct config *config_parse(const char *text, size_t len, const char *name,
                             struct config_report *report);

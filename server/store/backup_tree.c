@@ -30,6 +30,18 @@ static int find_zxid(const struct fsops *fs, const char *dir, const struct versi
     return *zxid > 0 ? 0 : snapshot_read(fs, dir, file, &sink, &unused);
 }
 
+int backup_find_zxid(const struct fsops *fs, const char *dir, const struct version_file *file,
+                     int64_t *zxid, const char **reason)
+{
+    int64_t newest = 0;
+    struct snapshot_sink sink = { .arg = &newest, .node = look_at_node };
+    struct snapshot_info info = { 0 };
+    int rc = snapshot_read(fs, dir, file, &sink, &info);
+    *zxid = info.last_zxid > 0 ? info.last_zxid : newest;
+    *reason = info.reason;
+    return rc;
+}
+
 /* ---- reading --------------------------------------------------------------------------------- */
 
 static bool is_nobodys(void *arg, int64_t session_id)

@@ -27,4 +27,8 @@ void backup_tree_fini(struct backup_tree *backup);
 int backup_tree_write(const struct backup_tree *backup, const struct fsops *fs, const char *dir,
                       int64_t zxid);
 
+/* Reads the zxid of a snapshot whose name does not have it. 0 or -errno; *reason is static text, or NULL. */
+int backup_find_zxid(const struct fsops *fs, const char *dir, const struct version_file *file,
+                     int64_t *zxid, const char **reason);
+
 #endif

@@ -10,7 +10,6 @@
 #include "common/proto/path.h"
 #include "common/xalloc.h"
 #include "server/core/zxid.h"
-#include "server/store/txnlog_time.h"
 #include "server/tree/txn_ops.h"
 
 struct target {
@@ -39,8 +38,7 @@ static int read_until(struct replay *r, struct point at, int64_t *zxid)
 static int find_time(struct replay *r, struct point at, struct target *t)
 {
     int64_t zxid;
-    int rc = txnlog_find_file_at(r->options.fs, r->log_dir,
-                                 at.kind == POINT_NONE ? INT64_MAX : at.value, &zxid);
+    int rc = replay_find_file_at(r, at.kind == POINT_NONE ? INT64_MAX : at.value, &zxid);
     if (rc != 0) {
         return replay_fail(r, rc, "cannot read the log in %s: %s", r->log_dir, strerror(-rc));
     }
@@ -77,20 +75,12 @@ static int find_time(struct replay *r, struct point at, struct target *t)
 
 static bool has_later_stat(const struct znode *top, int64_t zxid)
 {
-    for (const struct znode *n = top; n;) {
+    for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
         /* The zxids of /zookeeper/config are not those of txns. */
         if (!n->undigested &&
             (n->stat.czxid > zxid || n->stat.mzxid > zxid || n->stat.pzxid > zxid)) {
             return true;
         }
-        if (n->first_child) {
-            n = n->first_child;
-            continue;
-        }
-        while (n != top && !n->next_sibling) {
-            n = n->parent;
-        }
-        n = n == top ? NULL : n->next_sibling;
     }
     return false;
 }
@@ -233,6 +223,57 @@ static int load_target(struct replay *r, struct target t, const char *root, stru
     return rc == UNSUITABLE ? -ERANGE : rc;
 }
 
+/* ---- a point in a gap ------------------------------------------------------------------------ */
+
+/* Whether the point lies between the last txn of a stretch of the log, *end_zxid, and the first one after the snapshot
+ * at *index, which a leader has sent. */
+static bool find_gap(struct replay *r, struct point at, int64_t *end_zxid, size_t *index)
+{
+    struct txn txn;
+    size_t count = replay_count_snapshots(r, at.value);
+    *end_zxid = count > 0 ? r->snapshots.files[count - 1].zxid : -1;
+    if ((at.kind == POINT_TIME && replay_find_file_at(r, at.value, end_zxid) != 0) ||
+        *end_zxid < 0) {
+        return false;
+    }
+    replay_seek(r, *end_zxid);
+    int rc = read_until(r, at, end_zxid);
+    size_t first = replay_count_snapshots(r, *end_zxid);
+    size_t end = rc == 1 ? replay_count_snapshots(r, r->zxid - 1) : r->snapshots.count;
+    for (*index = first; *index < end; ++*index) {
+        replay_seek(r, r->snapshots.files[*index].zxid);
+        rc = replay_read(r, &txn);
+        size_t next = rc == 1 ? replay_count_snapshots(r, r->zxid - 1) : r->snapshots.count;
+        if (rc >= 0 && next == *index + 1) {
+            bool is_after = at.kind == POINT_ZXID && at.value > r->snapshots.files[*index].zxid;
+            return !is_after && (rc == 0 || point_precedes(at, &txn.hdr));
+        }
+    }
+    return false;
+}
+
+/* The subtree is known throughout a gap if it is the same on both sides. */
+static int load_across_gap(struct replay *r, struct point at, const char *root,
+                           struct past_tree *out)
+{
+    int64_t end_zxid;
+    size_t index;
+    char *error = xstrdup(r->error);
+    int rc = -ENODATA;
+    if (find_gap(r, at, &end_zxid, &index) && replay_load(r, index) == 0) {
+        uint64_t sum = replay_sum_subtree(r, root);
+        if (sum != 0 && load_target(r, (struct target){ end_zxid, end_zxid }, root, out) == 0 &&
+            replay_sum_subtree(r, root) == sum) {
+            rc = 0;
+        }
+    }
+    if (rc != 0) {
+        replay_fail(r, rc, "%s", error);
+    }
+    free(error);
+    return rc;
+}
+
 int past_tree_load(struct replay *r, struct point at, const char *root, struct past_tree *out)
 {
     struct target t = { at.value, at.value };
@@ -241,6 +282,9 @@ int past_tree_load(struct replay *r, struct point at, const char *root, struct p
     }
     int rc = at.kind == POINT_ZXID ? 0 : find_time(r, at, &t);
     rc = rc != 0 ? rc : load_target(r, t, root, out);
+    if (rc == -ENODATA && at.kind != POINT_NONE) {
+        rc = load_across_gap(r, at, root, out);
+    }
     if (rc == 0) {
         data_tree_recovered(r->tree);
     }

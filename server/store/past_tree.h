@@ -8,6 +8,8 @@
  * Apache's snapshots are fuzzy: they may hold changes from after their zxid, and so from after the point. The digest in the
  * log proves that a replayed tree has none. Without digests, the subtree is checked against the later txns instead. If it
  * has such a change, an older snapshot is used.
+ *
+ * A point in a gap of the log gives the state before the gap if the subtree is the same after it.
  */
 #include "server/store/replay.h"
 

@@ -8,6 +8,7 @@
 
 #include "common/xalloc.h"
 #include "server/store/snapshot_tree.h"
+#include "server/store/txnlog_time.h"
 
 int replay_fail(struct replay *r, int rc, const char *fmt, ...)
 {
@@ -20,21 +21,53 @@ int replay_fail(struct replay *r, int rc, const char *fmt, ...)
     return rc;
 }
 
+/* Snapshots from the branch on are of the history that replaced it. */
+static int find_branch(struct replay *r, const char *dir)
+{
+    struct version_list logs;
+    int rc = version_list_read(r->options.fs, dir, VERSION_LOG, &logs);
+    if (rc != 0) {
+        return replay_fail(r, rc, "cannot list %s: %s", dir, strerror(-rc));
+    }
+    if (logs.count > 0) {
+        r->branch_zxid = logs.files[0].zxid;
+    }
+    version_list_fini(&logs);
+    struct version_list *snapshots = &r->snapshots;
+    while (snapshots->count > 0 && snapshots->files[snapshots->count - 1].zxid >= r->branch_zxid) {
+        free(snapshots->files[--snapshots->count].name);
+    }
+    if (snapshots->count == 0 || r->branch_zxid == INT64_MAX) {
+        return replay_fail(r, -ENOENT,
+                           "%s has no snapshot, and the one before its txns has been purged; "
+                           "zkserver txnlog dump prints them",
+                           dir);
+    }
+    return 0;
+}
+
 int replay_init(struct replay *r, const struct replay_options *options)
 {
+    const struct replay_files *f = &options->files;
     *r = (struct replay){
         .options = *options,
-        .snapshot_dir = fs_join(options->data_dir, "version-2"),
-        .log_dir = fs_join(options->log_dir, "version-2"),
+        .log_dir = f->log_dir ? f->log_dir : f->snapshot_dir,
+        .branch_zxid = INT64_MAX,
         .tree = data_tree_new(&options->tree),
     };
-    struct version_list snapshots;
-    int rc = version_list_read(options->fs, r->snapshot_dir, VERSION_SNAPSHOT, &snapshots);
-    if (rc != 0) {
-        return replay_fail(r, rc, "cannot list %s: %s", r->snapshot_dir, strerror(-rc));
+    if (f->backup) {
+        r->snapshots = (struct version_list){ xmemdup(f->backup, sizeof(*f->backup)), 1 };
+        r->snapshots.files[0].name = xstrdup(f->backup->name);
+        return 0;
     }
-    r->snapshots = snapshots;
-    return snapshots.count > 0 ? 0 : replay_fail(r, -ENOENT, "%s has no snapshot", r->snapshot_dir);
+    int rc = version_list_read(options->fs, f->snapshot_dir, VERSION_SNAPSHOT, &r->snapshots);
+    if (rc != 0) {
+        return replay_fail(r, rc, "cannot list %s: %s", f->snapshot_dir, strerror(-rc));
+    }
+    if (r->snapshots.count == 0) {
+        return replay_fail(r, -ENOENT, "%s has no snapshot", f->snapshot_dir);
+    }
+    return f->branch_dir ? find_branch(r, f->branch_dir) : 0;
 }
 
 void replay_fini(struct replay *r)
@@ -42,9 +75,33 @@ void replay_fini(struct replay *r)
     txnlog_reader_close(r->reader);
     data_tree_free(r->tree);
     version_list_fini(&r->snapshots);
-    free(r->snapshot_dir);
-    free(r->log_dir);
     free(r->error);
+}
+
+int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid)
+{
+    const struct replay_files *f = &r->options.files;
+    int rc = 0;
+    *zxid = -1;
+    if (f->branch_dir) {
+        rc = txnlog_find_file_at(r->options.fs, f->branch_dir, wall_ms, zxid);
+    }
+    if (rc == 0 && *zxid < 0 && f->log_dir) {
+        rc = txnlog_find_file_at(r->options.fs, f->log_dir, wall_ms, zxid);
+    }
+    return rc;
+}
+
+uint64_t replay_sum_subtree(const struct replay *r, const char *path)
+{
+    const struct znode *top = data_tree_find(r->tree, slice_of_str(path));
+    uint64_t sum = 0;
+    for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
+        const struct persisted_stat *s = &n->stat;
+        const int64_t fields[] = { s->czxid, s->mzxid, s->pzxid, s->aversion, s->cversion };
+        sum += hash_bytes(fields, sizeof(fields), 0) | 1;
+    }
+    return sum;
 }
 
 size_t replay_count_snapshots(const struct replay *r, int64_t zxid)
@@ -80,10 +137,11 @@ int replay_load(struct replay *r, size_t index)
     const struct version_file *file = &r->snapshots.files[index];
     struct session_map sessions;
     session_map_init(&sessions);
-    int rc = snapshot_load_tree(r->options.fs, r->snapshot_dir, file, r->tree, &sessions, &r->info);
+    const char *dir = r->options.files.snapshot_dir;
+    int rc = snapshot_load_tree(r->options.fs, dir, file, r->tree, &sessions, &r->info);
     session_map_fini(&sessions);
     if (rc != 0) {
-        return replay_fail(r, rc, "cannot load %s/%s: %s", r->snapshot_dir, file->name,
+        return replay_fail(r, rc, "cannot load %s/%s: %s", dir, file->name,
                            rc == -EBADMSG ? r->info.reason : strerror(-rc));
     }
     r->digest = REPLAY_UNVERIFIED;
@@ -111,13 +169,13 @@ static int fail_gap(struct replay *r, int64_t zxid)
                        (uint64_t)zxid);
 }
 
-static int read_entry(struct replay *r, struct txnlog_entry *entry)
+static int read_from(struct replay *r, const char *dir, struct txnlog_entry *entry)
 {
     if (!r->reader) {
-        int rc = txnlog_reader_open(r->options.fs, r->log_dir, r->zxid,
-                                    2 * r->options.frame_bytes_max, &r->reader);
+        int rc = txnlog_reader_open(r->options.fs, dir, r->zxid,
+                                    2 * r->options.files.frame_bytes_max, &r->reader);
         if (rc != 0) {
-            return replay_fail(r, rc, "cannot list %s: %s", r->log_dir, strerror(-rc));
+            return replay_fail(r, rc, "cannot list %s: %s", dir, strerror(-rc));
         }
     }
     int rc = txnlog_reader_next(r->reader, entry);
@@ -127,6 +185,24 @@ static int read_entry(struct replay *r, struct txnlog_entry *entry)
         close_reader(r);
     }
     return rc;
+}
+
+static int read_entry(struct replay *r, struct txnlog_entry *entry)
+{
+    const struct replay_files *f = &r->options.files;
+    if (f->backup) {
+        return 0;
+    }
+    if (!f->branch_dir || r->zxid < r->branch_zxid - 1) {
+        int rc = read_from(r, f->log_dir, entry);
+        if (!f->branch_dir || rc < 0 || (rc == 1 && entry->zxid < r->branch_zxid)) {
+            return rc;
+        }
+    }
+    if (r->zxid < r->branch_zxid) {
+        close_reader(r);
+    }
+    return read_from(r, f->branch_dir, entry);
 }
 
 int replay_read(struct replay *r, struct txn *txn)
@@ -160,8 +236,8 @@ int replay_check(struct replay *r, const struct txn *txn)
     int64_t checked_zxid = replay_awaits_digest(r) ? r->epoch_end_zxid : r->previous_zxid;
     bool awaits_digest = txn->hdr.type == OP_ERROR && (begins_epoch || replay_awaits_digest(r));
     r->epoch_end_zxid = awaits_digest ? checked_zxid : -1;
-    bool is_comparable =
-        txn->has_digest && txn->digest.version == TXN_DIGEST_VERSION && !r->options.ignores_digests;
+    bool is_comparable = txn->has_digest && txn->digest.version == TXN_DIGEST_VERSION &&
+                         !r->options.files.ignores_digests;
     if (is_comparable && (uint64_t)txn->digest.digest == r->tree->digest) {
         r->digest = REPLAY_AGREES;
         return 0;

@@ -14,12 +14,19 @@
 #include "server/store/txnlog_reader.h"
 #include "server/tree/data_tree.h"
 
-struct replay_options {
-    const struct fsops *fs;
-    const char *data_dir;
-    const char *log_dir;
+struct replay_files {
+    char *snapshot_dir;
+    char *log_dir;                     /* NULL with a backup */
+    const struct version_file *backup; /* NULL, or the only file of snapshot_dir to be read */
+    /* NULL, or a directory with txns that were cut off the log (replaced.h). They take the place of all later ones. */
+    char *branch_dir;
     size_t frame_bytes_max; /* jute.maxbuffer */
     bool ignores_digests;   /* digest.enabled=false */
+};
+
+struct replay_options {
+    const struct fsops *fs;
+    struct replay_files files; /* borrowed until replay_fini */
     struct data_tree_config tree;
     int64_t now_ms; /* wall clock */
 };
@@ -44,8 +51,8 @@ enum replay_digest {
 
 struct replay {
     struct replay_options options;
-    char *snapshot_dir;
-    char *log_dir;
+    const char *log_dir;           /* for messages */
+    int64_t branch_zxid;           /* the first txn of branch_dir; INT64_MAX without one */
     struct version_list snapshots; /* at least one */
     struct data_tree *tree;
     struct snapshot_info info; /* of the loaded snapshot */
@@ -70,6 +77,13 @@ size_t replay_count_snapshots(const struct replay *r, int64_t zxid);
 /* Returns the index of the oldest snapshot that the log continues, or else of the newest. *time_ms is that of the next txn,
  * or 0. Moves the reading position. */
 size_t replay_find_oldest(struct replay *r, int64_t *time_ms);
+
+/* As txnlog_find_file_at, for these files. */
+int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid);
+
+/* Returns a checksum of the Stats of the subtree at path; 0 if there is none. Every change in the subtree alters a
+ * Stat for good, so equal sums on both sides of a gap prove that the missing txns did not touch it. */
+uint64_t replay_sum_subtree(const struct replay *r, const char *path);
 
 /* Fills the tree from a snapshot; reading continues after it. */
 int replay_load(struct replay *r, size_t index);

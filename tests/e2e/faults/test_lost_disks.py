@@ -5,7 +5,6 @@ import shutil
 
 import pytest
 from harness.bench import ZKSERVER
-from harness.servers import Server
 from harness.tree import put
 from harness.waiting import holds_for, wait_for
 
@@ -113,13 +112,8 @@ def test_a_longer_history_is_kept_when_a_leader_replaces_it(new_ensemble, bench,
     assert f"is kept for a week in {kept}" in good.process.log()
     assert any(b"/paid" in log.read_bytes() for log in kept.glob("log.*"))
     assert not any(b"/paid" in log.read_bytes() for log in good.data.glob("version-2/log.*"))
-    if sync == "replaced":
-        again = Server(bench, "zkserver", "again", data=bench.path("again-data"))
-        shutil.copytree(kept, again.data / "version-2")
-        again.start()
-        assert {"early", "paid"} <= set(again.client().get_children("/"))
-        again.close_clients()
-        again.stop()
+    exported = bench.run([ZKSERVER, "export", "/", kept]).stdout
+    assert '"/early"' in exported and '"/paid"' in exported and '"/other"' not in exported
 
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])

@@ -188,10 +188,9 @@ static void world_fini(struct world *w)
 /* Returns the result of past_tree_load. Success must give the state after this txn. */
 static int load(const struct world *w, struct point at, int txn)
 {
+    char dir[] = DIR;
     const struct replay_options options = { .fs = fake_fs_ops(w->fs),
-                                            .data_dir = "/d",
-                                            .log_dir = "/d",
-                                            .frame_bytes_max = 1024,
+                                            .files = { dir, dir, .frame_bytes_max = 1024 },
                                             .now_ms = 10 * START_MS };
     struct replay r;
     struct past_tree past;
@@ -325,12 +324,41 @@ static void test_points_as_text(void **state)
         { "2026-01-31T06:30-05:30", { POINT_TIME, noon } },
         { "2026-01-31 13:00", { POINT_TIME, noon } },
         { "2026-01-31", { POINT_TIME, noon - 13 * 3600000 } },
+        { "4294967298", { POINT_ZXID, 0x100000002 } },
+        { "1717986918405", { POINT_ZXID, 0x19000000005 } },
+        { "10min", { POINT_TIME, noon - 600000 } },
+        { "1h30m", { POINT_TIME, noon - 5400000 } },
+        { "-1.5h", { POINT_TIME, noon - 5400000 } },
+        { "1 week 2 days ago", { POINT_TIME, noon - 9 * 86400000 } },
+        { "@1769860800", { POINT_TIME, noon } },
+        { "@1769860800.123456789", { POINT_TIME, noon + 123 } },
+        { "Sat Jan 31 12:00:00 UTC 2026", { POINT_TIME, noon } },
+        { "Sat Jan 31 13:00:00 CET 2026\n", { POINT_TIME, noon } },
+        { "Sat Jan 31 01:00:00 PM CET 2026", { POINT_TIME, noon } },
+        { "Sat 31 Jan 2026 12:00:00 AM UTC", { POINT_TIME, noon - 12 * 3600000 } },
+        { "Sat Jan 31 15:00:00 +03 2026", { POINT_TIME, noon } },
+        { "Sat, 31 Jan 2026 07:00:00 -0500", { POINT_TIME, noon } },
+        { "Sat 2026-01-31 13:00:00 CET", { POINT_TIME, noon } },
+        { "2026-01-31 13:00:00.123456789+01:00", { POINT_TIME, noon + 123 } },
+        { "Sun Oct 25 02:30:00 CEST 2026", { POINT_TIME, 1792888200000 } },
+        { "Sun Oct 25 02:30:00 CET 2026", { POINT_TIME, 1792891800000 } },
     };
     const char *const bad[] = { "",
                                 "0x",
                                 "-1",
                                 "1f",
-                                "10w",
+                                "10M",
+                                "1h30",
+                                "@",
+                                "@1x",
+                                "20260131",
+                                "202601311200",
+                                "20260131120000",
+                                "1769860800",
+                                "1769860800123",
+                                "Sun Jan 31 12:00:00 UTC 2026",
+                                "Sat Jan 31 12:00:00 PST 2026",
+                                "Jan 31 12:00",
                                 "99999999999d",
                                 "2026-02-30",
                                 "0x8000000000000000",
@@ -340,12 +368,14 @@ static void test_points_as_text(void **state)
     struct point point;
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
-        assert_true(point_parse(good[i].text, noon, &point));
+        if (point_parse(good[i].text, noon, &point)) {
+            fail_msg("refused: %s", good[i].text);
+        }
         assert_int_equal(point.kind, good[i].point.kind);
         assert_int_equal(point.value, good[i].point.value);
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        if (point_parse(bad[i], noon, &point)) {
+        if (!point_parse(bad[i], noon, &point)) {
             fail_msg("accepted: %s", bad[i]);
         }
     }

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/commands/data_source.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/xalloc.h"
+#include "server/commands/instance.h"
+#include "server/commands/snapshot_nodes.h"
+#include "server/store/backup_tree.h"
+#include "server/store/log_pair.h"
+#include "server/store/volume.h"
+
+enum { FRAME_BYTES_DEFAULT = 0xfffff };
+
+static const char replaced_prefix[] = "version-2.replaced-";
+
+static size_t count_files(const char *dir, enum version_kind kind)
+{
+    struct version_list list;
+    if (version_list_read(&fsops_posix, dir, kind, &list) != 0) {
+        return 0;
+    }
+    size_t count = list.count;
+    version_list_fini(&list);
+    return count;
+}
+
+static bool is_dir(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* ---- directories ----------------------------------------------------------------------------- */
+
+/* dir itself, unless it is a dataDir. */
+static char *find_version_dir(const char *dir)
+{
+    char *inner = fs_join(dir, "version-2");
+    if (!is_dir(inner) && count_files(dir, VERSION_SNAPSHOT) + count_files(dir, VERSION_LOG) > 0) {
+        free(inner);
+        return xstrdup(dir);
+    }
+    return inner;
+}
+
+/* Where the server that wrote these snapshots has their log now; NULL if that is unknown or elsewhere. */
+static char *find_paired_log(const char *snapshot_dir)
+{
+    const struct version_list none = { 0 };
+    struct log_pair here;
+    struct log_pair there = { 0 };
+    char *found = NULL;
+    if (log_pair_read(&fsops_posix, snapshot_dir, snapshot_dir, &none, &here) != 0) {
+        return NULL;
+    }
+    bool is_elsewhere = here.state != LOG_PAIR_GOOD && here.expected_dir;
+    if (is_elsewhere &&
+        log_pair_read(&fsops_posix, snapshot_dir, here.expected_dir, &none, &there) == 0 &&
+        there.state == LOG_PAIR_GOOD) {
+        found = xstrdup(here.expected_dir);
+    } else if (is_elsewhere) {
+        fprintf(stderr, "warning: the transaction log of %s was in %s, and is not there now\n",
+                snapshot_dir, here.expected_dir);
+    }
+    log_pair_fini(&there);
+    log_pair_fini(&here);
+    return found;
+}
+
+/* The version-2 that dir was set aside from; NULL if dir is no version-2.replaced-*. *suffix is "replaced-ZXID". */
+static char *find_live_dir(const char *dir, char **suffix)
+{
+    char *path = realpath(dir, NULL);
+    char *slash = path ? strrchr(path, '/') : NULL;
+    char *live = NULL;
+    if (slash && strncmp(slash + 1, replaced_prefix, strlen(replaced_prefix)) == 0) {
+        *suffix = xstrdup(strchr(slash, '.') + 1);
+        *slash = '\0';
+        live = find_version_dir(path);
+    }
+    free(path);
+    return live;
+}
+
+/* With a dataLogDir, a server sets snapshots and logs aside in two places. After TRUNC it sets aside only the end of
+ * the log, which continues what is still in version-2. */
+static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
+{
+    char *live_logs = count_files(live, VERSION_LOG) == 0 ? find_paired_log(live) : NULL;
+    if (live_logs) {
+        free(f->log_dir);
+        f->log_dir = volume_aside_path(&fsops_posix, live_logs, suffix);
+    }
+    if (count_files(f->snapshot_dir, VERSION_SNAPSHOT) == 0 &&
+        count_files(live, VERSION_SNAPSHOT) > 0) {
+        f->branch_dir = f->log_dir;
+        f->log_dir = xstrdup(live_logs ? live_logs : live);
+        free(f->snapshot_dir);
+        f->snapshot_dir = xstrdup(live);
+    }
+    free(live_logs);
+}
+
+/* log_dir NULL: not given. */
+static void take_dirs(const char *data_dir, const char *log_dir, struct replay_files *f)
+{
+    f->snapshot_dir = find_version_dir(data_dir);
+    f->log_dir = log_dir ? find_version_dir(log_dir) : xstrdup(f->snapshot_dir);
+    if (log_dir) {
+        return;
+    }
+    char *suffix = NULL;
+    char *live = find_live_dir(f->snapshot_dir, &suffix);
+    char *paired = NULL;
+    if (live) {
+        find_replaced(live, suffix, f);
+    } else if (count_files(f->log_dir, VERSION_LOG) == 0) {
+        paired = find_paired_log(f->snapshot_dir);
+    }
+    if (paired) {
+        fprintf(stderr, "reading the transaction log in %s\n", paired);
+        free(f->log_dir);
+        f->log_dir = paired;
+    }
+    free(suffix);
+    free(live);
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+static bool is_snapshot(const char *path)
+{
+    struct stat st;
+    char head[4] = { 0 };
+    /* A zoo.cfg may be a pipe, which can be read only once. */
+    FILE *f = stat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
+    if (!f) {
+        return false;
+    }
+    bool is_read = fread(head, 1, sizeof(head), f) == sizeof(head);
+    fclose(f);
+    return is_read && (memcmp(head, "ZKSN", 4) == 0 || memcmp(head, "\x1f\x8b", 2) == 0 ||
+                       memcmp(head, "\x82SNA", 4) == 0);
+}
+
+static bool take_snapshot(const char *path, struct data_source *s)
+{
+    const char *reason = NULL;
+    int rc = snapshot_file_find(&fsops_posix, path, &s->files.snapshot_dir, &s->backup);
+    if (rc == 0 && s->backup.zxid == 0) {
+        rc = backup_find_zxid(&fsops_posix, s->files.snapshot_dir, &s->backup, &s->backup.zxid,
+                              &reason);
+    }
+    if (rc != 0) {
+        fprintf(stderr, "cannot read %s: %s\n", path, reason ? reason : strerror(-rc));
+        data_source_fini(s);
+    }
+    s->files.backup = &s->backup;
+    return rc == 0;
+}
+
+static bool take_config(const char *path, struct data_source *s)
+{
+    struct config_report report = { 0 };
+    struct config *cfg = config_load_storage(path, &report);
+    for (size_t i = 0; i < report.error_count; i++) {
+        fprintf(stderr, "%s\n", report.errors[i]);
+    }
+    config_report_fini(&report);
+    if (!cfg) {
+        return false;
+    }
+    bool has_log_dir = strcmp(cfg->log_dir, cfg->data_dir) != 0;
+    take_dirs(cfg->data_dir, has_log_dir ? cfg->log_dir : NULL, &s->files);
+    s->files.frame_bytes_max = (size_t)cfg->jute_maxbuffer;
+    s->files.ignores_digests = !cfg->digest_enabled;
+    s->audit_log = cfg->audit_enabled ? instance_log_path(cfg) : NULL;
+    config_free(cfg);
+    return true;
+}
+
+bool data_source_parse(const struct argp *argp, int argc, char **argv, void *options,
+                       const struct tool_target *target, struct data_source *out)
+{
+    *out = (struct data_source){ .files.frame_bytes_max = FRAME_BYTES_DEFAULT };
+    argp_err_exit_status = 2;
+    if (argp_parse(argp, argc, argv, 0, NULL, options) != 0) {
+        return false;
+    }
+    const char *name = target->config_name;
+    if (name && is_dir(name)) {
+        take_dirs(name, NULL, &out->files);
+        return true;
+    }
+    if (name && is_snapshot(name)) {
+        return take_snapshot(name, out);
+    }
+    char *path = instance_config_path(name, target->config_dir);
+    bool ok = take_config(path, out);
+    free(path);
+    return ok;
+}
+
+void data_source_fini(struct data_source *s)
+{
+    free(s->files.snapshot_dir);
+    free(s->files.log_dir);
+    free(s->files.branch_dir);
+    free(s->backup.name);
+    free(s->audit_log);
+}

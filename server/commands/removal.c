@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/commands/removal.h"
+
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/proto/opcode.h"
+#include "common/proto/path.h"
+#include "common/xalloc.h"
+
+enum {
+    PAUSE_MS_MAX = 10000,
+    BUSY_PAUSE_MS_MAX = 1000,
+    RECURSIVE_COUNT_MIN = 10,
+    RELATED_MS_MAX = 60000,
+};
+
+struct series {
+    struct removal removal;  /* first */
+    struct series *earlier;  /* of any session */
+    struct series *previous; /* of this session */
+    int64_t last_ms;
+    int64_t writes_at_first; /* the finder's write_count at the first delete, */
+    int64_t writes_at_last;  /* and at the last one */
+    bool has_own_write;      /* since the last delete */
+    /* The deletes before each write of the session itself, which join this series if they add up to a recursive
+     * delete. */
+    struct series *interrupted;
+    int64_t interrupted_count;
+    struct series *joined; /* the later series that has taken this one over; NULL: none */
+};
+
+struct missing {
+    char *path;
+    struct series *series;
+};
+
+struct removal_finder {
+    const char *root;       /* the root of the tree is "" */
+    struct series *latest;  /* owned, with all earlier ones */
+    struct series *of_root; /* the last one that deleted the root */
+    void *by_session;       /* tsearch(3) tree of each session's latest series */
+    void *missing;          /* tsearch(3) tree of struct missing, by path */
+    int64_t write_count;
+    const struct data_tree *tree; /* during removal_finder_take */
+    bool is_write;                /* that txn writes to the subtree */
+};
+
+static int compare_sessions(const void *a, const void *b)
+{
+    int64_t x = ((const struct removal *)a)->session_id;
+    int64_t y = ((const struct removal *)b)->session_id;
+    return (x > y) - (x < y);
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(((const struct missing *)a)->path, ((const struct missing *)b)->path);
+}
+
+static void free_missing(void *arg)
+{
+    free(((struct missing *)arg)->path);
+    free(arg);
+}
+
+static void keep(void *arg)
+{
+    (void)arg;
+}
+
+struct removal_finder *removal_finder_new(const char *root)
+{
+    struct removal_finder *f = xcalloc(1, sizeof(*f));
+    f->root = strcmp(root, "/") == 0 ? "" : root;
+    return f;
+}
+
+void removal_finder_free(struct removal_finder *f)
+{
+    tdestroy(f->missing, free_missing);
+    tdestroy(f->by_session, keep);
+    while (f->latest) {
+        struct series *s = f->latest;
+        f->latest = s->earlier;
+        free(s);
+    }
+    free(f);
+}
+
+/* ---- series ---------------------------------------------------------------------------------- */
+
+static struct series *find_series(const struct removal_finder *f, int64_t session_id)
+{
+    const struct removal key = { .session_id = session_id };
+    struct series *const *found = tfind(&key, &f->by_session, compare_sessions);
+    return found ? *found : NULL;
+}
+
+static struct series *begin_series(struct removal_finder *f, const struct txn_header *hdr)
+{
+    struct series *s = xmalloc(sizeof(*s));
+    *s = (struct series){
+        .removal = { .zxid = hdr->zxid, .time_ms = hdr->time_ms, .session_id = hdr->session_id },
+        .earlier = f->latest,
+        .previous = find_series(f, hdr->session_id),
+        .writes_at_first = f->write_count,
+    };
+    f->latest = s;
+    struct series **slot = tsearch(s, &f->by_session, compare_sessions);
+    if (slot) {
+        *slot = s;
+    }
+    return s;
+}
+
+static bool is_paused(const struct removal_finder *f, const struct series *s, int64_t time_ms)
+{
+    bool was_busy = f->write_count > s->writes_at_last;
+    return time_ms - s->last_ms > (was_busy ? BUSY_PAUSE_MS_MAX : PAUSE_MS_MAX);
+}
+
+static int64_t first_zxid(const struct series *s)
+{
+    return s->interrupted ? s->interrupted->removal.zxid : s->removal.zxid;
+}
+
+/* s takes over the series that its session's own writes have interrupted. */
+static void join_interrupted(struct series *s)
+{
+    const struct series *first = s->interrupted;
+    struct series *part;
+    do {
+        part = s->previous;
+        part->joined = s;
+        s->previous = part->previous;
+        s->removal.deleted_count += part->removal.deleted_count;
+        s->removal.missing_count += part->removal.missing_count;
+    } while (part != first);
+    s->removal.zxid = first->removal.zxid;
+    s->removal.time_ms = first->removal.time_ms;
+    s->writes_at_first = first->writes_at_first;
+    s->interrupted = NULL;
+    s->interrupted_count = 0;
+}
+
+/* Returns the series that this delete belongs to; NULL if it is routine: the znode is younger than the series. */
+static struct series *assign_delete(struct removal_finder *f, const struct txn_header *hdr,
+                                    int64_t czxid, bool is_root)
+{
+    struct series *last = find_series(f, hdr->session_id);
+    if (!last || is_paused(f, last, hdr->time_ms)) {
+        return begin_series(f, hdr);
+    }
+    bool is_recursive = last->removal.deleted_count >= RECURSIVE_COUNT_MIN;
+    if (czxid < first_zxid(last) && (!last->has_own_write || is_recursive)) {
+        return last;
+    }
+    if (!last->has_own_write || (is_recursive && !is_root)) {
+        return is_root ? begin_series(f, hdr) : NULL;
+    }
+    struct series *s = begin_series(f, hdr);
+    if (czxid < first_zxid(last)) {
+        s->interrupted = last->interrupted ? last->interrupted : last;
+        s->interrupted_count = last->interrupted_count + last->removal.deleted_count;
+    }
+    if (s->interrupted_count >= RECURSIVE_COUNT_MIN) {
+        join_interrupted(s);
+    }
+    return s;
+}
+
+/* ---- txns ------------------------------------------------------------------------------------ */
+
+/* Ephemerals come and go with locks, and are never restored. */
+static bool is_relevant(const struct removal_finder *f, const struct txn_op *op)
+{
+    struct slice path = path_normal(op->path);
+    if (!slice_eq_str(path, f->root) && !path_is_below(path, f->root)) {
+        return false;
+    }
+    if (op->txn.hdr.type == OP_CREATE || op->txn.hdr.type == OP_CREATE2) {
+        return !op->txn.body.create.ephemeral;
+    }
+    const struct znode *n = data_tree_find(f->tree, path);
+    return op->txn.hdr.type != OP_DELETE_CONTAINER &&
+           (!n || znode_kind(n->stat.ephemeral_owner) != ZNODE_EPHEMERAL);
+}
+
+static char *path_of(const struct txn_op *op)
+{
+    return xasprintf("%.*s", (int)slice_size(op->path), (const char *)op->path.data);
+}
+
+static void forget_missing(struct removal_finder *f, const struct txn_op *op)
+{
+    const struct missing key = { .path = path_of(op) };
+    struct missing *const *found = tfind(&key, &f->missing, compare_paths);
+    if (found) {
+        struct missing *m = *found;
+        struct series *s = m->series;
+        while (s->joined) {
+            s = s->joined;
+        }
+        s->removal.missing_count--;
+        tdelete(&key, &f->missing, compare_paths);
+        free_missing(m);
+    }
+    free(key.path);
+}
+
+static void take_write(void *arg, const struct txn_op *op)
+{
+    struct removal_finder *f = arg;
+    if (op->kind == TXN_OP_DELETE || !is_relevant(f, op)) {
+        return;
+    }
+    f->is_write = true;
+    if (op->kind == TXN_OP_CREATE) {
+        forget_missing(f, op);
+    }
+}
+
+static void take_delete(void *arg, const struct txn_op *op)
+{
+    struct removal_finder *f = arg;
+    if (op->kind != TXN_OP_DELETE || !is_relevant(f, op)) {
+        return;
+    }
+    /* A fuzzy snapshot may lack the znode already. */
+    const struct znode *n = data_tree_find(f->tree, op->path);
+    bool is_root = slice_eq_str(op->path, f->root);
+    struct series *s = assign_delete(f, &op->txn.hdr, n ? n->stat.czxid : 0, is_root);
+    if (!s) {
+        return;
+    }
+    s->last_ms = op->txn.hdr.time_ms;
+    s->writes_at_last = f->write_count;
+    s->has_own_write = false;
+    s->removal.write_count = f->write_count - s->writes_at_first;
+    s->removal.deleted_count++;
+    s->removal.missing_count++;
+    if (is_root) {
+        f->of_root = s;
+    }
+    forget_missing(f, op); /* its creation may be in a gap */
+    struct missing *m = xmalloc(sizeof(*m));
+    *m = (struct missing){ path_of(op), s };
+    if (!tsearch(m, &f->missing, compare_paths)) {
+        free_missing(m);
+    }
+}
+
+/* A multi that also writes to the subtree, such as a rename, removes nothing. */
+void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
+                         const struct txn *txn)
+{
+    f->tree = tree;
+    f->is_write = false;
+    txn_for_each_op(txn, take_write, f);
+    if (!f->is_write) {
+        txn_for_each_op(txn, take_delete, f);
+        return;
+    }
+    f->write_count++;
+    struct series *s = find_series(f, txn->hdr.session_id);
+    if (s) {
+        s->has_own_write = true;
+    }
+}
+
+/* ---- results --------------------------------------------------------------------------------- */
+
+const struct removal *removal_find_best(const struct removal_finder *f, bool has_root)
+{
+    const struct series *best = f->of_root;
+    while (best && best->joined) {
+        best = best->joined;
+    }
+    if (!has_root) {
+        return best ? &best->removal : NULL;
+    }
+    int64_t since_zxid = best ? best->removal.zxid : 0;
+    for (const struct series *s = f->latest; s; s = s->earlier) {
+        const struct removal *r = &s->removal;
+        if (!s->joined && r->zxid > since_zxid &&
+            (!best || r->missing_count > best->removal.missing_count)) {
+            best = s;
+        }
+    }
+    return best ? &best->removal : NULL;
+}
+
+const struct removal *removal_find_previous(const struct removal *r)
+{
+    const struct series *s = (const struct series *)r;
+    const struct series *previous = s->interrupted ? s->interrupted : s->previous;
+    if (!previous || previous->removal.missing_count == 0 ||
+        r->time_ms - previous->last_ms > RELATED_MS_MAX) {
+        return NULL;
+    }
+    return &previous->removal;
+}
+
+const struct removal *removal_find_later(const struct removal_finder *f, const struct removal *r)
+{
+    for (const struct series *s = f->latest; s; s = s->earlier) {
+        if (!s->joined && s->removal.zxid > r->zxid && s->removal.missing_count > 0) {
+            return &s->removal;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_COMMANDS_REMOVAL_H
+#define SERVER_COMMANDS_REMOVAL_H
+
+/*
+ * Finds the moment at which the removal of a subtree began, for `zkserver export --before-delete`. Pure.
+ *
+ * The log has only single deletes. A removal is a series of them by one session, of znodes that are not ephemeral and
+ * existed when the series began. It ends
+ *
+ *  - at a pause of ten seconds, or of one second in which a client wrote to the subtree;
+ *  - when that session itself writes to the subtree, unless it has deleted ten znodes by then: all programs on a mount
+ *    share one session.
+ *
+ * The last removal of the subtree's root is chosen. If there is none, or the root exists again, the later removals
+ * compete with it: the one that has left the most znodes missing wins.
+ */
+#include "server/tree/data_tree.h"
+#include "server/tree/txn_ops.h"
+
+struct removal {
+    int64_t zxid; /* of its first delete */
+    int64_t time_ms;
+    int64_t session_id;
+    int64_t deleted_count;
+    int64_t missing_count; /* of these, not created again */
+    int64_t write_count;   /* other changes of the subtree while it ran */
+};
+
+struct removal_finder;
+
+/* root is borrowed. */
+struct removal_finder *removal_finder_new(const char *root);
+void removal_finder_free(struct removal_finder *f);
+
+/* Takes in a txn before it is applied to the tree. */
+void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
+                         const struct txn *txn);
+
+/* These stay valid until the next txn is taken in. NULL: there is none. */
+const struct removal *removal_find_best(const struct removal_finder *f, bool has_root);
+/* The same session's removal just before this one, if it may be part of it and has left znodes missing. */
+const struct removal *removal_find_previous(const struct removal *r);
+/* The last removal after this one that has left znodes missing. */
+const struct removal *removal_find_later(const struct removal_finder *f, const struct removal *r);
+
+#endif
