@@ -89,7 +89,7 @@ static int64_t find_shared(const struct zab *z, const struct quorum_packet *snap
     }
     wire_init(&w, snap->data.data, slice_size(snap->data));
     if (wire_left(&w) >= 8) {
-        shared = wire_long(&w);
+        shared = zab_is_leader_akin(z) ? wire_long(&w) : 0;
     } else if (zxid_epoch(logged) == zxid_epoch(snap->zxid) && zxid_epoch(logged) != 0) {
         shared = logged;
     }

@@ -118,6 +118,16 @@ bool zab_admit_leader(struct zab *z, struct slice leaderinfo)
     return false;
 }
 
+bool zab_is_leader_akin(const struct zab *z)
+{
+    int64_t own = z->tree->database_id;
+    int64_t leaders = z->learner.database_id;
+    if (leaders == 0) {
+        leaders = identity_of_origin(z->learner.origin);
+    }
+    return own == 0 || identity_is_full(own) == identity_is_full(leaders);
+}
+
 /* Every standalone server counts its zxids from 1 in epoch 0, so they say nothing about another server's history. The
  * others may be Apache's, which announce no identity: this cannot wait for their votes. */
 bool zab_discard_standalone_history(struct zab *z)

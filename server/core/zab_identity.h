@@ -19,6 +19,9 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);
 /* Checks the payload of LEADERINFO, and notes the leader's id. False: the role has ended. */
 bool zab_admit_leader(struct zab *z, struct slice leaderinfo);
 
+/* Whether the admitted leader's zxids can be compared with those of the own log. Not if only one of them has a full id. */
+bool zab_is_leader_akin(const struct zab *z);
+
 /* Discards a standalone server's history that has no users' znodes, before its first election. True if it does. */
 bool zab_discard_standalone_history(struct zab *z);
 /* Lets a server without a database begin an empty one, if a new ensemble cannot elect otherwise (I4). */

@@ -106,6 +106,10 @@ def test_a_database_that_apache_began_survives_an_emptied_majority(bench, new_en
     empty_and_start(pair)
     if has_new_data:
         write(pair[0], "/new")
+        wait_for("they have stored an id", lambda: all(stored_id(server) > 0 for server in pair))
+        for _ in range(2):  # their history becomes the newer one
+            ensemble.leader().restart()
+            wait_for("they elect a leader", lambda: all(server.is_serving() for server in pair))
     survivor.start(wait=False)
     if has_new_data:
         wait_for("it refuses", lambda: "its database is unrelated" in survivor.process.log())
