@@ -142,6 +142,7 @@ class Bench:
         self.token = secrets.token_hex(8)
         self.reports = SanitizerReports()
         self.may_start_apache = True
+        self.repro_environment = {}  # variables without which the test does not exist
         self.processes = []
         self.commands = []
         self.expected = []
@@ -347,11 +348,13 @@ class Bench:
             except OSError:
                 continue
         started = "\n".join(f"#   {shlex.join(argv)}" for argv in self.commands)
+        variables = {**self.repro_environment, "ZKFS_BIN": BIN}
+        exports = " ".join(f"{name}={shlex.quote(str(value))}" for name, value in variables.items())
         script = target / "repro.sh"
         script.write_text(
             "#!/bin/sh\n# Runs this test again. It started:\n"
             f"{started}\ncd {shlex.quote(str(REPO))} || exit 1\n"
-            f"ZKFS_BIN={shlex.quote(str(BIN))} exec /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini "
+            f"{exports} exec /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini "
             f"{shlex.quote('tests/e2e/' + self.name)}\n"
         )
         script.chmod(0o755)

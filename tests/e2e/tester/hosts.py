@@ -131,6 +131,8 @@ class Cluster:
         elif kind == "server-restart":
             self.server.restart()
             self._connect()
+        else:
+            assert kind == "reconnect", f"no such outage: {kind}"
         try:
             yield
             self.mounts[other(host)].sync()

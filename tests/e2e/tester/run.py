@@ -16,7 +16,7 @@ from harness.bench import REPO
 from harness.waiting import TIMEOUT, wait_for
 
 from .hosts import other, ramfs, read_directory
-from .steps import CHANGES, HOLDS, KINDS, READS, USERS, Step
+from .steps import CHANGES, HOLDS, KINDS, OUTAGES, READS, USERS, WAYS, Step
 from .verdicts import EXCUSES, KNOWN_FAILURES, SCRATCH
 
 # A held shell prints the status of each line that it reads.
@@ -54,7 +54,13 @@ class Held:
         self.name = step.f  # follows a rename by the holder's host
         self.versions = []  # all contents of that name since the step
         self.creations = []  # the steps that have created a file of that name since
+        self.fetched = 0  # the index of the version that the host has read last while the name was that of the inode
+        self.empty_reads = 0  # by a poller
         self.displaced_by = None  # the step after which the holder's host no longer has the inode at `name`
+
+    def fetched_versions(self):
+        """Returns the versions that can be the last one that the host has fetched."""
+        return self.versions[self.fetched :]
 
 
 class Run:
@@ -68,19 +74,18 @@ class Run:
         self.record.write(json.dumps(setup._asdict()) + "\n")
         self.counts, self.failures = collections.Counter(), []
         self.history, self.held, self.protected, self.inodes = [], [], set(), {}
+        self.sizes = {}  # of the oracle's files
+        self.outdated_sizes = {"A": set(), "B": set()}  # what files had before a change that this host did not make
         self.number = self.serial = 0
         self.changed_at = self.change_age_s = 0.0  # the end of the last change, and its age when this step began
 
     def exists(self, name):
         return os.path.exists(self.oracle / name)
 
-    def has_equal_inode_numbers(self, host):
-        numbers = [path.lstat().st_ino for path in self.hosts.roots[host].rglob("*")]
-        return len(set(numbers)) < len(numbers)
-
     def play(self, steps):
         """Goes on after a wrong read, and stops when the trees differ."""
         for self.number, step in enumerate(steps, 1):
+            assert step.kind in KINDS and step.way in WAYS and step.outage in ("", *OUTAGES), f"unknown name in {step}"
             self.history.append(step)
             self.change_age_s = time.monotonic() - self.changed_at
             self.record.write(json.dumps(step._asdict()) + "\n")
@@ -100,7 +105,8 @@ class Run:
                 return
             self.changed_at = time.monotonic()
             before, self.inodes = self.inodes, {n: os.lstat(self.oracle / n).st_ino for n in read_directory(self.oracle, False)}
-            self._compare_acls(step, before)
+            self._note_sizes(step)
+            self._compare_acls(step, before, succeeded)
             for held in self.held:
                 self._follow(held, step, before)
         for held in self.held:
@@ -221,17 +227,21 @@ class Run:
 
     def _look(self, held, step):
         if held.step.kind == "poller":
-            with open(held.shells[0].out, "r") as log:
-                seen = {int(line) for line in log if line.endswith("\n")}
+            assert held.shells[0].poll() is None, "the poller has ended"
+            with open(held.shells[0].out) as log:
+                seen = [int(line) for line in log if line.endswith("\n")]
+            held.empty_reads = seen.count(0)
             right = {-errno.ENOENT if version is None else zlib.crc32(version.encode()) for version in held.versions}
             if held.creations:
                 right.add(-errno.ENOENT)  # the oracle had no such file either
-            for checksum in seen - right:
+            for checksum in set(seen) - right:
                 self._report("poll", step, "a version of the file", checksum, held=held)
             return True
         expected, got = (self._ask(shell, f"WAY={step.way}; {HOLDS[held.step.kind].look}") for shell in held.shells)
         if got[:2] != expected[:2]:
             self._report("look", step, expected, got, held=held)
+        elif got.succeeded and not held.displaced_by:
+            held.fetched = len(held.versions) - 1
         return expected.succeeded
 
     def _follow(self, held, step, before):
@@ -266,12 +276,24 @@ class Run:
             self._report("tree", step, expected.get(name), got, name=name)
         return not found
 
-    def _compare_acls(self, step, before):
+    def _note_sizes(self, step):
+        before, self.sizes = self.sizes, {name: os.lstat(self.oracle / name).st_size for name in self.inodes}
+        outdated = {size for name, size in before.items() if self.sizes.get(name) != size}
+        if KINDS[step.kind].has("exclusive"):
+            outdated.add(0)
+        if step.kind == "append":  # the kernel adds to the size that it has
+            self.outdated_sizes[step.host] |= {size + len(f"line {step.size}\n") for size in self.outdated_sizes[step.host]}
+        for host in "AB" if step.kind == "set" else other(step.host):
+            self.outdated_sizes[host] |= outdated
+
+    def _compare_acls(self, step, before, succeeded):
         """A protected file stays so under a new name, and a protected name stays so when its file is replaced."""
         if not self.hosts.has_ensemble:
             return
         inodes = {before.get(name) for name in self.protected}
         names = set() if step.kind in ("exchange", "mv-directory") else self.protected
+        if succeeded and KINDS[step.kind].has("copies-acl") and step.g in self.protected:
+            names = names | {step.f}
         self.protected = {name for name in self.inodes if self.hosts.is_protected(name)}
         for name, inode in self.inodes.items():
             if (name in names or inode in inodes) and name not in self.protected:

@@ -49,7 +49,7 @@ class Kind(NamedTuple):
 
     def has(self, tag):
         """posix: needs that option. directory: $F and $G are directories. replacer: removes $F and creates it again.
-        exclusive: creates with O_EXCL. renames: gives $F its new inode by a rename."""
+        exclusive: creates with O_EXCL. renames: gives $F its new inode by a rename. copies-acl: from $G to $F."""
         return tag in self.tags.split()
 
 
@@ -65,7 +65,7 @@ CHANGES = {
     "locked": Kind('test -f "$F" && flock "$F" cp "$NEW" "$F"'),
     "cp": Kind('cp -T "$NEW" "$F"', "exclusive"),
     "cp-within": Kind('cp -T "$G" "$F"', "exclusive"),
-    "cp-a": Kind('cp -aT "$G" "$F"', "exclusive"),
+    "cp-a": Kind('cp -aT "$G" "$F"', "exclusive copies-acl"),
     "busybox-cp": Kind('busybox cp "$G" "$F"'),
     "copy_file_range": Kind('! test "$F" -ef "$G" && fileop copy_file_range "$G" "$F"'),
     "cp-remove": Kind('cp -pT --remove-destination "$NEW" "$F"', "replacer exclusive"),

@@ -23,6 +23,9 @@ def seeds(default):
 
 def play(bench, setup, steps):
     """steps: a list, or a seed."""
+    print(f"TESTER_REPLAY={bench.kept}/steps.jsonl make e2e F=tester T=replay")
+    if isinstance(steps, int):
+        bench.repro_environment = {"TESTER_SEEDS": steps}
     with contextlib.ExitStack() as stack:
         run = Run(bench, setup, Cluster(bench, setup, stack), stack)
         run.play(draw_steps(steps, setup, run.exists) if isinstance(steps, int) else steps)
@@ -32,8 +35,7 @@ def play(bench, setup, steps):
 def check(run, record_property):
     record_property("tester", dict(run.counts))
     if run.failures:
-        replay = f"TESTER_REPLAY={run.bench.kept}/steps.jsonl make e2e F=tester T=replay"
-        pytest.fail("\n".join([str(run.setup), *run.failures, replay]), pytrace=False)
+        pytest.fail("\n".join([str(run.setup), *run.failures]), pytrace=False)
 
 
 @pytest.mark.apache_ci

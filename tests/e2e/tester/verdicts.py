@@ -9,6 +9,8 @@ from typing import Callable, NamedTuple
 
 from .steps import KINDS, Setup, Step
 
+FILEOP_CHUNK = 16384
+
 
 class Excuse(NamedTuple):
     name: str
@@ -54,7 +56,7 @@ def is_displaced_remotely(held):
 
 
 def shows_another_version(finding):
-    return finding.got.succeeded and finding.got.output in finding.held.versions
+    return finding.got.succeeded and finding.got.output in finding.held.fetched_versions()
 
 
 def is_refused_mapping(finding, option):
@@ -68,24 +70,37 @@ def was_being_changed(finding):
     return age_s < 0.3 or any(held.step.host == host and held is not finding.held for held in finding.run.held)
 
 
-def polled_empty(finding):
-    return finding.check == "poll" and finding.got == 0
+def polled_empty(finding, is_cause):
+    """Each creation excuses one empty read."""
+    return finding.check == "poll" and finding.got == 0 and finding.held.empty_reads <= sum(map(is_cause, finding.held.creations))
 
 
-def is_cut_or_padded(version, got):
-    return version.rstrip("\0").startswith(got.rstrip("\0")) and len(got) != len(version)
+def creates_exclusively(step):
+    return KINDS[step.kind].has("exclusive")
+
+
+def has_an_old_size(finding, version, got):
+    """`got` is the version, cut or padded to a size that another host has changed. AIO completes the read that passes it."""
+    sizes = finding.run.outdated_sizes[(finding.held or finding).step.host]
+    if finding.step.way in ("aio", "io_uring"):
+        sizes = sizes | {-(-size // FILEOP_CHUNK) * FILEOP_CHUNK for size in sizes}
+    return len(got) in sizes and got == version[: len(got)].ljust(len(got), "\0")
 
 
 def uses_the_old_size(finding):
     """These reads stop at the size that the kernel has."""
     step = finding.step
-    if finding.check == "tree":
-        return step.kind == "copy_file_range" and finding.got and is_cut_or_padded(finding.expected.data.decode(), finding.got.data.decode())
+    if finding.check == "tree" and step.kind == "copy_file_range" and finding.got and finding.expected:
+        return has_an_old_size(finding, finding.expected.data.decode(), finding.got.data.decode())
     is_limited = step.kind in ("read", "look") and step.way in ("sendfile", "splice", "aio", "io_uring")
-    if finding.check == "poll" or not (is_limited or step.kind == "busybox-cat") or not finding.got.succeeded:
+    if finding.check not in ("step", "look") or not (is_limited or step.kind == "busybox-cat") or not finding.got.succeeded:
         return False
-    versions = [finding.expected.output, *filter(None, finding.held.versions if finding.held else [])]
-    return any(is_cut_or_padded(version, finding.got.output) for version in versions)
+    versions = [finding.expected.output, *filter(None, finding.held.fetched_versions() if finding.held else [])]
+    return any(has_an_old_size(finding, version, finding.got.output) for version in versions)
+
+
+def loses_its_acl(finding, tag):
+    return finding.check == "acl" and finding.name == finding.step.f and KINDS[finding.step.kind].has(tag)
 
 
 def is_being_read(finding):
@@ -94,9 +109,14 @@ def is_being_read(finding):
 
 
 def shares_an_inode_number(finding):
-    """A copy that refuses `the same file` also leaves the trees different."""
-    has_exchanged = any(step.kind == "exchange" and step.host == finding.step.host for step in finding.run.history)
-    return has_exchanged and finding.check in ("step", "tree") and finding.run.has_equal_inode_numbers(finding.step.host)
+    """A program that refuses `the same file` also leaves the trees different."""
+    step, root = finding.step, finding.run.hosts.roots[finding.step.host]
+    if not any(earlier.kind == "exchange" and earlier.host == step.host for earlier in finding.run.history):
+        return False
+    if step.kind == "inodes":
+        return finding.check == "step" and finding.got.succeeded
+    is_about_both = "$G" in getattr(KINDS[step.kind], "script", "") and finding.name in ("", step.f, step.g)
+    return is_about_both and (root / step.f).exists() and (root / step.g).exists() and (root / step.f).samefile(root / step.g)
 
 
 EXCUSES = [
@@ -130,25 +150,25 @@ EXCUSES = [
         "exclusive-create-is-empty-first",
         "semantics.md",
         "**`cp` to a new name creates an empty file first**, as does every open with O_EXCL.",
-        lambda f: polled_empty(f) and any(KINDS[step.kind].has("exclusive") for step in f.held.creations),
+        lambda f: polled_empty(f, creates_exclusively),
     ),
     Excuse(
         "new-file-is-empty-on-its-host",
         "semantics.md",
         "On the writer's host, a new file is empty until then.",
-        lambda f: polled_empty(f) and any(step.host == f.held.step.host for step in f.held.creations),
+        lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(
         "replacers-off",
         "mount.md",
         "delete a file and recreate it. For the programs in `replacers=` this is",
-        lambda f: f.check == "acl" and KINDS[f.step.kind].has("replacer") and "replacers=off" in f.setup.options,
+        lambda f: loses_its_acl(f, "replacer") and "replacers=off" in f.setup.options,
     ),
     Excuse(
         "copy-of-the-acl",
         "mount.md",
         "`rsync -aX`, `tar --xattrs` and `cp -a` restore ACLs",
-        lambda f: f.check == "acl" and f.step.kind == "cp-a" and not f.run.hosts.is_protected(f.step.g),
+        lambda f: loses_its_acl(f, "copies-acl") and not f.run.hosts.is_protected(f.step.g),
     ),
 ]
 
@@ -162,7 +182,7 @@ KNOWN_FAILURES = [
     ),
     KnownFailure(
         "replacer-drops-the-acl",
-        lambda f: f.check == "acl" and KINDS[f.step.kind].has("replacer") and (f.setup.is_posix or is_being_read(f)),
+        lambda f: loses_its_acl(f, "replacer") and (f.setup.is_posix or is_being_read(f)),
         POSIX,
         [Step("redirect"), Step("protect"), Step("install")],
     ),
