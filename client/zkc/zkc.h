@@ -13,7 +13,8 @@
  *                          (sent again at the next connection; ZOPERATIONTIMEOUT at its deadline)
  *
  * A read is repeated until its deadline. A write is handed to libzookeeper once: if the connection is
- * lost after that, its outcome is unknown and done() gets ZCONNECTIONLOSS. A server that keeps silent is not waited for
+ * lost after that, its outcome is unknown and done() gets ZCONNECTIONLOSS; a sync precedes the next call.
+ * A server that keeps silent is not waited for
  * beyond the deadline either: ZOPERATIONTIMEOUT. One that goes on answering is: a call may be behind many others.
  *
  * done() and on_watch come from the I/O thread (zkc_io.h) in the order of the server's answers.

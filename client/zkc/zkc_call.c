@@ -18,6 +18,11 @@ bool zkc_call_is_read(const struct zkc_call *call)
     return call->op <= ZKC_OP_GET_ACL;
 }
 
+static bool is_write(const struct zkc_call *call)
+{
+    return call->op >= ZKC_OP_SET && call->op <= ZKC_OP_MULTI;
+}
+
 bool zkc_is_lost(int rc)
 {
     return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT || rc == ZSESSIONEXPIRED ||
@@ -190,6 +195,9 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
 {
     struct zkc *z = call->zkc;
     pthread_mutex_lock(&z->lock);
+    if (is_write(call) && is_unanswered_locked(z, result->rc)) {
+        z->needs_sync = true;
+    }
     if (!call->done) {
         list_remove(&call->link);
         pthread_mutex_unlock(&z->lock);
@@ -328,6 +336,26 @@ static int hand_over_write(struct zkc *z, struct zkc_call *call)
     }
 }
 
+static void on_synced(int rc, const char *path, const void *arg)
+{
+    (void)path;
+    struct zkc *z = (struct zkc *)arg;
+    pthread_mutex_lock(&z->lock);
+    if (rc == ZTHROTTLEDOP || is_unanswered_locked(z, rc)) {
+        z->needs_sync = true;
+    }
+    pthread_mutex_unlock(&z->lock);
+}
+
+/* A server may lag behind what the mount must see. A new session may know of later changes, and a write whose reply was
+ * lost may not have reached this server yet, so that a read-back would miss it. */
+static void sync_if_due_locked(struct zkc *z)
+{
+    if (z->needs_sync && !z->read_only && zoo_async(z->zh, "/", on_synced, z) == ZOK) {
+        z->needs_sync = false;
+    }
+}
+
 /* Gives the call to libzookeeper; zkc_io_flush_locked sends it. A refusal means that the
  * session is going away, and then the call has not been sent and is parked. What is wrong with the
  * call itself is returned. */
@@ -339,6 +367,7 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call)
     if (call->op == ZKC_OP_GET_ACL && wants_watch && !call->is_covered) {
         return ZBADARGUMENTS;
     }
+    sync_if_due_locked(z);
     list_push_back(&z->in_flight, &call->link);
     z->in_flight_count++;
     z->asked_ms = clock_now_ms();

@@ -78,6 +78,7 @@ struct zkc {
     bool reopen;                /* by lock: the session is beyond repair */
     bool resumes_session;       /* by lock: the next handle continues client_id */
     bool has_no_watches;        /* by lock: the next connection restores none */
+    bool needs_sync;            /* by lock: before the next call */
     int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */
     bool stopping;              /* by lock */
     _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */

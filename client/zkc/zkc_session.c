@@ -33,20 +33,6 @@ static void get_server_address(zhandle_t *zh, char *out, size_t size)
     }
 }
 
-static void on_synced(int rc, const char *path, const void *arg)
-{
-    (void)rc;
-    (void)path;
-    (void)arg;
-}
-
-/* A handle that has seen nothing may have got a server that lags behind what others have told us. What is read after
- * this is the present state, even if it is older than what we know. */
-static void catch_up(zhandle_t *zh)
-{
-    zoo_async(zh, "/", on_synced, NULL);
-}
-
 static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
 {
     const clientid_t *id = zoo_client_id(zh);
@@ -58,8 +44,8 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
         return;
     }
     bool is_new = z->has_no_watches || id->client_id != z->client_id.client_id;
-    if (is_new && !read_only) {
-        catch_up(zh);
+    if (is_new) {
+        z->needs_sync = true;
     }
     z->has_no_watches = false;
     z->trees.is_unsupported = z->trees.is_unsupported && !is_new;

@@ -48,6 +48,15 @@ def test_reconnect_reads_only_what_changed(tap, mount, zk):
     assert mount.session_id() == session
 
 
+def test_read_back_of_a_lost_write_follows_a_sync(tap, new_mount, zk):
+    zk.create("/f", b"old")
+    mount = new_mount(hosts=tap.hosts)
+    assert mount.read("f") == b"old"
+    tap.lose_answer(rawzk.SET_DATA, then=tap.forget)
+    mount.write("f", b"new")
+    assert [asked.op for asked in tap.asked[:2]] == [rawzk.SET_WATCHES, rawzk.SYNC]
+
+
 def test_rejected_watches_are_dropped_within_the_session(tap, mount, zk):
     session = mount.session_id()
     tap.refuse(rawzk.SET_WATCHES)
