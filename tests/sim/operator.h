@@ -37,6 +37,7 @@ enum disk_change {
 /* What a server is known to hold. */
 struct copy {
     int32_t creations; /* of children of the root, in the last tree that it has served */
+    bool was_emptied;
     bool must_last;    /* it kept its disk when others were emptied, and knows the database id */
     uint64_t life;     /* in which it was last seen to know that */
 };

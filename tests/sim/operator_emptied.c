@@ -49,6 +49,7 @@ static void empty_disk(struct world *w, struct node *n)
 {
     node_crash(w, n);
     world_note(w, n->index, "emptied", 0, 0);
+    w->operator.copies[n->index].was_emptied = true;
     fake_fs_free(n->fs);
     n->fs = fake_fs_new();
     fake_fs_make_dir(n->fs, "/d");
@@ -120,12 +121,13 @@ static int64_t count_sessions(const struct node *n)
     return count;
 }
 
-/* No digest covers the sessions. Only with one server that kept its disk is there one history to compare with. */
+/* No digest covers the sessions. A server that kept its disk may have other txns under the zxids of a reused epoch, so
+ * only the emptied ones are compared. */
 static void check_sessions(const struct world *w, const struct node *kept)
 {
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         const struct node *n = &w->nodes[i];
-        if (n->tree->last_zxid == kept->tree->last_zxid &&
+        if (w->operator.copies[i].was_emptied && n->tree->last_zxid == kept->tree->last_zxid &&
             count_sessions(n) != count_sessions(kept)) {
             sim_fail(w, "servers %d and %d have different sessions", i + 1, kept->index + 1);
         }

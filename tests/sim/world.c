@@ -376,15 +376,27 @@ static void wait_for_blank_disks(struct world *w)
     }
 }
 
+/* An observer that was refused asks for a leader only every four seconds, and then pauses for syncLimit. */
+static void let_copies_meet(struct world *w)
+{
+    run_until(w, w->now_us + w->plan.heal_us);
+    for (int32_t i = w->plan.voter_count; i < w->plan.server_count; i++) {
+        if (!w->nodes[i].is_up || !w->nodes[i].peer->is_serving) {
+            run_until(w, w->now_us + w->plan.heal_us);
+            return;
+        }
+    }
+}
+
 /* Emptied servers get the data back by themselves, unless they have taken writes. */
 static void wait_for_last_copy(struct world *w)
 {
     if (!w->truth.is_over) {
         return;
     }
-    run_until(w, w->now_us + w->plan.heal_us);
+    let_copies_meet(w);
     for (int rounds = 0; operator_settle_copies(w, rounds); rounds++) {
-        run_until(w, w->now_us + w->plan.heal_us);
+        let_copies_meet(w);
     }
 }
 
