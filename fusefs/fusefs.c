@@ -22,6 +22,7 @@
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/cache/disk_cache.h"
+#include "fusefs/cache/mirror.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
 #include "fusefs/options/options.h"
@@ -91,12 +92,16 @@ static void step(struct fusefs *fs, enum mount_event_kind kind)
     runtime_step(fs, &(struct mount_event){ .kind = kind });
 }
 
-static struct core *new_core(struct fusefs *fs)
+static struct core *new_core(struct fusefs *fs, unsigned window)
 {
     struct mount_setup setup = { .options = &fs->options,
                                  .new_acl = zkc_new_acl(fs->zkc),
                                  .host = fs->host,
+                                 .window = window,
                                  .is_privileged = geteuid() == 0 };
+    if (window == 0 && fs->options.cache_dir) {
+        setup.window = MOUNT_WINDOW - MIRROR_VISITS_MAX;
+    }
     gethostname(fs->host, sizeof(fs->host) - 1);
     /* It is only interrupted beyond 256 bytes. */
     bool has_chance = getrandom(&setup.seed, sizeof(setup.seed), 0) == sizeof(setup.seed) &&
@@ -206,7 +211,7 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
     fs->on_unmount = setup->on_unmount;
     fs->unmount_arg = setup->arg;
     int err = takeover_init(fs, setup);
-    fs->core = new_core(fs);
+    fs->core = new_core(fs, setup->window);
 
     fs->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     err = err ? err : start_helper(fs);

@@ -30,6 +30,7 @@ struct fusefs_setup {
     int device_fd;
     int state_fd;
     const char *mountpoint;
+    unsigned window; /* background requests in flight, for the simulator; 0: the default */
     /* Called when serving has ended, so that other processes close /dev/fuse. is_mounted: the kernel has not ended the mount.
      * One that was taken over is left dead for this function to remove. May be NULL. */
     void (*on_unmount)(void *arg, bool is_mounted);

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "common/clock.h"
-#include "common/hosts.h"
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -16,6 +15,7 @@
 #include "client/zkc/zkc.h"
 #include "fusefs/cache/cache_db.h"
 #include "fusefs/cache/mirror.h"
+#include "fusefs/core/base/backoff.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/mount.h"
 
@@ -42,6 +42,7 @@ struct disk_cache {
     bool has_thread;
 
     atomic_bool can_serve;  /* there is a copy, and the ensemble has not refused the identity */
+    _Atomic int64_t refusal_log_ms; /* monotonic; no refused read is logged before it */
     atomic_bool is_booting; /* disk_cache_boot was called, and no server has answered yet */
 
     /* Held during a reply from the copy, which therefore cannot follow the event of a new connection. Taken before the core's
@@ -53,7 +54,6 @@ struct disk_cache {
     pthread_cond_t wake;
     struct list reads;        /* struct zk_request */
     struct mirror *mirror;    /* NULL: none is needed yet, or it has failed */
-    size_t stray_watch_bytes; /* of the watches that failed mirrors have left */
     int64_t synced_ms;
     size_t bytes;
     int64_t stop_ms; /* deadline of the last pass; 0: not stopping */
@@ -95,11 +95,29 @@ static void unlock_and_wake(struct disk_cache *c)
 /* ---- the mirror's reads, on any thread --------------------------------------------------------------------------------- */
 
 static void send_reads(struct disk_cache *c);
+static void on_retry_due(void *arg, bool is_due);
+
+static void log_refusal(struct disk_cache *c, const struct mirror_read *read, int rc)
+{
+    int64_t now_ms = clock_now_ms();
+    if (now_ms >= c->refusal_log_ms) {
+        c->refusal_log_ms = now_ms + BACKOFF_LOG_MS;
+        log_warn(MODULE, "a background read was refused; retrying path=%s code=%d: %s", read->path,
+                 rc, strerror(errno_from_zk(rc)));
+    }
+}
 
 static void on_mirror_reply(void *arg, const struct zkc_result *result)
 {
     struct mirror_read *read = arg;
     struct disk_cache *c = read->sender;
+    if (backoff_applies(result->rc)) {
+        log_refusal(c, read, result->rc);
+        read->retry_ms = backoff_next_ms(read->retry_ms);
+        zkc_after(c->zkc, read->retry_ms, on_retry_due, read);
+        return;
+    }
+    read->retry_ms = 0;
     pthread_mutex_lock(&c->lock);
     mirror_on_reply(c->mirror, read, result);
     if (mirror_state(c->mirror) != MIRROR_READING) {
@@ -117,8 +135,9 @@ static struct mirror_read *next_read(struct disk_cache *c)
     return read;
 }
 
-static void send_reads(struct disk_cache *c)
+static void send_read(struct mirror_read *read)
 {
+    const struct disk_cache *c = read->sender;
     static const struct {
         void (*call)(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
         unsigned flags;
@@ -128,10 +147,24 @@ static void send_reads(struct disk_cache *c)
         [MIRROR_GET] = { zkc_get, ZKC_WATCH },
         [MIRROR_GET_ACL] = { zkc_get_acl, 0 },
     };
+    kinds[read->kind].call(c->zkc, read->path, kinds[read->kind].flags | ZKC_PATIENT | ZKC_MANY,
+                           on_mirror_reply, read);
+}
+
+static void on_retry_due(void *arg, bool is_due)
+{
+    if (is_due) {
+        send_read(arg);
+    } else {
+        on_mirror_reply(arg, &(struct zkc_result){ .rc = ZCLOSING });
+    }
+}
+
+static void send_reads(struct disk_cache *c)
+{
     for (struct mirror_read *read = next_read(c); read; read = next_read(c)) {
         read->sender = c;
-        kinds[read->kind].call(c->zkc, read->path, kinds[read->kind].flags | ZKC_PATIENT | ZKC_MANY,
-                               on_mirror_reply, read);
+        send_read(read);
     }
 }
 
@@ -262,19 +295,11 @@ static void note_serving(struct disk_cache *c)
 
 /* ---- the thread: passes ------------------------------------------------------------------------------------------------ */
 
-static size_t watch_bytes_locked(const struct disk_cache *c)
-{
-    size_t chroot_bytes = strlen(hosts_chroot(c->setup.hosts));
-    size_t bytes = c->mirror ? mirror_watch_bytes(c->mirror, chroot_bytes) : 0;
-    return bytes > c->stray_watch_bytes ? bytes : c->stray_watch_bytes;
-}
-
 /* The last complete copy stays. A new mirror reads everything again, with backoff. */
 static void drop_mirror(struct disk_cache *c)
 {
     pthread_mutex_lock(&c->lock);
     struct mirror *failed = c->mirror;
-    c->stray_watch_bytes = watch_bytes_locked(c);
     c->mirror = NULL;
     pthread_mutex_unlock(&c->lock);
     int rc = mirror_error(failed);
@@ -504,11 +529,8 @@ enum zkc_event disk_cache_on_session(struct disk_cache *c, enum zkc_event event)
         c->was_connected = true;
         c->is_booting = false;
     }
-    if (event == ZKC_NEW_SESSION) {
-        c->stray_watch_bytes = 0;
-        if (c->mirror) {
-            mirror_invalidate_all(c->mirror);
-        }
+    if (event == ZKC_NEW_SESSION && c->mirror) {
+        mirror_invalidate_all(c->mirror);
     }
     unlock_and_wake(c);
     if (is_connection) {
@@ -518,17 +540,6 @@ enum zkc_event disk_cache_on_session(struct disk_cache *c, enum zkc_event event)
         pthread_mutex_unlock(&c->reply_lock);
     }
     return event;
-}
-
-size_t disk_cache_watch_bytes(struct disk_cache *c)
-{
-    if (!c) {
-        return 0;
-    }
-    pthread_mutex_lock(&c->lock);
-    size_t bytes = watch_bytes_locked(c);
-    pthread_mutex_unlock(&c->lock);
-    return bytes;
 }
 
 static const char *state_name_locked(const struct disk_cache *c)

@@ -73,8 +73,6 @@ void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const 
  * such reply follows it. */
 enum zkc_event disk_cache_on_session(struct disk_cache *c, enum zkc_event event);
 
-/* The size of the cache's watched paths in a SetWatches request. */
-size_t disk_cache_watch_bytes(struct disk_cache *c);
 /* False without a cache. */
 bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out);
 

@@ -14,10 +14,8 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 
-enum {
-    VISITS_MAX = 64,  /* at a time; the mount's own requests queue behind theirs */
-    RESTARTS_MAX = 3, /* of one visit; then the znode waits for the next pass */
-};
+/* Of one visit; then the znode waits for the next pass. */
+enum { RESTARTS_MAX = 3 };
 
 enum need { NEED_NOTHING, NEED_CHECK, NEED_VISIT };
 
@@ -428,7 +426,7 @@ struct mirror_read *mirror_next_read(struct mirror *m)
             m->outstanding++;
             return &v->read;
         }
-        if (m->visits >= VISITS_MAX || list_is_empty(&m->queue)) {
+        if (m->visits >= MIRROR_VISITS_MAX || list_is_empty(&m->queue)) {
             break;
         }
         start_visit(m, list_entry(list_take_front(&m->queue), struct node, work));
@@ -567,9 +565,4 @@ void mirror_fail(struct mirror *m, int rc)
 size_t mirror_bytes(const struct mirror *m)
 {
     return m->nodes.count * MIRROR_ZNODE_BYTES + m->path_bytes + m->record_bytes;
-}
-
-size_t mirror_watch_bytes(const struct mirror *m, size_t chroot_bytes)
-{
-    return 2 * (m->path_bytes + m->nodes.count * (chroot_bytes + 4));
 }

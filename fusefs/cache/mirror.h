@@ -29,6 +29,9 @@ struct mirror;
 /* What a znode counts towards the size limit, beside its path and its record. */
 enum { MIRROR_ZNODE_BYTES = 128 };
 
+/* Visits at a time, each with one read in flight. This is the disk cache's share of the mount's window. */
+enum { MIRROR_VISITS_MAX = 64 };
+
 enum mirror_state {
     MIRROR_CLEAN,
     MIRROR_DIRTY,   /* call mirror_begin_pass */
@@ -44,6 +47,7 @@ struct mirror_read {
     enum mirror_read_kind kind;
     char *path;
     void *sender; /* for the caller */
+    int retry_ms; /* the same */
 };
 
 struct mirror_change {
@@ -63,8 +67,6 @@ int mirror_error(const struct mirror *m);
 void mirror_fail(struct mirror *m, int rc);
 /* What counts towards the size limit. */
 size_t mirror_bytes(const struct mirror *m);
-/* The size of the watched paths in a SetWatches request. */
-size_t mirror_watch_bytes(const struct mirror *m, size_t chroot_bytes);
 
 /* The znode may have changed, or lost a watch. Paths that the mirror does not hold are ignored. */
 void mirror_invalidate(struct mirror *m, const char *path);

@@ -42,12 +42,15 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/eviction.h"
 #include "fusefs/core/notify/helper_view.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/renames.h"
 #include "fusefs/core/ops/create_run.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/recheck.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/step/request.h"
@@ -99,7 +102,9 @@ struct core {
     struct requests requests;
 
     /* read/ */
+    struct background background;
     struct refetch refetch;
+    struct tree_watches tree_watches;
     struct readahead readahead;
     struct unwatch unwatch;
     struct recheck recheck;
@@ -118,6 +123,7 @@ struct core {
     struct deferred_unlinks unlinks;
 
     /* notify/ */
+    struct invalidations invalidations;
     struct notification_queue notifications;
     struct renames renames;
     struct helper_view view;

@@ -22,11 +22,13 @@
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/notify/eviction.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/notify/renames.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/recheck.h"
 #include "fusefs/core/read/refetch.h"
@@ -52,6 +54,7 @@ struct core *mount_new(const struct mount_setup *setup)
     core->chroot_bytes = chroot ? strlen(chroot) : 0;
     core->is_privileged = setup->is_privileged;
     core->is_read_only = setup->options->ro;
+    core->eviction.due_ms = INT64_MAX;
 
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
     core->cache.has_metadata = setup->options->posix;
@@ -60,7 +63,9 @@ struct core *mount_new(const struct mount_setup *setup)
     core->cache.table.root_hash = st_ino_walk(0, chroot ? chroot : "/");
 
     requests_init(&core->requests);
+    background_init(&core->background, setup->window ? setup->window : MOUNT_WINDOW);
     refetch_init(&core->refetch);
+    tree_watches_init(&core->tree_watches);
     readahead_init(&core->readahead);
     unwatch_init(&core->unwatch);
     deferred_creates_init(&core->creates);
@@ -71,6 +76,7 @@ struct core *mount_new(const struct mount_setup *setup)
     list_init(&core->services);
     htable_init(&core->dirs_by_fh);
     writeback_timer_init(&core->writeback);
+    invalidations_init(&core->invalidations);
     notifications_init(&core->notifications);
     renames_init(&core->renames);
     lock_table_init(&core->locks, setup->host, setup->secret);
@@ -118,11 +124,35 @@ static void on_op(struct core *core, const struct op *op)
     core->actions->waiting_id = request_is_waiting(core, r.id) ? r.id : 0;
 }
 
+static void on_reply(struct core *core, struct zk_request *take, const struct zkc_result *result)
+{
+    if (zk_request_is_refused(core, take, result->rc)) {
+        zk_request_retry(core, take, result->rc, refetch_on_refused(core, take->path));
+    } else {
+        zk_request_on_reply(core, take, result);
+    }
+}
+
+static void reread_file(struct hlink *link, void *arg)
+{
+    background_scan_one(arg, list_entry(link, struct handle, by_fh)->node);
+}
+
+/* Ahead of the scan, because a read through a descriptor does not check for a watch. */
+static void reread_open_files(struct core *core)
+{
+    struct htable_walk walk;
+    htable_walk_begin(&core->files, &walk);
+    while (htable_walk_step(&core->files, &walk, reread_file, core)) {
+    }
+}
+
 static void on_connected(struct core *core, bool is_new_session)
 {
     if (is_new_session) {
         unwatch_new_session(core);
         refetch_everything(core);
+        reread_open_files(core);
     }
     refetch_on_connected(core);
     tree_watch_on_connected(core);
@@ -141,6 +171,9 @@ static void on_session(struct core *core, enum zkc_event event)
         notify_forget_everything(core);
     }
     lock_on_state(core, event);
+    if (core->locks.is_doubtful) {
+        background_release_waiters(core); /* no lock is granted now */
+    }
     control_service_on_session(core);
     if (event != ZKC_DOUBTFUL) { /* which is no state that anybody is shown */
         core->session_changes++;
@@ -152,6 +185,7 @@ static void on_session(struct core *core, enum zkc_event event)
 static void on_closed(struct core *core)
 {
     core->phase = CORE_CLOSED;
+    background_stop(core);
     lock_stop(core);
     deferred_unlink_stop(core);
     control_deferred_stop(core);
@@ -185,7 +219,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         request_on_signal(core, ev->id);
         break;
     case MOUNT_ON_REPLY:
-        zk_request_on_reply(core, ev->zk_request, ev->result);
+        on_reply(core, ev->zk_request, ev->result);
         break;
     case MOUNT_ON_WATCH:
         lock_on_watch(core, ev->path);
@@ -201,8 +235,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         ev->action->done(core, ev->action, ev->err);
         break;
     case MOUNT_ON_NOTIFY:
-        eviction_run(core);
-        notify_deliver_next(core);
+        notify_run(core);
         break;
     case MOUNT_ON_LEAVE:
         deferred_unlink_flush(core, "/", on_unlinks_done, NULL);
@@ -212,6 +245,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         break;
     case MOUNT_ON_STOP:
         core->phase = CORE_STOPPING;
+        background_stop(core);
         break;
     case MOUNT_ON_CLOSED:
         on_closed(core);
@@ -228,16 +262,15 @@ static void end_step(struct core *core)
 {
     refetch_own(core);
     if (core->phase == CORE_SERVING) {
-        notify_deliver_quick(core);
+        background_run(core);
+        invalidation_send_quick(core);
         eviction_trim(core);
     } else if (core->phase == CORE_STOPPING) {
         writeback_timer_drain(core);
     } else if (core->phase == CORE_CLOSED) {
         notify_drop_all(core);
     }
-    int64_t notification_ms = notify_due_ms(core);
-    core->actions->notify_ms =
-        notification_ms < core->eviction.due_ms ? notification_ms : core->eviction.due_ms;
+    core->actions->notify_ms = notify_due_ms(core);
 }
 
 void mount_step(struct core *core, const struct mount_event *event, struct mount_actions *actions)
@@ -290,9 +323,4 @@ void mount_each_unstored(const struct core *core,
             fn(arg, s->inode->path, s->buffer.data, s->buffer.len);
         }
     }
-}
-
-size_t mount_watch_bytes(const struct core *core)
-{
-    return refetch_watch_bytes(core) + lock_watch_bytes(core);
 }

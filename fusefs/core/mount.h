@@ -19,8 +19,8 @@
  *      1. Steps do not overlap.
  *      2. Every action is executed, in order, after its step has returned.
  *      3. ZooKeeper requests are sent in the order of their steps, and each gets one MOUNT_ON_REPLY.
- *      4. MOUNT_ON_NOTIFY comes from the notifier thread, which serves no FUSE requests. Only its steps return actions that
- *         block on the kernel.
+ *      4. MOUNT_ON_NOTIFY comes from one of two notifier threads, which serve no FUSE requests. Only their steps return actions
+ *         that block. At most one waits for the event helper, so the other is free for invalidations.
  *      5. The release barrier: an OP_RELEASE has its step before any operation that the kernel sent after it.
  */
 #include <fcntl.h>
@@ -159,6 +159,9 @@ struct zk_request {
     zkc_done_fn done;
     bool is_pending_request; /* counted in core.pending_requests */
     bool is_change;          /* counted in core.pending_changes */
+    bool is_awaited;         /* counted in requests.awaited */
+    unsigned weight;         /* counted in requests.background */
+    int retry_ms;            /* the last pause after a refusal; 0: none */
     zkc_after_fn wake;
     void *arg;
     char path[];
@@ -225,7 +228,7 @@ enum action_kind {
     ACTION_INVAL_ATTR, /* invalidate the attributes of ino */
     ACTION_WAKE_POLL,  /* wake poll, and free it; without one, the poll_id number */
     ACTION_FREE_POLL,  /* only free poll */
-    /* Those that may block, for the notifier thread only: */
+    /* Those that may block, for the notifier threads only: */
     ACTION_INVAL_PAGES,  /* invalidate the attributes and pages of ino */
     ACTION_INVAL_ENTRY,  /* invalidate the name text in the directory ino */
     ACTION_DELETE_ENTRY, /* the same, and its node id, number, has been deleted */
@@ -302,7 +305,7 @@ enum mount_event_kind {
     MOUNT_ON_CHILD,     /* type, path, name: a recursive watch reports a directory entry */
     MOUNT_ON_SESSION,   /* session: its state has changed */
     MOUNT_ON_DONE,      /* action, err: it has completed with 0 or -errno */
-    MOUNT_ON_NOTIFY,    /* the notifier thread is idle */
+    MOUNT_ON_NOTIFY,    /* a notifier thread is idle */
     MOUNT_ON_LEAVE,     /* a successor will take over: finish what is not saved */
     MOUNT_ON_DETACHED,  /* the kernel has unmounted, and discarded its queued requests */
     MOUNT_ON_STOP,      /* shutdown begins: store what is only in memory */
@@ -350,12 +353,16 @@ struct mount_event {
 
 /* ---- the function -------------------------------------------------------------------------------------------------------- */
 
+/* See read/background.h. */
+enum { MOUNT_WINDOW = 512 };
+
 /* The pointers are borrowed for the mount's lifetime. */
 struct mount_setup {
     const struct fusefs_options *options;
     const struct ACL_vector *new_acl; /* that new znodes get */
     const char *host;                 /* this host's name, for lock znodes */
     bool is_privileged;               /* the daemon runs as root */
+    unsigned window;                  /* background requests in flight; 0: MOUNT_WINDOW */
     uint64_t seed;                    /* random; for hash tables */
     uint8_t secret[16];               /* random; the GUIDs of locks are made of it */
 };
@@ -383,9 +390,6 @@ bool mount_has_lease(const struct core *core, int64_t now_ms);
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
                          void *arg);
-
-/* Returns the size of all watched paths in a SetWatches request. */
-size_t mount_watch_bytes(const struct core *core);
 
 /* Frees a mount whose last step has been taken. */
 void mount_free(struct core *core);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The notifier thread, which takes MOUNT_ON_NOTIFY. A notification can block on a FUSE request that waits for the daemon, so a
+ * The notifier threads, which take MOUNT_ON_NOTIFY. A notification can block on a FUSE request that waits for the daemon, so a
  * thread that serves requests must never send it.
  */
 #include <errno.h>
@@ -17,10 +17,10 @@
 #include "fusefs/runtime/runtime.h"
 
 /* False: the thread is to end. */
-static bool wait_until_due(struct fusefs *fs)
+static bool wait_until_due(struct fusefs *fs, bool was_notifying)
 {
     pthread_mutex_lock(&fs->lock);
-    fs->is_notifying = false;
+    fs->notifying -= was_notifying;
     while (!fs->is_notifier_done && (fs->is_notifier_held || clock_now_ms() < fs->notify_ms)) {
         if (fs->is_notifier_held || fs->notify_ms == INT64_MAX) {
             pthread_cond_wait(&fs->notifier_wake, &fs->lock);
@@ -29,14 +29,15 @@ static bool wait_until_due(struct fusefs *fs)
             pthread_cond_timedwait(&fs->notifier_wake, &fs->lock, &until);
         }
     }
-    bool goes_on = fs->is_notifying = !fs->is_notifier_done;
+    bool goes_on = !fs->is_notifier_done;
+    fs->notifying += goes_on;
     pthread_mutex_unlock(&fs->lock);
     return goes_on;
 }
 
 static void *notifier_main(void *arg)
 {
-    while (wait_until_due(arg)) {
+    for (bool is_due = wait_until_due(arg, false); is_due; is_due = wait_until_due(arg, true)) {
         runtime_step(arg, &(struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     }
     return NULL;
@@ -44,8 +45,11 @@ static void *notifier_main(void *arg)
 
 int notifier_start(struct fusefs *fs)
 {
-    int err = pthread_create(&fs->notifier, NULL, notifier_main, fs);
-    fs->notifier_runs = err == 0;
+    int err = 0;
+    while (fs->notifier_count < NOTIFIER_THREADS && err == 0) {
+        err = pthread_create(&fs->notifiers[fs->notifier_count], NULL, notifier_main, fs);
+        fs->notifier_count += err == 0;
+    }
     return -err;
 }
 
@@ -61,11 +65,10 @@ void notifier_stop(struct fusefs *fs)
 {
     pthread_mutex_lock(&fs->lock);
     fs->is_notifier_done = true;
-    pthread_cond_signal(&fs->notifier_wake);
+    pthread_cond_broadcast(&fs->notifier_wake);
     pthread_mutex_unlock(&fs->lock);
-    if (fs->notifier_runs) {
-        pthread_join(fs->notifier, NULL);
-        fs->notifier_runs = false;
+    while (fs->notifier_count > 0) {
+        pthread_join(fs->notifiers[--fs->notifier_count], NULL);
     }
 }
 

@@ -11,7 +11,7 @@
  *      FUSE workers    FUSE requests; they never block on the ensemble       kernel.c
  *      zkc I/O         replies, watch events, session state                  ensemble.c
  *      zkc timer       timers, request timeouts, signals                     ensemble.c
- *      notifier        kernel notifications, inotify events via the helper   notifier.c
+ *      two notifiers   kernel notifications, inotify events via the helper   notifier.c
  */
 #include <limits.h>
 #include <pthread.h>
@@ -37,6 +37,8 @@ struct event_helper;
 struct report;
 struct zkc;
 
+enum { NOTIFIER_THREADS = 2 };
+
 /* Counts restarts of the event helper, to limit their rate. */
 struct revivals {
     int64_t since_ms; /* monotonic */
@@ -54,9 +56,9 @@ struct fusefs {
     struct list zk_requests;
     bool is_sending;              /* by lock: a thread is sending them */
     int64_t notify_ms;            /* by lock: mount_moves.notify_ms of the last step */
-    bool is_notifier_done;        /* by lock: it is to end */
-    bool is_notifier_held;        /* by lock: it begins no delivery */
-    bool is_notifying;            /* by lock: it has begun one */
+    bool is_notifier_done;        /* by lock: the notifiers are to end */
+    bool is_notifier_held;        /* by lock: they begin no delivery */
+    int notifying;                /* by lock: threads that have begun one */
     pthread_cond_t notifier_wake; /* one of those two has changed */
     bool is_settled;              /* by lock: ACTION_DRAINED has come */
     pthread_cond_t settled_wake;  /* ... just now */
@@ -72,11 +74,11 @@ struct fusefs {
     atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS]; /* see mount_time */
     atomic_bool init_answered;                            /* see session_io.h */
 
-    pthread_t notifier;
-    bool notifier_runs;
+    pthread_t notifiers[NOTIFIER_THREADS];
+    int notifier_count; /* that run */
     struct event_helper *helper;
     atomic_int helper_pid;    /* 0: none; identifies its FUSE requests */
-    struct revivals revivals; /* the notifier's */
+    struct revivals revivals; /* of the notifier that calls the helper */
 
     struct takeover_io takeover;
     void (*on_unmount)(void *arg, bool is_mounted); /* see fusefs_setup */
@@ -104,11 +106,11 @@ int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *optio
 /* ensemble.c: sends all ZooKeeper requests that wait, unless another thread is doing that. */
 void ensemble_send(struct fusefs *fs);
 
-/* notifier.c: starts the thread; 0 or -errno. */
+/* notifier.c: starts the threads; 0 or -errno. */
 int notifier_start(struct fusefs *fs);
 /* notifier.c: ends is_notifier_held, unless the daemon is leaving. */
 void notifier_release(struct fusefs *fs);
-/* notifier.c: stops it after the current notification. */
+/* notifier.c: stops them after their current notifications. */
 void notifier_stop(struct fusefs *fs);
 /* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */
 int notifier_raise(struct fusefs *fs, const struct action *m);

@@ -80,7 +80,8 @@ static bool is_reported(struct fusefs *fs, const struct action *m, int err, uint
 
 /* Returns the number of the step. The time and the state are read under the lock, so that neither goes back from one step to the
  * next. */
-static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct mount_actions *actions)
+static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, bool is_notifier,
+                          struct mount_actions *actions)
 {
     pthread_mutex_lock(&fs->lock);
     int64_t now_us = clock_now_us();
@@ -92,6 +93,9 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct moun
 
     uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;
     bool wakes_notifier = actions->notify_ms < fs->notify_ms;
+    if (is_notifier) { /* it needs the other one only if it may block */
+        wakes_notifier = actions->count > 0 && actions->notify_ms < INT64_MAX;
+    }
     fs->notify_ms = actions->notify_ms;
     list_move_all(&actions->zk_requests, &fs->zk_requests);
     if (actions->waiting_id) {
@@ -104,10 +108,10 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, struct moun
     return step;
 }
 
-void runtime_step(struct fusefs *fs, struct mount_event *ev)
+static void run_step(struct fusefs *fs, struct mount_event *ev, bool is_notifier)
 {
     struct mount_actions actions;
-    uint64_t step = take_step(fs, ev, &actions);
+    uint64_t step = take_step(fs, ev, is_notifier, &actions);
     serve_allow_next(fs);
     for (size_t i = 0; i < actions.count; i++) {
         struct action *m = &actions.all[i];
@@ -116,9 +120,14 @@ void runtime_step(struct fusefs *fs, struct mount_event *ev)
             takeover_note_sent(fs);
         }
         if (is_reported(fs, m, err, step)) {
-            runtime_step(fs,
-                         &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
+            run_step(fs, &(struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err },
+                     is_notifier);
         }
     }
     mount_actions_fini(&actions);
+}
+
+void runtime_step(struct fusefs *fs, struct mount_event *ev)
+{
+    run_step(fs, ev, ev->kind == MOUNT_ON_NOTIFY);
 }

@@ -281,7 +281,7 @@ static bool has_changes(struct fusefs *fs)
 
 static bool is_notifying(struct fusefs *fs)
 {
-    return fs->is_notifying;
+    return fs->notifying > 0;
 }
 
 static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/simfs/locks.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -8,7 +9,6 @@
 #include <sys/file.h>
 
 #include "common/list.h"
-#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"
@@ -16,8 +16,9 @@
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/zkc_model.h"
+#include "tests/simfs/zkc_parts.h"
 
-enum { NUMBER_BYTES = 9 };
+enum { NUMBER_BYTES = 9, CONFIRM_US = 100000 };
 
 static const char path[] = "/count";
 
@@ -93,6 +94,27 @@ static void count_up(struct visitor *v, int fd, int number)
     }
 }
 
+/* A read under the lock has failed. That may last only while the session is in doubt, unless the ensemble has expired it.
+ * ended_id: the last expired session when the lock was requested. */
+static void check_not_lost(const struct visitor *v, int fd, int64_t session_id, int64_t ended_id)
+{
+    const struct zkc *z = process_current()->machine->zkc;
+    while (z->ended_id == ended_id && z->ended_id < session_id && !process_current()->is_killed) {
+        char byte;
+        uint64_t connection = zkc_model_connection(z);
+        fiber_pause(CONFIRM_US);
+        call_rewind(fd);
+        if (call_read(fd, &byte, 1) != -EIO) {
+            return;
+        }
+        if (connection != 0 && connection == zkc_model_connection(z) && z->ended_id == ended_id &&
+            !process_current()->is_killed) {
+            timeline_fail("%d has lost its lock, and the ensemble has not expired its session",
+                          v->pid);
+        }
+    }
+}
+
 void lock_visit(void)
 {
     struct visitor v = { .pid = process_current()->pid, .is_shared = chance_one_in(3) };
@@ -101,12 +123,14 @@ void lock_visit(void)
         return;
     }
     int op = (v.is_shared ? LOCK_SH : LOCK_EX) | (chance_one_in(4) ? LOCK_NB : 0);
+    const struct zkc *z = process_current()->machine->zkc;
+    int64_t ended_id = z->ended_id;
     if (call_flock(fd, op) != 0) {
         call_close(fd);
         return;
     }
     enter(&v);
-    const struct zkc *z = process_current()->machine->fs->zkc;
+    int64_t session_id = z->session_id;
     int number = counted;
     int64_t left = 1 + chance_below(4);
     while (number >= 0 &&
@@ -114,6 +138,9 @@ void lock_visit(void)
         number = read_number(&v, fd, number);
         fiber_pause(chance_below(left > 0 ? 2000 : 50000));
         left--;
+    }
+    if (number < 0) {
+        check_not_lost(&v, fd, session_id, ended_id);
     }
     if (number >= 0 && !v.is_shared) {
         count_up(&v, fd, number);

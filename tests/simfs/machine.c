@@ -18,6 +18,9 @@
 /* Short, so that outages can be longer. */
 enum { SESSION_MS = 1500 };
 
+/* Small, so that background reads have to wait in every run. */
+enum { WINDOW_MAX = 4 };
+
 /* Without it the read mode would depend on the privileges of the simulator. */
 enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
 
@@ -52,7 +55,8 @@ static void daemon_main(void *arg)
     const struct fusefs_setup setup = { .ensemble = options.hosts,
                                         .device_fd = inherits ? device_fd(m) : -1,
                                         .state_fd = inherits ? fusefs_state_fd(m->fs) : -1,
-                                        .mountpoint = device };
+                                        .mountpoint = device,
+                                        .window = m->window };
     char *obstacle = inherits ? fusefs_check_state(setup.state_fd, &options, setup.ensemble) : NULL;
     if (obstacle) {
         timeline_fail("cannot take over: %s", obstacle);
@@ -101,6 +105,8 @@ struct machine *machine_begin(bool has_posix)
     m->has_page_cache = chance_one_in(4);
     m->has_containers = chance_one_in(3);
     m->tree_watch = chance_one_in(2) ? 2 : 0;
+    m->window = 1 + (unsigned)chance_below(WINDOW_MAX);
+    m->is_throttled = chance_one_in(4);
     list_init(&m->vnodes);
     waiters_init(&m->end);
     device_begin(m);

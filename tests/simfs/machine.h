@@ -28,6 +28,8 @@ struct machine {
     bool has_posix;      /* the mount option */
     bool has_containers; /* most programs are hidden from the daemon */
     int tree_watch;      /* the mount option */
+    unsigned window;     /* of background requests */
+    bool is_throttled;   /* its server refuses some background reads */
     bool is_ready;
     bool is_starting;    /* a successor may send replies that the kernel has had */
     bool is_serving;     /* its workers run */

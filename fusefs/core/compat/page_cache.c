@@ -87,7 +87,7 @@ static bool may_cache(const struct inode *inode, int64_t now_ms)
     return inode->kind == INODE_FILE && cache_is_watched(inode) &&
            !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
            !handle_find(inode, page_cache_is_stale) && !handle_find(inode, page_cache_may_revert) &&
-           !handle_find(inode, handle_is_polled) && inode->notify.pending_data == 0;
+           !handle_find(inode, handle_is_polled) && !inode_has_stale_data(inode);
 }
 
 void page_cache_open(struct handle *h, struct fuse_file_info *fi)

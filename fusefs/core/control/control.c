@@ -111,16 +111,12 @@ static void measure(const struct core *core, struct gauges *g)
                           .value_bytes = t->value_bytes,
                           .scratch_files = t->memfile_count,
                           .scratch_bytes = t->memfile_bytes,
-                          .notifications = core->notifications.count,
-                          .requests = core->pending_requests };
-    list_for_each (l, &t->all) {
-        const struct inode *inode = list_entry(l, struct inode, all);
-        g->data_watches += watch_has_data(inode->watch);
-        g->child_watches += watch_has_children(inode->watch);
-        list_for_each (k, &inode->open.handles) {
-            g->handles++;
-        }
-    }
+                          .data_watches = t->watches.data,
+                          .child_watches = t->watches.children,
+                          .handles = core->files.count,
+                          .notifications = core->notifications.count + core->invalidations.count +
+                                           (t->scans[SCAN_FORGET] != NULL),
+                          .requests = core->pending_requests + background_count(core) };
 }
 
 struct report *control_report(const struct core *core, struct inode *file)

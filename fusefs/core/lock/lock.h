@@ -111,7 +111,5 @@ void lock_on_watch(struct core *core, const char *path);
 void lock_on_state(struct core *core, enum zkc_event event);
 /* Ends all locks and answers whoever waits, since the session is closed. */
 void lock_stop(struct core *core);
-/* Returns the room that the locks' watches take in the request which sets them again. */
-size_t lock_watch_bytes(const struct core *core);
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/assert.h"
 #include "common/list.h"
 #include "common/log.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
@@ -15,7 +16,9 @@
 #include "fusefs/core/lock/lock_sm.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -49,17 +52,6 @@ static void lose(struct lock *l)
         l->handle->lock.is_lost = true;
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     }
-}
-
-/* Its turn has come. All that the last holder did is known by now, since whatever a watch has told of since was
- * read again before this answer. */
-static void hold(struct lock *l)
-{
-    lockers_note(&l->core->lockers, l->pid);
-    if (l->handle && handle_start_over(l->handle)) {
-        notify_pages(l->core, l->handle->inode);
-    }
-    lock_notify_owner(l);
 }
 
 void lock_unref(struct lock *l)
@@ -96,7 +88,7 @@ static void step(struct lock *l, const struct lock_event *ev, struct lock_action
         lose(l);
     }
     if (actions->is_held) {
-        hold(l);
+        lock_notify_owner(l);
     }
     if (bound != lock_sm_binds(&l->sm) || mode != l->sm.mode) {
         mark_handle(l->core, l->handle);
@@ -215,7 +207,32 @@ static void on_granted(struct core *core, uint64_t id)
     end_step(l, &actions);
 }
 
+struct grant {
+    struct core *core;
+    uint64_t id;
+};
+
+/* The watch events of all that the last holder did have arrived. Open files have been read again by now, and any other znode
+ * that still waits for that is read on demand. */
+static void on_open_files_read(void *arg, int rc)
+{
+    const struct grant g = *(struct grant *)arg;
+    struct lock *l = find(g.core, g.id);
+    (void)rc;
+    free(arg);
+    if (!l) {
+        return;
+    }
+    lockers_note(&g.core->lockers, l->pid);
+    if (l->handle && handle_start_over(l->handle)) {
+        invalidation_add(g.core, l->handle->inode, STALE_PAGES);
+    }
+    invalidation_after(g.core, on_granted, g.id);
+}
+
 void lock_notify_owner(struct lock *l)
 {
-    notify_after(l->core, on_granted, l->id);
+    struct grant *g = xmalloc(sizeof(*g));
+    *g = (struct grant){ l->core, l->id };
+    background_after_urgent(l->core, on_open_files_read, g);
 }

@@ -351,7 +351,7 @@ static void on_committed(struct lock_sm *l, const struct lock_event *ev, struct 
 /* Whoever unlocks or was refused is told at the first answer; if that was no success the rest is not his to wait for. */
 static void on_deleted(struct lock_sm *l, const struct lock_event *ev, struct lock_actions *out)
 {
-    bool was_not_sent = ev->err == EHOSTDOWN || ev->err == ENOMEM;
+    bool was_not_sent = ev->err == EHOSTDOWN || ev->err == ENOMEM || ev->rc == ZTHROTTLEDOP;
     answer(l, out, farewell(l));
     if (ev->rc == ZNONODE || in_doubt_is_unknown(ev->rc) || was_not_sent) {
         request(l, out, LOCK_ACTION_SWEEP);

@@ -72,17 +72,6 @@ void lock_on_state(struct core *core, enum zkc_event event)
     }
 }
 
-size_t lock_watch_bytes(const struct core *core)
-{
-    size_t bytes = 0;
-    list_for_each (i, &core->locks.all) {
-        const struct lock *l = list_entry(i, struct lock, link);
-        size_t entry = core_path_bytes(core, l->queue) + LOCK_NAME_SIZE;
-        bytes += l->sm.predecessor ? 2 * entry + 4 : entry;
-    }
-    return bytes;
-}
-
 void lock_stop(struct core *core)
 {
     list_for_each_safe (i, next, &core->locks.all) {

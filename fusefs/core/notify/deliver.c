@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Delivers one notification. Its actions block on the kernel, and the completion of the last one is the next step:
+ * Delivers one event. Its actions block on the kernel or on the helper, and the completion of the last one is the next step:
  *
- *      invalidate the kernel's cache --> raise the event --> invalidate the entry, if that failed --> wake pollers
+ *      wait for earlier invalidations --> raise the event --> invalidate the entry, if that failed
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -15,13 +15,11 @@
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
-#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/helper_view.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notification.h"
-#include "fusefs/core/notify/poll.h"
 #include "fusefs/core/notify/renames.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
@@ -45,23 +43,9 @@ static void take_task(struct core *core, struct fs_notification *n)
 {
     struct inode *inode = n->inode;
     struct task *t = &n->task;
-    t->keeps_pages = n->type == NOTIFICATION_ATTR || n->type == NOTIFICATION_ACL;
-    /* A change made here leaves readers where they are, but for those who poll. Pages are left to readers
-     * through them, who ask before each read: one who has just asked would get new pages with the old size. */
-    if (n->type == NOTIFICATION_DATA ||
-        (n->type == NOTIFICATION_ATTR && handle_find(inode, handle_is_polled))) {
-        page_cache_advance_readers(inode);
-        t->keeps_pages = handle_find(inode, handle_is_cached);
-    }
-    if (n->type == NOTIFICATION_DATA) {
-        inode->notify.event_queued = MUTANT(EVENT);
-    } else if (n->type == NOTIFICATION_ATTR) {
-        inode->notify.attr_queued = false;
-    } else if (n->type == NOTIFICATION_CREATED) {
-        inode->notify.create_queued = false;
+    if (n->type == NOTIFICATION_CREATED) {
         inode->notify.create_skipped = inode->dead && !inode->notify.made_here;
     }
-    t->is_known = notification_is_known(inode);
     /* Who has seen it meanwhile has to hear of its end, and so does the kernel. */
     bool is_end_known =
         inode->notify.deleted_here || (inode->notify.create_skipped && !inode->notify.was_shown);
@@ -72,9 +56,8 @@ static void take_task(struct core *core, struct fs_notification *n)
     t->path = alias_show_path(inode->path + 1);
     t->is_dir = inode_is_dir(inode);
     t->is_move = n->source || is_reported_as_move(core, n);
-    bool has_event = n->type <= NOTIFICATION_ACL && !t->is_void;
-    t->has_view = has_event && helper_view_set(core, inode, n->source ? n->source->inode : NULL,
-                                               t->is_move || n->type == NOTIFICATION_CREATED);
+    t->has_view = !t->is_void && helper_view_set(core, inode, n->source ? n->source->inode : NULL,
+                                                 t->is_move || n->type == NOTIFICATION_CREATED);
 }
 
 /* ---- moves ------------------------------------------------------------------------------------------------------------- */
@@ -87,16 +70,6 @@ static void then(struct core *core, struct fs_notification *n,
                          .kind = ACTION_NOTHING, .report = REPORT_ALWAYS, .done = fn, .arg = n });
 }
 
-static void invalidate_inode(struct core *core, const struct fs_notification *n)
-{
-    if (n->task.is_known) {
-        core->stats.invalidations++;
-        action_add(core, &(struct action){ .kind = n->task.keeps_pages ? ACTION_INVAL_ATTR
-                                                                       : ACTION_INVAL_PAGES,
-                                           .ino = n->inode->ino });
-    }
-}
-
 static void invalidate_entry(struct core *core, const struct fs_notification *n)
 {
     if (n->task.parent_ino) {
@@ -107,20 +80,18 @@ static void invalidate_entry(struct core *core, const struct fs_notification *n)
     }
 }
 
-static void finish(struct core *core, struct fs_notification *n)
+/* The other end of a rename leaves when its turn comes. */
+static void finish(struct core *core)
 {
-    if (n->source) {
-        poll_wake(core, n->source->inode);
-    }
-    poll_wake(core, n->inode);
-    /* The other end of a rename leaves when its turn comes. */
+    core->notifications.is_helper_busy = false;
     notification_finish(core, notification_oldest(core));
 }
 
 static void on_delivered(struct core *core, const struct action *m, int err)
 {
+    (void)m;
     (void)err;
-    finish(core, m->arg);
+    finish(core);
 }
 
 /* ---- the event --------------------------------------------------------------------------------------------------------- */
@@ -142,7 +113,7 @@ static enum event_kind event_of(const struct fs_notification *n)
     }
 }
 
-static void deliver_alone(struct core *core, struct fs_notification *n);
+static void begin_alone(struct core *core, struct fs_notification *n);
 
 /* Removes the name of n if it leads to the inode, whose own watchers get DELETE_SELF. */
 static void delete_entry(struct core *core, const struct fs_notification *n, uint64_t ino)
@@ -160,7 +131,7 @@ static void end_rename(struct core *core, struct fs_notification *now, bool is_t
     struct fs_notification *gone = now->source;
     if (!is_told) {
         now->source = NULL;
-        deliver_alone(core, notification_oldest(core));
+        begin_alone(core, notification_oldest(core));
         return;
     }
     /* The kernel has moved the old inode to the new name, where the znode's own is to be found. Whoever watches the old one
@@ -190,7 +161,7 @@ static void deliver_after_event(struct core *core, struct fs_notification *n, in
         invalidate_entry(core, n); /* as the event would have done */
         then(core, n, on_delivered);
     } else {
-        finish(core, n);
+        finish(core);
     }
 }
 
@@ -231,82 +202,68 @@ static void raise_event(struct core *core, struct fs_notification *n)
                                        .arg = n });
 }
 
-static void on_data_dropped(struct core *core, const struct action *m, int err)
+/* ---- one notification ---------------------------------------------------------------------------------------------------- */
+
+/* Whether the helper would find a directory entry that it must not use. */
+static bool has_wrong_entry(const struct core *core, const struct fs_notification *n)
 {
-    struct fs_notification *n = m->arg;
-    (void)err;
-    /* new readers may use the page cache */
-    n->inode->notify.pending_data -= n->inode->notify.pending_data > 0;
-    if (n->task.is_move) {
+    switch (n->type) {
+    case NOTIFICATION_CREATED:
+        return n->inode->notify.is_replacement;
+    case NOTIFICATION_DATA:
         /* Nothing is replaced for the kernel: it would end the watches of the file itself. */
+        return n->task.is_move;
+    case NOTIFICATION_DELETED:
+        /* A rename has taken it along, and the helper would delete what was renamed. */
+        return n->inode->dead && core_find_path(core, n->inode->path);
+    default:
+        return false;
+    }
+}
+
+static void on_invalidated(struct core *core, uint64_t id)
+{
+    struct fs_notification *n = (struct fs_notification *)(uintptr_t)id;
+    bool is_missed = MUTANT(CREATED) && n->type == NOTIFICATION_CREATED;
+    if (core->phase != CORE_SERVING || is_missed) {
+        finish(core);
+        return;
+    }
+    if (n->source) {
+        /* Otherwise the kernel would keep the old inode under the new name. */
+        invalidate_entry(core, n->source);
+    }
+    if (has_wrong_entry(core, n)) {
         invalidate_entry(core, n);
     }
     raise_event(core, n);
 }
 
-/* Tells of a file or directory that is new, or of new bytes. */
-static void deliver_new(struct core *core, struct fs_notification *n)
+static void raise_after_invalidations(struct core *core, struct fs_notification *n)
 {
-    if (n->type == NOTIFICATION_DATA) {
-        invalidate_inode(core, n);
-        then(core, n, on_data_dropped);
-    } else if (MUTANT(CREATED)) {
-        then(core, n, on_delivered);
+    if (core->invalidations.count > 0) {
+        invalidation_after(core, on_invalidated, (uint64_t)(uintptr_t)n);
     } else {
-        if (n->inode->notify.is_replacement) {
-            invalidate_entry(core, n);
-        }
-        raise_event(core, n);
+        on_invalidated(core, (uint64_t)(uintptr_t)n);
     }
 }
 
-/* ---- one notification ---------------------------------------------------------------------------------------------------- */
-
-static void deliver_alone(struct core *core, struct fs_notification *n)
+static void begin_alone(struct core *core, struct fs_notification *n)
 {
     take_task(core, n);
-    if (n->type == NOTIFICATION_ENTRY) {
-        invalidate_entry(core, n);
-    }
-    if (n->task.is_void || n->type == NOTIFICATION_ENTRY) {
-        then(core, n, on_delivered);
-        return;
-    }
-    switch (n->type) {
-    case NOTIFICATION_CREATED:
-    case NOTIFICATION_DATA:
-        deliver_new(core, n);
-        break;
-    case NOTIFICATION_DELETED:
-        if (n->inode->notify.is_replaced) {
-            delete_entry(core, n, n->inode->ino);
-            then(core, n, on_delivered);
-            break;
-        }
-        if (n->inode->dead && core_find_path(core, n->inode->path)) {
-            /* A rename has taken it along, and the helper would delete what was renamed. */
-            invalidate_entry(core, n);
-        }
-        raise_event(core, n);
-        break;
-    case NOTIFICATION_ACL:
-        invalidate_inode(core, n);
-        raise_event(core, n);
-        break;
-    default:
-        invalidate_inode(core, n);
-        if (n->type == NOTIFICATION_FORGET && !n->task.is_dir) {
-            invalidate_entry(core, n);
-        }
-        then(core, n, on_delivered);
+    if (n->task.is_void) {
+        finish(core);
+    } else {
+        raise_after_invalidations(core, n);
     }
 }
 
 void deliver_notification(struct core *core, struct fs_notification *n)
 {
+    core->notifications.is_helper_busy = true;
     struct rename_end *end = renames_find_other(core, &n->end);
     if (!end) {
-        deliver_alone(core, n);
+        begin_alone(core, n);
         return;
     }
     struct fs_notification *other = list_entry(end, struct fs_notification, end);
@@ -315,21 +272,5 @@ void deliver_notification(struct core *core, struct fs_notification *n)
     now->source = gone;
     take_task(core, gone);
     take_task(core, now);
-    invalidate_entry(core, gone); /* or the kernel would keep the old inode under the new name */
-    deliver_new(core, now);
-}
-
-bool deliver_at_once(struct core *core, struct fs_notification *n)
-{
-    bool is_begun = n->task.path != NULL;
-    if (n->type != NOTIFICATION_ATTR || is_begun || handle_find(n->inode, handle_is_polled)) {
-        return false;
-    }
-    n->inode->notify.attr_queued = false;
-    if (!n->inode->dead && notification_is_known(n->inode)) {
-        action_inval_attr(core, n->inode->ino);
-    }
-    poll_wake(core, n->inode);
-    notification_finish(core, n);
-    return true;
+    raise_after_invalidations(core, now);
 }

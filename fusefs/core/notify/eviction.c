@@ -112,6 +112,7 @@ static bool hold_some(struct core *core, struct eviction *i)
 static void on_shrunk(struct core *core, const struct action *m, int err)
 {
     (void)m;
+    core->notifications.is_helper_busy = false;
     action_log(core, LOG_DEBUG, "idle", "%zu znodes held, names dropped by the kernel: %s",
                core->eviction.count, err ? strerror(-err) : "done");
 }
@@ -138,6 +139,7 @@ void eviction_run(struct core *core)
         }
         core->refetch.has_busy = false;
     } else if (i->phase == EVICTION_HOLDING && hold_some(core, i)) {
+        core->notifications.is_helper_busy = true;
         action_add(core, &(struct action){
                              .kind = ACTION_SHRINK, .report = REPORT_ALWAYS, .done = on_shrunk });
         eviction_start(core);

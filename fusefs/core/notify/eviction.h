@@ -43,7 +43,7 @@ struct eviction {
 /* Sets the time of the first round. */
 void eviction_start(struct core *core);
 
-/* Takes the next step of a round, if one is due. For the notifier's steps. */
+/* Takes the next step of a round, if one is due. For a notifier thread, while the helper is idle. */
 void eviction_run(struct core *core);
 
 /* Has the heap trimmed once closed files have freed much of it. For the end of each step. */

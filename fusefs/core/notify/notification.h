@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_NOTIFY_NOTIFICATION_H
 #define FUSEFS_CORE_NOTIFY_NOTIFICATION_H
 
-/* A queued notification of the kernel; private to notify.c, which queues it, and deliver.c. */
+/* A queued inotify event; private to notify.c, which queues it, and deliver.c. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -17,20 +17,13 @@ enum notification_type {
     NOTIFICATION_DELETED,
     NOTIFICATION_DATA,
     NOTIFICATION_ACL,
-    NOTIFICATION_ATTR,
-    NOTIFICATION_FORGET,
-    NOTIFICATION_PAGES,
-    NOTIFICATION_ENTRY, /* only invalidates the name, also of a dead inode */
-    NOTIFICATION_AFTER, /* nothing for the kernel */
 };
 
 /* What to deliver, according to the inode's state when delivery began. */
 struct task {
     uint64_t parent_ino; /* 0: the root has none */
-    char *path;          /* owned; below the mount point, for the helper */
-    bool is_known;       /* the kernel has the inode */
+    char *path;          /* owned; below the mount point; NULL: delivery has not begun */
     bool is_dir;
-    bool keeps_pages; /* cached readers have them dropped when they ask */
     bool is_void;     /* nothing to do after all */
     bool has_view;    /* the helper can be shown the way there */
     bool is_move;     /* watchers of its directory are told that it was renamed to its name */
@@ -38,15 +31,14 @@ struct task {
 
 struct fs_notification {
     struct list link; /* in notification_queue.queue, until it is delivered */
+    struct fs_notification *next; /* in inode->notify.events */
     enum notification_type type;
-    struct inode *inode; /* referenced; NULL: NOTIFICATION_AFTER */
+    struct inode *inode; /* referenced */
     struct inode *dir;   /* referenced; NOTIFICATION_DELETED: that it was deleted from; else NULL */
     struct rename_end end; /* NOTIFICATION_CREATED, NOTIFICATION_DELETED and NOTIFICATION_DATA */
     struct task task;
     /* While it is delivered as the target of a rename, the notification of the source; else NULL. */
     struct fs_notification *source;
-    void (*after)(struct core *core, uint64_t id);
-    uint64_t id;
 };
 
 /* Whether the kernel has the inode. */
@@ -63,8 +55,5 @@ void notification_finish(struct core *core, struct fs_notification *n);
 
 /* Delivers the oldest notification, which may take several steps, and finishes it. */
 void deliver_notification(struct core *core, struct fs_notification *n);
-
-/* Does the same if that needs no blocking action. False: it is left to the notifier thread. */
-bool deliver_at_once(struct core *core, struct fs_notification *n);
 
 #endif

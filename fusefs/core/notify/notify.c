@@ -11,14 +11,22 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/eviction.h"
 #include "fusefs/core/notify/helper_view.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notification.h"
 #include "fusefs/core/notify/renames.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+
+/* Events; see push_deleted. */
+enum { LONG_QUEUE = 1000 };
+/* Of one step. */
+enum { SCAN_INODES = 256 };
 
 void notifications_init(struct notification_queue *all)
 {
@@ -27,56 +35,87 @@ void notifications_init(struct notification_queue *all)
 
 /* ---- queueing ---------------------------------------------------------------------------------------------------------- */
 
-static void count_undelivered(const struct fs_notification *n, int by)
-{
-    if (n->inode && n->type != NOTIFICATION_ATTR) {
-        uint16_t *count =
-            &n->inode->notify
-                 .undelivered[n->type <= NOTIFICATION_ACL ? n->type : NOTIFICATION_ACL + 1];
-        *count = (uint16_t)(*count + by);
-    }
-}
-
-static struct fs_notification *push_empty(struct core *core, enum notification_type type)
+static struct fs_notification *push(struct core *core, enum notification_type type,
+                                    struct inode *inode)
 {
     struct fs_notification *n = xmalloc(sizeof(*n));
-    *n = (struct fs_notification){ .type = type };
+    *n = (struct fs_notification){ .next = inode->notify.events,
+                                   .type = type,
+                                   .inode = inode_ref(inode) };
+    inode->notify.events = n;
     list_init(&n->end.link);
     list_push_back(&core->notifications.queue, &n->link);
     core->notifications.count++;
     return n;
 }
 
-static struct fs_notification *push(struct core *core, enum notification_type type,
-                                    struct inode *inode)
+/* Returns the inode's event of that type whose delivery has not begun, or NULL. It covers all further changes. */
+static struct fs_notification *find_waiting(const struct inode *inode, enum notification_type type)
 {
-    struct fs_notification *n = push_empty(core, type);
-    n->inode = inode_ref(inode);
-    count_undelivered(n, 1);
+    struct fs_notification *n = inode->notify.events;
+    while (n && (n->type != type || n->task.path)) {
+        n = n->next;
+    }
     return n;
 }
 
 static void push_created(struct core *core, struct inode *inode)
 {
-    inode->notify.create_queued = true;
+    invalidation_add(core, inode, STALE_ABSENCE);
+    invalidation_add(core, inode->parent, STALE_ATTR);
     inode->notify.made_here = false;
     renames_add(core, &push(core, NOTIFICATION_CREATED, inode)->end, inode, CHANGE_CREATED);
 }
 
+/* Drops the waiting events of a deleted inode, which would raise nothing. Returns whether no program knows that it existed. */
+static bool drop_waiting(struct core *core, struct inode *inode)
+{
+    bool is_unknown = find_waiting(inode, NOTIFICATION_CREATED) && !inode->notify.made_here &&
+                      !inode->notify.was_shown;
+    for (struct fs_notification *n = inode->notify.events, *next; n; n = next) {
+        next = n->next;
+        if (!n->task.path && n->type != NOTIFICATION_DELETED) {
+            notification_finish(core, n);
+        }
+    }
+    return is_unknown;
+}
+
 static void push_deleted(struct core *core, struct inode *inode)
 {
-    struct inode *dir = inode_ref(inode->parent);
+    invalidation_add(core, inode, STALE_ENTRY); /* which also keeps the inode for this step */
+    invalidation_add(core, inode->parent, STALE_ATTR);
+    /* A short queue keeps them, since a temporary file may be the source of a rename. */
+    bool is_unknown = core->notifications.count > LONG_QUEUE && drop_waiting(core, inode);
+    if (is_unknown || inode->notify.is_replaced) {
+        return;
+    }
     struct fs_notification *n = push(core, NOTIFICATION_DELETED, inode);
-    n->dir = dir;
+    n->dir = inode_ref(inode->parent);
     n->dir->notify.pending_deletes++;
     renames_add(core, &n->end, inode, CHANGE_DELETED);
+}
+
+static void push_acl(struct core *core, struct inode *inode)
+{
+    if (core->options->posix && notification_is_known(inode)) {
+        action_inval_attr(core, inode->ino); /* the kernel is to check the new mode at once */
+    } else {
+        invalidation_add(core, inode, STALE_ATTR);
+    }
+    if (!find_waiting(inode, NOTIFICATION_ACL)) {
+        push(core, NOTIFICATION_ACL, inode);
+    }
 }
 
 /* Queues a change of a control file, if the kernel knows it. */
 static void push_control_file(struct core *core, struct inode *file)
 {
-    if (file && file->nlookup > 0 && !file->notify.event_queued) {
-        file->notify.event_queued = true;
+    if (!file || file->nlookup == 0) {
+        return;
+    }
+    invalidation_add(core, file, STALE_DATA);
+    if (!find_waiting(file, NOTIFICATION_DATA)) {
         push(core, NOTIFICATION_DATA, file);
     }
 }
@@ -95,25 +134,16 @@ static void push_control(struct core *core, const struct inode *dir, enum inode_
     }
 }
 
-/* One that waits covers all changes until it is taken. */
-static void push_attr(struct core *core, struct inode *inode)
-{
-    if (!inode->notify.attr_queued) {
-        inode->notify.attr_queued = true;
-        push(core, NOTIFICATION_ATTR, inode);
-    }
-}
-
 static void push_data(struct core *core, struct inode *inode)
 {
     if (inode->kind == INODE_DIR) {
         push_control(core, inode, INODE_CONTROL_DATA);
         push_control_file(core, inode->dir.data_file);
-        push_attr(core, inode);
-    } else if (!inode->notify.event_queued) {
-        /* Changes that come faster than events leave become one, and its reader sees the last. */
-        inode->notify.event_queued = true;
-        inode->notify.pending_data++;
+        invalidation_add(core, inode, STALE_ATTR);
+        return;
+    }
+    invalidation_add(core, inode, STALE_DATA);
+    if (!find_waiting(inode, NOTIFICATION_DATA) && !(MUTANT(EVENT) && inode->stat.version > 1)) {
         renames_add(core, &push(core, NOTIFICATION_DATA, inode)->end, inode, CHANGE_DATA);
     }
 }
@@ -122,6 +152,7 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
 {
     struct core *core = owner;
     if (change == CHANGE_LISTED) {
+        invalidation_add(core, inode, STALE_ABSENCE);
         refetch_listed(core, inode);
         return;
     }
@@ -143,15 +174,10 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         push_data(core, inode);
         break;
     case CHANGE_ACL:
-        if (core->options->posix && notification_is_known(inode)) {
-            action_inval_attr(core, inode->ino); /* the kernel is to check the new mode at once */
-        }
-        push(core, NOTIFICATION_ACL, inode);
+        push_acl(core, inode);
         break;
     default:
-        if (notification_is_known(inode)) {
-            push_attr(core, inode);
-        }
+        invalidation_add(core, inode, STALE_ATTR);
     }
 }
 
@@ -160,8 +186,8 @@ static bool is_announced(const struct inode *inode)
 {
     const struct listing *names = inode->parent->dir.listing;
     bool is_listed = !names || listing_has(names, inode_name(inode));
-    bool is_waiting =
-        inode->kind == INODE_UNKNOWN || inode->notify.announce || inode->notify.create_queued;
+    bool is_waiting = inode->kind == INODE_UNKNOWN || inode->notify.announce ||
+                      find_waiting(inode, NOTIFICATION_CREATED);
     return !inode_is_znode(inode) || (is_listed && !is_waiting);
 }
 
@@ -183,31 +209,38 @@ void notify_session_changed(struct core *core)
     push_control(core, core->cache.table.root, INODE_CONTROL_SESSION);
 }
 
-void notify_pages(struct core *core, struct inode *inode)
+/* A directory keeps its entry, without which a process in it would lose its path. */
+static void forget(struct core *core, struct inode *inode)
 {
-    push(core, NOTIFICATION_PAGES, inode);
-}
-
-void notify_entry(struct core *core, struct inode *inode)
-{
-    push(core, NOTIFICATION_ENTRY, inode);
+    if (notification_is_known(inode)) {
+        invalidation_add(core, inode, STALE_PAGES | (inode_is_dir(inode) ? 0 : STALE_ENTRY));
+    }
 }
 
 void notify_forget_everything(struct core *core)
 {
-    list_for_each (l, &core->cache.table.all) {
-        struct inode *inode = list_entry(l, struct inode, all);
-        if (notification_is_known(inode)) {
-            push(core, NOTIFICATION_FORGET, inode);
-        }
-    }
+    inode_scan_begin(&core->cache.table, SCAN_FORGET);
+}
+
+struct barrier {
+    struct core *core;
+    invalidation_fn fn;
+    uint64_t id;
+};
+
+static void on_urgent_read(void *arg, int rc)
+{
+    struct barrier *b = arg;
+    (void)rc;
+    invalidation_after(b->core, b->fn, b->id);
+    free(b);
 }
 
 void notify_after(struct core *core, void (*fn)(struct core *core, uint64_t id), uint64_t id)
 {
-    struct fs_notification *n = push_empty(core, NOTIFICATION_AFTER);
-    n->after = fn;
-    n->id = id;
+    struct barrier *b = xmalloc(sizeof(*b));
+    *b = (struct barrier){ core, fn, id };
+    background_after_urgent(core, on_urgent_read, b);
 }
 
 unsigned notify_count(const struct core *core, uint64_t ino)
@@ -217,11 +250,30 @@ unsigned notify_count(const struct core *core, uint64_t ino)
 
 unsigned notify_undelivered(const struct inode *inode)
 {
+    static const unsigned bit_of[] = { [NOTIFICATION_CREATED] = UNDELIVERED_CREATE,
+                                       [NOTIFICATION_DELETED] = UNDELIVERED_DELETE,
+                                       [NOTIFICATION_DATA] = UNDELIVERED_DATA,
+                                       [NOTIFICATION_ACL] = UNDELIVERED_ACL };
     unsigned bits = 0;
-    for (unsigned i = 0; 1u << i <= UNDELIVERED_INVALIDATION; i++) {
-        bits |= inode->notify.undelivered[i] ? 1u << i : 0;
+    for (const struct fs_notification *n = inode->notify.events; n; n = n->next) {
+        bits |= bit_of[n->type];
+    }
+    /* A successor invalidates all attributes, and the data of each event. */
+    unsigned implied = STALE_ATTR | (bits & UNDELIVERED_DATA ? STALE_DATA : 0);
+    if ((inode->notify.stale | inode->notify.invalidating) & ~implied) {
+        bits |= UNDELIVERED_INVALIDATION;
     }
     return bits;
+}
+
+static void resume_invalidation(struct core *core, struct inode *inode)
+{
+    if (inode->dead) {
+        invalidation_add(core, inode, STALE_ENTRY);
+    } else {
+        forget(core, inode);
+        invalidation_add(core, inode, STALE_ABSENCE);
+    }
 }
 
 void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
@@ -233,10 +285,10 @@ void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
         (inode_is_control(inode) ? push_control_file : push_data)(core, inode);
     }
     if (undelivered & UNDELIVERED_ACL) {
-        push(core, NOTIFICATION_ACL, inode);
+        push_acl(core, inode);
     }
     if (undelivered & UNDELIVERED_INVALIDATION) {
-        push(core, inode->dead ? NOTIFICATION_ENTRY : NOTIFICATION_FORGET, inode);
+        resume_invalidation(core, inode);
     }
     if (undelivered & UNDELIVERED_DELETE) {
         push_deleted(core, inode);
@@ -256,10 +308,11 @@ void notification_finish(struct core *core, struct fs_notification *n)
     list_remove(&n->link);
     list_remove(&n->end.link);
     core->notifications.count--;
-    count_undelivered(n, -1);
-    if (n->after) {
-        n->after(core, n->id);
+    struct fs_notification **at = &n->inode->notify.events;
+    while (*at != n) {
+        at = &(*at)->next;
     }
+    *at = n->next;
     if (n->dir) {
         n->dir->notify.pending_deletes--;
     }
@@ -269,38 +322,81 @@ void notification_finish(struct core *core, struct fs_notification *n)
     free(n);
 }
 
-int64_t notify_due_ms(const struct core *core)
+static int64_t event_due_ms(const struct core *core)
 {
     const struct fs_notification *n = notification_oldest(core);
     return n ? renames_wait_ms(core, &n->end) : INT64_MAX;
 }
 
-void notify_deliver_next(struct core *core)
+/* Scans advance only as fast as their invalidations are sent. */
+static bool is_scan_due(const struct core *core)
+{
+    struct inode *const *scans = core->cache.table.scans;
+    return (scans[SCAN_STALE] || scans[SCAN_FORGET]) && core->invalidations.count < SCAN_INODES &&
+           list_is_empty(&core->invalidations.sent);
+}
+
+static void scan_some(struct core *core)
+{
+    struct inode_table *t = &core->cache.table;
+    background_scan_some(core);
+    for (int i = 0; i < SCAN_INODES && t->scans[SCAN_FORGET]; i++) {
+        struct inode *inode = inode_scan_next(t, SCAN_FORGET);
+        if (!inode->dead) {
+            forget(core, inode);
+        }
+    }
+}
+
+int64_t notify_due_ms(const struct core *core)
+{
+    if (invalidation_is_due(core) || is_scan_due(core)) {
+        return 0;
+    }
+    if (core->notifications.is_helper_busy) {
+        return INT64_MAX;
+    }
+    int64_t due_ms = event_due_ms(core);
+    return due_ms < core->eviction.due_ms ? due_ms : core->eviction.due_ms;
+}
+
+static void begin_event(struct core *core)
 {
     struct fs_notification *n = notification_oldest(core);
-    if (!n || core->now.ms < notify_due_ms(core)) {
-        return;
-    }
-    if (n->after || n->end.is_told || core->phase != CORE_SERVING) {
+    if (n->end.is_told || core->phase != CORE_SERVING) {
         notification_finish(core, n);
     } else {
         deliver_notification(core, n);
     }
 }
 
-void notify_deliver_quick(struct core *core)
+/* A step that calls the helper sends no invalidation, since its actions run in order. An event that has invalidations before it
+ * only joins their queue, so that one thread does both and the other is not woken. */
+void notify_run(struct core *core)
 {
-    struct fs_notification *n = notification_oldest(core);
-    while (n && deliver_at_once(core, n)) {
-        n = notification_oldest(core);
+    struct notification_queue *all = &core->notifications;
+    if (!all->is_helper_busy) {
+        eviction_run(core);
+    }
+    if (!all->is_helper_busy && core->now.ms >= event_due_ms(core)) {
+        begin_event(core);
+    }
+    if (core->actions->count > 0) {
+        return;
+    }
+    if (is_scan_due(core)) {
+        scan_some(core);
+    }
+    if (invalidation_is_due(core)) {
+        invalidation_send(core);
     }
 }
 
 void notify_drop_all(struct core *core)
 {
-    while (!list_is_empty(&core->notifications.queue)) {
-        notification_finish(core, list_entry(list_take_front(&core->notifications.queue),
-                                             struct fs_notification, link));
+    invalidation_drop_all(core);
+    while (notification_oldest(core)) {
+        notification_finish(core, notification_oldest(core));
     }
     helper_view_clear(core);
 }

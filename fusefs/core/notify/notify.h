@@ -3,11 +3,14 @@
 #define FUSEFS_CORE_NOTIFY_NOTIFY_H
 
 /*
- * Notifies the kernel of changes, and inotify watchers through the event helper. A notification can block on a FUSE request
- * that waits for the daemon, so notifications are queued, and the notifier thread delivers them in order (mount.h). The cache
- * is updated first, then the kernel's copy is invalidated, then the event is raised. A reader that reacts to the event sees
- * the new state.
+ * Turns a change of the cache into invalidations (invalidation.h) and an inotify event. Events are queued, and a notifier thread
+ * has the event helper raise them in order (mount.h). Each waits for the invalidations before it, so a reader that reacts to
+ * the event sees the new state. Nothing waits for an event.
+ *
+ * The queue has at most one waiting event of each type for an inode. A long queue also drops the events of a file that is deleted
+ * before they are raised. So its length depends on the number of files, and not on the number of changes.
  */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,6 +23,7 @@ struct inode;
 struct notification_queue {
     struct list queue; /* struct fs_notification, the oldest first */
     size_t count;
+    bool is_helper_busy; /* with the oldest, or with an eviction */
 };
 
 void notifications_init(struct notification_queue *all);
@@ -36,16 +40,10 @@ void notify_deleting(struct core *core, const struct inode *gone);
 /* Queues a MODIFY of .zk/session, if the kernel knows that file. */
 void notify_session_changed(struct core *core);
 
-/* Invalidates the kernel's pages of the file. */
-void notify_pages(struct core *core, struct inode *inode);
-
-/* Invalidates the kernel's directory entry of the inode. */
-void notify_entry(struct core *core, struct inode *inode);
-
 /* Has the kernel forget everything that it keeps. For the option offline=error. */
 void notify_forget_everything(struct core *core);
 
-/* Calls fn in a later step, once everything that is queued so far has been delivered. */
+/* Calls fn in a later step, once the kernel caches nothing that the mount knows to be outdated now. */
 void notify_after(struct core *core, void (*fn)(struct core *core, uint64_t id), uint64_t id);
 
 /* Returns the inode's reading of mount_time.notifications. */
@@ -69,17 +67,13 @@ void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
 
 /* ---- for mount_step ---------------------------------------------------------------------------------------------------- */
 
-/* Returns the monotonic time at which the oldest notification is due; INT64_MAX if there is none. */
+/* Returns the monotonic time at which notify_run has work; INT64_MAX: not before another step. */
 int64_t notify_due_ms(const struct core *core);
 
-/* Begins to deliver it, if it is due. During shutdown it is discarded. */
-void notify_deliver_next(struct core *core);
+/* Begins what is due of invalidations, events and eviction. For MOUNT_ON_NOTIFY. During shutdown events are discarded. */
+void notify_run(struct core *core);
 
-/* Delivers the oldest notifications as long as they only invalidate attributes, as those of local writes do. Any step may do
- * that, which saves a wakeup of the notifier thread. */
-void notify_deliver_quick(struct core *core);
-
-/* Drops all notifications, since there is no notifier any more. */
+/* Drops all invalidations and events, since there is no notifier thread any more. */
 void notify_drop_all(struct core *core);
 
 #endif

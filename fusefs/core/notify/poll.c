@@ -73,12 +73,18 @@ void poll_wake(struct core *core, struct inode *inode)
     }
 }
 
+static void wake_if_made(struct hlink *link, void *arg)
+{
+    struct handle *h = list_entry(link, struct handle, by_fh);
+    if (h->inode->kind == INODE_CONTROL_MADE) {
+        poll_wake(arg, h->inode);
+    }
+}
+
 void poll_wake_made(struct core *core)
 {
-    list_for_each (l, &core->cache.table.all) {
-        struct inode *inode = list_entry(l, struct inode, all);
-        if (inode->kind == INODE_CONTROL_MADE) {
-            poll_wake(core, inode);
-        }
+    struct htable_walk walk;
+    htable_walk_begin(&core->files, &walk);
+    while (htable_walk_step(&core->files, &walk, wake_if_made, core)) {
     }
 }

@@ -127,7 +127,7 @@ static void prepare_child(struct lookup *l)
 static void end_absent(struct lookup *l, bool is_told)
 {
     if (is_told) {
-        l->dir->dir.is_listing_used = true;
+        l->dir->dir.is_listing_used = l->dir->dir.has_negative_entries = true;
         reply_with_entry(&l->r, &(struct fuse_entry_param){ .entry_timeout = ATTR_FOREVER });
     } else {
         reply_err(&l->r, l->was_refused ? EACCES : ENOENT);
@@ -206,8 +206,9 @@ static void lookup_go_on(struct lookup *l)
     if (!child) {
         child = inode_get_child(&core->cache.table, dir, l->name, INODE_UNKNOWN);
     }
-    if (l->was_read || ops_is_current(core, child) ||
-        (child->kind == INODE_DIR && child->stat_known)) {
+    bool is_to_be_armed =
+        child->kind == INODE_DIR && child->stat_known && !watch_is_armed(child->watch);
+    if (l->was_read || ops_is_current(core, child) || is_to_be_armed) {
         go_on_found(l, child);
         return;
     }

@@ -87,7 +87,7 @@ static struct handle *make_reader(struct request *r, struct inode *inode, struct
         fi->direct_io = 1;
         fi->noflush = 1;
     }
-    if (inode->notify.pending_data > 0) {
+    if (inode_has_stale_data(inode)) {
         /* The kernel shows the size of an older version until it asks. */
         action_inval_attr(r->core, inode->ino);
     }

@@ -8,7 +8,7 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/zk_write.h"
-#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/ops/xattr.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/request.h"
@@ -63,13 +63,14 @@ static void on_invalidation_timeout(void *arg, bool is_due)
 }
 
 /* While the kernel caches the file's entry it answers a mkdir below with ENOTDIR itself, so the reply waits for the
- * invalidation. That can be queued after an event which needs the caller's inode lock; the timer breaks the deadlock. */
+ * invalidation. That needs the directory's lock, whose holder may wait for the caller's inode lock; the timer breaks the
+ * deadlock. */
 static void invalidate_then_end(struct turn *t, struct inode *file)
 {
     enum { INVALIDATION_TIMEOUT_MS = 1000 };
     request_note_succeeded(&t->r);
-    notify_entry(t->r.core, file);
-    notify_after(t->r.core, end_invalidation, t->r.id);
+    invalidation_add(t->r.core, file, STALE_ENTRY);
+    invalidation_after(t->r.core, end_invalidation, t->r.id);
     zk_request_timer(t->r.core, INVALIDATION_TIMEOUT_MS, on_invalidation_timeout, t);
     core_unref(t->r.core, t->inode);
     t->inode = NULL;

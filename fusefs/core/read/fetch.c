@@ -5,6 +5,7 @@
 
 #include "common/xalloc.h"
 #include "client/base/errno_map.h"
+#include "fusefs/core/base/backoff.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/refetch.h"
@@ -158,6 +159,8 @@ static void on_armed(void *arg, int rc)
         wait_queue_wake(&dir->fetch.arm_waiters, rc);
         if ((rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE) && core->session.is_connected) {
             refetch_on_connected(core); /* which has come before this answer */
+        } else if (backoff_applies(rc) && core->session.is_connected) {
+            refetch_arm_later(core);
         }
     }
     shared_fetch_free(f);

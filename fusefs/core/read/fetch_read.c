@@ -15,6 +15,7 @@
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/wait_queue.h"
+#include "fusefs/core/read/zxid_regression.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -137,7 +138,7 @@ void fetch_request_children(struct fetch_read *r)
 
 void fetch_request_perms(struct fetch_read *r)
 {
-    unsigned flags = (r->is_one_of_many ? ZKC_MANY : 0) | disk_cache_flags(r);
+    unsigned flags = read_flags(r) & ~(unsigned)ZKC_WATCH;
     zk_request_get_acl(r->core, r->path, flags, on_perms, r);
 }
 
@@ -157,6 +158,7 @@ static struct fetch_read *planned_read_new(struct core *core, struct inode *inod
     struct fetch_read *r = fetch_read_new(core, inode, batch);
     r->is_alone = !plan->leads_on;
     r->is_of_names = plan->is_of_names;
+    r->wants_new_value = plan->value_if_changed;
     r->is_by_delta = plan->children_by_delta;
     core->refetch.name_reads += r->is_of_names;
     return r;
@@ -227,6 +229,15 @@ void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct 
 }
 
 /* ---- answers ----------------------------------------------------------------------------------------------------------- */
+
+static void check_regression(const struct fetch_read *r, const struct zkc_result *result)
+{
+    bool is_checked = !r->inode->dead && zxid_regression_is_checked(r->core, r->inode);
+    struct inode *inode = is_checked ? NULL : core_find_path(r->core, r->path);
+    if (inode && result->rc == ZOK && result->stat) {
+        zxid_regression_check(r->core, inode, result->stat);
+    }
+}
 
 /* Takes an answer's outcome into the batch. Returns the inode that the answer is about, if it says that there is a znode. A local
  * rename may have moved r->inode away from the path. */
@@ -368,6 +379,7 @@ static void on_value(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct core *core = r->core;
+    check_regression(r, result);
     if (repeats_with_acl(r, result, fetch_request_value)) {
         return;
     }
@@ -399,12 +411,14 @@ static void on_stat(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
     struct core *core = r->core;
+    check_regression(r, result);
     if (repeats_with_acl(r, result, fetch_request_stat)) {
         return;
     }
     struct inode *inode = note_rc(r, result->rc);
     if (inode) {
         bool was_refused = end_refusal(inode);
+        bool is_changed = inode->stat.mzxid != result->stat->mzxid;
         inode = cache_learn_stat(&core->cache, inode, result->stat, core->now.ms);
         notify_grant(&core->cache, inode, was_refused);
         if (r->is_unreadable) {
@@ -412,7 +426,13 @@ static void on_stat(void *arg, const struct zkc_result *result)
         }
         inode = note_read(core, inode, result);
         fetch_learn_acl(core, inode, result);
-        follow_up(r, inode);
+        if (r->wants_new_value && is_changed && refresh_plan_wants_value(inode)) {
+            static const struct refresh_plan plan = { .value = true, .leads_on = true };
+            fetch_planned(core, inode, &plan, NULL);
+        } else {
+            r->is_alone = r->is_alone && !(r->wants_new_value && inode != r->inode);
+            follow_up(r, inode);
+        }
     } else if (result->rc == ZNONODE && r->inode->parent) {
         /* exists has left a watch for the name's return, which would stay for ever. */
         inode_drop_watches(&core->cache.table, r->path, true, false);
@@ -449,6 +469,7 @@ static void learn_children(struct fetch_read *r, struct inode *inode,
 static void on_children(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
+    check_regression(r, result);
     if (repeats_with_acl(r, result, fetch_request_children)) {
         return;
     }
@@ -482,6 +503,7 @@ static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
 static void on_delta(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
+    check_regression(r, result);
     if (repeats_with_acl(r, result, fetch_request_children)) {
         return;
     }
@@ -512,6 +534,7 @@ void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_re
 static void on_perms(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
+    check_regression(r, result);
     struct inode *inode = note_rc(r, result->rc);
     if (inode) {
         fetch_learn_acl(r->core, inode, result);

@@ -40,6 +40,7 @@ struct fetch_read {
     bool decides;              /* its rc is the batch's */
     bool arms;                 /* the children are read too */
     bool is_alone;             /* nothing else is to be read because of the answer */
+    bool wants_new_value;      /* see refresh_plan.value_if_changed */
     bool is_unreadable;        /* the data was refused: the stat is all there is */
     bool is_one_of_many;       /* that are sent together */
     bool is_of_names;          /* tells what names have come or gone, see renames.h */

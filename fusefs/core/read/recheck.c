@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/read/recheck.h"
 
+#include <stdlib.h>
+
 #include "common/list.h"
+#include "common/xalloc.h"
 #include "client/base/ensemble.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/read/background_stat.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -14,9 +17,20 @@
 /* Inodes that are passed in one step. */
 enum { PASSED_MOST = 10 * RECHECK_MOST };
 
-static void on_look(struct core *core, struct inode *inode, const struct zkc_result *result)
+/* It does not pin the inode. */
+struct look {
+    struct core *core;
+    char *path; /* owned */
+};
+
+static void on_look(void *arg, const struct zkc_result *result)
 {
-    if (fetch_is_answer(result->rc)) {
+    struct look *look = arg;
+    struct core *core = look->core;
+    struct inode *inode = core_find_path(core, look->path);
+    free(look->path);
+    free(look);
+    if (inode && fetch_is_answer(result->rc)) {
         const struct refresh_plan plan =
             refresh_plan_after_stat(inode, result->rc == ZOK ? result->stat : NULL, core->now.ms);
         fetch_planned(core, inode, &plan, NULL);
@@ -36,7 +50,9 @@ static void look_at_next(struct core *core)
         l = l->next == all ? all->next : l->next;
         const struct inode *inode = list_entry(l, struct inode, all);
         if (inode_is_znode(inode) && inode_is_needed(inode)) {
-            background_stat(core, inode->path, on_look);
+            struct look *look = xmalloc(sizeof(*look));
+            *look = (struct look){ core, xstrdup(inode->path) };
+            zk_request_exists(core, look->path, ZKC_PATIENT | ZKC_MANY, on_look, look);
             looks++;
         }
     }
@@ -47,16 +63,22 @@ static void look_at_next(struct core *core)
     r->last = last;
 }
 
+static void on_turn(void *arg, bool is_due)
+{
+    if (is_due) {
+        look_at_next(arg);
+        recheck_start(arg);
+    }
+}
+
 static void on_round(void *arg, bool is_due)
 {
     struct core *core = arg;
-    if (!is_due) {
-        return;
+    if (is_due && core->session.is_connected) {
+        background_submit(core, BACKGROUND_IDLE, RECHECK_MOST, on_turn, core);
+    } else if (is_due) {
+        recheck_start(core);
     }
-    if (core->session.is_connected) {
-        look_at_next(core);
-    }
-    recheck_start(core);
 }
 
 void recheck_start(struct core *core)

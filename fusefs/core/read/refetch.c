@@ -2,12 +2,13 @@
 #include "fusefs/core/read/refetch.h"
 
 #include "common/list.h"
+#include "fusefs/core/base/backoff.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
-#include "fusefs/core/read/zxid_regression.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -20,6 +21,7 @@ void refetch_init(struct refetch *r)
     list_init(&r->now);
     list_init(&r->later);
     list_init(&r->to_arm);
+    list_init(&r->arming);
 }
 
 /* ---- watches ----------------------------------------------------------------------------------------------------------- */
@@ -38,7 +40,16 @@ static enum refresh_trigger trigger_of(int type)
 static void read_after(struct core *core, struct inode *inode, enum refresh_trigger trigger)
 {
     const struct refresh_plan plan = refresh_plan_after_watch(inode, trigger, core->now.ms);
-    fetch_planned(core, inode, &plan, NULL);
+    bool reads_now = plan.value || plan.stat || (plan.children && plan.children_delay_ms == 0);
+    bool may_become_dir = plan.children && inode->kind == INODE_FILE && inode->nlookup > 0;
+    enum background_priority priority =
+        background_is_urgent(inode) || may_become_dir ? BACKGROUND_URGENT : BACKGROUND_CHANGED;
+    /* The root may have no znode, which refresh_plan_after_wait does not expect. */
+    if (!reads_now || !inode->parent || background_has_room(core, priority)) {
+        fetch_planned(core, inode, &plan, NULL);
+    } else {
+        background_defer(core, inode, priority);
+    }
 }
 
 static void count_event(struct core *core, struct inode *inode)
@@ -112,7 +123,11 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
 void refetch_listed(struct core *core, struct inode *inode)
 {
     static const struct refresh_plan plan = { .stat = true, .leads_on = true, .is_of_names = true };
-    fetch_planned(core, inode, &plan, NULL);
+    if (background_has_room(core, BACKGROUND_CHANGED)) {
+        fetch_planned(core, inode, &plan, NULL);
+    } else {
+        background_defer(core, inode, BACKGROUND_CHANGED);
+    }
 }
 
 void refetch_successor(struct core *core, struct inode *dir, const char *name)
@@ -122,15 +137,13 @@ void refetch_successor(struct core *core, struct inode *dir, const char *name)
     }
 }
 
-size_t refetch_watch_bytes(const struct core *core)
+bool refetch_on_refused(struct core *core, const char *path)
 {
-    size_t bytes = 0;
-    list_for_each (l, &core->cache.table.all) {
-        const struct inode *inode = list_entry(l, struct inode, all);
-        size_t watches = (size_t)watch_has_data(inode->watch) + watch_has_children(inode->watch);
-        bytes += watches > 0 ? watches * (core_path_bytes(core, inode->path) + 4) : 0;
+    struct inode *inode = core_find_path(core, path);
+    if (inode) {
+        core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     }
-    return bytes;
+    return inode && background_is_urgent(inode) && !cache_is_watched(inode);
 }
 
 /* ---- after changes of our own ------------------------------------------------------------------------------------------ */
@@ -198,31 +211,68 @@ void refetch_note_unarmed(struct core *core, struct inode *dir)
     }
 }
 
+/* What one directory counts in the window while it is being armed. */
+enum { ARMING_REQUESTS = 64 };
+
+static void on_armed(void *arg, int rc)
+{
+    struct core *core = arg;
+    core->requests.background -= ARMING_REQUESTS;
+    if (rc == ZOK) {
+        core->refetch.arming_pause_ms = 0;
+    }
+}
+
+static void arm_some(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct refetch *r = &core->refetch;
+    for (bool has_room = is_due; has_room && !list_is_empty(&r->arming);
+         has_room = background_has_room(core, BACKGROUND_WATCHES)) {
+        struct inode *dir = list_entry(list_take_front(&r->arming), struct inode, fetch.to_arm);
+        core->requests.background += ARMING_REQUESTS;
+        fetch_arm(core, dir, on_armed, core);
+        core_unref(core, dir);
+    }
+    r->has_arming_job = is_due && !list_is_empty(&r->arming);
+    if (r->has_arming_job) {
+        background_submit(core, BACKGROUND_WATCHES, 1, arm_some, core);
+    }
+}
+
 void refetch_on_connected(struct core *core)
 {
-    struct list dirs;
-    list_init(&dirs);
-    list_move_all(&core->refetch.to_arm, &dirs);
-    for (struct list *l = list_pop_front(&dirs); l; l = list_pop_front(&dirs)) {
-        struct inode *dir = list_entry(l, struct inode, fetch.to_arm);
-        fetch_arm(core, dir, NULL, NULL);
-        core_unref(core, dir);
+    struct refetch *r = &core->refetch;
+    list_move_all(&r->to_arm, &r->arming);
+    if (!r->has_arming_job && !list_is_empty(&r->arming)) {
+        r->has_arming_job = true;
+        background_submit(core, BACKGROUND_WATCHES, 1, arm_some, core);
+    }
+}
+
+static void on_arming_pause(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    core->refetch.has_arming_timer = false;
+    if (is_due) {
+        refetch_on_connected(core);
+    }
+}
+
+void refetch_arm_later(struct core *core)
+{
+    struct refetch *r = &core->refetch;
+    if (!r->has_arming_timer) {
+        r->has_arming_timer = true;
+        r->arming_pause_ms = backoff_next_ms(r->arming_pause_ms);
+        zk_request_defer_read(core, r->arming_pause_ms, on_arming_pause, core);
     }
 }
 
 void refetch_everything(struct core *core)
 {
-    if (MUTANT(SESSION)) {
-        return;
-    }
-    list_for_each (l, &core->cache.table.all) {
-        struct inode *inode = list_entry(l, struct inode, all);
-        const struct refresh_plan plan = refresh_plan_after_session(inode);
-        if (plan.value || plan.stat) {
-            zxid_regression_check(core, inode->path);
-        } else if (inode_is_znode(inode) && inode->stat_known && !inode->dead) {
-            cache_forget(&core->cache, inode);
-        }
-        fetch_planned(core, inode, &plan, NULL);
+    if (!MUTANT(SESSION)) {
+        watch_totals_new_session(&core->cache.table.watches);
+        background_scan_begin(core);
     }
 }

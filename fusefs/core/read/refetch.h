@@ -4,7 +4,7 @@
 
 /*
  * What is read again because something has changed elsewhere, or may have: a watch fired, a name appeared, a session ended and
- * its watches with it. These reads have no deadline, and nobody waits for them.
+ * its watches with it. These reads have no deadline, and nobody waits for them. They share a window (background.h).
  *
  * A change of our own uses up the watch that was on the node, and its answer says all that the watch could tell. So the node is
  * read once more only to be watched, and not while it is about to be changed again:
@@ -33,6 +33,10 @@ struct refetch {
     bool is_timed;     /* a timer runs for that pause */
     /* struct inode, referenced: directories to be armed at the next connection. */
     struct list to_arm;
+    struct list arming; /* the same, waiting for the window */
+    bool has_arming_job;
+    bool has_arming_timer; /* after a server has refused a read of one */
+    int arming_pause_ms;   /* of the last such timer; 0: a directory has been armed since */
     unsigned name_reads; /* in flight, of changed listings and of new names; see renames.h */
     bool has_busy;       /* a busy znode has had an event since the last eviction */
 };
@@ -55,7 +59,11 @@ void refetch_successor(struct core *core, struct inode *dir, const char *name);
 
 /* Arms the directories that could not be armed without a server. */
 void refetch_on_connected(struct core *core);
-/* Reads all that is needed again, in a session that has no watches yet. The differences are raised as events. */
+/* Does the same after a pause, since a server has refused a read of one. */
+void refetch_arm_later(struct core *core);
+/* Takes in that a background read was refused, and will be sent again. Returns whether locks have to wait for it. */
+bool refetch_on_refused(struct core *core, const char *path);
+/* Begins to read all that is needed again, in a session that has no watches yet. The differences are raised as events. */
 void refetch_everything(struct core *core);
 
 /* Notes that the inode has to be watched again, because this mount has changed it or has made it. changed is the inode itself,
@@ -71,8 +79,5 @@ void refetch_note_unarmed(struct core *core, struct inode *dir);
 void refetch_own(struct core *core);
 /* Reads what waits for a pause, too. What others have changed in those files is known before the caller's next answer. */
 void refetch_own_now(struct core *core);
-
-/* Returns the room that the watches of all inodes take in the request which sets them again. */
-size_t refetch_watch_bytes(const struct core *core);
 
 #endif

@@ -7,6 +7,7 @@
 #include "client/base/ensemble.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -40,6 +41,16 @@ void rescan_note_gap(struct core *core, struct inode *dir)
 
 static void request_some(void *arg, bool is_due);
 
+static void await_turn(void *arg, bool is_due)
+{
+    struct search *s = arg;
+    if (is_due) {
+        background_submit(s->core, BACKGROUND_WATCHES, AT_ONCE, request_some, s);
+    } else {
+        request_some(s, false);
+    }
+}
+
 static void on_stat(void *arg, const struct zkc_result *result)
 {
     struct question *q = arg;
@@ -49,7 +60,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
     }
     free(q);
     if (--s->asked == 0) {
-        zk_request_defer_read(s->core, PAUSE_MS, request_some, s);
+        zk_request_defer_read(s->core, PAUSE_MS, await_turn, s);
     }
 }
 
@@ -82,6 +93,6 @@ void rescan_start(struct core *core, struct inode *dir)
     } else if (gap) {
         struct search *s = xmalloc(sizeof(*s));
         *s = (struct search){ .core = core, .dir = inode_ref(dir), .gap = gap };
-        request_some(s, true);
+        await_turn(s, true);
     }
 }

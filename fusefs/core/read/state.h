@@ -14,8 +14,12 @@ struct inode_fetch {
     struct list perms_waiters;   /* wait queue; not empty while the ACL is being read */
     struct list arm_waiters;     /* wait queue of fetch_arm */
     struct list summary_waiters; /* wait queue of fetch_summary */
-    struct list to_arm;          /* in core->refetch.to_arm, with a reference */
+    struct list to_arm;          /* in core->refetch.to_arm or arming, with a reference */
     struct list unwatched;       /* in a list of core->refetch until it is watched again */
+    struct list due;          /* in a queue of core->background, until there is room to read it */
+    uint8_t priority;         /* enum background_priority, of that list */
+    bool is_stale;            /* it is there because of a new session */
+    unsigned checked_session; /* see zxid_regression.h */
     unsigned unarmed_lookups;    /* lookups that did not arm it, see ops_lookup.c */
     unsigned events;             /* of its watches or its entries', since its last use */
     bool arms_on_lookup;         /* its arming is left to the first lookup in it */
@@ -34,6 +38,7 @@ struct inode_local_writes {
 
 /* tree_watch.h */
 struct inode_tree_watch {
+    struct list link; /* in core->tree_watches, if it has been a large directory */
     bool is_requested;
     unsigned round; /* core->tree_watch_round when it was confirmed; 0: never */
 };

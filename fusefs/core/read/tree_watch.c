@@ -7,9 +7,11 @@
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
+#include "fusefs/core/base/backoff.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/refetch.h"
@@ -34,6 +36,7 @@ struct thinning {
     struct inode *dir;          /* referenced */
     struct listing *names;      /* counted; of the files; NULL: not known yet */
     size_t done, sent;          /* of these */
+    int pause_ms;               /* after the server last refused the watch as throttled */
     int tries;                  /* in vain */
     unsigned round;             /* core->tree_watch_round: the connection that this is about */
     bool is_watched;            /* the server has said that it watches the tree */
@@ -84,7 +87,7 @@ static void note_thinned(struct thinning *t)
 static void on_thinned(void *arg, const struct zkc_result *result)
 {
     struct thinning *t = arg;
-    bool is_full = result->rc == ZBADARGUMENTS;
+    bool is_full = result->rc == ZBADARGUMENTS || result->rc == ZTHROTTLEDOP;
     note_thinned(t);
     t->tries = is_full ? t->tries + 1 : 0;
     if (result->rc == ZOK || (t->tries == TRIES && t->sent > t->done)) {
@@ -94,6 +97,10 @@ static void on_thinned(void *arg, const struct zkc_result *result)
         } else {
             go_on(t);
         }
+    } else if (result->rc == ZTHROTTLEDOP && !t->is_watched) {
+        t->tries = 0;
+        t->pause_ms = backoff_next_ms(t->pause_ms);
+        zk_request_defer_read(t->core, t->pause_ms, on_pause, t);
     } else if (is_full && t->tries < TRIES && !t->is_watched) {
         zk_request_defer_read(t->core, PAUSE_MS, on_pause, t);
     } else if (is_full && t->tries < TRIES) {
@@ -130,7 +137,8 @@ static void on_watched(void *arg, const struct zkc_result *result)
         t->is_watched = t->dir->tree_watch.is_requested = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
         rescan_start(t->core, t->dir);
-    } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS) {
+    } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS ||
+               result->rc == ZTHROTTLEDOP) {
         /* A read of the directory's data that followed the request has left no watch. */
         static const struct refresh_plan plan = { .stat = true };
         fetch_planned(t->core, t->dir, &plan, NULL);
@@ -152,21 +160,34 @@ static bool find_names(struct thinning *t)
     return t->names && t->done < t->names->count;
 }
 
+static bool is_over(const struct thinning *t)
+{
+    bool was_ended = t->is_watched && !t->dir->tree_watch.is_requested;
+    return t->dir->dead || t->round != t->core->tree_watch_round || was_ended;
+}
+
+static void thin_some(void *arg, bool is_due)
+{
+    struct thinning *t = arg;
+    if (!is_due || is_over(t)) {
+        end_thinning(t);
+        return;
+    }
+    size_t left = t->names->count - t->done;
+    size_t count = left < AT_ONCE ? left : AT_ONCE;
+    t->sent = t->done + count;
+    zk_request_thin_watches(t->core, t->dir->path, (const char *const *)t->names->names + t->done,
+                            count, on_thinned, t);
+}
+
 static void go_on(struct thinning *t)
 {
-    struct core *core = t->core;
-    struct inode *dir = t->dir;
-    bool was_ended = t->is_watched && !dir->tree_watch.is_requested;
-    bool is_over = dir->dead || t->round != core->tree_watch_round || was_ended;
-    if (!is_over && !t->is_watched && !MUTANT(TREE)) {
-        zk_request_watch_tree(core, dir->path, on_watched, t);
-        child_watch_renew(core, dir); /* before 3.9, addWatch replaces it */
-    } else if (!is_over && find_names(t)) {
-        size_t left = t->names->count - t->done;
-        size_t count = left < AT_ONCE ? left : AT_ONCE;
-        t->sent = t->done + count;
-        zk_request_thin_watches(core, dir->path, (const char *const *)t->names->names + t->done,
-                                count, on_thinned, t);
+    if (!is_over(t) && !t->is_watched && !MUTANT(TREE)) {
+        zk_request_watch_tree(t->core, t->dir->path, on_watched, t);
+        child_watch_renew(t->core, t->dir); /* before 3.9, addWatch replaces it */
+    } else if (!is_over(t) && find_names(t)) {
+        go_on_arming(t); /* a program does not wait for the window */
+        background_submit(t->core, BACKGROUND_IDLE, AT_ONCE, thin_some, t);
     } else {
         end_thinning(t);
     }
@@ -197,16 +218,36 @@ static void request_children_first(struct thinning *t)
 
 /* ---- all that are large ------------------------------------------------------------------------------------------------ */
 
-/* NULL: the directory wants no such watch, or that has been seen to on this connection. */
-static struct thinning *thinning_new(struct core *core, struct inode *dir)
+void tree_watches_init(struct tree_watches *all)
+{
+    list_init(&all->dirs);
+    list_init(&all->due);
+}
+
+bool tree_watch_note_large(struct core *core, struct inode *dir)
 {
     int least = core->options->tree_watch;
     /* One that has had too many goes on without knowing each, however few are left. */
-    bool is_large = dir->dir.listing &&
+    bool is_large = least > 0 && dir->dir.listing &&
                     (dir->dir.listing->count >= (size_t)least || watch_has_too_many(dir->watch));
-    bool wants = least > 0 && is_large && !dir->dead && inode_is_znode(dir) &&
-                 dir->dir.subdirs == 0 && dir->tree_watch.round != core->tree_watch_round;
-    if (!wants || core->session.is_cached) {
+    if (is_large && list_is_empty(&dir->tree_watch.link)) {
+        list_push_back(&core->tree_watches.dirs, &dir->tree_watch.link);
+    }
+    return is_large;
+}
+
+/* False also if that has been seen to on this connection. */
+static bool wants_watch(struct core *core, struct inode *dir)
+{
+    return tree_watch_note_large(core, dir) && !dir->dead && inode_is_znode(dir) &&
+           dir->dir.subdirs == 0 && dir->tree_watch.round != core->tree_watch_round &&
+           !core->session.is_cached;
+}
+
+/* NULL: the directory wants no such watch. */
+static struct thinning *thinning_new(struct core *core, struct inode *dir)
+{
+    if (!wants_watch(core, dir)) {
         return NULL;
     }
     struct thinning *t = xcalloc(1, sizeof(*t));
@@ -281,19 +322,40 @@ void tree_watch_check(struct core *core, struct inode *dir)
     }
 }
 
+static void restore_some(void *arg, bool is_due)
+{
+    struct core *core = arg;
+    struct tree_watches *all = &core->tree_watches;
+    for (bool has_room = is_due; has_room && !list_is_empty(&all->due);
+         has_room = background_has_room(core, BACKGROUND_WATCHES)) {
+        struct inode *dir = list_entry(list_take_front(&all->due), struct inode, tree_watch.link);
+        list_push_back(&all->dirs, &dir->tree_watch.link);
+        struct thinning *t = watch_is_armed(dir->watch) ? thinning_new(core, dir) : NULL;
+        if (t) {
+            t->is_again = true;
+            start(t, watch_has_too_many(dir->watch));
+        }
+    }
+    all->has_job = is_due && !list_is_empty(&all->due);
+    if (all->has_job) {
+        background_submit(core, BACKGROUND_WATCHES, 1, restore_some, core);
+    }
+}
+
 void tree_watch_on_connected(struct core *core)
 {
+    struct tree_watches *all = &core->tree_watches;
     core->tree_watch_round++;
-    list_for_each (l, &core->cache.table.all) {
-        struct inode *dir = list_entry(l, struct inode, all);
-        struct thinning *t = watch_is_armed(dir->watch) ? thinning_new(core, dir) : NULL;
-        if (!t) {
-            continue;
-        }
-        t->is_again = true;
-        if (watch_has_too_many(dir->watch) && dir->tree_watch.is_requested) {
+    list_move_all(&all->dirs, &all->due);
+    list_for_each (l, &all->due) {
+        struct inode *dir = list_entry(l, struct inode, tree_watch.link);
+        if (dir->watch.below == WATCH_ARMED_MANY && dir->tree_watch.is_requested &&
+            wants_watch(core, dir)) {
             rescan_note_gap(core, dir);
         }
-        start(t, watch_has_too_many(dir->watch));
+    }
+    if (!all->has_job && !list_is_empty(&all->due)) {
+        all->has_job = true;
+        background_submit(core, BACKGROUND_WATCHES, 1, restore_some, core);
     }
 }

@@ -16,9 +16,23 @@
  */
 #include <stdbool.h>
 
+#include "common/list.h"
+
 struct core;
 struct fetch_batch;
 struct inode;
+
+/* The directories that have been large, so that a new connection need not search for them. */
+struct tree_watches {
+    struct list dirs; /* struct inode */
+    struct list due;  /* those that this connection has not reached yet */
+    bool has_job;
+};
+
+void tree_watches_init(struct tree_watches *all);
+
+/* Registers the directory if it is large, and returns whether it is. */
+bool tree_watch_note_large(struct core *core, struct inode *dir);
 
 /* Watches the tree of a directory that is being armed, and then reads its children as part of that batch. False: the directory
  * wants no such watch, and nothing has been done. */

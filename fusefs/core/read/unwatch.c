@@ -11,6 +11,7 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -58,7 +59,7 @@ static void on_removed(void *arg, const struct zkc_result *result)
     u->in_flight--;
     u->is_unsupported = u->is_unsupported || result->rc == ZUNIMPLEMENTED;
     u->is_supported = u->is_supported || result->rc == ZOK || result->rc == ZNOWATCHER;
-    if (in_doubt_is_unknown(result->rc)) {
+    if (in_doubt_is_unknown(result->rc) || result->rc == ZTHROTTLEDOP) {
         list_push_back(&u->rested, &d->link);
         return;
     }
@@ -110,7 +111,8 @@ static void on_tick(void *arg, bool is_due)
         free_all(&u->rested);
     } else if (u->in_flight == 0 && core->session.is_connected) {
         unsigned most = u->is_supported ? AT_ONCE : 1;
-        while (u->in_flight < most && !list_is_empty(&u->rested)) {
+        while (u->in_flight < most && !list_is_empty(&u->rested) &&
+               background_has_room(core, BACKGROUND_IDLE)) {
             remove_unneeded(core,
                             list_entry(list_take_front(&u->rested), struct dropped_watch, link));
         }

@@ -3,17 +3,25 @@
 
 #include "client/base/ensemble.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/read/background_stat.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-/* A tree that was built anew may use a number again, but not at the same time. */
-static void on_look(struct core *core, struct inode *inode, const struct zkc_result *result)
+bool zxid_regression_is_checked(const struct core *core, const struct inode *inode)
 {
-    if (result->rc != ZOK || !inode_is_znode(inode) || !inode->stat_known) {
+    return inode->fetch.checked_session == core->cache.table.watches.session;
+}
+
+/* A tree that was built anew may use a number again, but not at the same time. */
+void zxid_regression_check(struct core *core, struct inode *inode, const struct Stat *now)
+{
+    /* Without a connection the Stat is from the disk cache, which may be older. */
+    if (!core->session.is_connected || zxid_regression_is_checked(core, inode)) {
         return;
     }
-    const struct Stat *now = result->stat;
+    inode->fetch.checked_session = core->cache.table.watches.session;
+    if (!inode_is_znode(inode) || !inode->stat_known) {
+        return;
+    }
     const struct Stat known = inode->stat;
     bool is_same_znode = known.czxid == now->czxid && known.ctime == now->ctime;
     bool has_same_data = known.mzxid == now->mzxid && known.mtime == now->mtime;
@@ -33,10 +41,8 @@ static void on_look(struct core *core, struct inode *inode, const struct zkc_res
         cache_forget(&core->cache, inode);
         inode->stat_known = true;
     }
+    if (known.pzxid != now->pzxid) {
+        inode->dir.deletions.cversion = now->cversion + 1; /* which no delta matches */
+    }
     inode_set_stat(&core->cache.table, inode, &before);
-}
-
-void zxid_regression_check(struct core *core, const char *path)
-{
-    background_stat(core, path, on_look);
 }

@@ -3,13 +3,19 @@
 #define FUSEFS_CORE_READ_ZXID_REGRESSION_H
 
 /*
- * The cache ignores replies that are older than its copy. In a new session such a reply is valid: zxids have regressed, as
- * after a restore (zkc_regression.h). So the Stat of each cached znode is checked first. If it is older than the copy, the copy
- * is backdated, and the following read finds and reports an ordinary change.
+ * A new session may find a tree that was restored from a backup, or rebuilt. The cache ignores a Stat that is older than its
+ * own. So the first Stat of each znode in a session is checked, and a copy that is ahead of it is dated back to just before it.
  */
-struct core;
+#include <stdbool.h>
 
-/* Issues that check. Call it before the znode is read. */
-void zxid_regression_check(struct core *core, const char *path);
+struct Stat;
+struct core;
+struct inode;
+
+/* Whether the inode has been checked in this session. */
+bool zxid_regression_is_checked(const struct core *core, const struct inode *inode);
+
+/* Call it before the cache learns of the Stat. */
+void zxid_regression_check(struct core *core, struct inode *inode, const struct Stat *now);
 
 #endif

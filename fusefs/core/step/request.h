@@ -68,6 +68,9 @@ struct requests {
     /* Background reads that wait for the next write, see zk_request.h. */
     struct list delayed; /* struct zk_request */
     bool has_delay_timer;
+    size_t background; /* requests in flight that no program waits for, see read/background.h */
+    unsigned awaited;  /* refused reads that a lock has to wait for, see zk_request_retry */
+    int64_t refusal_log_ms; /* monotonic; no refused read is logged before it */
     unsigned writes;    /* in the current series */
     int64_t written_ms; /* monotonic time of the last reply to one */
 };

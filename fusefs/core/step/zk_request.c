@@ -7,10 +7,12 @@
 #include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
 #include "common/list.h"
+#include "common/log.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "fusefs/core/base/backoff.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
@@ -23,6 +25,12 @@ static void count_as_pending(struct core *core, struct zk_request *a)
 {
     a->is_pending_request = true;
     core->pending_requests++;
+}
+
+static void count_as_background(struct core *core, struct zk_request *a, unsigned weight)
+{
+    a->weight = weight;
+    core->requests.background += weight;
 }
 
 static struct zk_request *new_request(struct core *core, enum zk_request_kind kind,
@@ -69,6 +77,8 @@ void zk_request_on_reply(struct core *core, struct zk_request *take,
 {
     core->pending_requests -= take->is_pending_request;
     core->pending_changes -= take->is_change;
+    core->requests.background -= take->weight;
+    core->requests.awaited -= take->is_awaited;
     if (take->is_change) {
         core->requests.written_ms = core->now.ms;
     }
@@ -103,11 +113,14 @@ static void add_read(struct core *core, enum zk_request_kind kind, const char *p
     bool is_background = (flags & ZKC_PATIENT) && (flags & ZKC_MANY);
     if (!is_background || !is_writing || all->writes < SERIES_WRITES ||
         core->phase != CORE_SERVING) {
-        add(core, kind, path, done, arg)->flags = flags;
+        struct zk_request *a = add(core, kind, path, done, arg);
+        a->flags = flags;
+        count_as_background(core, a, is_background);
         return;
     }
     struct zk_request *a = new_request(core, kind, path, done, arg);
     a->flags = flags;
+    count_as_background(core, a, 1);
     list_push_back(&all->delayed, &a->link);
     if (!all->has_delay_timer) {
         all->has_delay_timer = true;
@@ -137,6 +150,52 @@ void zk_request_get_acl(struct core *core, const char *path, unsigned flags, zkc
                         void *arg)
 {
     add_read(core, ZK_REQUEST_GET_ACL, path, flags, done, arg);
+}
+
+/* ---- refused reads ----------------------------------------------------------------------------------------------------- */
+
+struct retry {
+    struct core *core;
+    struct zk_request *request; /* owned */
+};
+
+bool zk_request_is_refused(const struct core *core, const struct zk_request *a, int rc)
+{
+    bool is_read = a->kind == ZK_REQUEST_GET || a->kind == ZK_REQUEST_EXISTS ||
+                   a->kind == ZK_REQUEST_CHILDREN || a->kind == ZK_REQUEST_GET_ACL;
+    return is_read && (a->flags & ZKC_PATIENT) && backoff_applies(rc) &&
+           core->phase == CORE_SERVING;
+}
+
+static void on_retry_due(void *arg, bool is_due)
+{
+    struct retry *r = arg;
+    if (is_due) {
+        send_delayed(r->core);
+        send_one(r->core, &r->request->link);
+    } else {
+        zk_request_on_reply(r->core, r->request, &(struct zkc_result){ .rc = ZCLOSING });
+    }
+    free(r);
+}
+
+void zk_request_retry(struct core *core, struct zk_request *a, int rc, bool is_awaited)
+{
+    struct requests *all = &core->requests;
+    if (core->now.ms >= all->refusal_log_ms) {
+        all->refusal_log_ms = core->now.ms + BACKOFF_LOG_MS;
+        action_log(core, LOG_WARN, "read",
+                   "a background read was refused; retrying path=%s code=%d: %s", a->path, rc,
+                   strerror(errno_from_zk(rc)));
+    }
+    if (is_awaited && !a->is_awaited) {
+        a->is_awaited = true;
+        all->awaited++;
+    }
+    struct retry *r = xmalloc(sizeof(*r));
+    *r = (struct retry){ core, a };
+    a->retry_ms = backoff_next_ms(a->retry_ms);
+    zk_request_timer(core, a->retry_ms, on_retry_due, r);
 }
 
 /* ---- changes ----------------------------------------------------------------------------------------------------------- */
@@ -244,18 +303,19 @@ void zk_request_cancel(struct core *core, uint64_t id)
 void zk_request_unwatch(struct core *core, const char *path, bool data, bool children,
                         zkc_done_fn done, void *arg)
 {
-    add(core, ZK_REQUEST_UNWATCH, path, done, arg)->flags =
-        (data ? UNWATCH_DATA : 0) | (children ? UNWATCH_CHILDREN : 0);
+    struct zk_request *a = add(core, ZK_REQUEST_UNWATCH, path, done, arg);
+    a->flags = (data ? UNWATCH_DATA : 0) | (children ? UNWATCH_CHILDREN : 0);
+    count_as_background(core, a, 1);
 }
 
 void zk_request_watch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg)
 {
-    add(core, ZK_REQUEST_WATCH_TREE, path, done, arg);
+    count_as_background(core, add(core, ZK_REQUEST_WATCH_TREE, path, done, arg), 1);
 }
 
 void zk_request_unwatch_tree(struct core *core, const char *path, zkc_done_fn done, void *arg)
 {
-    add(core, ZK_REQUEST_UNWATCH_TREE, path, done, arg);
+    count_as_background(core, add(core, ZK_REQUEST_UNWATCH_TREE, path, done, arg), 1);
 }
 
 void zk_request_thin_watches(struct core *core, const char *path, const char *const *names,
@@ -264,6 +324,7 @@ void zk_request_thin_watches(struct core *core, const char *path, const char *co
     struct zk_request *a = add(core, ZK_REQUEST_THIN_WATCHES, path, done, arg);
     a->names = names;
     a->count = (int)count;
+    count_as_background(core, a, (unsigned)count);
 }
 
 static struct zk_request *add_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *arg)

@@ -66,6 +66,12 @@ void zk_request_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *ar
 /* The same for a timer that defers a read, which counts as a pending request meanwhile. */
 void zk_request_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
 
+/* Whether the server has refused a read without a deadline, as with THROTTLEDOP. Such a read has set no watch. */
+bool zk_request_is_refused(const struct core *core, const struct zk_request *a, int rc);
+/* Sends it again after a pause that doubles each time. It stays pending, and keeps its place in the window. is_awaited: locks
+ * wait for its answer. */
+void zk_request_retry(struct core *core, struct zk_request *a, int rc, bool is_awaited);
+
 /* Calls the request's callback, and frees the request. For mount_step. */
 void zk_request_on_reply(struct core *core, struct zk_request *take,
                          const struct zkc_result *result);

@@ -166,6 +166,9 @@ void format_node(struct record *r, struct inode *inode)
     if (!r->log && gap_zxid > 0 && inode->dir.listing) {
         watch_gap_open(&inode->dir.gaps, inode->dir.listing, gap_zxid);
     }
+    /* Negated, since a state without this field does not rule them out. */
+    inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
+    FIELD(inode->notify.is_replaced);
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/step/action.h"
@@ -20,12 +21,12 @@ static void announce(struct core *core, uint64_t ino, const char *name, bool was
     }
     struct inode *child = inode_find_child(t, dir, name);
     if (was_to_exist && child && child->kind != INODE_UNKNOWN) {
-        notify_entry(core, child);
+        invalidation_add(core, child, STALE_ENTRY);
         notify_on_change(core, CHANGE_CREATED, child);
     } else if (!was_to_exist && !child) {
         child = inode_ref(inode_get_child(t, dir, name, INODE_FILE));
         inode_kill(t, child);
-        notify_entry(core, child);
+        invalidation_add(core, child, STALE_ENTRY);
         notify_on_change(core, CHANGE_DELETED, child);
         core_unref(core, child);
     }

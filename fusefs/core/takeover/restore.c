@@ -23,8 +23,9 @@
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
-#include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/takeover/format.h"
 #include "fusefs/core/takeover/load.h"
@@ -349,9 +350,7 @@ static void resume_node(struct restore *x, struct saved_object *o)
     if (head.is_sweeping) {
         control_forsake(core, inode, NULL, false);
     }
-    if (head.has_perms) {
-        fetch_perms(core, inode, NULL, NULL); /* this daemon may have another identity */
-    }
+    tree_watch_note_large(core, inode);
     if (head.arming == SAVED_TO_ARM) {
         refetch_note_unarmed(core, inode);
     }
@@ -368,7 +367,10 @@ static void resume_node(struct restore *x, struct saved_object *o)
             refetch_listed(core, inode);
         }
     }
-    notify_on_change(core, CHANGE_ATTR, inode); /* an invalidation may have been lost */
+    /* An invalidation may have been lost. The scan repeats those of all other inodes. */
+    if (!inode_is_znode(inode) || !inode->stat_known) {
+        notify_on_change(core, CHANGE_ATTR, inode);
+    }
 }
 
 static void let_go(struct restore *x, struct saved_object *o)
@@ -395,6 +397,7 @@ static void resume(struct restore *x)
     resume_notifications(x);
     for_each(x, RECORD_NODE, resume_node);
     for_each(x, RECORD_NODE, let_go);
+    background_scan_begin(x->core);
 }
 
 bool takeover_restore(struct core *core, const uint8_t *log, size_t len)

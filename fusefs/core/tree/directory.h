@@ -24,6 +24,7 @@ struct inode_directory {
     unsigned memfiles; /* live children that are in-memory files */
     struct listing *listing;     /* counted; NULL: unknown */
     bool is_listing_used;        /* the kernel has opened it, or cached a name as absent */
+    bool has_negative_entries;   /* the latter */
     bool is_listing_saved;       /* the takeover state has it */
     int64_t listed_ms;           /* monotonic time of the last listing; 0: never */
     int64_t listed_pzxid;        /* the last change that it includes */

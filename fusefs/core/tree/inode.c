@@ -112,12 +112,15 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     inode->ino = t->next_ino++;
     inode->path = xstrdup(path);
     inode->parent = parent;
+    inode->watch = (struct watch_state){ .session = t->watches.session, .totals = &t->watches };
     dirty_begin(&t->dirty, DIRTY_INODE, &inode->dirty);
     list_init(&inode->sibling);
     list_init(&inode->children);
     list_init(&inode->lru);
     list_init(&inode->fetch.unwatched);
     list_init(&inode->fetch.to_arm);
+    list_init(&inode->fetch.due);
+    list_init(&inode->tree_watch.link);
     list_init(&inode->dir.gaps);
     list_init(&inode->fetch.arm_waiters);
     list_init(&inode->fetch.perms_waiters);
@@ -180,6 +183,21 @@ struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const ch
     struct inode *inode = inode_find_path(t, path);
     inode = inode ? inode : inode_add(t, dir, path, kind);
     free(path);
+    return inode;
+}
+
+void inode_scan_begin(struct inode_table *t, enum inode_scan scan)
+{
+    t->scans[scan] = t->root;
+}
+
+struct inode *inode_scan_next(struct inode_table *t, enum inode_scan scan)
+{
+    struct inode *inode = t->scans[scan];
+    if (inode) {
+        bool is_last = inode->all.next == &t->all;
+        t->scans[scan] = is_last ? NULL : list_entry(inode->all.next, struct inode, all);
+    }
     return inode;
 }
 
@@ -359,7 +377,8 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count)
 static bool is_held(const struct inode *inode)
 {
     bool is_only_copy = (inode->kind == INODE_MEMFILE || inode->dir.is_pinned) && !inode->dead;
-    return inode->nlookup > 0 || inode->refs > 0 || is_only_copy;
+    bool is_due = !list_is_empty(&inode->fetch.due) && !inode->dead;
+    return inode->nlookup > 0 || inode->refs > 0 || is_only_copy || is_due;
 }
 
 bool inode_is_needed(const struct inode *inode)
@@ -408,6 +427,24 @@ void inode_drop_watches(struct inode_table *t, char *take_path, bool data, bool 
     drop_watches(t, take_path, data, children, false);
 }
 
+static void unlink_inode(struct inode_table *t, struct inode *inode)
+{
+    for (enum inode_scan scan = 0; scan < SCAN_COUNT; scan++) {
+        if (t->scans[scan] == inode) {
+            inode_scan_next(t, scan);
+        }
+    }
+    t->due_count -= !list_is_empty(&inode->fetch.due);
+    list_remove(&inode->sibling);
+    list_remove(&inode->all);
+    list_remove(&inode->lru);
+    list_remove(&inode->fetch.unwatched);
+    list_remove(&inode->fetch.due);
+    list_remove(&inode->tree_watch.link);
+    htable_remove(&t->by_ino, &inode->by_ino);
+    t->count--;
+}
+
 void inode_reap(struct inode_table *t, struct inode *inode)
 {
     dirty_note(&inode->dirty);
@@ -423,12 +460,7 @@ void inode_reap(struct inode_table *t, struct inode *inode)
         kill_one(t, inode);
         note_name_left(t, inode);
         dirty_end(&t->dirty, DIRTY_INODE, &inode->dirty, inode->ino);
-        list_remove(&inode->sibling);
-        list_remove(&inode->all);
-        list_remove(&inode->lru);
-        list_remove(&inode->fetch.unwatched);
-        htable_remove(&t->by_ino, &inode->by_ino);
-        t->count--;
+        unlink_inode(t, inode);
         t->value_bytes -= inode->value ? inode->value->len : 0;
         if (has_data || has_children || inode->tree_watch.is_requested) {
             drop_watches(t, inode->path, has_data, has_children, inode->tree_watch.is_requested);

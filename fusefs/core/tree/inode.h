@@ -15,8 +15,8 @@
  *                    v
  *                 inode (ino 9, "/app/db")
  *
- * An inode is kept while the kernel references it (nlookup), the core does (refs), it has children, or its directory is armed
- * (watch_state.h).
+ * An inode is kept while the kernel references it (nlookup), the core does (refs), it has children, its directory is armed
+ * (watch_state.h), or it waits to be read (read/background.h).
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -146,6 +146,9 @@ struct dropped_watch {
     bool tree; /* a persistent recursive watch, see tree_watch.h */
 };
 
+/* Passes over all inodes that take many steps. */
+enum inode_scan { SCAN_STALE, SCAN_FORGET, SCAN_SAVE, SCAN_COUNT };
+
 struct inode_table {
     struct htable by_ino;
     struct htable by_path;
@@ -160,6 +163,9 @@ struct inode_table {
     uint64_t seed;
     uint64_t root_hash; /* st_ino_walk of what the mount shows as its root */
     size_t count;
+    size_t due_count; /* inodes whose fetch.due is linked */
+    struct watch_totals watches;
+    struct inode *scans[SCAN_COUNT]; /* the next inode of each; NULL: it is not running */
     struct inode *root;     /* always there, a directory */
     struct htable times;    /* struct times, of znodes that have no inode */
     struct list dropped;    /* struct dropped_watch; unwatch.c consumes them */
@@ -189,6 +195,11 @@ struct inode *inode_find_child(const struct inode_table *t, const struct inode *
 /* Returns the live child of that name; a new one of that kind if there is none. */
 struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const char *name,
                               enum inode_kind kind);
+
+/* Starts the scan, or starts it again. It also visits inodes that are added meanwhile. */
+void inode_scan_begin(struct inode_table *t, enum inode_scan scan);
+/* Returns its next inode; NULL at the end. */
+struct inode *inode_scan_next(struct inode_table *t, enum inode_scan scan);
 
 void inode_set_kind(struct inode *inode, enum inode_kind kind);
 void inode_set_stat(struct inode_table *t, struct inode *inode, const struct Stat *stat);
@@ -229,6 +240,12 @@ bool inode_is_dir(const struct inode *inode);
 static inline bool inode_is_link(const struct inode *inode)
 {
     return inode->kind == INODE_FILE && inode->metadata.stored.is_link;
+}
+
+/* Whether the kernel may still have the size or the pages of an older version. */
+static inline bool inode_has_stale_data(const struct inode *inode)
+{
+    return (inode->notify.stale | inode->notify.invalidating) & STALE_DATA;
 }
 
 static inline const char *inode_name(const struct inode *inode)

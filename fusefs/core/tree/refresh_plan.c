@@ -32,21 +32,24 @@ struct refresh_plan refresh_plan_after_answer(const struct inode *inode)
     };
 }
 
-/* Whether the value is worth its transfer along with the Stat: somebody will read it, or has the file open and may go on in
- * it. */
-static bool wants_value(const struct inode *inode)
+/* Whether the value decides the kind, or a program has the file open and may go on in it. */
+static bool needs_value(const struct inode *inode)
 {
     bool may_become_file =
         inode->kind == INODE_DIR && inode->stat.cversion == 0 && inode->stat.numChildren == 0;
-    return inode->kind == INODE_UNKNOWN || may_become_file ||
-           !list_is_empty(&inode->open.handles) ||
+    return inode->kind == INODE_UNKNOWN || may_become_file || !list_is_empty(&inode->open.handles);
+}
+
+bool refresh_plan_wants_value(const struct inode *inode)
+{
+    return needs_value(inode) ||
            (inode->nlookup > 0 && inode->stat.dataLength <= REFRESH_EAGER_BYTES);
 }
 
 /* The data watch is gone. */
 static struct refresh_plan refresh(const struct inode *inode)
 {
-    bool value = wants_value(inode);
+    bool value = refresh_plan_wants_value(inode);
     return (struct refresh_plan){ .value = value, .stat = !value };
 }
 
@@ -173,13 +176,50 @@ struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct St
     return plan;
 }
 
-struct refresh_plan refresh_plan_after_session(struct inode *inode)
+/* ---- reads that have waited for the window ------------------------------------------------------------------------- */
+
+static bool lacks_child_watch(const struct inode *inode)
 {
-    watch_state_step(&inode->watch, WATCH_SESSION_LOST);
-    if (!inode_is_znode(inode) || !inode_is_needed(inode) || !inode->stat_known) {
-        return nothing;
+    return (inode->kind == INODE_FILE || inode->dir.listing) && !cache_watches_children(inode);
+}
+
+struct refresh_plan refresh_plan_after_wait(const struct inode *inode, int64_t now_ms)
+{
+    struct refresh_plan plan = nothing;
+    if (!inode_is_znode(inode) || inode->dead) {
+        return plan;
     }
-    struct refresh_plan plan = refresh(inode);
-    plan.children = inode->kind == INODE_FILE || inode->dir.listing;
+    if (!inode->stat_known) {
+        return (struct refresh_plan){ .stat = true, .leads_on = true, .is_of_names = true };
+    }
+    bool lacks_data = !watch_has_data(inode->watch) || inode->kind == INODE_UNKNOWN;
+    if (lacks_child_watch(inode) && (inode->kind == INODE_DIR || !lacks_data)) {
+        plan = refresh_plan_relist(inode, now_ms);
+    }
+    if (lacks_data) {
+        plan.value = refresh_plan_wants_value(inode);
+        plan.stat = !plan.value;
+        plan.leads_on = true; /* to a file's child watch */
+    }
+    return plan;
+}
+
+struct refresh_plan refresh_plan_after_session(const struct inode *inode)
+{
+    struct refresh_plan plan = nothing;
+    if (!inode_is_znode(inode) || inode->dead) {
+        return plan;
+    }
+    plan.children = lacks_child_watch(inode);
+    /* A successor inherits what a directory's ACL grants, and may have another identity. */
+    plan.perms = inode->kind == INODE_DIR && inode->perms_known;
+    if (watch_has_data(inode->watch) && inode->kind != INODE_UNKNOWN) {
+        return plan;
+    }
+    plan.value = needs_value(inode);
+    plan.stat = plan.value_if_changed = !plan.value;
+    bool may_be_covered = inode->parent && inode->parent->tree_watch.is_requested;
+    plan.leads_on = !inode->stat_known || (inode->kind == INODE_FILE && may_be_covered);
+    plan.children = plan.children && !plan.leads_on;
     return plan;
 }

@@ -34,6 +34,7 @@ enum refresh_trigger {
 struct refresh_plan {
     bool value;             /* the data, and the Stat with it */
     bool stat;              /* the Stat alone */
+    bool value_if_changed;  /* ... and then the data, if they are new and worth it */
     bool children;          /* the names of the children */
     bool children_by_delta; /* ... as inode->dir.delta has them, if the Stat agrees */
     bool perms;             /* the ACL */
@@ -45,6 +46,8 @@ struct refresh_plan {
 
 /* Returns the reads for somebody who wants to know all of the znode. */
 struct refresh_plan refresh_plan_at_first(const struct inode *inode);
+/* Whether the value is worth its transfer after a change. */
+bool refresh_plan_wants_value(const struct inode *inode);
 /* Returns what is still missing when a read that leads on has said that the znode is there. */
 struct refresh_plan refresh_plan_after_answer(const struct inode *inode);
 /* Takes in that a watch has fired, and returns what is to be read. */
@@ -56,8 +59,10 @@ struct refresh_plan refresh_plan_relist(const struct inode *dir, int64_t now_ms)
  * znode is not there, or may not be read. */
 struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct Stat *now,
                                             int64_t now_ms);
-/* Takes in that the session is new and has no watches, and returns what is to be read. */
-struct refresh_plan refresh_plan_after_session(struct inode *inode);
+/* Returns the reads that revalidate a copy from an earlier session, less those that a program has caused since. */
+struct refresh_plan refresh_plan_after_session(const struct inode *inode);
+/* Returns what is still to be read of a new name, or after watch events whose reads were put off. */
+struct refresh_plan refresh_plan_after_wait(const struct inode *inode, int64_t now_ms);
 /* Returns the reads that watch a znode again which this mount has changed or made. */
 struct refresh_plan refresh_plan_after_own_change(const struct inode *inode);
 

@@ -20,7 +20,6 @@ static const uint8_t own_after[][WATCH_OWN_COUNT] = {
     [WATCH_DATA_FIRED]       = { NONE,  NONE,   LIST,  LIST,   STRAY,  STRAY  },
     [WATCH_CHILDREN_FIRED]   = { NONE,  DATA,   NONE,  DATA,   NONE,   DATA   },
     [WATCH_ALL_FIRED]        = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
-    [WATCH_SESSION_LOST]     = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
     [WATCH_UNUSED]           = { NONE,  DATA,   STRAY, DATA_S, STRAY,  DATA_S },
     [WATCH_FORGOTTEN]        = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
     [WATCH_DEAD]             = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
@@ -40,11 +39,23 @@ static const uint8_t below_after[][WATCH_BELOW_COUNT] = {
 };
 /* clang-format on */
 
+static void set_own(struct watch_state *c, uint8_t own)
+{
+    const struct watch_state before = *c;
+    struct watch_totals *totals = c->totals;
+    c->own = own;
+    if (totals) {
+        c->session = totals->session;
+        totals->data = totals->data + watch_has_data(*c) - watch_has_data(before);
+        totals->children = totals->children + watch_has_children(*c) - watch_has_children(before);
+    }
+}
+
 enum watch_action watch_state_step(struct watch_state *c, enum watch_state_event event)
 {
     const struct watch_state before = *c;
     if (event <= WATCH_DEAD) {
-        c->own = own_after[event][before.own];
+        set_own(c, own_after[event][watch_own_of(before)]);
     }
     if (event >= WATCH_UNUSED) {
         c->below = below_after[event][before.below];

@@ -18,6 +18,7 @@
  *         +------- no reply -------+-------------- unused ---------------+
  */
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* The znode's own watches. */
@@ -43,9 +44,18 @@ enum watch_below {
     WATCH_BELOW_COUNT,
 };
 
+/* Shared by all znodes of a mount. */
+struct watch_totals {
+    unsigned session; /* counts the sessions that began without watches */
+    size_t data;      /* znodes with a data watch */
+    size_t children;  /* and with a child watch */
+};
+
 struct watch_state {
-    uint8_t own;   /* enum watch_own */
-    uint8_t below; /* enum watch_below */
+    uint8_t own;                 /* enum watch_own; read it with watch_own_of */
+    uint8_t below;               /* enum watch_below */
+    unsigned session;            /* in which own was set */
+    struct watch_totals *totals; /* NULL: none */
 };
 
 /* What stands behind WATCH_CHILDREN at the server, see read/child_watch.h. */
@@ -69,7 +79,6 @@ enum watch_state_event {
     WATCH_DATA_FIRED,       /* the watch of the data has fired */
     WATCH_CHILDREN_FIRED,   /* that of the names */
     WATCH_ALL_FIRED,        /* the znode was deleted, or made */
-    WATCH_SESSION_LOST,     /* and all its watches */
     /* Of both. */
     WATCH_UNUSED,    /* nobody looks at the directory any more, and its names are not kept */
     WATCH_FORGOTTEN, /* the inode stands for another znode, of which nothing is known */
@@ -92,19 +101,33 @@ enum watch_action {
 /* Takes the event in, and returns what the caller has to do, if somebody needs the znode. */
 enum watch_action watch_state_step(struct watch_state *c, enum watch_state_event event);
 
+/* Ends the own watches of all znodes, without visiting them. Directories stay armed. */
+static inline void watch_totals_new_session(struct watch_totals *t)
+{
+    *t = (struct watch_totals){ .session = t->session + 1 };
+}
+
+static inline enum watch_own watch_own_of(struct watch_state c)
+{
+    return !c.totals || c.session == c.totals->session ? (enum watch_own)c.own : WATCH_NONE;
+}
+
 static inline bool watch_has_data(struct watch_state c)
 {
-    return c.own == WATCH_DATA || c.own == WATCH_BOTH || c.own == WATCH_DATA_STRAY;
+    enum watch_own own = watch_own_of(c);
+    return own == WATCH_DATA || own == WATCH_BOTH || own == WATCH_DATA_STRAY;
 }
 
 static inline bool watch_has_children(struct watch_state c)
 {
-    return c.own == WATCH_CHILDREN || c.own == WATCH_BOTH;
+    enum watch_own own = watch_own_of(c);
+    return own == WATCH_CHILDREN || own == WATCH_BOTH;
 }
 
 static inline bool watch_has_stray(struct watch_state c)
 {
-    return c.own == WATCH_STRAY || c.own == WATCH_DATA_STRAY;
+    enum watch_own own = watch_own_of(c);
+    return own == WATCH_STRAY || own == WATCH_DATA_STRAY;
 }
 
 static inline bool watch_is_armed(struct watch_state c)

@@ -130,7 +130,7 @@ static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
 {
     (void)state;
     struct fuse_file_info fi;
-    file->notify.pending_data = 1;
+    file->notify.invalidating = STALE_DATA;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
     handle_release(h);

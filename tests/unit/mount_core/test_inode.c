@@ -175,7 +175,7 @@ static void test_watches_of_freed_inodes_are_told(void **state)
     struct inode *armed = inode_add(&table, dir, "/d/armed", INODE_FILE);
     struct inode *gone = add_known(table.root, "/gone", INODE_FILE);
     struct inode *unwatched = add_known(table.root, "/unwatched", INODE_FILE);
-    dir->watch = (struct watch_state){ WATCH_BOTH, WATCH_ARMED };
+    dir->watch = (struct watch_state){ .own = WATCH_BOTH, .below = WATCH_ARMED };
     armed->watch.own = WATCH_DATA;
     gone->watch.own = WATCH_BOTH;
     inode_kill(&table, gone); /* its watches have fired */

@@ -282,7 +282,7 @@ static void test_rename_that_was_done_and_is_heard_of(void **state)
 static void test_renamed_file_is_watched_once_there_is_a_connection(void **state)
 {
     (void)state;
-    core->cache.table.root->watch = (struct watch_state){ WATCH_BOTH, WATCH_ARMED };
+    core->cache.table.root->watch = (struct watch_state){ .own = WATCH_BOTH, .below = WATCH_ARMED };
     start_rename();
     answer_rc("data /f", ZNONODE);
     answer_data("data /g", &anew, "old");
@@ -310,17 +310,17 @@ static void test_renamed_file_that_could_not_be_read_is_told_again(void **state)
     answer_rc("names /g", ZOPERATIONTIMEOUT);
     answer_rc("data /g", ZOPERATIONTIMEOUT);
     answer_rc("acl /g", ZOPERATIONTIMEOUT);
-    assert_false(core_find_path(core, "/g")->notify.event_queued);
+    assert_int_equal(notify_undelivered(core_find_path(core, "/g")), 0);
     set_connected(true);
     answer_all_after_rename();
-    assert_true(core_find_path(core, "/g")->notify.event_queued);
+    assert_true(notify_undelivered(core_find_path(core, "/g")) & UNDELIVERED_DATA);
 }
 
 /* Both ends are as they were, and then the lost multi is carried out. */
 static void test_rename_that_is_done_late(void **state)
 {
     (void)state;
-    core->cache.table.root->watch = (struct watch_state){ WATCH_BOTH, WATCH_ARMED };
+    core->cache.table.root->watch = (struct watch_state){ .own = WATCH_BOTH, .below = WATCH_ARMED };
     start_rename();
     answer_data("data /f", &old, "old");
     answer_rc("data /g", ZNONODE);
@@ -484,7 +484,7 @@ static void test_name_that_is_taken_behind_a_rename_that_was_put_off(void **stat
     (void)state;
     list_f();
     start_unlink();
-    core->cache.table.root->watch = (struct watch_state){ WATCH_BOTH, WATCH_ARMED };
+    core->cache.table.root->watch = (struct watch_state){ .own = WATCH_BOTH, .below = WATCH_ARMED };
     answer_stat("stat /f", &anew);
     expect_new_f_to_be_listed();
 }

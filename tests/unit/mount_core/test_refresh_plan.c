@@ -161,12 +161,14 @@ static void test_names_are_read_more_seldom_where_much_goes_on(void **state)
 static void test_new_session(void **state)
 {
     (void)state;
-    assert_string_equal(reads_of(refresh_plan_after_session(file)), "names data ");
-    assert_int_equal(file->watch.own, WATCH_NONE);
-    assert_string_equal(reads_of(refresh_plan_after_session(dir)), "data ");
-    struct inode *new = inode_add(&table, table.root, "/new", INODE_UNKNOWN);
-    new->nlookup = 1;
-    assert_string_equal(reads_of(refresh_plan_after_session(new)), "");
+    assert_string_equal(reads_of(refresh_plan_after_session(file)), "");
+    watch_totals_new_session(&table.watches);
+    assert_false(watch_has_data(file->watch));
+    assert_string_equal(reads_of(refresh_plan_after_session(file)), "names stat ");
+    assert_string_equal(reads_of(refresh_plan_after_session(dir)), "data acl ");
+    watch_state_step(&file->watch, WATCH_DATA_KNOWN);
+    assert_string_equal(reads_of(refresh_plan_after_session(file)), "names ");
+    assert_int_equal(table.watches.data, 1);
 }
 
 static void test_own_change(void **state)

@@ -14,7 +14,9 @@ struct story {
     const char *what;
     enum watch_state_event events[EVENTS_MAX];
     int count;
-    struct watch_state end;
+    struct {
+        uint8_t own, below;
+    } end;
     enum watch_action action;
 };
 
@@ -57,11 +59,6 @@ static void test_own_watches(void **state)
           3,
           { WATCH_NONE, 0 },
           WATCH_READ_DATA },
-        { "the session ends",
-          { WATCH_DATA_KNOWN, WATCH_CHILDREN_KNOWN, WATCH_SESSION_LOST },
-          3,
-          { WATCH_NONE, 0 },
-          WATCH_NO_ACTION },
         { "a watch fires that an earlier inode of the name has left",
           { WATCH_CHILDREN_FIRED },
           1,
@@ -144,11 +141,6 @@ static void test_arming(void **state)
           { WATCH_WANTED, WATCH_ARMING_DONE, WATCH_TOO_MANY, WATCH_TOO_MANY },
           4,
           { 0, WATCH_ARMED_MANY },
-          WATCH_NO_ACTION },
-        { "the session ends",
-          { WATCH_WANTED, WATCH_ARMING_DONE, WATCH_SESSION_LOST },
-          3,
-          { 0, WATCH_ARMED },
           WATCH_NO_ACTION },
         { "nobody needs it",
           { WATCH_WANTED, WATCH_ARMING_DONE, WATCH_UNUSED },

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/notify/invalidation.h"
+
+#include <stdlib.h>
+
+#include "common/assert.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/alias.h"
+#include "fusefs/core/compat/page_cache.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/notify/poll.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/tree/inode.h"
+
+/* Invalidations of attributes in one step: of a notifier thread, and of any other. */
+enum { BATCH_MAX = 256, QUICK_MAX = 16 };
+
+struct invalidation {
+    struct list link;
+    struct inode *inode; /* referenced; NULL: this is a callback */
+    invalidation_fn fn;
+    uint64_t id;
+};
+
+void invalidations_init(struct invalidations *all)
+{
+    list_init(&all->queue);
+    list_init(&all->sent);
+}
+
+/* ---- queueing ---------------------------------------------------------------------------------------------------------- */
+
+static void push(struct core *core, struct invalidation item)
+{
+    struct invalidation *copy = xmalloc(sizeof(*copy));
+    *copy = item;
+    list_push_back(&core->invalidations.queue, &copy->link);
+    core->invalidations.count++;
+}
+
+/* Returns the parts that the kernel may have cached. */
+static unsigned cached_parts(const struct inode *inode)
+{
+    if (!inode->parent) {
+        return STALE_ATTR | STALE_PAGES | STALE_DATA;
+    }
+    if (inode->nlookup > 0) {
+        return STALE_ATTR | STALE_PAGES | STALE_DATA | STALE_ENTRY;
+    }
+    return STALE_ENTRY | (inode->parent->dir.has_negative_entries ? STALE_ABSENCE : 0);
+}
+
+void invalidation_add(struct core *core, struct inode *inode, unsigned stale)
+{
+    stale &= cached_parts(inode);
+    if (stale && !inode->notify.stale) {
+        push(core, (struct invalidation){ .inode = inode_ref(inode) });
+    }
+    if (stale) {
+        inode->notify.stale |= (uint8_t)stale;
+        dirty_note(&inode->dirty);
+    }
+}
+
+void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id)
+{
+    push(core, (struct invalidation){ .fn = fn, .id = id });
+}
+
+/* ---- one inode --------------------------------------------------------------------------------------------------------- */
+
+static void invalidate_entry(struct core *core, const struct inode *inode)
+{
+    char alias[ALIAS_SIZE];
+    core->stats.invalidations++;
+    /* No event deletes a replaced file, so its own watchers get DELETE_SELF here. */
+    action_add(core, &(struct action){ .kind = inode->notify.is_replaced ? ACTION_DELETE_ENTRY
+                                                                         : ACTION_INVAL_ENTRY,
+                                       .ino = inode->parent->ino,
+                                       .number = inode->ino,
+                                       .text = xstrdup(alias_show(inode_name(inode), alias)) });
+}
+
+static bool is_attr_only(const struct invalidation *item)
+{
+    return item->inode && item->inode->notify.stale == STALE_ATTR &&
+           !handle_find(item->inode, handle_is_polled);
+}
+
+static void invalidate_inode(struct core *core, struct inode *inode, unsigned stale)
+{
+    bool drops_pages = stale & STALE_PAGES;
+    /* A local change moves only the readers that poll. Cached readers keep their pages: they ask for the size before each
+     * read, and one that has just asked would get new pages with the old size. */
+    if ((stale & STALE_DATA) || ((stale & STALE_ATTR) && handle_find(inode, handle_is_polled))) {
+        page_cache_advance_readers(inode);
+        drops_pages = drops_pages || !handle_find(inode, handle_is_cached);
+    }
+    if (!inode->dead) {
+        core->stats.invalidations++;
+        action_add(core,
+                   &(struct action){ .kind = drops_pages ? ACTION_INVAL_PAGES : ACTION_INVAL_ATTR,
+                                     .ino = inode->ino });
+    }
+}
+
+/* Adds the actions. From here on a further change queues the inode again. */
+static void begin(struct core *core, struct inode *inode)
+{
+    unsigned stale = inode->notify.stale & cached_parts(inode);
+    inode->notify.invalidating = inode->notify.stale;
+    inode->notify.stale = 0;
+    if (core->phase != CORE_SERVING) {
+        return;
+    }
+    if (stale & (STALE_ATTR | STALE_PAGES | STALE_DATA)) {
+        invalidate_inode(core, inode, stale);
+    }
+    /* After a local delete the name may belong to a new directory, which would lose its path. */
+    if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode->notify.deleted_here) {
+        invalidate_entry(core, inode);
+    }
+}
+
+static void end(struct core *core, struct invalidation *item)
+{
+    core->invalidations.count--;
+    if (item->inode) {
+        item->inode->notify.invalidating = 0;
+        if (!(item->inode->notify.stale & STALE_DATA)) {
+            poll_wake(core, item->inode);
+        }
+        core_unref(core, item->inode);
+    } else {
+        item->fn(core, item->id);
+    }
+    free(item);
+}
+
+/* ---- the queue --------------------------------------------------------------------------------------------------------- */
+
+static struct invalidation *oldest(const struct core *core)
+{
+    return list_entry(core->invalidations.queue.next, struct invalidation, link);
+}
+
+static struct invalidation *take_oldest(struct core *core)
+{
+    struct invalidation *item =
+        list_entry(list_take_front(&core->invalidations.queue), struct invalidation, link);
+    if (item->inode) {
+        begin(core, item->inode);
+    }
+    return item;
+}
+
+bool invalidation_is_due(const struct core *core)
+{
+    return list_is_empty(&core->invalidations.sent) && !list_is_empty(&core->invalidations.queue);
+}
+
+static void on_sent(struct core *core, const struct action *m, int err)
+{
+    struct list *sent = &core->invalidations.sent;
+    (void)m;
+    (void)err;
+    for (struct list *l = list_pop_front(sent); l; l = list_pop_front(sent)) {
+        end(core, list_entry(l, struct invalidation, link));
+    }
+}
+
+void invalidation_send(struct core *core)
+{
+    struct invalidations *all = &core->invalidations;
+    zk_assert(invalidation_is_due(core));
+    if (!oldest(core)->inode) {
+        end(core, take_oldest(core));
+        return;
+    }
+    int count = 0;
+    do {
+        list_push_back(&all->sent, &take_oldest(core)->link);
+    } while (++count < BATCH_MAX && !list_is_empty(&all->queue) && is_attr_only(oldest(core)));
+    action_add(
+        core, &(struct action){ .kind = ACTION_NOTHING, .report = REPORT_ALWAYS, .done = on_sent });
+}
+
+void invalidation_send_quick(struct core *core)
+{
+    if (core->invalidations.count > QUICK_MAX) {
+        return;
+    }
+    while (invalidation_is_due(core) && is_attr_only(oldest(core))) {
+        end(core, take_oldest(core));
+    }
+}
+
+void invalidation_drop_all(struct core *core)
+{
+    while (!list_is_empty(&core->invalidations.queue)) {
+        end(core, take_oldest(core));
+    }
+}

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/read/background.h"
+
+#include <stdlib.h>
+
+#include "common/assert.h"
+#include "common/xalloc.h"
+#include "client/base/errno_map.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/step/zk_request.h"
+#include "fusefs/core/tree/cache.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/refresh_plan.h"
+
+/* Inodes and jobs that one step takes from the queues, whether or not they still need a request. */
+enum { TURNS_MAX = 4096 };
+
+struct background_job {
+    struct list link;
+    unsigned requests;
+    zkc_after_fn fn;
+    void *arg;
+};
+
+static bool is_for_jobs(enum background_priority priority)
+{
+    return priority == BACKGROUND_WATCHES || priority == BACKGROUND_IDLE;
+}
+
+void background_init(struct background *b, unsigned window)
+{
+    b->window = window;
+    for (int i = 0; i < BACKGROUND_PRIORITY_COUNT; i++) {
+        list_init(&b->queues[i]);
+    }
+    list_init(&b->waiters);
+    list_init(&b->covered);
+}
+
+static bool is_scanning(const struct core *core)
+{
+    return core->cache.table.scans[SCAN_STALE] != NULL;
+}
+
+size_t background_count(const struct core *core)
+{
+    return core->cache.table.due_count + core->background.job_count + is_scanning(core);
+}
+
+/* ---- queueing ---------------------------------------------------------------------------------------------------------- */
+
+/* Returns the highest priority that has work; BACKGROUND_PRIORITY_COUNT: none. */
+static enum background_priority first_queued(const struct background *b)
+{
+    enum background_priority priority = 0;
+    while (priority < BACKGROUND_PRIORITY_COUNT && list_is_empty(&b->queues[priority])) {
+        priority++;
+    }
+    return priority;
+}
+
+static bool fits(const struct core *core, unsigned requests)
+{
+    size_t in_flight = core->requests.background;
+    return core->session.is_connected && core->phase == CORE_SERVING &&
+           (in_flight == 0 || in_flight + requests <= core->background.window);
+}
+
+bool background_has_room(const struct core *core, enum background_priority priority)
+{
+    return fits(core, 1) && first_queued(&core->background) > priority;
+}
+
+bool background_is_urgent(const struct inode *inode)
+{
+    return !inode->parent || inode->dir.has_negative_entries ||
+           !list_is_empty(&inode->open.handles);
+}
+
+void background_defer(struct core *core, struct inode *inode, enum background_priority priority)
+{
+    struct inode_fetch *fetch = &inode->fetch;
+    bool is_queued = !list_is_empty(&fetch->due);
+    zk_assert(!is_for_jobs(priority));
+    core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
+    if (!is_queued || priority < fetch->priority) {
+        core->cache.table.due_count += !is_queued;
+        fetch->priority = (uint8_t)priority;
+        list_remove(&fetch->due);
+        list_push_back(&core->background.queues[priority], &fetch->due);
+    }
+}
+
+void background_submit(struct core *core, enum background_priority priority, unsigned requests,
+                       zkc_after_fn fn, void *arg)
+{
+    zk_assert(is_for_jobs(priority));
+    bool is_serving = core->phase == CORE_SERVING;
+    if (!is_serving || (background_has_room(core, priority) && fits(core, requests))) {
+        fn(arg, is_serving);
+        return;
+    }
+    struct background_job *job = xmalloc(sizeof(*job));
+    *job = (struct background_job){ .requests = requests, .fn = fn, .arg = arg };
+    list_push_back(&core->background.queues[priority], &job->link);
+    core->background.job_count++;
+}
+
+/* ---- after a new session ----------------------------------------------------------------------------------------------- */
+
+void background_scan_begin(struct core *core)
+{
+    inode_scan_begin(&core->cache.table, SCAN_STALE);
+}
+
+void background_scan_one(struct core *core, struct inode *inode)
+{
+    if (!inode_is_znode(inode) || !inode->stat_known || inode->dead) {
+        return;
+    }
+    if (inode->kind == INODE_FILE && cache_is_watched(inode)) {
+        /* It has been read since. A predecessor's invalidation may have been lost, though. */
+        core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
+    } else if (inode_is_needed(inode)) {
+        inode->fetch.is_stale = true;
+        background_defer(core, inode,
+                         background_is_urgent(inode) ? BACKGROUND_URGENT : BACKGROUND_STALE);
+    } else if (watch_own_of(inode->watch) == WATCH_NONE) {
+        cache_forget(&core->cache, inode);
+    }
+}
+
+void background_scan_some(struct core *core)
+{
+    for (unsigned i = 0; i < core->background.window && is_scanning(core); i++) {
+        background_scan_one(core, inode_scan_next(&core->cache.table, SCAN_STALE));
+    }
+}
+
+/* ---- waiting for the urgent ones --------------------------------------------------------------------------------------- */
+
+static bool has_unsent_urgent(const struct core *core)
+{
+    return is_scanning(core) || !list_is_empty(&core->background.queues[BACKGROUND_URGENT]) ||
+           core->requests.awaited > 0;
+}
+
+void background_after_urgent(struct core *core, done_fn done, void *arg)
+{
+    struct background *b = &core->background;
+    bool must_wait = has_unsent_urgent(core) || b->has_sent_urgent || b->has_barrier;
+    if (must_wait && core->phase == CORE_SERVING) {
+        wait_queue_add(&b->waiters, done, arg);
+    } else {
+        done(arg, ZOK);
+    }
+}
+
+static void on_barrier(void *arg, const struct zkc_result *result)
+{
+    struct core *core = arg;
+    struct background *b = &core->background;
+    (void)result;
+    b->has_barrier = false;
+    if (core->requests.awaited > 0) { /* one of them was refused */
+        list_move_all(&b->covered, &b->waiters);
+    } else {
+        wait_queue_wake(&b->covered, ZOK);
+    }
+}
+
+/* Replies come in order, so the reply to one more read shows that those before it have been handled. */
+static void send_barrier(struct core *core)
+{
+    struct background *b = &core->background;
+    if (!list_is_empty(&b->waiters) && !b->has_barrier && !has_unsent_urgent(core)) {
+        b->has_barrier = true;
+        b->has_sent_urgent = false;
+        list_move_all(&b->waiters, &b->covered);
+        zk_request_exists(core, "/", ZKC_PATIENT, on_barrier, core);
+    }
+}
+
+void background_release_waiters(struct core *core)
+{
+    wait_queue_wake(&core->background.covered, ZKC_OFFLINE);
+    wait_queue_wake(&core->background.waiters, ZKC_OFFLINE);
+}
+
+/* ---- taking turns ------------------------------------------------------------------------------------------------------ */
+
+static void read_inode(struct core *core, struct list *queue)
+{
+    struct inode *inode = inode_ref(list_entry(list_take_front(queue), struct inode, fetch.due));
+    const struct refresh_plan plan = inode->fetch.is_stale
+                                         ? refresh_plan_after_session(inode)
+                                         : refresh_plan_after_wait(inode, core->now.ms);
+    inode->fetch.is_stale = false;
+    core->cache.table.due_count--;
+    core->background.has_sent_urgent |= inode->fetch.priority == BACKGROUND_URGENT;
+    fetch_planned(core, inode, &plan, NULL);
+    core_unref(core, inode);
+}
+
+static void run_job(struct core *core, struct list *queue, bool is_due)
+{
+    struct background_job *job = list_entry(list_take_front(queue), struct background_job, link);
+    core->background.job_count--;
+    job->fn(job->arg, is_due);
+    free(job);
+}
+
+/* False: nothing is queued, or it does not fit. */
+static bool take_turn(struct core *core)
+{
+    enum background_priority priority = first_queued(&core->background);
+    if (priority == BACKGROUND_PRIORITY_COUNT) {
+        return false;
+    }
+    struct list *queue = &core->background.queues[priority];
+    if (!is_for_jobs(priority) && fits(core, 1)) {
+        read_inode(core, queue);
+        return true;
+    }
+    if (is_for_jobs(priority) &&
+        fits(core, list_entry(queue->next, struct background_job, link)->requests)) {
+        run_job(core, queue, true);
+        return true;
+    }
+    return false;
+}
+
+static void on_next_step(void *arg, bool is_due)
+{
+    (void)arg;
+    (void)is_due;
+}
+
+void background_run(struct core *core)
+{
+    int turns = 0;
+    while (turns < TURNS_MAX && take_turn(core)) {
+        turns++;
+    }
+    if (turns == TURNS_MAX) {
+        zk_request_timer(core, 0, on_next_step, NULL);
+    }
+    send_barrier(core);
+}
+
+void background_stop(struct core *core)
+{
+    background_release_waiters(core);
+    for (enum background_priority priority = 0; priority < BACKGROUND_PRIORITY_COUNT; priority++) {
+        struct list *queue = &core->background.queues[priority];
+        while (is_for_jobs(priority) && !list_is_empty(queue)) {
+            run_job(core, queue, false);
+        }
+    }
+}

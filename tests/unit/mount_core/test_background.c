@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The window of background reads, their retries, and what does not wait for events. */
+#include "tests/unit/mount_calls.h"
+
+#include "fusefs/core/read/background.h"
+
+enum { FILES = 100, WINDOW = 4 };
+
+static const struct Stat changed = { .czxid = 5, .mzxid = 9, .pzxid = 5, .dataLength = 3 };
+static struct inode *files[FILES];
+static int grants;
+
+/* The kernel knows /f0 ... /f99, which are watched. */
+static int begin(void **state)
+{
+    world_begin(state);
+    core->background.window = WINDOW;
+    for (int i = 0; i < FILES; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "f%d", i);
+        files[i] = inode_get_child(&core->cache.table, core->cache.table.root, name, INODE_FILE);
+        files[i]->nlookup = 1;
+        files[i]->perms_known = true;
+        cache_learn_value(&core->cache, files[i], &old, "old text", 8, now_ms);
+        watch_state_step(&files[i]->watch, WATCH_DATA_KNOWN);
+        watch_state_step(&files[i]->watch, WATCH_CHILDREN_KNOWN);
+    }
+    grants = 0;
+    return 0;
+}
+
+static size_t in_flight(void)
+{
+    size_t count = 0;
+    catch_up();
+    list_for_each (l, &questions) {
+        count++;
+    }
+    return count;
+}
+
+/* Answers every read as of an unchanged file, and returns their number. */
+static int answer_all(void)
+{
+    static const struct String_vector none;
+    int count = 0;
+    for (struct zk_request *a = next_question(); a; a = next_question(), count++) {
+        assert_true(in_flight() <= WINDOW + 1); /* an inode's two reads leave together */
+        answer_request(a, &(struct zkc_result){
+                              .stat = &old, .names = &none, .value = "old text", .value_len = 8 });
+    }
+    return count;
+}
+
+static void begin_session(void)
+{
+    session.id++;
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_SESSION, .session = ZKC_NEW_SESSION });
+}
+
+/* Answers the newest request. */
+static void answer_last(const char *text, const struct zkc_result *result)
+{
+    catch_up();
+    struct zk_request *a = list_entry(questions.prev, struct zk_request, link);
+    assert_string_equal(text_of(a), text);
+    answer_request(a, result);
+}
+
+static void on_granted(struct core *c, uint64_t id)
+{
+    (void)c;
+    (void)id;
+    grants++;
+}
+
+static void test_a_new_session_rereads_within_the_window(void **state)
+{
+    (void)state;
+    begin_session();
+    drain_notifier();
+    assert_int_equal(core->pending_requests + background_count(core), FILES + WINDOW / 2);
+    assert_int_equal(answer_all(), 2 * FILES);
+    assert_int_equal(core->pending_requests + background_count(core), 0);
+    assert_int_equal(core->cache.table.watches.data, FILES);
+}
+
+static void test_a_second_session_adds_no_work(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 5; i++) {
+        begin_session();
+        drain_notifier();
+    }
+    assert_int_equal(answer_all(), 2 * FILES);
+}
+
+static void test_a_file_is_read_on_demand_before_the_scan_reaches_it(void **state)
+{
+    (void)state;
+    struct inode *last = files[FILES - 1];
+    begin_session();
+    assert_true(list_is_empty(&last->fetch.due));
+    call((struct op){ .kind = OP_OPEN, .ino = last->ino, .has_file = true });
+    assert_int_equal(reply, NO_REPLY);
+    answer_last("data /f99",
+                &(struct zkc_result){ .stat = &changed, .value = "new", .value_len = 3 });
+    answer_last("names /f99",
+                &(struct zkc_result){ .stat = &changed, .names = &(struct String_vector){ 0 } });
+    assert_int_equal(reply, 0);
+    assert_int_equal(last->value->len, 3);
+    close_session();
+}
+
+static void test_a_read_on_demand_notices_a_restored_tree(void **state)
+{
+    (void)state;
+    const struct Stat restored = { .czxid = 5, .mzxid = 6, .pzxid = 5, .dataLength = 3 };
+    begin_session();
+    call((struct op){ .kind = OP_OPEN, .ino = files[FILES - 1]->ino, .has_file = true });
+    answer_last("data /f99",
+                &(struct zkc_result){ .stat = &restored, .value = "bak", .value_len = 3 });
+    assert_int_equal(files[FILES - 1]->value->len, 3);
+    close_session();
+}
+
+static void test_the_kernel_loses_the_attributes_of_what_waits(void **state)
+{
+    (void)state;
+    for (int i = 0; i < FILES; i++) {
+        refetch_on_watch(core, ZOO_CHANGED_EVENT, files[i]->path);
+    }
+    drain_notifier();
+    assert_int_equal(in_flight(), WINDOW);
+    assert_true(notify_count(core, files[FILES - 1]->ino) > 0);
+    assert_int_equal(answer_all(), FILES);
+}
+
+static void test_a_lock_waits_for_open_files_but_not_for_the_rest(void **state)
+{
+    (void)state;
+    call((struct op){ .kind = OP_OPEN, .ino = files[FILES - 1]->ino, .has_file = true });
+    begin_session();
+    notify_after(core, on_granted, 0);
+    drain_notifier();
+    while (grants == 0) {
+        static const struct String_vector none;
+        assert_non_null(next_question());
+        answer_request(next_question(), &(struct zkc_result){ .stat = &old, .names = &none });
+        drain_notifier();
+    }
+    assert_true(cache_is_watched(files[FILES - 1]));
+    assert_true(background_count(core) > FILES / 2);
+    close_session();
+}
+
+static void test_every_refusal_is_retried_with_backoff(void **state)
+{
+    (void)state;
+    static const int refusals[] = { ZTHROTTLEDOP,
+                                    ZSYSTEMERROR,
+                                    ZMARSHALLINGERROR,
+                                    ZUNIMPLEMENTED,
+                                    ZRUNTIMEINCONSISTENCY,
+                                    ZKC_NO_MEMORY,
+                                    ZDATAINCONSISTENCY,
+                                    ZAPIERROR,
+                                    ZSESSIONCLOSEDREQUIRESASLAUTH };
+    static const int pauses_ms[] = { 50, 100, 200, 400, 800, 1600, 3200, 5000, 5000 };
+    refetch_on_watch(core, ZOO_CHANGED_EVENT, "/f0");
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+        int64_t refused_ms = now_ms;
+        answer_rc("data /f0", refusals[i]);
+        expect_silence();
+        assert_int_equal(core->pending_requests, 1);
+        pass_time();
+        assert_int_equal(now_ms - refused_ms, pauses_ms[i]);
+    }
+    assert_true(notify_count(core, files[0]->ino) > 0);
+    answer_data("data /f0", &changed, "new");
+    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
+}
+
+static void test_a_refused_directory_is_armed_later(void **state)
+{
+    (void)state;
+    struct inode *dir = inode_add(&core->cache.table, core->cache.table.root, "/d", INODE_DIR);
+    const struct Stat empty = { .czxid = 5, .mzxid = 5, .pzxid = 5 };
+    dir->nlookup = 1;
+    fetch_arm(core, dir, NULL, NULL);
+    answer_data("data /d", &empty, NULL);
+    answer_rc("names /d", ZTHROTTLEDOP);
+    assert_int_equal(core->pending_requests, 1);
+    pass_time();
+    answer_names("names /d", &empty, "");
+    assert_true(watch_is_armed(dir->watch));
+}
+
+static void test_invalidations_and_grants_pass_a_busy_helper(void **state)
+{
+    (void)state;
+    core->notifications.is_helper_busy = true;
+    cache_learn_stat(&core->cache, files[0], &changed, now_ms);
+    cache_learn_gone(&core->cache, files[1]);
+    notify_after(core, on_granted, 0);
+    assert_int_equal(grants, 0);
+    drain_notifier();
+    assert_int_equal(grants, 1);
+    assert_int_equal(core->invalidations.count, 0);
+    assert_int_equal(core->notifications.count, 2);
+}
+
+static void test_short_lived_files_do_not_fill_the_event_queue(void **state)
+{
+    (void)state;
+    core->notifications.is_helper_busy = true;
+    for (int i = 0; i < 10000; i++) {
+        struct inode *job =
+            cache_made(&core->cache, core->cache.table.root, "job", &old, INODE_FILE);
+        cache_learn_stat(&core->cache, job, &changed, now_ms);
+        inode_kill(&core->cache.table, job);
+        notify_on_change(core, CHANGE_DELETED, job);
+        drain_notifier();
+    }
+    assert_true(core->notifications.count < 1100);
+    assert_true(core->cache.table.count < 1100);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, begin, world_end)
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_new_session_rereads_within_the_window),
+        TEST(test_a_second_session_adds_no_work),
+        TEST(test_a_file_is_read_on_demand_before_the_scan_reaches_it),
+        TEST(test_a_read_on_demand_notices_a_restored_tree),
+        TEST(test_the_kernel_loses_the_attributes_of_what_waits),
+        TEST(test_a_lock_waits_for_open_files_but_not_for_the_rest),
+        TEST(test_every_refusal_is_retried_with_backoff),
+        TEST(test_a_refused_directory_is_armed_later),
+        TEST(test_invalidations_and_grants_pass_a_busy_helper),
+        TEST(test_short_lived_files_do_not_fill_the_event_queue),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
