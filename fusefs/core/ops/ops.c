@@ -18,6 +18,7 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/create_barrier.h"
 #include "fusefs/core/ops/resolve_alias.h"
+#include "fusefs/core/read/fetch.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -65,17 +66,51 @@ static void ops_statfs(struct request *r, const struct op *op)
 
 /* access(2) and chdir(2), unless the kernel checks modes itself. As on other calls, only a file's x bits are enforced here: reading
  * and writing are up to the ensemble, and any directory can be entered. The mask has the layout of the mode's lowest bits. */
+static int check_access(const struct core *core, const struct inode *inode, unsigned mask)
+{
+    struct stat attr;
+    attr_fill(core, inode, NULL, &attr);
+    bool may_execute = S_ISDIR(attr.st_mode) || (attr.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH));
+    return (mask & S_IXOTH) && !may_execute ? EACCES : 0;
+}
+
+struct access {
+    struct request r;
+    struct inode *inode; /* referenced */
+    unsigned mask;
+};
+
+/* Without an answer the cached znode decides, as it does without a server. */
+static void on_access_fetched(void *arg, int rc)
+{
+    struct access *a = arg;
+    (void)rc;
+    reply_err(&a->r, a->inode->dead ? ESTALE : check_access(a->r.core, a->inode, a->mask));
+    core_unref(a->r.core, a->inode);
+    free(a);
+}
+
 static void ops_access(struct request *r, const struct op *op)
 {
-    const struct inode *inode = inode_find(&r->core->cache.table, op->ino);
-    if (!inode) {
+    struct core *core = r->core;
+    struct inode *inode = inode_find(&core->cache.table, op->ino);
+    /* The kernel has found a deleted znode by an entry that is about to be invalidated. */
+    if (!inode || (inode->dead && (inode->notify.stale | inode->notify.invalidating))) {
         reply_err(r, ESTALE);
         return;
     }
-    struct stat attr;
-    attr_fill(r->core, inode, NULL, &attr);
-    bool may_execute = S_ISDIR(attr.st_mode) || (attr.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH));
-    reply_err(r, (op->flags & S_IXOTH) && !may_execute ? EACCES : 0);
+    bool may_be_gone =
+        inode_is_znode(inode) && inode->parent && !inode->dead && !watch_has_data(inode->watch);
+    if (!may_be_gone || !core->session.is_connected) {
+        reply_err(r, check_access(core, inode, op->flags));
+        return;
+    }
+    struct access *a = request_keep(r, sizeof(*a), REQUEST_READS);
+    if (a) {
+        a->inode = inode_ref(inode);
+        a->mask = op->flags;
+        fetch_node(core, inode, on_access_fetched, a);
+    }
 }
 
 /* ---- all of them ------------------------------------------------------------------------------------------------------- */
@@ -172,10 +207,17 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
     if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode->local.closing) {
         return false;
     }
-    bool is_covered = inode->kind == INODE_DIR ? watch_is_armed(inode->watch) ||
-                                                     dir_summary_is_current(inode, core->now.ms)
-                                               : cache_is_watched(inode);
-    return is_covered || !core->session.is_connected;
+    if (!core->session.is_connected) {
+        return true;
+    }
+    if (inode->kind != INODE_DIR) {
+        return cache_is_watched(inode);
+    }
+    if (watch_is_armed(inode->watch)) {
+        /* The way to .zk must not wait for a server. */
+        return watch_has_data(inode->watch) || !inode->parent;
+    }
+    return dir_summary_is_current(inode, core->now.ms);
 }
 
 bool ops_matches_dirs(const struct core *core, const struct inode *dir, const char *name)

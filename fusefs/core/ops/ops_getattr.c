@@ -135,7 +135,7 @@ static void getattr_read(struct getattr *g, bool is_current)
             fetch_value(core, inode, NULL, NULL);
         }
         fetch_perms(core, inode, on_perms_fetched, g);
-    } else if (inode->kind != INODE_DIR) {
+    } else if (inode->kind != INODE_DIR || watch_is_armed(inode->watch)) {
         fetch_node(core, inode, on_fetched, g);
     } else {
         if (!inode->perms_known) {

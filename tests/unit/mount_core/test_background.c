@@ -136,6 +136,15 @@ static void test_the_kernel_loses_the_attributes_of_what_waits(void **state)
     assert_int_equal(answer_all(), FILES);
 }
 
+static void test_access_asks_whether_an_unwatched_file_exists(void **state)
+{
+    (void)state;
+    watch_state_step(&files[0]->watch, WATCH_DATA_FIRED);
+    call((struct op){ .kind = OP_ACCESS, .ino = files[0]->ino });
+    answer_rc("data /f0", ZNONODE);
+    assert_int_equal(reply, ESTALE);
+}
+
 static void test_a_lock_waits_for_open_files_but_not_for_the_rest(void **state)
 {
     (void)state;
@@ -235,6 +244,7 @@ int main(void)
         TEST(test_a_file_is_read_on_demand_before_the_scan_reaches_it),
         TEST(test_a_read_on_demand_notices_a_restored_tree),
         TEST(test_the_kernel_loses_the_attributes_of_what_waits),
+        TEST(test_access_asks_whether_an_unwatched_file_exists),
         TEST(test_a_lock_waits_for_open_files_but_not_for_the_rest),
         TEST(test_every_refusal_is_retried_with_backoff),
         TEST(test_a_refused_directory_is_armed_later),
