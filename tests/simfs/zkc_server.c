@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
+#include "tests/simfs/machine.h"
 #include "tests/simfs/timeline.h"
 
 static void add_name(void *arg, const char *name)
@@ -112,6 +113,19 @@ static int carry_out_all(struct call *c)
     return rc;
 }
 
+/* Only reads that no program waits for, and not in the calm at the end of a run. */
+static bool is_throttled(const struct call *c)
+{
+    enum { UNTIL_US = 4000000, ONE_IN = 10 };
+    for (int i = 0; i < machine_count; i++) {
+        if (machines[i].zkc == c->z && machines[i].is_throttled) {
+            return (c->flags & ZKC_PATIENT) && timeline_now_us() < UNTIL_US &&
+                   chance_one_in(ONE_IN);
+        }
+    }
+    return false;
+}
+
 int server_serve(struct call *c)
 {
     struct watcher *w = &c->z->server;
@@ -122,6 +136,9 @@ int server_serve(struct call *c)
     case EXISTS:
     case CHILDREN:
     case GET_ACL:
+        if (is_throttled(c)) {
+            return ZTHROTTLEDOP;
+        }
         rc = read_entry(c);
         if (c->flags & ZKC_WATCH && !c->is_covered && (rc == ZOK || c->op == EXISTS)) {
             watcher_add(w, first->path, c->op == CHILDREN ? WATCH_KIDS : WATCH_DATA);
