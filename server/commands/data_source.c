@@ -17,6 +17,7 @@
 enum { FRAME_BYTES_DEFAULT = 0xfffff };
 
 static const char replaced_prefix[] = "version-2.replaced-";
+static const char before_prefix[] = "version-2.before-";
 
 static size_t count_files(const char *dir, enum version_kind kind)
 {
@@ -33,6 +34,11 @@ static bool is_dir(const char *path)
 {
     struct stat st;
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+static bool has_prefix(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
 /* ---- directories ----------------------------------------------------------------------------- */
@@ -63,22 +69,19 @@ static char *find_paired_log(const char *snapshot_dir)
         log_pair_read(&fsops_posix, snapshot_dir, here.expected_dir, &none, &there) == 0 &&
         there.state == LOG_PAIR_GOOD) {
         found = xstrdup(here.expected_dir);
-    } else if (is_elsewhere) {
-        fprintf(stderr, "warning: the transaction log of %s was in %s, and is not there now\n",
-                snapshot_dir, here.expected_dir);
     }
     log_pair_fini(&there);
     log_pair_fini(&here);
     return found;
 }
 
-/* The version-2 that dir was set aside from; NULL if dir is no version-2.replaced-*. *suffix is "replaced-ZXID". */
+/* The version-2 that dir was set aside from; NULL if it was not. *suffix is what follows "version-2.". */
 static char *find_live_dir(const char *dir, char **suffix)
 {
     char *path = realpath(dir, NULL);
     char *slash = path ? strrchr(path, '/') : NULL;
     char *live = NULL;
-    if (slash && strncmp(slash + 1, replaced_prefix, strlen(replaced_prefix)) == 0) {
+    if (slash && (has_prefix(slash + 1, replaced_prefix) || has_prefix(slash + 1, before_prefix))) {
         *suffix = xstrdup(strchr(slash, '.') + 1);
         *slash = '\0';
         live = find_version_dir(path);
@@ -96,7 +99,7 @@ static void find_replaced(const char *live, const char *suffix, struct replay_fi
         free(f->log_dir);
         f->log_dir = volume_aside_path(&fsops_posix, live_logs, suffix);
     }
-    if (count_files(f->snapshot_dir, VERSION_SNAPSHOT) == 0 &&
+    if (has_prefix(suffix, "replaced-") && count_files(f->snapshot_dir, VERSION_SNAPSHOT) == 0 &&
         count_files(live, VERSION_SNAPSHOT) > 0) {
         f->branch_dir = f->log_dir;
         f->log_dir = xstrdup(live_logs ? live_logs : live);
@@ -126,6 +129,12 @@ static void take_dirs(const char *data_dir, const char *log_dir, struct replay_f
         fprintf(stderr, "reading the transaction log in %s\n", paired);
         free(f->log_dir);
         f->log_dir = paired;
+    } else if (!f->branch_dir && count_files(f->log_dir, VERSION_LOG) == 0 &&
+               count_files(f->snapshot_dir, VERSION_SNAPSHOT) > 0) {
+        fprintf(stderr,
+                "warning: %s has no transaction log; if that is elsewhere, name it as dataLogDir "
+                "in a zoo.cfg\n",
+                f->log_dir);
     }
     free(suffix);
     free(live);

@@ -80,6 +80,9 @@ static int scan_txns(void *arg)
     struct replay *r = &e->tool.replay;
     struct txn txn;
     int rc;
+    if (e->tool.is_after_loss) {
+        removal_finder_take_gap(e->finder);
+    }
     while ((rc = replay_read(r, &txn)) == 1) {
         if (e->since.kind == POINT_NONE || point_precedes(e->since, &txn.hdr)) {
             removal_finder_take(e->finder, r->tree, &txn);
@@ -134,7 +137,13 @@ static bool find_removal(struct export_run *e)
     bool is_complete = history_tool_walk(t, e->since, scan_txns, e);
     bool has_root = data_tree_find(t->replay.tree, slice_of_str(t->path)) != NULL;
     const struct removal *chosen = removal_find_best(e->finder, has_root);
-    if (chosen) {
+    if (chosen && chosen->is_cut_short) {
+        history_tool_note(
+            t,
+            "cannot export %s: its removal may have begun before zxid 0x%" PRIx64
+            ", where this history lacks changes; try another member, or --before=0x%" PRIx64,
+            t->path, (uint64_t)chosen->zxid, (uint64_t)chosen->zxid);
+    } else if (chosen) {
         note_removal(t, "the removal", chosen, "");
         note_doubts(e, chosen);
         e->at = (struct point){ POINT_ZXID, chosen->zxid - 1 };

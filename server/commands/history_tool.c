@@ -146,6 +146,7 @@ bool history_tool_walk(struct history_tool *t, struct point since, history_stret
     while (rc == -EBADMSG && index > t->oldest) { /* Apache's server may still be writing it */
         rc = replay_load(r, --index);
     }
+    t->is_after_loss = index == t->oldest && r->snapshots.files[index].zxid > 0;
     for (;;) {
         uint64_t sum = 0;
         if (rc != 0) {
@@ -162,7 +163,8 @@ bool history_tool_walk(struct history_tool *t, struct point since, history_stret
         }
         char *error = xstrdup(r->error);
         rc = replay_load(r, index);
-        if (rc != 0 || sum == 0 || sum != replay_sum_subtree(r, t->path)) {
+        t->is_after_loss = rc != 0 || sum == 0 || sum != replay_sum_subtree(r, t->path);
+        if (t->is_after_loss) {
             is_complete = false;
             history_tool_note(t, "changes are missing: %s", error);
             history_tool_note(t, "continuing after zxid 0x%" PRIx64,

@@ -12,6 +12,7 @@ struct history_tool {
     struct data_source source;
     const char *path; /* valid */
     size_t oldest;    /* index of the snapshot at which the history begins */
+    bool is_after_loss; /* history_tool_walk: changes of the subtree may be missing just before this stretch */
     int64_t now_ms;
     int64_t oldest_ms; /* the time of the first txn in the history; 0: it has none */
     struct file_progress progress;

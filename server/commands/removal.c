@@ -14,6 +14,7 @@ enum {
     BUSY_PAUSE_MS_MAX = 1000,
     RECURSIVE_COUNT_MIN = 10,
     RELATED_MS_MAX = 60000,
+    NEW_SESSIONS_MAX = 16,
 };
 
 struct series {
@@ -42,7 +43,12 @@ struct removal_finder {
     struct series *of_root; /* the last one that deleted the root */
     void *by_session;       /* tsearch(3) tree of each session's latest series */
     void *missing;          /* tsearch(3) tree of struct missing, by path */
+    bool is_root_back;      /* it was created again after that */
     int64_t write_count;
+    int64_t
+        gap_end_ms; /* of the first txn after the last gap; 0: no gap; INT64_MAX: the next txn is that one */
+    int64_t new_sessions[NEW_SESSIONS_MAX]; /* the last ones created since then */
+    size_t new_session_count;
     const struct data_tree *tree; /* during removal_finder_take */
     bool is_write;                /* that txn writes to the subtree */
 };
@@ -98,6 +104,16 @@ static struct series *find_series(const struct removal_finder *f, int64_t sessio
     return found ? *found : NULL;
 }
 
+static bool may_continue_from_gap(const struct removal_finder *f, const struct txn_header *hdr)
+{
+    for (size_t i = 0; i < f->new_session_count && i < NEW_SESSIONS_MAX; i++) {
+        if (f->new_sessions[i] == hdr->session_id) {
+            return false;
+        }
+    }
+    return f->gap_end_ms != 0 && hdr->time_ms - f->gap_end_ms <= BUSY_PAUSE_MS_MAX;
+}
+
 static struct series *begin_series(struct removal_finder *f, const struct txn_header *hdr)
 {
     struct series *s = xmalloc(sizeof(*s));
@@ -107,6 +123,7 @@ static struct series *begin_series(struct removal_finder *f, const struct txn_he
         .previous = find_series(f, hdr->session_id),
         .writes_at_first = f->write_count,
     };
+    s->removal.is_cut_short = may_continue_from_gap(f, hdr);
     f->latest = s;
     struct series **slot = tsearch(s, &f->by_session, compare_sessions);
     if (slot) {
@@ -140,6 +157,7 @@ static void join_interrupted(struct series *s)
     } while (part != first);
     s->removal.zxid = first->removal.zxid;
     s->removal.time_ms = first->removal.time_ms;
+    s->removal.is_cut_short = first->removal.is_cut_short;
     s->writes_at_first = first->writes_at_first;
     s->interrupted = NULL;
     s->interrupted_count = 0;
@@ -218,6 +236,7 @@ static void take_write(void *arg, const struct txn_op *op)
     }
     f->is_write = true;
     if (op->kind == TXN_OP_CREATE) {
+        f->is_root_back |= slice_eq_str(op->path, f->root);
         forget_missing(f, op);
     }
 }
@@ -243,6 +262,7 @@ static void take_delete(void *arg, const struct txn_op *op)
     s->removal.missing_count++;
     if (is_root) {
         f->of_root = s;
+        f->is_root_back = false;
     }
     forget_missing(f, op); /* its creation may be in a gap */
     struct missing *m = xmalloc(sizeof(*m));
@@ -252,10 +272,22 @@ static void take_delete(void *arg, const struct txn_op *op)
     }
 }
 
+void removal_finder_take_gap(struct removal_finder *f)
+{
+    f->gap_end_ms = INT64_MAX;
+    f->new_session_count = 0;
+}
+
 /* A multi that also writes to the subtree, such as a rename, removes nothing. */
 void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
                          const struct txn *txn)
 {
+    if (f->gap_end_ms == INT64_MAX) {
+        f->gap_end_ms = txn->hdr.time_ms;
+    }
+    if (txn->hdr.type == OP_CREATE_SESSION) {
+        f->new_sessions[f->new_session_count++ % NEW_SESSIONS_MAX] = txn->hdr.session_id;
+    }
     f->tree = tree;
     f->is_write = false;
     txn_for_each_op(txn, take_write, f);
@@ -279,7 +311,8 @@ const struct removal *removal_find_best(const struct removal_finder *f, bool has
         best = best->joined;
     }
     if (!has_root) {
-        return best ? &best->removal : NULL;
+        /* If it was back, it has gone again in a gap. */
+        return best && !f->is_root_back ? &best->removal : NULL;
     }
     int64_t since_zxid = best ? best->removal.zxid : 0;
     for (const struct series *s = f->latest; s; s = s->earlier) {

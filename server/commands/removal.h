@@ -25,6 +25,7 @@ struct removal {
     int64_t deleted_count;
     int64_t missing_count; /* of these, not created again */
     int64_t write_count;   /* other changes of the subtree while it ran */
+    bool is_cut_short;     /* it may have begun in a gap of the history */
 };
 
 struct removal_finder;
@@ -36,6 +37,9 @@ void removal_finder_free(struct removal_finder *f);
 /* Takes in a txn before it is applied to the tree. */
 void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
                          const struct txn *txn);
+
+/* Takes in that changes of the subtree may be missing before the next txn. */
+void removal_finder_take_gap(struct removal_finder *f);
 
 /* These stay valid until the next txn is taken in. NULL: there is none. */
 const struct removal *removal_find_best(const struct removal_finder *f, bool has_root);

@@ -105,6 +105,14 @@ def test_a_data_directory_leads_to_its_separate_log(bench, new_server):
     server = new_server("zkserver", dataLogDir=bench.path("logs")).start()
     server.client().create("/a", b"only in the log")
     assert "only in the log" in tool(bench, "export", "/a", server.data).stdout
+    server.close_clients()
+    server.stop()
+    shutil.copytree(server.data / "version-2", bench.path("copy"))
+    tool(bench, "initialize", "--force", server.config)
+    server.start()
+    (before,) = server.data.glob("version-2.before-*")
+    assert "only in the log" in tool(bench, "export", "/a", before).stdout
+    assert "has no transaction log" in tool(bench, "export", "/", bench.path("copy")).stderr
 
 
 def test_export_names_the_quotas_that_it_leaves_out(bench, new_server):

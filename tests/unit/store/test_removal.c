@@ -185,6 +185,24 @@ static void test_a_partial_removal_wins_over_one_that_was_undone(void **state)
     assert_int_equal(best(w)->zxid, zxid);
 }
 
+static void test_a_removal_that_reaches_into_a_gap_is_not_trusted(void **state)
+{
+    struct world *w = *state;
+    removal_finder_take_gap(w->finder);
+    drop_children(w, 0, MANY, 0);
+    drop(w, OPERATOR, "/app");
+    assert_true(best(w)->is_cut_short);
+
+    w->now_ms += 20000;
+    fill(w);
+    assert_null(removal_find_best(w->finder, false));
+    removal_finder_take_gap(w->finder);
+    run(w, OPERATOR, OP_CREATE_SESSION, (union txn_body){ .create_session = { 1000 } });
+    drop_children(w, 0, MANY, 0);
+    drop(w, OPERATOR, "/app");
+    assert_false(best(w)->is_cut_short);
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
 
 int main(void)
@@ -197,6 +215,7 @@ int main(void)
         TEST(test_a_queue_consumer_does_not_begin_a_removal_early),
         TEST(test_a_root_that_clients_create_again_does_not_hide_the_removal),
         TEST(test_a_partial_removal_wins_over_one_that_was_undone),
+        TEST(test_a_removal_that_reaches_into_a_gap_is_not_trusted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
