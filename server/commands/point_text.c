@@ -66,7 +66,7 @@ static bool looks_like_date(int64_t number)
 static bool looks_like_unix_time(int64_t number, int64_t now_ms)
 {
     for (; number >= 1000000000; number /= 1000) {
-        if (number <= now_ms / 1000 + 10 * 365 * 86400) {
+        if (number <= now_ms / 1000 + 10LL * 365 * 86400) {
             return true;
         }
     }
