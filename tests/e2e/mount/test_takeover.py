@@ -5,7 +5,6 @@ import fcntl
 import os
 import random
 import select
-import signal
 import struct
 import sys
 import threading
@@ -20,11 +19,8 @@ from harness.mounts import Mount
 from harness.ports import free_port
 from harness.sasl import DIGEST, kazoo, section, server_of
 from harness.servers import NEVER_MS
+from harness.takeover import HOW, PATIENT, is_locked, prepare_successor, replace
 from harness.waiting import NO_ZNODE, TIMEOUT, wait_for
-
-# Neither the session nor the guard gives up on a loaded machine.
-PATIENT = ["session_timeout=300", f"takeover_timeout={TIMEOUT}"]
-HOW = ["kill", "restart", "reload"]
 
 pytestmark = pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
 
@@ -39,59 +35,10 @@ def mount(new_mount):
     return new_mount(options=PATIENT)
 
 
-def prepare_successor(mount):
-    """Returns a function that starts it. A child of the test closes the test's descriptors, which needs a daemon."""
-    argv = ["sh", "-c", 'kill -STOP $$; exec "$@"', "sh", *mount.command()]
-    successor = mount.bench.spawn(argv, f"zkfs-{mount.name}", ours=True)
-    wait_for("it is stopped", successor.stands_still)
-
-    def start():
-        mount.process = successor
-        successor.signal(signal.SIGCONT)
-        wait_for(successor.log, mount.answers)
-        return "taken over" in successor.log()
-
-    return start
-
-
-def replace(mount, how, meanwhile=lambda: None):
-    old = mount.process
-    mount.options += ["takeover"] * (how == "reload")
-    start = prepare_successor(mount)
-    if how == "kill":
-        mount.kill9()
-    elif how == "restart":
-        old.signal(signal.SIGUSR2)
-        old.wait()
-    meanwhile()
-    assert start()
-    assert old.wait() == (-signal.SIGKILL if how == "kill" else 0)
-
-
-def guards(bench):
-    return [pid for pid in bench.tagged_pids() if name_of(pid) == "zkfs-guard"]
-
-
-def name_of(pid):
-    try:
-        return Path(f"/proc/{pid}/comm").read_text().strip()
-    except OSError:
-        return ""
-
-
 def errno_of(call, *args):
     with pytest.raises(OSError) as raised:
         call(*args)
     return raised.value.errno
-
-
-def is_locked(path):
-    with open(path, "rb") as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-    return False
 
 
 # ---- what survives -------------------------------------------------------------------------------
@@ -144,7 +91,7 @@ def test_descriptors_locks_and_services_survive(bench, mount, new_mount, zk, how
     assert zk.get("/app/log")[0] == b"half a line\n"
     assert zk.get("/app/new")[0] == b"written before, and after"
     wait_for("the lock and the service end", lambda: not is_locked(other / "app/job") and not zk.exists("/app/web"))
-    wait_for("the old guard has exited", lambda: len(guards(bench)) == 2)
+    wait_for("the old guard has exited", lambda: len(bench.pids_of("zkfs-guard")) == 2)
 
 
 @pytest.mark.old_kernel
@@ -345,7 +292,7 @@ def test_without_a_successor_calls_fail_and_the_mount_stays(bench, new_mount):
     mount = new_mount(options=["takeover_timeout=0.3"])
     mount.kill9()
     assert errno_of(mount.write, "f", b"1") in (errno.ENOTCONN, errno.ECONNABORTED)
-    wait_for("the guard has exited", lambda: not guards(bench))
+    wait_for("the guard has exited", lambda: not bench.pids_of("zkfs-guard"))
     assert mount.is_mounted()
     assert "taken over" not in mount.start().process.log()
 
@@ -417,7 +364,7 @@ def test_a_successor_ends_as_any_daemon(bench, new_mount, zk, end):
         assert mount.unmount() == 0
     else:
         mount.kill9()
-    wait_for("mount and guard are gone", lambda: not mount.is_mounted() and not guards(bench))
+    wait_for("mount and guard are gone", lambda: not mount.is_mounted() and not bench.pids_of("zkfs-guard"))
 
 
 @pytest.mark.old_kernel
@@ -425,7 +372,7 @@ def test_the_guard_exits_when_a_mount_without_a_daemon_is_removed(bench, mount):
     mount.kill9()
     bench.run(["umount", "-l", mount.path])
     mount.path.rmdir()  # and its copies in other tests' mount namespaces
-    wait_for("the guard has exited", lambda: not guards(bench))
+    wait_for("the guard has exited", lambda: not bench.pids_of("zkfs-guard"))
 
 
 # ---- under load ----------------------------------------------------------------------------------
