@@ -7,7 +7,15 @@ from .bench import REPO
 RELEASES = subprocess.check_output([REPO / "tests/build-release", "--list"], text=True).split()
 
 
+def releases_since(first):
+    return RELEASES[RELEASES.index(first) :]
+
+
 def zkserver_of(release):
-    program = REPO / "build/releases" / release / "zkserver"
+    return program_of(release, "zkserver")
+
+
+def program_of(release, name):
+    program = REPO / "build/releases" / release / name
     assert program.exists(), f"{program} is missing: run tests/build-release"
     return program

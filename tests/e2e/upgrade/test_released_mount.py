@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A released mount, which knows nothing of -o posix, uses a tree that has metadata."""
+"""A released mount without -o posix uses a tree that has metadata."""
 import os
 
 import pytest
 
-from harness.bench import REPO
-from harness.releases import RELEASES
+from harness.releases import RELEASES, program_of
 from harness.waiting import wait_for
 
 
@@ -17,7 +16,7 @@ def test_released_mount_uses_a_tree_with_metadata(bench, new_mount, release):
            chown 5:6 *; ln -s written link""",
         cwd=new.path,
     )
-    old = new_mount("old", program=REPO / "build/releases" / release / "zkfs")
+    old = new_mount("old", program=program_of(release, "zkfs"))
     assert sorted(os.listdir(old / "d")) == ["edited", "link", "moved", "removed", "written"]
     assert (old.read("d/written"), old.read("d/link")) == (b"old\n", b"written")
 
