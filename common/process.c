@@ -11,11 +11,12 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool read_text(const char *path, char *out, size_t size)
+/* Returns the length, or -1. */
+static ssize_t read_text(const char *path, char *out, size_t size)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return false;
+        return -1;
     }
     char chunk[4096];
     size_t len = 0;
@@ -31,7 +32,7 @@ static bool read_text(const char *path, char *out, size_t size)
     }
     close(fd);
     out[len] = '\0';
-    return got >= 0 && len > 0;
+    return got >= 0 ? (ssize_t)len : -1;
 }
 
 /* In the /proc of another PID namespace, a pid names a different process. NSpid has one pid for each namespace from that of
@@ -40,7 +41,7 @@ static bool is_proc_ours(void)
 {
     static atomic_bool is_ours;
     char status[2048];
-    if (!is_ours && read_text("/proc/self/status", status, sizeof(status))) {
+    if (!is_ours && read_text("/proc/self/status", status, sizeof(status)) > 0) {
         char only_ours[32];
         snprintf(only_ours, sizeof(only_ours), "\nNSpid:\t%d\n", (int)getpid());
         is_ours = strstr(status, only_ours) || !strstr(status, "\nNSpid:");
@@ -52,7 +53,7 @@ bool process_read(pid_t pid, const char *file, char *out, size_t size)
 {
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, file);
-    return pid > 0 && is_proc_ours() && read_text(path, out, size);
+    return pid > 0 && is_proc_ours() && read_text(path, out, size) > 0;
 }
 
 pid_t process_of_thread(pid_t thread)
@@ -112,5 +113,47 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
     }
     bool is_complete = visit_descriptors(dir, most, see, arg);
     closedir(dir);
+    return is_complete;
+}
+
+static bool visit_children(pid_t pid, DIR *threads, bool (*see)(void *arg, pid_t child), void *arg)
+{
+    enum { ENTRIES_MAX = 128 };
+    for (int count = 0; count < ENTRIES_MAX; count++) {
+        errno = 0;
+        const struct dirent *e = readdir(threads);
+        if (!e) {
+            return errno == 0;
+        }
+        if (e->d_name[0] == '.') {
+            continue;
+        }
+        char path[64];
+        char text[PROCESS_LINE_BYTES];
+        snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid, atoi(e->d_name));
+        ssize_t len = read_text(path, text, sizeof(text));
+        if (len < 0 || len > PROCESS_LINE_BYTES / 2) {
+            return false;
+        }
+        char *at = text;
+        for (long child; (child = strtol(at, &at, 10)) > 0;) {
+            if (!see(arg, (pid_t)child)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool process_each_child(pid_t pid, bool (*see)(void *arg, pid_t child), void *arg)
+{
+    char path[32];
+    snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
+    DIR *threads = pid > 0 && is_proc_ours() ? opendir(path) : NULL;
+    if (!threads) {
+        return false;
+    }
+    bool is_complete = visit_children(pid, threads, see, arg);
+    closedir(threads);
     return is_complete;
 }

@@ -188,6 +188,7 @@ enum proc_query_kind {
     PROC_QUERY_IS_UMOUNT,       /* whether it is umount(8) */
     PROC_QUERY_ONLY_READS,      /* whether its system call only reads what it looks up */
     PROC_QUERY_IS_SAME_PROCESS, /* whether opener is in its process, or PROC_QUERY_UNKNOWN */
+    PROC_QUERY_HAS_WRITER, /* whether its process or a child can write st_ino, or PROC_QUERY_UNKNOWN */
     PROC_QUERY_COUNT,
 };
 
@@ -198,6 +199,7 @@ struct proc_query {
     pid_t thread;
     pid_t opener;
     uint64_t st_ino; /* of the file; not its path, which is another one in a container */
+    uint64_t former_st_ino; /* that it had in memory, and that the kernel may still show */
     /* PROC_QUERY_OFFSET: the kernel says that the thread's system call is about a descriptor of the file. */
     bool by_descriptor;
     /* The result. */

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/runtime/descriptor.h"
 
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 
@@ -90,4 +92,67 @@ struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_b
         d.offset = s.offset;
     }
     return d;
+}
+
+/* ---- is a close the last? ---------------------------------------------------------------------------------------------- */
+
+/* Limits of one search: of a process's descriptor table, and of the open files that are inspected in all. */
+enum { TABLE_SIZE_MAX = 1024, INSPECTED_MAX = 128 };
+
+struct writer_search {
+    uint64_t st_inos[2];
+    pid_t process; /* that is being searched */
+    int inspected;
+    int found; /* the result so far */
+};
+
+static bool note_writer(void *arg, int fd, const char *target)
+{
+    struct writer_search *s = arg;
+    if (target[0] != '/') {
+        return true;
+    }
+    char file[32];
+    char text[512];
+    snprintf(file, sizeof(file), "fdinfo/%d", fd);
+    bool is_read =
+        ++s->inspected <= INSPECTED_MAX && process_read(s->process, file, text, sizeof(text));
+    const char *flags = is_read ? strstr(text, "\nflags:") : NULL;
+    const char *ino = is_read ? strstr(text, "\nino:") : NULL;
+    if (!flags || !ino) {
+        s->found = -1;
+        return false;
+    }
+    uint64_t st_ino = strtoull(ino + strlen("\nino:"), NULL, 10);
+    bool writes = (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
+    s->found = writes && (st_ino == s->st_inos[0] || st_ino == s->st_inos[1]);
+    return s->found == 0;
+}
+
+static bool has_large_table(pid_t process)
+{
+    char text[1024];
+    const char *line =
+        process_read(process, "status", text, sizeof(text)) ? strstr(text, "\nFDSize:") : NULL;
+    return line && atoi(line + strlen("\nFDSize:")) > TABLE_SIZE_MAX;
+}
+
+static bool search_process(void *arg, pid_t process)
+{
+    struct writer_search *s = arg;
+    s->process = process;
+    if (has_large_table(process) ||
+        !process_each_descriptor(process, TABLE_SIZE_MAX, note_writer, s)) {
+        s->found = -1;
+    }
+    return s->found == 0;
+}
+
+int descriptor_has_writer(pid_t thread, uint64_t st_ino, uint64_t former_st_ino)
+{
+    struct writer_search s = { .st_inos = { st_ino, former_st_ino } };
+    if (search_process(&s, thread) && !process_each_child(thread, search_process, &s)) {
+        return -1;
+    }
+    return s.found;
 }

@@ -19,4 +19,8 @@ struct descriptor {
  * has opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
 
+/* Returns whether the thread's process or a child of it has a file with one of these inode numbers open for writing: 1, 0, or -1
+ * if that cannot be seen or would take long to find out. */
+int descriptor_has_writer(pid_t thread, uint64_t st_ino, uint64_t former_st_ino);
+
 #endif

@@ -41,6 +41,8 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
         return caller_only_reads(p->thread);
     case PROC_QUERY_IS_SAME_PROCESS:
         return is_same_process(p);
+    case PROC_QUERY_HAS_WRITER:
+        return descriptor_has_writer(p->thread, p->st_ino, p->former_st_ino);
     default:
         return 0;
     }

@@ -49,7 +49,7 @@ bool process_read(pid_t pid, const char *file, char *out, size_t size)
     }
     if (sscanf(file, "fdinfo/%d", &fd) == 1) {
         bool is_open = call_find_file(p, fd, &offset, &number);
-        snprintf(out, size, "pos:\t%lld\nflags:\t0\nmnt_id:\t1\nino:\t%llu\n", (long long)offset,
+        snprintf(out, size, "pos:\t%lld\nflags:\t02\nmnt_id:\t1\nino:\t%llu\n", (long long)offset,
                  (unsigned long long)number);
         return is_open;
     }
@@ -110,6 +110,14 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
         goes_on = !call_find_file(p, fd, &offset, &number) || see(arg, fd, "/");
     }
     return p;
+}
+
+/* The opener's own descriptor stands for those of its children. */
+bool process_each_child(pid_t pid, bool (*see)(void *arg, pid_t child), void *arg)
+{
+    (void)see;
+    (void)arg;
+    return find(pid);
 }
 
 uid_t __wrap_geteuid(void);

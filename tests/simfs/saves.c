@@ -27,6 +27,8 @@ static const char renamed_to[] = "/site-old";
  * fsync, t calls stat, and c closes. */
 static const char *const scripts[] = {
     "0wwc",             /* a plain writer */
+    "0c",               /* an empty file */
+    "0dc 0c",           /* : > f */
     "0wswc",            /* fsync between the writes */
     "0w 1t 0twc",       /* two processes ask for the size */
     "0w 1dc 0wc",       /* a child exits between the writes */
@@ -54,6 +56,7 @@ struct save {
     int fd;
     char text[TEXT_BYTES];
     int len;
+    int copies;       /* descriptors beside the first */
     unsigned writers; /* a bit for each actor */
     int error;        /* the first one, as -errno */
 };
@@ -148,7 +151,7 @@ static int write_line(struct save *save, int actor)
 static bool close_stores(const struct save *save, int actor)
 {
     if (!process_current()->is_hidden) {
-        return actor == OPENER && save->writers != 0;
+        return actor == OPENER && (save->writers != 0 || (save->copies == 0 && !save->error));
     }
     return save->writers == 1u << actor || __builtin_popcount(save->writers) > 1;
 }
@@ -185,6 +188,7 @@ static int act(struct save *save, int actor, char action)
     switch (action) {
     case 'd':
         call_dup(save->fd);
+        save->copies++;
         return 0;
     case 'w':
         return save->error ? 0 : write_line(save, actor);
@@ -194,8 +198,11 @@ static int act(struct save *save, int actor, char action)
     case 's':
         return save->error ? 0 : store_by(save, call_fsync);
     default:
-        return close_stores(save, actor) ? store_by(save, call_close) : call_close(save->fd);
+        break;
     }
+    bool stores = close_stores(save, actor);
+    save->copies--;
+    return stores ? store_by(save, call_close) : call_close(save->fd);
 }
 
 static void run_script(struct save *save, const char *script)

@@ -291,6 +291,7 @@ static inline int world_begin(void **state)
     now_ms = 10000;
     memset(query_results, 0, sizeof(query_results));
     query_results[PROC_QUERY_REPLACER] = query_results[PROC_QUERY_OFFSET] = -1;
+    query_results[PROC_QUERY_HAS_WRITER] = true;
     reply = NO_REPLY;
     reply_failure = 0;
     is_settled = false;

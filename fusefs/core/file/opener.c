@@ -29,7 +29,10 @@ enum closer opener_note_close(struct opener *o, pid_t thread, uint64_t owner)
     if (opener_may_have_written(o, owner)) {
         o->has_writer_closed = true;
     }
-    return o->owner == 0 ? CLOSER_UNKNOWN : o->owner == owner ? CLOSER_IS_OPENER : CLOSER_IS_OTHER;
+    if (o->owner == 0) {
+        return CLOSER_UNKNOWN;
+    }
+    return o->owner == owner ? CLOSER_IS_OPENER : CLOSER_IS_OTHER;
 }
 
 bool opener_may_have_written(const struct opener *o, uint64_t owner)

@@ -21,6 +21,7 @@ struct opener {
     uint64_t writer; /* lock owner of all writes; 0: none, or several */
     bool has_several_writers;
     bool has_writer_closed; /* since the last write */
+    bool is_shared;         /* another process has closed a copy, and may have passed it on */
 };
 
 enum closer { CLOSER_UNKNOWN, CLOSER_IS_OPENER, CLOSER_IS_OTHER };
@@ -40,8 +41,8 @@ enum closer opener_note_close(struct opener *o, pid_t thread, uint64_t owner);
 /* Whether the process with this lock owner may have changed the file. */
 bool opener_may_have_written(const struct opener *o, uint64_t owner);
 
-/* Whether this close stores. None does before the first change, because a shell closes a duplicate between O_TRUNC and the
- * first write. */
+/* Whether this close stores. Before the first change only the last close may, because a shell closes a duplicate
+ * between O_TRUNC and the first write; the caller looks for that one. */
 bool opener_close_stores(const struct opener *o, enum closer closer, uint64_t owner);
 
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* FLUSH, FSYNC and RELEASE. The opener's close stores (opener.h), and so does fsync. RELEASE stores the rest, but cannot report
- * an error. */
+/* FLUSH, FSYNC and RELEASE. The opener's close stores (opener.h), and so does fsync. A file that was only created
+ * or emptied is stored by the last close, if /proc shows which that is. RELEASE stores the rest, but cannot report an error. */
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
@@ -16,6 +18,12 @@
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/step/request.h"
 
+/* Whether its open has created or emptied the file, and nothing else is to be stored. */
+static bool is_left_empty(const struct handle *h)
+{
+    return !h->opener.is_written && handle_has_unstored(h);
+}
+
 /* Identifies the closing process. False: the operation is deferred until /proc has been queried. */
 static bool knows_closer(struct request *r, struct handle *h, const struct op *op, enum closer *out)
 {
@@ -23,15 +31,16 @@ static bool knows_closer(struct request *r, struct handle *h, const struct op *o
                                       .opener = h->opener.thread };
     int64_t is_same = PROC_QUERY_UNKNOWN;
     *out = opener_note_close(&h->opener, op->thread, op->file.lock_owner);
-    if (*out != CLOSER_UNKNOWN || !h->opener.is_written || !op->thread || !h->opener.thread) {
+    bool matters = h->opener.is_written || is_left_empty(h);
+    if (*out != CLOSER_UNKNOWN || !matters || !op->thread || !h->opener.thread) {
         return true;
     }
     if (!deferred_op_query(r, op, query, &is_same)) {
         return false;
     }
-    *out = is_same == PROC_QUERY_UNKNOWN ? CLOSER_UNKNOWN
-           : is_same                     ? CLOSER_IS_OPENER
-                                         : CLOSER_IS_OTHER;
+    if (is_same != PROC_QUERY_UNKNOWN) {
+        *out = is_same ? CLOSER_IS_OPENER : CLOSER_IS_OTHER;
+    }
     return true;
 }
 
@@ -43,16 +52,64 @@ static bool does_any_close_store(struct handle *h, uint64_t owner)
            (h->opener.is_written && (h->writer.mode == WRITE_APPEND || handle_is_locked(h)));
 }
 
+enum close_duty {
+    CLOSE_DEFERRED, /* not known until /proc has been queried */
+    CLOSE_REPORTS,  /* an error that is known already */
+    CLOSE_CHECKS,   /* that the file could be stored */
+    CLOSE_STORES,
+};
+
+static enum close_duty duty_for_empty(struct request *r, struct handle *h, const struct op *op,
+                                      enum closer closer)
+{
+    if (closer == CLOSER_IS_OTHER) {
+        h->opener.is_shared = true;
+        return CLOSE_REPORTS;
+    }
+    const struct proc_query query = { .kind = PROC_QUERY_HAS_WRITER,
+                                      .st_ino = attr_st_ino(h->inode),
+                                      .former_st_ino = st_ino_of_node(h->inode->ino,
+                                                                      r->core->cache.table.seed) };
+    int64_t has_writer = PROC_QUERY_UNKNOWN;
+    if (closer == CLOSER_IS_OPENER && !deferred_op_query(r, op, query, &has_writer)) {
+        return CLOSE_DEFERRED;
+    }
+    if (has_writer > 0) {
+        return CLOSE_REPORTS;
+    }
+    return has_writer == 0 && !h->opener.is_shared ? CLOSE_STORES : CLOSE_CHECKS;
+}
+
 /* A writer that is not the opener stores nothing, but its exit status may be the only one that is checked, as in dash's
- * `cat > f`. So its close verifies that a server, the znode and the permission exist. If not, the file is never stored. */
-static void close_without_storing(struct request *r, struct handle *h, const struct op *op)
+ * `cat > f`. */
+static enum close_duty find_duty(struct request *r, struct handle *h, const struct op *op)
+{
+    uint64_t owner = op->file.lock_owner;
+    enum closer closer = CLOSER_UNKNOWN;
+    if (does_any_close_store(h, owner)) {
+        return CLOSE_STORES;
+    }
+    if (!knows_closer(r, h, op, &closer)) {
+        return CLOSE_DEFERRED;
+    }
+    if (is_left_empty(h)) {
+        return duty_for_empty(r, h, op, closer);
+    }
+    if (opener_close_stores(&h->opener, closer, owner)) {
+        return CLOSE_STORES;
+    }
+    bool has_bytes = memfile_is_new(h->inode) || writer_is_dirty(&h->writer);
+    return has_bytes && opener_may_have_written(&h->opener, owner) ? CLOSE_CHECKS : CLOSE_REPORTS;
+}
+
+/* A check verifies that a server, the znode and the permission exist. If not, the file is never stored. */
+static void close_without_storing(struct request *r, struct handle *h, const struct op *op,
+                                  bool checks)
 {
     bool is_new = memfile_is_new(h->inode);
     struct inode *node = is_new ? h->inode->parent : h->node;
-    bool has_written = (is_new || writer_is_dirty(&h->writer)) &&
-                       opener_may_have_written(&h->opener, op->file.lock_owner);
     int rc = ZOK;
-    if (has_written && !handle_store_errno(h)) {
+    if (checks && !handle_store_errno(h)) {
         if (!deferred_op_query_acl(r, op, node, &rc)) {
             return;
         }
@@ -65,18 +122,13 @@ static void close_without_storing(struct request *r, struct handle *h, const str
 
 static void flush_file(struct request *r, struct handle *h, const struct op *op)
 {
-    uint64_t owner = op->file.lock_owner;
-    bool stores = does_any_close_store(h, owner);
-    enum closer closer = CLOSER_UNKNOWN;
-    if (!stores && !knows_closer(r, h, op, &closer)) {
-        return;
-    }
-    if (!stores && !opener_close_stores(&h->opener, closer, owner)) {
-        close_without_storing(r, h, op);
-    } else if (!create_barrier_defers_close(r, op, h->inode)) {
+    enum close_duty duty = find_duty(r, h, op);
+    if (duty == CLOSE_REPORTS || duty == CLOSE_CHECKS) {
+        close_without_storing(r, h, op, duty == CLOSE_CHECKS);
+    } else if (duty == CLOSE_STORES && !create_barrier_defers_close(r, op, h->inode)) {
         writer_step(&h->writer, WRITE_ON_CLOSED);
         commit_handle(r, h); /* sent before the lock is released */
-        lock_drop_owner(h, owner);
+        lock_drop_owner(h, op->file.lock_owner);
     }
 }
 

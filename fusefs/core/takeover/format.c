@@ -260,6 +260,7 @@ void format_file(struct record *r, struct handle *h)
     FIELD(h->lock.is_lost);
     FIELD(h->made.session_id);
     FIELD(h->made.cursor);
+    FIELD(h->opener.is_shared);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

@@ -120,8 +120,10 @@ def test_failure_after_the_last_close_is_logged(bench, folder, mount, zk):
     message = "cannot store after the last close; the writer got no error path=/d/f: Permission denied"
     bench.expect_log(message)
     zk.create("/d/f", b"old")
-    with open(folder / "f", "wb"):
-        zk.set_acls("/d/f", [make_acl("world", "anyone", read=True)])
+    with open(folder / "f", "wb") as file:
+        holder = subprocess.Popen("cat", stdin=subprocess.PIPE, stdout=file)
+    zk.set_acls("/d/f", [make_acl("world", "anyone", read=True)])
+    holder.communicate()
     wait_for("the warning", lambda: message in mount.process.log())
 
 
@@ -303,8 +305,10 @@ def test_truncation_of_a_deleted_file_is_no_loss(new_mount, tap, zk):
     zk.create("/lock", b"old")
     mount = new_mount(hosts=tap.hosts)
     fd = os.open(mount / "lock", os.O_WRONLY | os.O_TRUNC)
-    tap.hold()
+    holder = subprocess.Popen("cat", stdin=subprocess.PIPE, stdout=fd)
     os.close(fd)
+    tap.hold()
+    holder.communicate()
     zk.delete("/lock")
     tap.release()
     mount.sync()

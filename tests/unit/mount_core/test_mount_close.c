@@ -120,6 +120,28 @@ static void test_a_bare_o_trunc_is_stored_at_release(void **state)
     expect_stored("");
 }
 
+static void test_the_last_close_stores_a_bare_o_trunc(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = open_file(O_WRONLY | O_TRUNC);
+    query_results[PROC_QUERY_HAS_WRITER] = false;
+    call_on(OP_FLUSH, file, fi, NULL);
+    assert_int_equal(reply, NO_REPLY);
+    expect_stored("");
+    call_on(OP_RELEASE, file, fi, NULL);
+}
+
+static void test_a_close_that_may_be_the_last_checks_the_acl(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = open_file(O_WRONLY | O_TRUNC);
+    query_results[PROC_QUERY_HAS_WRITER] = PROC_QUERY_UNKNOWN;
+    call_on(OP_FLUSH, file, fi, NULL);
+    answer("acl /f", &(struct zkc_result){ .stat = &old, .acl = &ZOO_READ_ACL_UNSAFE });
+    assert_int_equal(reply, EACCES);
+    call_on(OP_RELEASE, file, fi, NULL);
+}
+
 static void test_a_truncation_after_the_close_of_the_opener_is_stored_at_release(void **state)
 {
     (void)state;
@@ -210,6 +232,8 @@ int main(void)
         TEST(test_release_does_not_repeat_a_failed_close),
         TEST(test_a_bare_o_trunc_is_stored_at_release),
         TEST(test_a_truncation_after_the_close_of_the_opener_is_stored_at_release),
+        TEST(test_the_last_close_stores_a_bare_o_trunc),
+        TEST(test_a_close_that_may_be_the_last_checks_the_acl),
         TEST(test_a_truncate_by_pid_0_leaves_other_descriptors_alone),
         TEST(test_an_unmount_stores_what_was_closed_and_not_released),
         TEST(test_an_unmount_stores_no_file_that_is_still_being_written),

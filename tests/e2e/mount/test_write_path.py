@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Empty files, new files, renames of open files, and locks: see docs/semantics.md."""
+import errno
+import fcntl
+import os
+import shutil
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from kazoo.security import make_acl
+
+from harness.files import fails_with
+
+pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
+
+REPLACE = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
+READ_ONLY = [make_acl("world", "anyone", read=True)]
+
+
+@pytest.mark.settings("host", "user", "page_cache")
+def test_empty_file_is_stored_at_its_last_close(mount, zk):
+    for number in range(20):
+        open(mount / f"marker{number}", "w").close()
+        assert zk.exists(f"/marker{number}")
+        mount.write("f", b"full")
+        open(mount / "f", "w").close()
+        assert zk.get("/f")[0] == b""
+
+
+def test_close_reports_a_refused_truncation(mount, zk):
+    zk.create("/f", b"old")
+    fd = os.open(mount / "f", REPLACE)
+    zk.set_acls("/f", READ_ONLY)
+    fails_with(errno.EACCES, os.close, fd)
+    assert zk.get("/f")[0] == b"old"
+
+
+@pytest.mark.parametrize("script", ["exec cat", "exec 3<&0; cat <&3 &"])
+def test_close_stores_no_empty_file_while_a_descendant_has_it(mount, zk, script):
+    zk.create("/f", b"old")
+    with open(mount / "f", "wb") as file:
+        child = subprocess.Popen(["sh", "-c", script], stdin=subprocess.PIPE, stdout=file, stderr=subprocess.PIPE)
+        if script.endswith("&"):
+            child.wait()
+    assert zk.get("/f")[0] == b"old"
+    child.communicate(b"late")
+
+
