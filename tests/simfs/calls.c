@@ -31,6 +31,7 @@ struct file {
     int flags;
     int64_t offset;
     int copies;      /* descriptors beside the first */
+    bool is_created; /* by its open */
     bool was_locked; /* by flock */
 };
 
@@ -195,6 +196,7 @@ static int create(struct vnode *dir, const char *name, int flags, mode_t mode)
     name_put(dir, name, v, valid_until(out.entry.entry_valid, out.entry.entry_valid_nsec));
     vnode_doubt(dir);
     int fd = add_file(dir, name, v, &out.opened, flags);
+    dir->machine->files[fd]->is_created = true;
     vnode_unref(v);
     inotify_tell(dir, IN_CREATE, name);
     tell_file(dir->machine->files[fd], IN_OPEN);
@@ -344,6 +346,11 @@ ssize_t call_read(int fd, void *out, size_t size)
 bool call_is_direct(int fd)
 {
     return process_current()->machine->files[fd]->open_flags & FOPEN_DIRECT_IO;
+}
+
+bool call_is_created(int fd)
+{
+    return process_current()->machine->files[fd]->is_created;
 }
 
 void call_rewind(int fd)

@@ -23,6 +23,8 @@ ssize_t call_read(int fd, void *out, size_t size);
 void call_rewind(int fd);
 /* Whether its reads go past the pages that the kernel keeps for all. */
 bool call_is_direct(int fd);
+/* Whether its open was a CREATE. */
+bool call_is_created(int fd);
 ssize_t call_write(int fd, const void *bytes, size_t len);
 int call_fallocate(int fd);
 int call_flock(int fd, int op);

@@ -36,6 +36,8 @@ const char *const file_paths[FILES] = {
 };
 static const char log_path[] = "/log";
 
+enum { CREATED_MAX = 8 };
+
 struct count {
     int begun, done;
 };
@@ -48,6 +50,9 @@ static struct deeds {
     int64_t written_us;   /* when they wrote last, successfully or not */
     struct count writes;
     int failed_writes;
+    uint64_t created
+        [CREATED_MAX]; /* hashes of the last values of new files, which the machine reads unstored */
+    int created_count;
     struct count removals;
     struct count readings; /* from the open to the close */
 } deeds[MACHINES_MAX][FILES];
@@ -274,6 +279,17 @@ static bool is_excused(const struct look *l, const char *bytes, int len, enum wa
     return way != DIRECTLY && is_moment(l->file) && (may_be_mixed || is_of_one(bytes, len));
 }
 
+/* Whether it is the value of a new file that this machine was writing meanwhile. */
+static bool is_of_creator(const struct look *l, uint64_t hash)
+{
+    const struct deeds *d = &deeds[machine_index()][l->file];
+    bool is_found = false;
+    for (int i = 0; i < CREATED_MAX; i++) {
+        is_found = is_found || d->created[i] == hash;
+    }
+    return is_found && l->writes != d->writes.begun;
+}
+
 /* Of bytes that are wrong. */
 enum { SHOWN_MAX = 400 };
 
@@ -283,6 +299,9 @@ static void see(const struct look *l, const char *bytes, int len, enum way way)
     struct view *v = l->view;
     const struct entry *e = ensemble_entry(file_paths[l->file]);
     uint64_t hash = ensemble_hash(bytes, len);
+    if (bytes && is_of_creator(l, hash)) {
+        return;
+    }
     ssize_t at = find_moment(e, bytes != NULL, hash);
     bool is_checked = is_undisturbed(l, bytes && len == 0);
     if (is_checked && at < 0 && !is_excused(l, bytes, len, way)) {
@@ -429,13 +448,16 @@ void files_check_refused(void)
     }
 }
 
-/* 0 or -errno. */
-static int write_new(const char *path, char *bytes, int *len)
+/* 0 or -errno. d: of the file; NULL: nobody reads it. */
+static int write_new(struct deeds *d, const char *path, char *bytes, int *len)
 {
     *len = make_value(bytes);
     int fd = call_open(path, O_WRONLY | O_CREAT | O_TRUNC);
     if (fd < 0) {
         return fd;
+    }
+    if (d && call_is_created(fd)) {
+        d->created[d->created_count++ % CREATED_MAX] = ensemble_hash(bytes, *len);
     }
     ssize_t written = call_write(fd, bytes, (size_t)*len);
     int rc = call_close(fd);
@@ -453,7 +475,7 @@ void file_write(int file)
     int len;
     int removed = d->removals.done;
     d->writes.begun++;
-    int rc = write_new(file_paths[file], bytes, &len);
+    int rc = write_new(d, file_paths[file], bytes, &len);
     if (rc == 0 && removed == d->removals.begun) {
         note_closed(file, bytes, len);
     }
@@ -469,7 +491,7 @@ void file_replace(int file)
     char bytes[VALUE_BYTES_MAX];
     int len;
     snprintf(path, sizeof(path), "%s.%d", file_paths[file], process_current()->pid % 100);
-    if (write_new(path, bytes, &len) != 0) {
+    if (write_new(NULL, path, bytes, &len) != 0) {
         return;
     }
     d->removals.begun++; /* of the old one */

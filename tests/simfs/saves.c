@@ -46,6 +46,9 @@ struct saver {
     int version_count;
     int empty_versions;            /* that may be stored */
     int empty_creates;             /* the same, but only as the first version of a znode */
+    bool
+        is_new; /* the last save may have created the file, and its machine reads the bytes so far */
+    int creations;                 /* such saves */
     int visits_begun, visits_done; /* local opens for writing */
 };
 
@@ -252,6 +255,9 @@ void saver_save(struct saver *s)
                          .fd = call_open(s->path, O_WRONLY | O_CREAT | O_TRUNC) };
     bool is_deferred = has_stayed_connected(before);
     if (save.fd >= 0) {
+
+        s->is_new = call_is_created(save.fd);
+        s->creations += s->is_new;
         run_script(&save, scripts[chance_below(sizeof(scripts) / sizeof(scripts[0]))]);
         check_outcome(&save);
     }
@@ -284,8 +290,11 @@ void saves_visit(void)
         return;
     }
     char text[TEXT_BYTES];
+    int creations = s->creations - s->is_new;
     int len = read_file(s, text);
-    if (len > 0 && !process_current()->machine->has_page_cache && !was_stored(s, text, len)) {
+    const struct machine *m = process_current()->machine;
+    bool may_read_creator = m == s->actors[OPENER]->machine && s->creations != creations;
+    if (len > 0 && !m->has_page_cache && !may_read_creator && !was_stored(s, text, len)) {
         timeline_fail("a reader of %s gets what has never been stored:\n%.*s", s->path, len, text);
     }
 }

@@ -39,18 +39,6 @@ static void control_made_release(struct handle *h);
 
 /* ==== deferred creates ==================================================================================================== */
 
-/* Returns the pending create of the handle's file, or NULL. */
-static struct control_deferred *control_deferred_find(const struct handle *h)
-{
-    list_for_each (l, &h->core->creates.control) {
-        struct control_deferred *create = list_entry(l, struct control_deferred, link);
-        if (create->handle->inode == h->inode) {
-            return create;
-        }
-    }
-    return NULL;
-}
-
 /* ---- its end ----------------------------------------------------------------------------------------------------------- */
 
 static void control_deferred_unref(struct control_deferred *create)
@@ -65,6 +53,7 @@ static void control_deferred_unref(struct control_deferred *create)
 static void control_deferred_end(struct control_deferred *create)
 {
     list_remove(&create->link);
+    create->handle->inode->made.create = NULL;
     create->core->creates.count--;
     if (create->is_closed && create->rc != ZOK) {
         action_log(create->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
@@ -106,7 +95,7 @@ static void end_unsent(struct control_deferred *create)
 /* Cancels the create of an abandoned handle, unless it has been sent. */
 static void control_deferred_cancel(const struct handle *h)
 {
-    struct control_deferred *create = control_deferred_find(h);
+    struct control_deferred *create = h->inode->made.create;
     if (create && !create->is_sent) {
         end_unsent(create);
     }
@@ -187,6 +176,7 @@ static void control_deferred_add(struct handle *h, const struct request *open)
     list_init(&create->waiters);
     list_init(&create->lookers);
     list_push_back(&core->creates.control, &create->link);
+    h->inode->made.create = create;
     core->creates.count++;
     if (has_timer) {
         zk_request_timer(core, FIRST_WRITE_MS, on_time, create);
@@ -307,7 +297,7 @@ static void write_deferred(struct made_write *w, struct control_deferred *create
 
 static void made_write(struct request *r, struct handle *h, const struct op *op)
 {
-    struct control_deferred *create = control_deferred_find(h);
+    struct control_deferred *create = h->inode->made.create;
     int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
     if (err && create && !create->is_sent) {
         control_deferred_cancel(h); /* its directory is gone; the close fails too */
@@ -355,7 +345,7 @@ static bool has_other_handle(const struct handle *h)
 /* Ends the handle's hold, which deletes an ephemeral znode if it was the last. Call it before handle_release. */
 static void control_made_release(struct handle *h)
 {
-    struct control_deferred *create = control_deferred_find(h);
+    struct control_deferred *create = h->inode->made.create;
     if (!has_other_handle(h)) {
         control_service_remove(h->inode);
     }
@@ -604,7 +594,7 @@ enum made_stage control_resume_stage(const struct handle *h)
     if (h->inode->kind != INODE_CONTROL_MADE || h->writer.sticky_error) {
         return MADE_NONE;
     }
-    const struct control_deferred *create = control_deferred_find(h);
+    const struct control_deferred *create = h->inode->made.create;
     if (!create || create->handle != h) {
         return h->value ? MADE_HELD : MADE_NONE;
     }

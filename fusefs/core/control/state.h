@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct control_deferred;
 struct service;
 
 /* control_made.h: a znode that was created through the control directory, or the control file that stands for it. */
@@ -13,7 +14,8 @@ struct inode_made {
     unsigned holders;        /* of the znode: open control files that stand for it */
     unsigned
         sweeps; /* of a directory: searches for remains that are under way, see control_create.h */
-    struct service *service; /* of the file: see control_service.h; NULL: not recreated */
+    struct control_deferred *create; /* of the file; NULL: none is pending */
+    struct service *service;         /* of the file: see control_service.h; NULL: not recreated */
 };
 
 /* control_made.h: such a control file. */

@@ -100,12 +100,15 @@ static void fill_znode(const struct core *core, const struct inode *inode, struc
         out->st_nlink = dir_links(inode);
         return;
     }
-    out->st_mode = inode_is_link(inode) ? S_IFLNK | 0777
-                   : core->compat->is_shown_read_only(inode)
-                       ? S_IFREG | 0400
-                       : perms_mask_mode(S_IFREG | shown.mode, perms);
+    if (inode_is_link(inode)) {
+        out->st_mode = S_IFLNK | 0777;
+    } else if (core->compat->is_shown_read_only(inode)) {
+        out->st_mode = S_IFREG | 0400;
+    } else {
+        out->st_mode = perms_mask_mode(S_IFREG | shown.mode, perms);
+    }
     out->st_nlink = inode->dead ? 0 : 1;
-    set_size(out, memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength);
+    set_size(out, (size_t)inode->stat.dataLength);
 }
 
 ino_t attr_st_ino(const struct inode *inode)
@@ -127,7 +130,10 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
             h = mapped;
         }
         fill_znode(core, inode, out);
-        if (h && handle_has_own_size(h)) {
+        const struct handle *creator = h ? handle_follows_creator(h) : handle_find_creator(inode);
+        if (creator) {
+            set_size(out, creator->writer.buffer.len);
+        } else if (h && handle_has_own_size(h)) {
             set_size(out, handle_size(h));
         }
     }

@@ -457,8 +457,7 @@ void commit_handle(struct request *r, struct handle *h)
 
 void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg)
 {
-    if ((writer_is_dirty(&h->writer) ? !writer_is_emptied(&h->writer) : h->commit.in_flight) &&
-        !h->writer.sticky_error) {
+    if ((writer_is_dirty(&h->writer) || h->commit.in_flight) && !h->writer.sticky_error) {
         commit_start(commit_of(h, requester, done, arg));
     } else {
         done(arg, ZOK);

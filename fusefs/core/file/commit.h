@@ -55,7 +55,7 @@ void commit_edit(struct core *core, struct inode *inode, commit_edit_fn edit, in
  * stays in the handle then, and the next flush tries again. */
 void commit_handle(struct request *r, struct handle *h);
 
-/* Stores what was written through the handle, before something else happens. A mere truncation is not worth it. */
+/* Stores the handle's changes, if it has any and no write has failed, before something else happens. */
 void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg);
 
 /* Stores the whole lines that were appended through the handle. If that fails they stay in it. */

@@ -38,6 +38,7 @@ enum { RECHECK_MS = 100, RETRY_MS = 10000, TRIES_MAX = 10 };
 struct deferred_create {
     struct core *core;
     struct inode *inode; /* referenced once it is sent */
+    struct list link;    /* in core->creates.sent */
     bool is_sent;
     bool is_new;              /* see memfile.is_new */
     int flags;                /* of a new file: those of its open(2) */
@@ -61,6 +62,7 @@ void deferred_creates_init(struct deferred_creates *all)
 {
     list_init(&all->files);
     list_init(&all->control);
+    list_init(&all->sent);
 }
 
 /* Whether the bytes go into another client's znode. Protected bytes replace it instead, so that their ACL applies. */
@@ -175,7 +177,7 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
         refetch_note_own(core, inode, dir);
     }
     if (inode->open.read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
-        inode->open.read_early = false; /* a local reader found the file empty */
+        inode->open.read_early = false; /* a local reader may have got only a part */
         core->cache.on_change(core, CHANGE_DATA, inode);
     }
     free(name);
@@ -272,7 +274,7 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
     struct inode *inode = create->inode;
     rc = in_doubt_failure(&create->write.change, rc);
     core->creates.count--;
-    core->creates.in_flight--;
+    list_remove(&create->link);
     if (inode->memfile) {
         inode->memfile->create = NULL;
         list_remove(&inode->memfile->link); /* pending creates come first */
@@ -613,7 +615,7 @@ void deferred_create_start(struct core *core, struct inode *inode, done_fn done,
     wait_queue_add(&create->waiters, done, arg);
     if (!create->is_sent) {
         create->is_sent = true;
-        core->creates.in_flight++;
+        list_push_back(&core->creates.sent, &create->link);
         inode_ref(inode);
         try_store(create);
     }
@@ -630,6 +632,20 @@ bool deferred_create_is_sent(const struct inode *inode)
     return inode->memfile->create && inode->memfile->create->is_sent;
 }
 
+struct inode *deferred_create_find_sent(const struct core *core, const struct inode *dir)
+{
+    if (dir->dir.memfiles == 0) {
+        return NULL;
+    }
+    list_for_each (l, &core->creates.sent) {
+        struct inode *inode = list_entry(l, struct deferred_create, link)->inode;
+        if (inode->parent == dir && inode->memfile && !inode->dead) {
+            return inode;
+        }
+    }
+    return NULL;
+}
+
 void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_t changes,
                                  struct ACL_vector *take_acl)
 {
@@ -638,7 +654,7 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
     }
     struct deferred_create *create = create_new(core, inode_ref(inode));
     create->is_sent = create->must_refetch = true;
-    core->creates.in_flight++;
+    list_push_back(&core->creates.sent, &create->link);
     create->path = xstrdup(inode->path);
     create->changes = changes;
     create->acl = acl_take(take_acl);

@@ -7,7 +7,7 @@
  * valid. The znode gets the file's ACL, if it has one.
  *
  * The create of a new file is deferred until it is first stored, so that the znode appears with its contents. Until then other
- * processes on this host see an empty file. An operation that needs the znode (create_barrier.h) creates it empty. If the
+ * processes on this host read it from memory. An operation that needs the znode (create_barrier.h) creates it empty. If the
  * create fails, close returns the error and the file is discarded. If another client has created the name, its znode is
  * written.
  *
@@ -33,7 +33,7 @@ struct deferred_creates {
     struct list files;   /* struct memfile, all; those with a pending create first */
     struct list control; /* struct control_deferred, see control_made.h */
     unsigned count;      /* pending creates in both lists */
-    unsigned in_flight;  /* files whose create has been sent */
+    struct list sent;    /* struct deferred_create, in flight */
 };
 
 void deferred_creates_init(struct deferred_creates *all);
@@ -46,6 +46,9 @@ void deferred_create_complete(struct core *core, struct inode *inode, done_fn do
 
 /* Whether the create of this in-memory file is in flight. */
 bool deferred_create_is_sent(const struct inode *inode);
+
+/* Returns such a file in the directory, or NULL. */
+struct inode *deferred_create_find_sent(const struct core *core, const struct inode *dir);
 
 /* Records that another request has stored the file as of memfile.changes. take_acl is the ACL that it created the znode
  * with; empty: the default, or the znode existed. */

@@ -250,7 +250,7 @@ struct handle *handle_find_changed(const struct inode *inode, pid_t changer)
 const struct handle *handle_find_for_size(const struct inode *inode, pid_t thread)
 {
     const struct handle *found = NULL;
-    size_t size = memfile_is_new(inode) ? 0 : (size_t)inode->stat.dataLength;
+    size_t size = (size_t)inode->stat.dataLength;
     bool has_stale = handle_has_unread_stale(inode);
     const struct list *handles = has_stale ? &inode->open.handles : &inode->open.active_writers;
     list_for_each (l, handles) {
@@ -282,7 +282,7 @@ bool handle_has_own_size(const struct handle *h)
 size_t handle_size(const struct handle *h)
 {
     if (h->inode->memfile && !h->value) {
-        return h->inode->memfile->is_new && !h->is_writable ? 0 : h->inode->memfile->buffer.len;
+        return h->inode->memfile->buffer.len;
     }
     if (writer_is_whole(&h->writer)) {
         return h->writer.buffer.len;

@@ -145,6 +145,12 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
         *len = h->writer.buffer.len;
         return write_buffer_bytes(&h->writer.buffer);
     }
+    const struct handle *creator = handle_follows_creator(h);
+    if (creator) {
+        h->is_fresh = false;
+        *len = creator->writer.buffer.len;
+        return write_buffer_bytes(&creator->writer.buffer);
+    }
     if (!h->value) {
         return NULL;
     }

@@ -66,6 +66,24 @@ bool handle_is_mapped_writer(const struct handle *h)
     return h->reader.has_filled_pages && handle_has_unstored(h);
 }
 
+static bool has_first_contents(const struct handle *h)
+{
+    return h->made_ms > 0 && h->writer.mode != WRITE_UNBUFFERED && !h->writer.sticky_error &&
+           handle_has_unstored(h);
+}
+
+const struct handle *handle_find_creator(const struct inode *inode)
+{
+    bool is_blank =
+        inode->kind == INODE_FILE && inode->stat.version == 0 && inode->stat.dataLength == 0;
+    return is_blank && !inode->dead ? handle_find_writer(inode, has_first_contents) : NULL;
+}
+
+const struct handle *handle_follows_creator(const struct handle *h)
+{
+    return h->writer.mode == WRITE_UNBUFFERED ? handle_find_creator(h->inode) : NULL;
+}
+
 /* RELEASE comes some time after the last close; the handle does not count as a writer in between. */
 bool handle_has_writer(const struct inode *inode, int64_t since_ms)
 {
@@ -142,10 +160,13 @@ int handle_make_whole(struct handle *h)
     if (!h->value) {
         return HANDLE_NOT_LOADED;
     }
-    if (!reserve(h, h->value->len + h->writer.buffer.len)) {
+    const struct handle *creator = handle_follows_creator(h);
+    const char *bytes = creator ? creator->writer.buffer.data : h->value->bytes;
+    size_t len = creator ? creator->writer.buffer.len : h->value->len;
+    if (!reserve(h, len + h->writer.buffer.len)) {
         return ENOMEM;
     }
-    write_buffer_prepend(&h->writer.buffer, h->value->bytes, h->value->len);
+    write_buffer_prepend(&h->writer.buffer, bytes, len);
     writer_step(&h->writer, WRITE_ON_COPIED);
     return 0;
 }

@@ -97,6 +97,13 @@ bool handle_has_unstored(const struct handle *h);
  * would discard dirty pages. */
 bool handle_is_mapped_writer(const struct handle *h);
 
+/* Returns the handle that has created the empty znode and holds its first contents, which are not stored yet; or NULL. This
+ * host reads those. */
+const struct handle *handle_find_creator(const struct inode *inode);
+
+/* Returns the creator whose bytes are read through h in place of its own version, or NULL. */
+const struct handle *handle_follows_creator(const struct handle *h);
+
 /* Whether a writer has unstored changes, or has opened or written the file since that monotonic time. */
 bool handle_has_writer(const struct inode *inode, int64_t since_ms);
 

@@ -98,6 +98,8 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
         write_buffer_write(&inode->memfile->buffer, offset, bytes, len);
         note_change(core, inode);
     }
+    inode->memfile->write_error = err;
+    dirty_note(&inode->dirty);
     if (inode->memfile->is_new) {
         if (err) {
             inode->memfile->buffer.len = 0; /* a part of a value is none */
@@ -124,6 +126,7 @@ int memfile_setattr(struct core *core, struct inode *inode, const struct stat *a
     if (to_set & FUSE_SET_ATTR_SIZE) {
         err = resize(core, inode, (size_t)attr->st_size);
         inode->memfile->has_own_length |= err == 0;
+        inode->memfile->write_error = err;
     }
     if (!err && (to_set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW))) {
         note_change(core, inode);

@@ -11,6 +11,8 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
+enum { FILES_PER_MS = 64 };
+
 void writeback_timer_init(struct writeback_timer *c)
 {
     c->due_ms = INT64_MAX;
@@ -90,6 +92,11 @@ static void on_time(void *arg, bool is_due)
 void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 {
     struct writeback_timer *c = &core->writeback;
+    /* A round visits every in-memory file. Spacing rounds by that number bounds their share of the time. */
+    int64_t spacing_ms = (int64_t)(core->cache.table.memfile_count / FILES_PER_MS);
+    if (delay_ms < spacing_ms) {
+        delay_ms = spacing_ms;
+    }
     if (core->now.ms + delay_ms < c->due_ms) {
         c->due_ms = core->now.ms + delay_ms;
         zk_request_timer(core, (int)delay_ms, on_time, core);
@@ -99,7 +106,7 @@ void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 void writeback_timer_drain(struct core *core)
 {
     do_due(core);
-    if (!deferred_create_find_untried(core) && core->creates.in_flight == 0 &&
+    if (!deferred_create_find_untried(core) && list_is_empty(&core->creates.sent) &&
         !core->compat->has_pending(core)) {
         core->phase = CORE_DRAINED;
         action_add(core, &(struct action){ .kind = ACTION_DRAINED });

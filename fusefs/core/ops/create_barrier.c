@@ -11,6 +11,7 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch.h"
+#include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -65,13 +66,12 @@ static bool is_sync(const struct op *op)
     return op->kind == OP_FSYNC || (op->kind == OP_OPEN && (op->file.flags & O_DSYNC));
 }
 
-/* Whether the entry is the inode or one of its ancestors. */
-static bool leads_to(uint64_t dir, const char *name, const struct inode *inode)
+static bool is_below(const struct inode *inode, const struct inode *dir)
 {
-    while (inode->parent && inode->parent->ino != dir) {
+    while (inode && inode != dir) {
         inode = inode->parent;
     }
-    return inode->parent && strcmp(name, inode_name(inode)) == 0;
+    return inode != NULL;
 }
 
 /* Whether it changes nothing, and can be answered from memory. */
@@ -89,41 +89,82 @@ static bool is_name_taken(const struct inode *inode)
     return inode->parent->dir.listing && listing_has(inode->parent->dir.listing, inode_name(inode));
 }
 
-/* Whether it has to wait for the znode of this file. Readers wait for a create in flight, but do not cause one. */
-static bool concerns(const struct op *op, const struct inode *inode)
+/* Whether the file has a pending create that the operation waits for if it needs the znode. Readers wait for a create in flight,
+ * but do not cause one. inode may be NULL. */
+static bool may_wait_for(const struct op *op, const struct inode *inode)
 {
-    bool is_sent = deferred_create_is_sent(inode);
-    if (!is_sent && (op->is_helper || (only_reads(op) && !is_name_taken(inode)))) {
+    if (!inode || inode->dead || !inode->memfile || !inode->memfile->create) {
         return false;
     }
-    if (op->kind == OP_RENAME) {
-        return leads_to(op->ino, op->name, inode) || leads_to(op->new_dir, op->new_name, inode);
-    }
-    if (op->ino == inode->ino) {
-        /* The bytes of a create in flight must not change, or an appender would store them again. */
-        bool is_frozen =
-            op->kind == OP_WRITE && inode->memfile->is_new && inode->memfile->is_complete;
-        is_frozen =
-            is_frozen || (is_sent && op->kind == OP_SETATTR && (op->flags & OPS_SET_METADATA));
-        return is_frozen || !is_of_writer(op) || deferred_create_is_forced_by(inode, op);
-    }
-    const char *name = entry_name(op);
-    return op->ino == inode->parent->ino && (name ? strcmp(name, inode_name(inode)) == 0 : is_sent);
+    return deferred_create_is_sent(inode) ||
+           !(op->is_helper || (only_reads(op) && !is_name_taken(inode)));
 }
 
-/* Returns a file with a pending create that the operation has to do with, or NULL. */
-static struct inode *find_pending_create(const struct core *core, const struct op *op)
+/* Whether an operation on the file itself needs the znode. */
+static bool needs_znode(const struct op *op, const struct inode *inode)
 {
+    /* The bytes of a create in flight must not change, or an appender would store them again. */
+    if (op->kind == OP_WRITE && inode->memfile->is_new && inode->memfile->is_complete) {
+        return true;
+    }
+    if (op->kind == OP_SETATTR && (op->flags & OPS_SET_METADATA) &&
+        deferred_create_is_sent(inode)) {
+        return true;
+    }
+    return !is_of_writer(op) || deferred_create_is_forced_by(inode, op);
+}
+
+static struct inode *find_entry(const struct core *core, uint64_t ino, const char *name)
+{
+    const struct inode *dir = inode_find(&core->cache.table, ino);
+    return dir && dir->kind == INODE_DIR && !dir->dead
+               ? inode_find_child(&core->cache.table, dir, name)
+               : NULL;
+}
+
+/* Returns such a file that is this end of a rename, or below it; or NULL. end may be NULL. */
+static struct inode *find_renamed(const struct core *core, const struct op *op, struct inode *end)
+{
+    if (!end || end->kind != INODE_DIR) {
+        return may_wait_for(op, end) ? end : NULL;
+    }
     list_for_each (l, &core->creates.files) {
-        const struct memfile *s = list_entry(l, struct memfile, link);
-        if (!s->create) {
+        const struct memfile *file = list_entry(l, struct memfile, link);
+        if (!file->create) {
             break;
         }
-        if (!s->inode->dead && concerns(op, s->inode)) {
-            return s->inode;
+        if (may_wait_for(op, file->inode) && is_below(file->inode, end)) {
+            return file->inode;
         }
     }
     return NULL;
+}
+
+/* Returns a file with a pending create that the operation has to wait for, or NULL. *is_complete: its bytes go along. */
+static struct inode *find_pending_create(const struct core *core, const struct op *op,
+                                         bool *is_complete)
+{
+    if (op->kind == OP_RENAME) {
+        struct inode *from = find_entry(core, op->ino, op->name);
+        if (from && memfile_is_new(from) && from->memfile->write_error) {
+            return NULL; /* the rename fails */
+        }
+        struct inode *found = find_renamed(core, op, from);
+        *is_complete = found && found == from;
+        return found ? found : find_renamed(core, op, find_entry(core, op->new_dir, op->new_name));
+    }
+    const char *name = entry_name(op);
+    struct inode *inode =
+        name ? find_entry(core, op->ino, name) : inode_find(&core->cache.table, op->ino);
+    if (inode && !name && inode->kind == INODE_DIR) {
+        return deferred_create_find_sent(core, inode);
+    }
+    if (!may_wait_for(op, inode) || (!name && !needs_znode(op, inode))) {
+        return NULL;
+    }
+    /* Setting a time stores what was written, as it does for an existing file. */
+    *is_complete = op->kind == OP_SETATTR && !is_of_writer(op);
+    return inode;
 }
 
 /* Returns the in-memory file that the operation synchronizes, or NULL. */
@@ -192,12 +233,13 @@ bool create_barrier_defers_close(struct request *r, const struct op *op, struct 
 
 static bool defers_for_file(struct request *r, const struct op *op)
 {
-    struct inode *synced = find_synced(r->core, op);
-    struct inode *inode = synced ? synced : find_pending_create(r->core, op);
-    /* That stores what was written, as it does for an existing file. */
-    bool sets_time = op->kind == OP_SETATTR && !is_of_writer(op);
+    struct inode *inode = find_synced(r->core, op);
+    bool is_complete = inode != NULL;
+    if (!inode) {
+        inode = find_pending_create(r->core, op, &is_complete);
+    }
     if (inode) {
-        wait_for_file(r, op, inode, synced || (sets_time && op->ino == inode->ino));
+        wait_for_file(r, op, inode, is_complete);
     }
     return inode != NULL;
 }
@@ -237,10 +279,18 @@ static bool defers_in_directory(struct request *r, const struct op *op,
 
 static bool defers_for_control(struct request *r, const struct op *op)
 {
+    const struct inode *inode = inode_find(&r->core->cache.table, op->ino);
+    if (inode && inode->made.create) {
+        return defers_for_own_control(r, op, inode->made.create);
+    }
+    /* The way to the control directory needs none of them. */
+    const char *name = entry_name(op);
+    if (!inode || inode->kind != INODE_DIR ||
+        (name ? control_is_name(r->core, inode, name) : op->kind != OP_OPENDIR)) {
+        return false;
+    }
     list_for_each (l, &r->core->creates.control) {
-        struct control_deferred *create = list_entry(l, struct control_deferred, link);
-        if ((op->ino == create->handle->inode->ino ? defers_for_own_control
-                                                   : defers_in_directory)(r, op, create)) {
+        if (defers_in_directory(r, op, list_entry(l, struct control_deferred, link))) {
             return true;
         }
     }

@@ -9,6 +9,8 @@
  * The target is deleted and created instead, in the same multi, if its own ACL or mode would expose the bytes: see
  * rename_acl.c.
  *
+ * What is written to the source and not stored yet is stored first, or the rename fails.
+ *
  * A scratch file that is renamed to an ordinary name becomes a znode: the multi has no source to delete. A file
  * that is renamed to a scratch file's name is only hidden, see deferred_unlink.h; and scratch files among themselves
  * are renamed in memory.
@@ -29,7 +31,9 @@
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
@@ -407,6 +411,50 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     deferred_unlink_flush(core, from->path, on_source_settled, n);
 }
 
+/* An appender follows its file and stores by itself, so that a log can be rotated whatever its writer does. But the first
+ * contents of a new file are the file. */
+static bool holds_contents(const struct handle *h)
+{
+    if (h->writer.mode == WRITE_APPEND) {
+        bool is_first = h->made_ms > 0 && h->node->stat.dataLength == 0;
+        return is_first && (h->writer.sticky_error || h->writer.buffer.len > 0);
+    }
+    return h->writer.sticky_error || writer_is_dirty(&h->writer) || h->commit.in_flight;
+}
+
+static void on_source_stored(void *arg, int rc)
+{
+    struct deferred_op *deferred = arg;
+    if (rc != ZOK) {
+        reply_err(&deferred->r, errno_of_inode(rc));
+    }
+    deferred_op_resume(deferred);
+}
+
+/* True: the request has been answered, or is restarted once a writer's bytes are stored. The kernel holds the file's lock, so no
+ * write comes in between. source may be NULL. */
+static bool stores_first(struct request *r, const struct op *op, const struct inode *source)
+{
+    if (source && source->memfile && source->memfile->write_error) {
+        reply_err(r, source->memfile->write_error);
+        return true;
+    }
+    struct handle *h =
+        source && source->kind == INODE_FILE ? handle_find(source, holds_contents) : NULL;
+    if (!h) {
+        return false;
+    }
+    if (h->writer.sticky_error) {
+        reply_err(r, h->writer.sticky_error);
+        return true;
+    }
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);
+    if (deferred) {
+        commit_before(h, &deferred->r, on_source_stored, deferred);
+    }
+    return true;
+}
+
 void ops_rename(struct request *r, const struct op *op)
 {
     struct inode *from_dir = ops_find(r, op->ino, precheck_write(r->core));
@@ -415,10 +463,15 @@ void ops_rename(struct request *r, const struct op *op)
         return;
     }
     int err = check_names(r->core, from_dir, op->name, to_dir, op->new_name, op->flags);
-    struct inode *from = err ? NULL : inode_find_child(&r->core->cache.table, from_dir, op->name);
-    if (from) {
-        rename_start(r, op, from, to_dir);
-    } else {
+    const struct inode_table *t = &r->core->cache.table;
+    struct inode *from = err ? NULL : inode_find_child(t, from_dir, op->name);
+    if (!from) {
         reply_err(r, err ? err : ESTALE);
+        return;
+    }
+    const struct inode *exchanged =
+        op->flags & RENAME_EXCHANGE ? inode_find_child(t, to_dir, op->new_name) : NULL;
+    if (!stores_first(r, op, from) && !stores_first(r, op, exchanged)) {
+        rename_start(r, op, from, to_dir);
     }
 }

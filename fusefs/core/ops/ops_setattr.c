@@ -200,8 +200,12 @@ static void change_znode(struct setattr *s)
     struct inode *node = inode_owner(s->inode);
     bool is_truncate = s->to_set & FUSE_SET_ATTR_SIZE;
     if (!is_truncate && handle_find(s->inode, is_uncommitted) && s->handle) {
-        /* That tells all of the present, too. */
-        commit_before(s->handle, &s->r, on_written_sent, s);
+        /* That tells all of the present, too. A mere truncation waits for its contents. */
+        if (writer_is_emptied(&s->handle->writer)) {
+            on_written_sent(s, ZOK);
+        } else {
+            commit_before(s->handle, &s->r, on_written_sent, s);
+        }
     } else if (s->inode->kind == INODE_DIR) {
         fetch_value(core, node, on_dir_read, s);
     } else if (is_truncate && s->attr.st_size == 0) {

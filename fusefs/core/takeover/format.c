@@ -169,6 +169,9 @@ void format_node(struct record *r, struct inode *inode)
     /* Negated, since a state without this field does not rule them out. */
     inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
     FIELD(inode->notify.is_replaced);
+    if (inode->memfile) {
+        FIELD(inode->memfile->write_error);
+    }
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

@@ -103,14 +103,14 @@ def test_empty_file_is_stored_before_the_next_operation(target, zk):
 
 
 def test_unstored_bytes_are_private(bench, target, mount):
-    """Local readers neither see them nor cause an empty znode, and get an event when they are stored."""
+    """Local readers see only those of a new file. They cause no empty znode, and get an event when the bytes are stored."""
     before = target.stored()
     watcher = mount.watch("d")
     with open(target.path, "wb", buffering=0) as file:
         file.write(b"value")
         assert os.fstat(file.fileno()).st_size == 5
         script = "ls -l >/dev/null; ls; test -r f && cat f; mkdir a; mv a b"
-        assert bench.sh(script, cwd=target.path.parent) == "f\n" + (before[0] or b"").decode()
+        assert bench.sh(script, cwd=target.path.parent) == "f\n" + (before[0] or b"value").decode()
         mount.sync()
         assert target.stored() == before
         events = len(watcher.of("d/f", "MODIFY"))

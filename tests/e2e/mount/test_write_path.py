@@ -5,7 +5,6 @@ import fcntl
 import os
 import shutil
 import subprocess
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -48,3 +47,34 @@ def test_close_stores_no_empty_file_while_a_descendant_has_it(mount, zk, script)
     child.communicate(b"late")
 
 
+@pytest.mark.parametrize("flags", [os.O_TRUNC, os.O_EXCL])
+def test_host_reads_the_new_file_that_it_is_writing(bench, mount, zk, flags):
+    with open(os.open(mount / "f", os.O_WRONLY | os.O_CREAT | flags), "wb", buffering=0) as file:
+        for expected in (b"part", b"partpart"):
+            file.write(b"part")
+            assert shutil.copyfile(mount / "f", bench.path("copy")).read_bytes() == expected
+            assert bench.sh("stat -c %s f; cat f", cwd=mount.path) == f"{len(expected)}\n{expected.decode()}"
+        assert not zk.exists("/f") or zk.get("/f")[0] == b""
+    assert zk.get("/f")[0] == b"partpart"
+
+
+@pytest.mark.parametrize("flags", [os.O_TRUNC, os.O_EXCL, os.O_APPEND])
+def test_rename_stores_its_source_first(mount, zk, flags):
+    zk.create("/f", b"old")
+    with open(os.open(mount / "new", os.O_WRONLY | os.O_CREAT | flags), "wb", buffering=0) as file:
+        file.write(b"new")
+        os.replace(mount / "new", mount / "f")
+        value, stat = zk.get("/f")
+        assert (value, stat.version) == (b"new", 1)
+        file.write(b" and more")
+    assert zk.get("/f")[0] == b"new and more"
+
+
+@pytest.mark.parametrize("name, flags", [("new", os.O_TRUNC), ("new", os.O_EXCL), ("new.tmp", os.O_TRUNC)])
+def test_rename_after_a_failed_write_fails(mount, zk, name, flags):
+    zk.create("/f", b"old")
+    fd = os.open(mount / name, os.O_WRONLY | os.O_CREAT | flags)
+    fails_with(errno.EFBIG, os.pwrite, fd, b"x", 2_000_000)
+    fails_with(errno.EFBIG, os.replace, mount / name, mount / "f")
+    os.closerange(fd, fd + 1)
+    assert zk.get("/f")[0] == b"old"

@@ -155,7 +155,7 @@ EXCUSES = [
     Excuse(
         "new-file-is-empty-on-its-host",
         "semantics.md",
-        "On the writer's host, a new file is empty until then.",
+        "The writer's host also reads a new file as it is being written",
         lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(

@@ -247,7 +247,7 @@ static void test_a_persistent_sequential_waits_for_its_first_write(void **state)
     close_session();
 }
 
-static void test_a_new_file_is_empty_for_local_readers_until_it_is_stored(void **state)
+static void test_local_readers_get_a_new_file_from_memory(void **state)
 {
     (void)state;
     uint64_t ino;
@@ -257,11 +257,11 @@ static void test_a_new_file_is_empty_for_local_readers_until_it_is_stored(void *
     now_ms += 60000;
     pass_time();
     call((struct op){ .kind = OP_GETATTR, .ino = ino, .thread = THREAD + 1 });
-    assert_int_equal(replied.entry.attr.st_size, 0);
+    assert_int_equal(replied.entry.attr.st_size, 4);
     call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true });
     const struct fuse_file_info reader = replied.file;
     call_on(OP_READ, ino, reader, NULL);
-    assert_int_equal(replied.number, 0);
+    assert_int_equal(replied.number, 4);
     expect_silence();
 
     call_on(OP_FLUSH, ino, writer, NULL);
@@ -418,7 +418,7 @@ int main(void)
         TEST(test_an_unwritten_service_is_created_after_500_ms),
         TEST(test_an_unwritten_ephemeral_sequential_is_created_after_500_ms),
         TEST(test_a_persistent_sequential_waits_for_its_first_write),
-        TEST(test_a_new_file_is_empty_for_local_readers_until_it_is_stored),
+        TEST(test_local_readers_get_a_new_file_from_memory),
         TEST(test_a_new_file_fails_once_its_directory_is_gone),
         TEST(test_a_failed_create_does_not_let_a_lookup_pass_another),
         TEST(test_a_scratch_file_needs_the_create_permission),
