@@ -79,6 +79,7 @@ struct core *mount_new(const struct mount_setup *setup)
     invalidations_init(&core->invalidations);
     notifications_init(&core->notifications);
     renames_init(&core->renames);
+    lockers_init(&core->lockers);
     lock_table_init(&core->locks, setup->host, setup->secret);
     return core;
 }
@@ -88,6 +89,7 @@ void mount_free(struct core *core)
     deferred_unlinks_fini(&core->unlinks);
     unwatch_fini(&core->unwatch);
     cache_fini(&core->cache);
+    lockers_fini(&core->lockers);
     htable_fini(&core->files);
     htable_fini(&core->dirs_by_fh);
     free(core);

@@ -223,7 +223,11 @@ static void on_open_files_read(void *arg, int rc)
     if (!l) {
         return;
     }
-    lockers_note(&g.core->lockers, l->pid);
+    lockers_note(g.core, l->pid);
+    if (l->handle) {
+        /* It may have had a worker thread or flock(1) take the lock. */
+        lockers_note(g.core, l->handle->opener.thread);
+    }
     if (l->handle && handle_start_over(l->handle)) {
         invalidation_add(g.core, l->handle->inode, STALE_PAGES);
     }

@@ -3,27 +3,34 @@
 #define FUSEFS_CORE_LOCK_LOCKERS_H
 
 /*
- * Which threads have taken a lock: with flock(2) or fcntl(2), or by making a directory, or a file that must not be there yet.
- * From then on each is to see what the last holder has written, also through a descriptor that it had open before and has
- * read a part of the file by (pass.h).
+ * Records which threads have taken a lock: with flock(2) or fcntl(2), by mkdir, or by an exclusive create. Such a thread must read
+ * what the last holder wrote, also through a descriptor that is in the middle of a pass (pass.h). A thread is remembered until
+ * it has exited.
  */
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { LOCKERS_MAX = 256 };
+#include "common/htable.h"
+#include "common/list.h"
+
+struct core;
+
+/* Above this number of threads, each new one checks whether two of them still run. */
+enum { LOCKERS_UNCHECKED_MAX = 256 };
 
 struct lockers {
-    uint64_t count; /* locks taken so far */
-    struct {
-        pid_t thread;
-        uint64_t number;
-    } last[LOCKERS_MAX]; /* by thread; one that takes another's place is forgotten */
+    uint64_t count; /* locks taken so far, which numbers them */
+    struct htable by_thread;
+    struct list all; /* longest unchecked first */
 };
 
-/* Takes in that the thread has taken a lock. */
-void lockers_note(struct lockers *s, pid_t thread);
+void lockers_init(struct lockers *lockers);
+void lockers_fini(struct lockers *lockers);
 
-/* Returns the number of the thread's last lock, which grows with each; 0 if it has taken none. */
-uint64_t lockers_last(const struct lockers *s, pid_t thread);
+/* Records that the thread has taken a lock. */
+void lockers_note(struct core *core, pid_t thread);
+
+/* Returns the number of the thread's last lock; 0 if it has taken none. */
+uint64_t lockers_last(const struct lockers *lockers, pid_t thread);
 
 #endif

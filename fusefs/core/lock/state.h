@@ -11,7 +11,7 @@ struct handle_lock {
     char *guard;        /* owned; path of the lock's znode; NULL: none is held */
     bool is_lost;       /* all I/O fails */
     bool is_doubtful;   /* it may be lost; no I/O until that is known */
-    uint64_t last_seen; /* lockers_last of the reader at its last read */
+    uint64_t last_seen; /* number of the last lock that its reads have taken into account */
 };
 
 #endif

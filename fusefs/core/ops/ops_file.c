@@ -187,19 +187,32 @@ static bool must_load(const struct handle *h, off_t offset)
            handle_moves_on(h, offset, h->core->now.ms);
 }
 
-/* Whether the value has to be read again because who reads has taken a lock since. */
-static bool must_renew(struct handle *h, const struct op *op)
+bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
 {
-    /* The lock of an unknown caller may be another process's, and must not end the pass of a sequential reader. */
-    bool may_renew = op->thread != 0 || !pass_is_sequential(&h->reader.pass, (size_t)op->offset);
-    uint64_t last_lock = may_renew ? lockers_last(&h->core->lockers, op->thread) : 0;
+    const struct lockers *lockers = &h->core->lockers;
+    const struct pass *pass = &h->reader.pass;
+    uint64_t last_lock = 0;
+    if (!h->cached.is_cached && (offset == 0 || !pass->has_read || pass->is_over)) {
+        last_lock = lockers->count; /* outside a pass nothing can be mixed, so any lock counts */
+    } else if (thread != 0 || (!h->cached.is_cached && !pass_is_sequential(pass, (size_t)offset))) {
+        /* The lock of an unknown caller may be another process's, and must not end a sequential pass. */
+        last_lock = lockers_last(lockers, thread);
+    }
     if (last_lock <= h->lock.last_seen || h->is_text || writer_is_dirty(&h->writer) ||
         h->commit.in_flight || memfile_is(h->inode)) {
         return false;
     }
     h->lock.last_seen = last_lock;
-    h->reader.pass.is_over = true;
-    return !(watch_has_data(h->node->watch) && h->node->value) && h->core->session.is_connected;
+    h->reader.pass.is_over = h->reader.pass.is_outdated = true;
+    return true;
+}
+
+/* Whether the value has to be read again because a lock has been taken. */
+static bool must_renew(struct handle *h, const struct op *op)
+{
+    bool is_current = h->node->dead || (watch_has_data(h->node->watch) && h->node->value);
+    return ops_end_pass_after_lock(h, op->thread, op->offset) && !is_current &&
+           h->core->session.is_connected;
 }
 
 /* Returns the handle that serves the read. Without a lock owner it fills pages, for a mapping or sendfile. All descriptors share

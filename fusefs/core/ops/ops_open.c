@@ -80,6 +80,7 @@ static struct handle *make_reader(struct request *r, struct inode *inode, struct
         return NULL;
     }
     struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
+    h->lock.last_seen = r->core->lockers.count;
     if (inode == node) {
         handle_open_reader(h, fi);
     } else {

@@ -78,3 +78,18 @@ def test_rename_after_a_failed_write_fails(mount, zk, name, flags):
     fails_with(errno.EFBIG, os.replace, mount / name, mount / "f")
     os.closerange(fd, fd + 1)
     assert zk.get("/f")[0] == b"old"
+
+
+@pytest.mark.settings("host", "user", "page_cache")
+@pytest.mark.parametrize("taker", ["thread", "child"])
+def test_lock_ends_the_pass_of_the_thread_that_opened_the_lock_file(mount, zk, taker):
+    zk.create("/f", b"head-old")
+    with open(mount / "f", "rb", buffering=0) as file, open(mount / "lock", "w") as lock:
+        assert file.read(5) == b"head-"
+        zk.set("/f", b"head-new")
+        if taker == "thread":
+            with ThreadPoolExecutor(1) as thread:
+                thread.submit(fcntl.flock, lock, fcntl.LOCK_EX).result()
+        else:
+            subprocess.run(["flock", str(lock.fileno())], pass_fds=[lock.fileno()], check=True)
+        assert file.read() == b"new"
