@@ -59,6 +59,7 @@ struct core *mount_new(const struct mount_setup *setup)
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
     core->cache.has_metadata = setup->options->posix;
     core->cache.dir_patterns = setup->options->dirs;
+    core->cache.is_running = handle_is_running;
     core->cache.table.free_memfile = memfile_free;
     core->cache.table.root_hash = st_ino_walk(0, chroot ? chroot : "/");
 

@@ -46,6 +46,9 @@ static mode_t control_mode(enum inode_kind kind, mode_t umask_bits)
 
 static nlink_t dir_links(const struct inode *dir)
 {
+    if (dir->dead) {
+        return 0;
+    }
     if (dir->watch.below == WATCH_ARMED) {
         return 2 + dir->dir.subdirs;
     }

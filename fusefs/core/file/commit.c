@@ -224,7 +224,7 @@ static void hand_on(struct handle *h)
 static void commit_end(struct commit *c, int rc)
 {
     struct handle *h = c->handle;
-    if (h && memfile_is(h->node)) {
+    if (h && (memfile_is(h->node) || (h->node->notify.deleted_here && list_is_empty(&h->link)))) {
         rc = ZOK; /* deleted here meanwhile, it lives on with what was written: orphan.h */
     }
     if (h && rc != ZOK) {

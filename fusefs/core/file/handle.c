@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/handle.h"
 
+#include <elf.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/list.h"
 #include "common/xalloc.h"
@@ -184,6 +186,20 @@ bool handle_has_unread_stale(const struct inode *inode)
         h->inode->open.settled_mzxid = inode->stat.mzxid;
     }
     return is_found;
+}
+
+static bool reads_present_version(const struct handle *h)
+{
+    return h->value && h->value->mzxid == h->node->stat.mzxid;
+}
+
+bool handle_is_running(const struct inode *inode)
+{
+    if (inode->kind != INODE_FILE || inode->open.writers > 0 || inode->local.writing > 0) {
+        return false;
+    }
+    const struct handle *h = handle_find(inode, reads_present_version);
+    return h && h->value->len >= SELFMAG && memcmp(h->value->bytes, ELFMAG, SELFMAG) == 0;
 }
 
 bool handle_is_polled(const struct handle *h)

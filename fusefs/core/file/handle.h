@@ -124,6 +124,10 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 
 /* ---- properties ---------------------------------------------------------------------------------------------------------- */
 
+/* Whether the file is an ELF object that is open, and that this host is not writing. FUSE does not report mappings, so that
+ * stands for a running program or a loaded library. */
+bool handle_is_running(const struct inode *inode);
+
 /* Whether it has been polled, see poll.h. */
 bool handle_is_polled(const struct handle *h);
 

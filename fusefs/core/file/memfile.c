@@ -26,7 +26,7 @@
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
 
-enum { FIRST_CHECK_MS = 10 };
+enum { FIRST_CHECK_MS = 10, KEPT_BYTES_MAX = 1 << 20 };
 
 /* ---- the bytes --------------------------------------------------------------------------------------------- */
 
@@ -170,10 +170,27 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
     return 0;
 }
 
+/* A bind mount of a deleted file goes on reading it. Without one the kernel forgets the inode at once. */
+static void keep_last_bytes(struct inode_table *t, struct inode *inode)
+{
+    const struct memfile *file = inode->memfile;
+    if (!inode->dead || inode->nlookup == 0 || file->is_new || file->buffer.len > KEPT_BYTES_MAX ||
+        inode->value) {
+        return;
+    }
+    inode->value =
+        value_new(file->buffer.data, file->buffer.len, inode->stat.mzxid, inode->stat.version);
+    if (inode->value) {
+        t->value_bytes += inode->value->len;
+        inode_set_kind(inode, INODE_FILE);
+    }
+}
+
 void memfile_free(struct inode_table *t, struct inode *inode)
 {
     struct memfile *file = inode->memfile;
     if (file) {
+        keep_last_bytes(t, inode);
         t->memfile_bytes -= file->buffer.cap + MEMFILE_OVERHEAD_BYTES;
         t->memfile_count--;
         list_remove(&file->link);

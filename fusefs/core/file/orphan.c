@@ -9,6 +9,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/times.h"
 
 bool orphan_is(const struct inode *inode)
 {
@@ -67,6 +68,7 @@ void orphan_keep(struct core *core, struct inode *inode, struct value *last)
         stat.dataLength = (int32_t)whole->len;
         inode_set_stat(&core->cache.table, inode, &stat);
         inode->st_ino = st_ino; /* by which those know it who have it open */
+        times_hold_number(&core->cache.table, inode);
         list_for_each (l, &inode->open.handles) {
             handle_share(list_entry(l, struct handle, link), whole, core->now.ms);
         }

@@ -45,7 +45,8 @@ static bool is_rename(const struct rename_end *from, const struct rename_end *to
     }
     const struct inode *gone = from->inode;
     const struct inode *now = to->inode;
-    int64_t zxid = to->change == CHANGE_CREATED ? now->stat.czxid : now->stat.mzxid;
+    bool is_created = to->change == CHANGE_CREATED && !now->notify.is_replacement;
+    int64_t zxid = is_created ? now->stat.czxid : now->stat.mzxid;
     return gone->notify.gone_zxid != 0 && gone->notify.gone_zxid == zxid && !now->dead &&
            is_plain_file(gone) && is_plain_file(now) && has_same_bytes(gone, now);
 }
@@ -62,10 +63,16 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
     return NULL;
 }
 
+/* Whether it is the new inode of a running program whose znode was set. */
+static bool is_set_in_place(const struct inode *inode)
+{
+    return inode->notify.is_replacement && inode->stat.mzxid != inode->stat.czxid;
+}
+
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
 {
-    bool may_be_first =
-        e->inode && !e->is_told && is_plain_file(e->inode) && e->change != CHANGE_CREATED;
+    bool may_be_first = e->inode && !e->is_told && is_plain_file(e->inode) &&
+                        (e->change != CHANGE_CREATED || is_set_in_place(e->inode));
     bool may_come =
         may_be_first && core->refetch.name_reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
     return may_come && !renames_find_other(core, e) ? e->queued_ms + WAIT_MS : 0;

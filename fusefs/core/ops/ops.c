@@ -189,6 +189,26 @@ bool ops_is_usable(const struct inode *inode)
     return !inode->dead || orphan_is(inode) || MUTANT(GONE);
 }
 
+bool ops_serves_unlinked(struct inode *inode, pid_t thread)
+{
+    if (!inode || !inode->dead) {
+        return false;
+    }
+    if (inode->kind == INODE_DIR) {
+        return inode->notify.deleted_here;
+    }
+    if (inode->kind != INODE_FILE || !inode->value || inode->local.is_superseded) {
+        return false;
+    }
+    if (inode->notify.deleted_here || inode->retrying == INODE_UNLINKED) {
+        return true;
+    }
+    /* The kernel's own retry gets here only through a bind mount. */
+    bool is_retry = thread_is_same(thread, inode->retrying);
+    inode->retrying = thread;
+    return is_retry;
+}
+
 struct inode *ops_find(struct request *r, uint64_t ino, int err)
 {
     struct inode *inode = err ? NULL : inode_find(&r->core->cache.table, ino);

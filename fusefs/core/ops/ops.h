@@ -89,6 +89,11 @@ void ops_store_closed(struct core *core);
 /* Whether there is a znode, or who has the file open keeps its bytes. */
 bool ops_is_usable(const struct inode *inode);
 
+/* Whether a dead inode still answers this thread's stat or open for reading: a file with its last bytes, or a directory that
+ * this host has removed as an empty one. That is so once the kernel has no name for it, and the request must come through a bind
+ * mount, a descriptor or a working directory. Otherwise the caller replies ESTALE, which makes the kernel look the name up again. */
+bool ops_serves_unlinked(struct inode *inode, pid_t thread);
+
 /* Whether the option dirs reserves the name in dir for a directory. */
 bool ops_matches_dirs(const struct core *core, const struct inode *dir, const char *name);
 

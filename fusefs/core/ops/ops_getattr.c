@@ -151,9 +151,11 @@ static void getattr_read(struct getattr *g, bool is_current)
 }
 
 /* Returns 0, or why there are no attributes. An open file that was deleted still has them. */
-static int getattr_gate(const struct core *core, const struct inode *inode, const struct handle *h)
+static int getattr_gate(const struct request *r, struct inode *inode, const struct handle *h)
 {
-    if (!inode || (inode->dead && list_is_empty(&inode->open.handles))) {
+    const struct core *core = r->core;
+    if (!inode || (inode->dead && list_is_empty(&inode->open.handles) &&
+                   !ops_serves_unlinked(inode, r->thread))) {
         return ESTALE;
     }
     int err = precheck_attributes(core, inode);
@@ -166,7 +168,7 @@ void ops_getattr(struct request *r, const struct op *op)
     struct inode *inode = inode_find(&core->cache.table, op->ino);
     struct handle *h =
         op->has_file && inode && !inode_is_dir(inode) ? handle_from_fh(core, op->file.fh) : NULL;
-    int err = getattr_gate(core, inode, h);
+    int err = getattr_gate(r, inode, h);
     if (err) {
         reply_err(r, err);
         return;

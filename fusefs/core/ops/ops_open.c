@@ -66,17 +66,21 @@ static bool has_current_value(const struct core *core, const struct inode *node)
            (watch_has_data(node->watch) || !core->session.is_connected);
 }
 
-/* A file that was replaced after its lookup keeps its bytes for that reader, as on a local disk. */
-static bool is_replaced(const struct inode *node)
+/* A file that was replaced after its lookup keeps its bytes for that reader, as on a local disk. So does an unlinked one. */
+static bool reads_last_bytes(const struct request *r, struct inode *node)
 {
-    return node && node->notify.is_replaced && node->value && !node->local.is_superseded;
+    if (!node || node->kind != INODE_FILE) {
+        return false;
+    }
+    bool is_replaced = node->notify.is_replaced && node->value && !node->local.is_superseded;
+    return is_replaced || ops_serves_unlinked(node, r->thread);
 }
 
 /* NULL if the value has gone meanwhile. A directory's null data read as empty. */
 static struct handle *make_reader(struct request *r, struct inode *inode, struct fuse_file_info *fi)
 {
     struct inode *node = inode_owner(inode);
-    if ((node->dead && !is_replaced(node)) || (inode == node && !node->value)) {
+    if (inode == node ? !node->value : node->dead) {
         return NULL;
     }
     struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
@@ -141,6 +145,10 @@ static void on_fetched(void *arg, int rc)
     int err = open_is_for_writing(&o->fi)
                   ? ops_acl_errno(o->r.core, inode_owner(o->inode), ZOO_PERM_WRITE, rc)
                   : errno_of_inode(rc);
+    if (!err && o->inode->dead && !open_is_for_writing(&o->fi) && !ops_is_usable(o->inode) &&
+        !reads_last_bytes(&o->r, o->inode)) {
+        err = ESTALE;
+    }
     if (err) {
         reply_err(&o->r, err);
     } else if (request_is_open(&o->r)) {
@@ -194,7 +202,7 @@ void ops_open(struct request *r, const struct op *op)
     struct inode *inode = inode_find(&core->cache.table, op->ino);
     bool truncates = op->file.flags & O_TRUNC;
     bool writes = open_is_for_writing(&op->file);
-    bool reads_replaced = is_replaced(inode) && !writes && !truncates;
+    bool reads_replaced = !writes && !truncates && reads_last_bytes(r, inode);
     inode = reads_replaced ? inode : ops_find(r, op->ino, 0);
     if (!inode) {
         return;

@@ -40,7 +40,7 @@ static void on_opendir_unheard(struct core *core, const struct action *m, int er
 
 static void reply_opendir(struct request *r, struct inode *dir, struct fuse_file_info fi)
 {
-    if (inode_is_znode(dir)) {
+    if (inode_is_znode(dir) && !dir->dead) {
         readahead_note(r->core, r->thread, dir->path, READAHEAD_LIST);
     }
     struct dir_handle *d = dir_handle_new(r->core, dir);
@@ -83,7 +83,12 @@ static void on_opendir_fetched(void *arg, int rc)
 void ops_opendir(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
-    struct inode *dir = ops_find(r, op->ino, precheck_read(core));
+    struct inode *dir = inode_find(&core->cache.table, op->ino);
+    if (ops_serves_unlinked(dir, op->thread)) {
+        reply_opendir(r, dir, op->file); /* the kernel itself lists nothing in it */
+        return;
+    }
+    dir = ops_find(r, op->ino, precheck_read(core));
     if (!dir) {
         return;
     }

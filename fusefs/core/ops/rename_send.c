@@ -140,6 +140,9 @@ static void rename_apply(struct rename *n)
             memfile_end(&core->cache.table, n->from);
         }
         orphan_keep(core, n->to, n->to_value);
+        if (!n->to->dead) {
+            n->to->notify.deleted_here = true;
+        }
         char *taken = n->has_successor ? xstrdup(inode_name(n->from)) : NULL;
         cache_renamed(&core->cache, n->from, n->to_dir, n->to_name);
         if (taken) {

@@ -41,7 +41,7 @@ struct node_head {
     int create_flags; /* of a new file: those of its open(2) */
     bool is_create_sent;
     uint64_t
-        value; /* id of a RECORD_VALUE while it is open, since its znode may be deleted; 0: none */
+        value; /* id of a RECORD_VALUE while it is open or dead, as it may be the only copy; 0: none */
     bool is_sweeping;
     bool has_perms; /* of a directory; without them a create could not be deferred */
     unsigned perms;

@@ -159,7 +159,7 @@ static void build_node(struct restore *x, struct saved_object *o)
         inode->value->mzxid = head.stat.mzxid;
         inode->value->version = head.stat.version;
         t->value_bytes += inode->value->len;
-        list_push_back(&t->lru, &inode->lru);
+        cache_touch_value(&x->core->cache, inode);
     }
     inode->dir.is_listing_used = true; /* it may have been */
     inode->dir.deletions.cversion = head.stat.cversion;
@@ -343,6 +343,7 @@ static void resume_node(struct restore *x, struct saved_object *o)
 {
     struct core *core = x->core;
     struct inode *inode = o->restored;
+    times_resume(&core->cache.table, inode);
     if (inode->dead) {
         return;
     }

@@ -121,7 +121,8 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
                               .has_perms = inode->kind == INODE_DIR && inode->perms_known,
                               .perms = inode->perms,
                               .has_times = inode->times != NULL };
-    head.value = save_value(core, log, list_is_empty(&inode->open.handles) ? NULL : inode->value);
+    bool is_in_use = !list_is_empty(&inode->open.handles) || (inode->dead && inode->nlookup > 0);
+    head.value = save_value(core, log, is_in_use ? inode->value : NULL);
     if (inode->memfile) {
         save_memfile(log, inode->memfile, &head, &acl);
     }

@@ -53,8 +53,10 @@ static void drop_value(struct cache *c, struct inode *inode)
 void cache_touch_value(struct cache *c, struct inode *inode)
 {
     zk_assert(inode->value);
-    list_remove(&inode->lru);
-    list_push_back(&c->table.lru, &inode->lru);
+    if (!inode->dead) {
+        list_remove(&inode->lru);
+        list_push_back(&c->table.lru, &inode->lru);
+    }
 }
 
 /* Takes the reference; NULL: nothing is to be kept, or can be. */
@@ -210,6 +212,22 @@ static struct inode *replace_znode(struct cache *c, struct inode *inode, const s
     return next;
 }
 
+/* Gives the same znode another inode, as if its new version had been renamed over the file. */
+static struct inode *replace_running(struct cache *c, struct inode *inode, const struct Stat *stat)
+{
+    bool has_same_acl = stat->aversion == inode->stat.aversion;
+    inode->notify.is_replaced = true;
+    times_hold_number(&c->table, inode);
+    struct inode *next = replace(c, inode);
+    next->notify.is_replacement = next->notify.was_shown = true;
+    inode_set_stat(&c->table, next, stat);
+    next->stat_known = true;
+    next->perms = inode->perms;
+    next->perms_known = inode->perms_known && has_same_acl;
+    apply_acl(next, !has_same_acl);
+    return next;
+}
+
 static void note_change(struct inode *inode, int64_t now_ms)
 {
     inode->pages.recently_changed_ms = inode->changed_ms > inode->pages.recently_changed_ms
@@ -295,6 +313,9 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     }
     if (stat->czxid != inode->stat.czxid && inode->parent) {
         return replace_znode(c, inode, stat);
+    }
+    if (stat->mzxid != inode->stat.mzxid && c->is_running && c->is_running(inode)) {
+        return replace_running(c, inode, stat);
     }
     struct Stat old = inode->stat;
     inode_set_stat(&c->table, inode, stat);
@@ -788,6 +809,8 @@ void cache_exchanged(struct cache *c, struct inode *a, struct inode *b)
     if (a->dead || b->dead) {
         return;
     }
+    times_hold_number(&c->table, a);
+    times_hold_number(&c->table, b);
     inode_exchange(&c->table, a, b);
     cache_forget(c, a);
     cache_forget(c, b);

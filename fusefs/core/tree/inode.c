@@ -55,6 +55,7 @@ void inode_table_init(struct inode_table *t, uint64_t seed)
     htable_init(&t->by_ino);
     htable_init(&t->by_path);
     htable_init(&t->times);
+    htable_init(&t->held_numbers);
     list_init(&t->all);
     list_init(&t->lru);
     list_init(&t->dropped);
@@ -243,6 +244,7 @@ static void kill_one(struct inode_table *t, struct inode *inode)
     t->data_bytes -= (uint64_t)inode->stat.dataLength;
     take_from_path_table(t, inode);
     inode->dead = true;
+    list_remove(&inode->lru); /* its last bytes cannot be read again, so they are not evicted */
     dirty_note(&inode->dirty);
     if (list_is_empty(&inode->open.handles)) {
         free_memfile(t, inode); /* the kernel may remember the inode for long */

@@ -41,6 +41,9 @@ struct value;
 
 enum { INODE_ROOT = 1 };
 
+/* inode.retrying: the kernel has dropped the name. */
+enum { INODE_UNLINKED = -1 };
+
 /* Every ZOO_PERM_ bit. */
 enum { PERMS_ALL = 31 };
 
@@ -106,6 +109,7 @@ struct inode {
     char *path;           /* owned; of the znode, or of the control file as shown */
     enum inode_kind kind;
     bool dead;        /* the znode has been deleted, or belongs to another inode */
+    pid_t retrying;   /* of a dead file: the thread that got ESTALE last, or INODE_UNLINKED */
     uint64_t nlookup; /* references that the kernel holds */
     bool is_helpers;  /* all are due to the event helper, so no program watches it */
     unsigned refs;    /* references of handles and pending operations */
@@ -168,7 +172,8 @@ struct inode_table {
     struct inode *scans[SCAN_COUNT]; /* the next inode of each; NULL: it is not running */
     struct inode *root;     /* always there, a directory */
     struct htable times;    /* struct times, of znodes that have no inode */
-    struct list dropped;    /* struct dropped_watch; unwatch.c consumes them */
+    struct htable held_numbers; /* struct times, see times_hold_number */
+    struct list dropped;        /* struct dropped_watch; unwatch.c consumes them */
     struct dirty_set dirty; /* of inodes, and of the objects that refer to them */
     /* Frees inode->memfile, which is not NULL, and sets it to NULL. */
     void (*free_memfile)(struct inode_table *t, struct inode *inode);

@@ -68,6 +68,13 @@ static uint64_t znode_of(const struct inode_table *t, const struct inode *inode)
     return st_ino_of_znode(st_ino_walk(t->root_hash, inode->path), inode->stat.czxid);
 }
 
+static void release_number(struct inode_table *t, struct times *own)
+{
+    if (own->by_number.hash != 0) {
+        htable_remove(&t->held_numbers, &own->by_number);
+    }
+}
+
 void times_attach(struct inode_table *t, struct inode *inode)
 {
     if (inode->times && inode->times->set_mzxid == SET_FOR_NEXT) {
@@ -92,6 +99,26 @@ void times_attach(struct inode_table *t, struct inode *inode)
             return;
         }
     }
+    if (htable_first(&t->held_numbers, znode)) {
+        inode->st_ino = st_ino_of_znode(znode ^ t->seed, (int64_t)inode->ino);
+        need(inode); /* which keeps that number */
+    }
+}
+
+void times_hold_number(struct inode_table *t, struct inode *inode)
+{
+    struct times *own = st_ino_is_znode(inode->st_ino) ? need(inode) : NULL;
+    if (own && own->by_number.hash != inode->st_ino) {
+        release_number(t, own);
+        htable_insert(&t->held_numbers, &own->by_number, inode->st_ino);
+    }
+}
+
+void times_resume(struct inode_table *t, struct inode *inode)
+{
+    if (inode->times && (inode->dead || inode->st_ino != znode_of(t, inode))) {
+        times_hold_number(t, inode);
+    }
 }
 
 void times_detach(struct inode_table *t, struct inode *inode)
@@ -105,6 +132,7 @@ void times_detach(struct inode_table *t, struct inode *inode)
     bool has_unstored_bytes = own->has_moved || own->attr_ms || inode->st_ino != znode;
     bool has_room = t->times.count < TIMES_KEPT_MAX;
     if (inode->dead || !inode->stat_known || !has_unstored_bytes || !has_room) {
+        release_number(t, own);
         free(own);
         return;
     }
@@ -123,6 +151,7 @@ void times_fini(struct inode_table *t)
 {
     htable_drain(&t->times, free_one, NULL);
     htable_fini(&t->times);
+    htable_fini(&t->held_numbers);
 }
 
 /* ---- what happens to them ----------------------------------------------------------------------------------- */

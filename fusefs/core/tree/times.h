@@ -32,7 +32,8 @@ int64_t times_to_ms(const struct timespec *t);
 
 struct times {
     struct hlink by_znode;
-    uint64_t znode;        /* st_ino_of_znode, while no inode has them */
+    struct hlink by_number; /* in inode_table.held_numbers if its hash, the number, is not 0 */
+    uint64_t znode;         /* st_ino_of_znode, while no inode has them */
     uint64_t st_ino;       /* the inode's, which a rename has kept */
     int64_t entries_ms;    /* an entry came or went; 0: not known */
     int64_t entries_zxid;  /* pzxid for which that is true; 0: not known */
@@ -49,6 +50,12 @@ void times_attach(struct inode_table *t, struct inode *inode);
 /* Keeps the times of an inode that is about to be freed, if they say more than its znode. */
 void times_detach(struct inode_table *t, struct inode *inode);
 void times_fini(struct inode_table *t);
+
+/* Keeps the inode's number for it although it leaves its znode, which lives on. Another inode of that znode gets another number
+ * for as long as this one, or its times, are kept. */
+void times_hold_number(struct inode_table *t, struct inode *inode);
+/* Does that again for a predecessor's inode. */
+void times_resume(struct inode_table *t, struct inode *inode);
 
 /* Moves the directory's time, because an entry has come or gone at about now_ms. */
 void times_entries_changed(struct inode *dir, int64_t now_ms);

@@ -108,17 +108,6 @@ def is_being_read(finding):
     return any(held.step.kind == "poller" and held.step.host == finding.step.host for held in finding.run.held)
 
 
-def shares_an_inode_number(finding):
-    """A program that refuses `the same file` also leaves the trees different."""
-    step, root = finding.step, finding.run.hosts.roots[finding.step.host]
-    if not any(earlier.kind == "exchange" and earlier.host == step.host for earlier in finding.run.history):
-        return False
-    if step.kind == "inodes":
-        return finding.check == "step" and finding.got.succeeded
-    is_about_both = "$G" in getattr(KINDS[step.kind], "script", "") and finding.name in ("", step.f, step.g)
-    return is_about_both and (root / step.f).exists() and (root / step.g).exists() and (root / step.f).samefile(root / step.g)
-
-
 EXCUSES = [
     Excuse(
         "no-shared-mapping-with-direct_io",
@@ -185,29 +174,5 @@ KNOWN_FAILURES = [
         lambda f: loses_its_acl(f, "replacer") and (f.setup.is_posix or is_being_read(f)),
         POSIX,
         [Step("redirect"), Step("protect"), Step("install")],
-    ),
-    KnownFailure(
-        "bind-mount-goes-stale",
-        lambda f: holds(f, "bind") and f.held.displaced_by and failed_with(f, errno.ESTALE),
-        Setup(),
-        [Step("redirect"), Step("bind"), Step("sed"), Step("look")],
-    ),
-    KnownFailure(
-        "program-changes-in-place",
-        lambda f: holds(f, "program") and is_displaced_remotely(f.held) and not f.got.succeeded,
-        POSIX,
-        [Step("deploy"), Step("program", "B"), Step("deploy-other"), Step("look")],
-    ),
-    KnownFailure(
-        "removed-directory-is-stale",
-        lambda f: holds(f, "cwd") and f.held.displaced_by and failed_with(f, errno.ESTALE),
-        Setup(),
-        [Step("mkdir", f="d"), Step("cwd", f="d"), Step("rmdir", f="d"), Step("look")],
-    ),
-    KnownFailure(
-        "shared-inode-number",
-        shares_an_inode_number,
-        Setup(),
-        [Step("redirect"), Step("redirect", f="b.conf"), Step("exchange"), Step("sed"), Step("inodes")],
     ),
 ]
