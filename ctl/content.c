@@ -173,7 +173,7 @@ int content_read_watched(struct content *out, const char *path, struct monitor *
     if (err) {
         return files_check_mount(path) == -EMEDIUMTYPE ? -EMEDIUMTYPE : err;
     }
-    err = files_check_mount(real);
+    err = monitor_check_mount(m, real, before.st_dev);
     if (!err) {
         err = read_node(out, real, "", m, 0);
     }

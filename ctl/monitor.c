@@ -59,13 +59,6 @@ void monitor_fini(struct monitor *m)
     buf_fini(&m->stale);
 }
 
-void monitor_begin(struct monitor *m)
-{
-    buf_fini(&m->stale);
-    m->stale = m->watches;
-    buf_init(&m->watches);
-}
-
 static int compare_watches(const void *a, const void *b)
 {
     return ((const struct watch *)a)->wd - ((const struct watch *)b)->wd;
@@ -98,6 +91,15 @@ int monitor_add(struct monitor *m, const char *path, const char *name)
     return 0;
 }
 
+int monitor_check_mount(struct monitor *m, const char *path, dev_t device)
+{
+    int err = device == m->device ? 0 : files_check_mount(path);
+    if (!err && m->mounts >= 0) {
+        m->device = device;
+    }
+    return err;
+}
+
 /* Moves real one name down. If that is a link, real stays and target gets its text; otherwise target is empty. A local
  * directory is watched only for a link, so that a busy /tmp wakes nobody. */
 static int descend(struct monitor *m, char *real, const char *name, char target[PATH_MAX])
@@ -109,7 +111,8 @@ static int descend(struct monitor *m, char *real, const char *name, char target[
     if (snprintf(next, sizeof(next), "%s/%s", real, name) >= (int)sizeof(next)) {
         return -ENAMETOOLONG;
     }
-    bool is_fuse = statfs(dir, &fs) == 0 && fs.f_type == FUSE_SUPER_MAGIC;
+    bool is_fuse = (stat(dir, &st) == 0 && st.st_dev == m->device) ||
+                   (statfs(dir, &fs) == 0 && fs.f_type == FUSE_SUPER_MAGIC);
     if (is_fuse || (lstat(next, &st) == 0 && S_ISLNK(st.st_mode))) {
         int err = monitor_add(m, dir, name);
         if (err && err != -EACCES) {
@@ -198,18 +201,37 @@ static bool read_events(const struct monitor *m)
     return has_relevant;
 }
 
+/* fds: the inotify descriptor and the mount table, after a poll. Returns whether there is reason to look again. */
+static bool take_events(struct monitor *m, const struct pollfd fds[2])
+{
+    bool is_due = clock_boot_ms() >= m->remounted_ms;
+    if (fds[1].revents) {
+        m->device = 0;
+        /* A mount is listed before it raises events. */
+        m->remounted_ms = signals_after(CTL_RETRY_MS);
+    } else if (is_due) {
+        m->remounted_ms = CTL_NEVER;
+    }
+    return (fds[0].revents && read_events(m)) || fds[1].revents || is_due;
+}
+
+void monitor_begin(struct monitor *m)
+{
+    struct pollfd fds[] = { { .fd = m->inotify, .events = POLLIN },
+                            { .fd = m->mounts, .events = POLLPRI } };
+    if (poll(fds, 2, 0) > 0) {
+        take_events(m, fds); /* the look that begins covers them */
+    }
+    buf_fini(&m->stale);
+    m->stale = m->watches;
+    buf_init(&m->watches);
+}
+
 bool monitor_wait(struct monitor *m, int held, int64_t deadline_ms)
 {
     struct pollfd fds[] = { { .fd = m->inotify, .events = POLLIN },
                             { .fd = m->mounts, .events = POLLPRI },
                             { .fd = held } };
     signals_poll(fds, 3, signals_earlier(deadline_ms, m->remounted_ms));
-    bool is_due = clock_boot_ms() >= m->remounted_ms;
-    if (fds[1].revents) {
-        m->remounted_ms =
-            signals_after(CTL_RETRY_MS); /* a mount is listed before it raises events */
-    } else if (is_due) {
-        m->remounted_ms = CTL_NEVER;
-    }
-    return (fds[0].revents && read_events(m)) || fds[1].revents || fds[2].revents || is_due;
+    return take_events(m, fds) || fds[2].revents;
 }

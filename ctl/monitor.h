@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "common/buf.h"
 
@@ -17,6 +18,7 @@ struct monitor {
     int mounts;           /* /proc/self/mountinfo; -1: unavailable */
     struct buf watches;   /* array of struct watch */
     struct buf stale;     /* those of the previous look, between monitor_begin and monitor_end */
+    dev_t device;         /* of a zkfs mount, as checked since the mounts last changed; 0: none */
     int64_t remounted_ms; /* when to look once more after a change of the mounts */
 };
 
@@ -27,6 +29,9 @@ void monitor_end(struct monitor *m);
 
 /* Watches a file's contents, or a directory's entries and their contents. With a name, only whether the directory has it. */
 int monitor_add(struct monitor *m, const char *path, const char *name);
+
+/* files_check_mount for an existing path on this device. It remembers a success, which saves requests to the daemon. */
+int monitor_check_mount(struct monitor *m, const char *path, dev_t device);
 
 /* realpath of an absolute path, which also watches each name on the way, the missing one included, and then the result. */
 int monitor_resolve(struct monitor *m, const char *path, char real[PATH_MAX]);
