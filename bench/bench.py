@@ -6,7 +6,7 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [PART ...]      parts: server crowds capacity metrics mounts walks trips fleet
-                                            sizing secured ensembles; all without one
+                                            sizing follow secured ensembles; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept."""
 import argparse
@@ -23,6 +23,7 @@ from capacity import bench_capacity
 from crowds import bench_crowds
 from ensembles import bench_ensembles
 from fleet import bench_fleet
+from follow import bench_follow
 from loads import JVM, Redis, bench_servers
 from metrics import bench_metrics
 from mounts import bench_mounts
@@ -74,6 +75,7 @@ PARTS = {
     "trips": bench_trips,
     "fleet": on_two_servers(bench_fleet),
     "sizing": bench_sizing,
+    "follow": bench_follow,
     "secured": bench_secured,
     "ensembles": bench_ensembles,
 }

@@ -4,6 +4,7 @@ import statistics
 
 import matplotlib
 
+from follow import describe_follow
 from markdown_table import table
 
 matplotlib.use("svg")
@@ -267,6 +268,7 @@ SECTIONS = [
     ("trips", "Across a network", trips_text),
     ("fleet", "A hundred mounts", fleet_text),
     ("sizing", "Large mounts", sizing_text),
+    ("follow", "From a save to the reload", describe_follow),
     ("secured", "What TLS and SASL cost a client", secured_text),
 ]
 
