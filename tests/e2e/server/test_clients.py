@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Unmodified client libraries and their recipes: what applications really do with a server."""
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from kazoo.client import KazooState
@@ -8,29 +9,27 @@ from kazoo.exceptions import BadVersionError, NoAuthError, NodeExistsError, Roll
 from kazoo.recipe.cache import TreeCache, TreeEvent
 from kazoo.security import make_digest_acl
 
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import TIMEOUT, holds_for, wait_for
 
 
-def test_lock_is_held_by_one_at_a_time(server):
-    inside, most, counted = [0], [0], [0]
+def test_lock_is_held_by_one_at_a_time(server, zk):
+    """The counter is read and then set unconditionally, so two holders at a time would lose an increment."""
+    zk.create("/counter", b"0")
+    clients = [server.client() for _ in range(4)]
+    start = threading.Barrier(len(clients), timeout=TIMEOUT)
 
     def work(client):
         for _ in range(10):
+            start.wait()
             with client.Lock("/lock", "me"):
-                inside[0] += 1
-                most[0] = max(most[0], inside[0])
-                counted[0] += 1
-                inside[0] -= 1
+                client.set("/counter", b"%d" % (int(client.get("/counter")[0]) + 1))
 
-    threads = [threading.Thread(target=work, args=(server.client(),)) for _ in range(4)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join(TIMEOUT)
-    assert (most[0], counted[0]) == (1, 40)
+    with ThreadPoolExecutor(len(clients)) as pool:
+        list(pool.map(work, clients))
+    assert zk.get("/counter")[0] == b"40"
 
 
-def test_election_goes_to_the_next_when_the_leader_dies(server):
+def test_election_goes_to_the_next_when_the_leader_dies(server, zk):
     leaders = []
     stepped_down = threading.Event()
 
@@ -47,7 +46,8 @@ def test_election_goes_to_the_next_when_the_leader_dies(server):
     threads = [threading.Thread(target=candidate, args=(n,), daemon=True) for n in ("a", "b")]
     for thread in threads:
         thread.start()
-    wait_for("a leader", lambda: len(leaders) == 1)
+    wait_for("both stand, and one leads", lambda: leaders and len(zk.Election("/election").contenders()) == 2)
+    assert holds_for(0.1, lambda: len(leaders) == 1)
     stepped_down.set()
     wait_for("the other one leads", lambda: len(leaders) == 2)
     stepped_down.set()

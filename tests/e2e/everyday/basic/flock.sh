@@ -8,7 +8,7 @@ flock -w 0.2 -E 7 tree/etc/lock true || echo $?
 flock -sn tree/etc/lock echo shared
 echo 0 > n
 for i in 1 2 3 4 5; do
-    (flock 8; read -r x < n; echo $((x + 1)) > n) 8>> tree/etc/l &
+    (flock 8; read -r x < n; sleep 0.02; echo $((x + 1)) > n) 8>> tree/etc/l &
 done
 wait
 cat n

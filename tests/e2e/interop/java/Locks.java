@@ -50,7 +50,9 @@ final class Locks {
                     mutex.acquire();
                     mutex.acquire(); // reentrant
                     Recipes.check(inside.incrementAndGet() == 1, "one is inside");
-                    counted[0]++;
+                    int before = counted[0];
+                    client.checkExists().forPath("/mutex"); // gives the others time to enter
+                    counted[0] = before + 1;
                     inside.decrementAndGet();
                     mutex.release();
                     mutex.release();
