@@ -2,6 +2,7 @@
 """The operator's side: zkserver's commands beside zkServer.sh's, the four-letter words beside
 Apache's, and zoo.cfg as it is found in the field."""
 import re
+import select
 import shutil
 import socket
 from concurrent.futures import ThreadPoolExecutor
@@ -203,21 +204,59 @@ def test_hash_has_the_digest_of_every_128th_txn(server):
     assert all(re.fullmatch(r"\w+: -?\d+", line) for line in lines), lines
 
 
-def test_long_answers_are_complete_under_load(new_server):
-    """50,000 watches are copied in slices, between the requests of another client."""
-    server = new_server("zkserver", maxSessionTimeout=NEVER_MS).start()
-    conn, other = server.raw(timeout=NEVER_MS), server.raw(timeout=NEVER_MS)
-    paths = [f"/some/where/that/is/watched/{i:06}" for i in range(50_000)]
+WATCHED = [f"/some/where/that/is/watched/{i:06}" for i in range(50_000)]
+
+
+def watch_all(server, paths):
+    conn = server.raw(timeout=NEVER_MS)
     for i in range(0, len(paths), 2000):
         some = z.set_watches_body(0, exist=paths[i : i + 2000])
         assert conn.call(z.SET_WATCHES, some, -8).err == 0
+
+
+def test_long_answers_are_complete_under_load(new_server):
+    server = new_server("zkserver", maxSessionTimeout=NEVER_MS).start()
+    watch_all(server, WATCHED)
+    other = server.raw(timeout=NEVER_MS)
     with ThreadPoolExecutor() as pool:
         answers = [pool.submit(server.four_letter, word) for word in ("wchc", "wchp", "dump")]
         while not all(answer.done() for answer in answers):
             other.ok(z.EXISTS, z.watched("/"))
     by_session, by_path, _ = (answer.result().splitlines() for answer in answers)
-    assert [line[1:] for line in by_session[1:-1]] == paths
-    assert by_path[:-1:2] == paths
+    assert [line[1:] for line in by_session[1:-1]] == WATCHED
+    assert by_path[:-1:2] == WATCHED
+
+
+def test_clients_are_served_while_a_long_list_is_copied(new_server):
+    """Another client adds watches in order. A list that is copied while the event loop serves nobody has the first n of them.
+    One that is copied in slices can have a later watch and lack an earlier one."""
+    server = new_server("zkserver", maxSessionTimeout=NEVER_MS).start()
+    watch_all(server, WATCHED)
+
+    def list_has_a_gap():
+        with server.raw(timeout=NEVER_MS) as other, server.tcp() as asker:
+            added = []
+            asker.send(b"wchp")
+            while not select.select([asker.sock], [], [], 0)[0]:
+                added.append(f"/{other.session.session:x}/{len(added):06}")
+                other.call(z.EXISTS, z.watched(added[-1], True))
+            lines = set(asker.sock.makefile().read().splitlines())
+            other.call(z.CLOSE)
+        listed = [path for path in added if path in lines]
+        return listed != added[: len(listed)]
+
+    wait_for("a request is served between two slices", list_has_a_gap)
+
+
+def test_clients_are_served_while_a_long_answer_is_not_read(new_server):
+    server = new_server("zkserver", maxSessionTimeout=NEVER_MS).start()
+    paths = [path + "x" * 400 for path in WATCHED[:30_000]]  # more than the socket buffers hold
+    watch_all(server, paths)
+    with server.tcp() as asker:
+        asker.send(b"wchp")
+        assert asker.sock.recv(1, socket.MSG_PEEK)
+        server.raw().ok(z.CREATE, z.create_body("/meanwhile"))
+        assert asker.sock.makefile().read().splitlines()[:-1:2] == paths
 
 
 @pytest.mark.apache
