@@ -42,7 +42,7 @@ def test_members_with_a_principal_on_an_alias(bench, new_ensemble, realm, with_a
 def test_server_with_a_read_only_var_tmp(bench, new_server, realm):
     """The replay cache moves to dataDir."""
     server = server_with_keytab(bench, new_server, realm, "zookeeper/localhost", realm.keytab("zookeeper/localhost"))
-    read_only = mounted("-t tmpfs -o ro none /var/tmp")
+    read_only = mounted("--bind -o ro /var/tmp /var/tmp")
     server.host = server.host._replace(prefix=(*read_only, "env", "-u", "KRB5RCACHEDIR", "-u", "TMPDIR"))
     server.start()
     assert "sasl: alice@TEST.ZK" in whoami(bench, f"localhost:{server.port}", "kerberos", realm.log_in("alice"))
