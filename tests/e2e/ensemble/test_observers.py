@@ -11,7 +11,7 @@ from harness.ensemble import NEVER, SHORT_LIMITS, Writer, freeze, log_bytes
 from harness.mounts import Mount
 from harness.operations import a_session_moves, digests_agree, everything, wipe, write
 from harness.servers import mntr
-from harness.waiting import NO_SERVER, holds_for, wait_for
+from harness.waiting import NO_SERVER, holds_for, wait_for, wait_for_reply
 
 # The last one is made an observer.
 ONLY_APACHE = ("apache",) * 3
@@ -117,7 +117,7 @@ def a_session_outlives_the_leader(ensemble, observer):
     leader.start()
     ensemble.wait_until_serving()
     assert ensemble.mode(observer) == "observer"
-    wait_for("the client is back", lambda: client.connected)
+    wait_for_reply(client)
     seen = []
     assert client.get("/held", watch=seen.append)[1].ephemeralOwner == session
     raw = ensemble.leader().raw()

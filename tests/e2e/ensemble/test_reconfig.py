@@ -26,7 +26,7 @@ from harness.members import CONFIG, Changing, everybody_has, join, leave, member
 from harness.ports import free_port
 from harness.scene import check, make_registers
 from harness.servers import LOOPBACK, SUPER, Server
-from harness.waiting import wait_for
+from harness.waiting import wait_for, wait_for_reply
 
 OURS, APACHE = "zkserver", "apache"
 # The last one leads first, and the newcomer joins. Apache's among themselves are the measure of what
@@ -125,6 +125,7 @@ def test_members_come_and_go_while_clients_write(bench, writing, nothing_new, ki
     in_c.stop()
     assert ensemble.expired_limits() == []
     ensemble.wait_until_applied()
+    wait_for_reply(admin)
     left = {f"/w/{name}" for name in admin.get_children("/w")}
     assert set(writer.acknowledged) <= left
     check(in_c.ops, ensemble.assert_equal_trees())

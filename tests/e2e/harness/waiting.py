@@ -56,6 +56,12 @@ def start_client(client):
         raise AssertionError(f"no connection within {TIMEOUT} s")
 
 
+def wait_for_reply(client):
+    """Waits until a kazoo client gets a reply again after its server has closed the connection. `connected` is no proof: it
+    stays true until kazoo has noticed the loss, and the next request then fails with ConnectionLoss."""
+    wait_for("kazoo gets a reply", lambda: client.sync_async("/").get(timeout=TIMEOUT), ignoring=NO_SERVER)
+
+
 def holds_for(seconds, condition, pause=0.02):
     """True if condition() stays true for that long. Only for "nothing more happens"."""
     deadline = time.monotonic() + seconds

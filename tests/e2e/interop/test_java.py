@@ -6,7 +6,7 @@ import pytest
 
 from harness.java import compile_java, java
 from harness.servers import QUICK_JVM
-from harness.waiting import wait_for
+from harness.waiting import wait_for, wait_for_reply
 
 pytestmark = pytest.mark.xdist_group("java")  # compiled once
 
@@ -47,7 +47,7 @@ def test_configuration_centre(bench, server, zk, classes):
     wait_for("it", lambda: program.log().endswith("changed: javapub, version 1\n"))
     server.kill9()
     server.start()
-    wait_for("kazoo is back", lambda: zk.connected)
+    wait_for_reply(zk)
     zk.set("/username", b"JavaPub")
     wait_for("it", lambda: program.log().endswith("changed: JavaPub, version 2\n"))
     program.terminate()

@@ -240,6 +240,7 @@ def test_identity_comes_back_with_the_connection_and_with_a_session(server, tap,
     assert mount.read("secret") == b"1"
     before = mount.session_id()
     tap.cut()
+    wait_for("it notices", lambda: mount.session()["state"] != "connected")
     tap.mend()
     bob.set("/secret", b"2")
     wait_for("connected again", lambda: mount.session()["state"] == "connected")

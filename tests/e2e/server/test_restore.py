@@ -7,7 +7,7 @@ import pytest
 from harness.admin import AdminPort
 from harness.bench import BROKEN_LINE
 from harness.servers import SUPER
-from harness.waiting import NO_SERVER, TIMEOUT, wait_for
+from harness.waiting import TIMEOUT, wait_for_reply
 from kazoo.protocol.states import KazooState
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
@@ -72,7 +72,7 @@ def test_clients_go_on_with_the_old_tree(ours, send, backup, bench):
     assert (status, answer["error"], answer["command"]) == (200, None, "restore")
     assert answer["last_zxid"] == (before >> 32) + 1 << 32
     assert is_lost.wait(TIMEOUT)
-    wait_for("a new session", lambda: zk.connected)
+    wait_for_reply(zk)
     assert set(zk.get_children("/")) == {"kept", "zookeeper"} and zk.get("/kept")[0] == b"old"
     zk.create("/after")
     assert ours.zxid() > answer["last_zxid"]
@@ -111,7 +111,8 @@ def test_who_may_not_and_what_is_no_snapshot(ours, send, backup, bench):
     zk.set_acls("/", [make_digest_acl("bob", "pw", all=True), *OPEN_ACL_UNSAFE])
     assert zk.exists("/a") and zk.client_state == "CONNECTED"
     assert send(path, "bob:pw")[0] == 200
-    wait_for("a new session", lambda: zk.connected and zk.get_acls("/")[0] == OPEN_ACL_UNSAFE, ignoring=NO_SERVER)
+    wait_for_reply(zk)
+    assert zk.get_acls("/")[0] == OPEN_ACL_UNSAFE
 
 
 def test_the_command_can_be_turned_off(ours, send, backup):
@@ -135,7 +136,7 @@ def test_a_disk_that_does_not_take_it(ours, send, backup, bench):
     bench.expect_log(r"cannot restore a snapshot into \S+: Is a directory")
     status, answer = send(path)
     assert status == 500 and answer["error"].endswith("the tree is what it was: Is a directory")
-    wait_for("the session", lambda: zk.connected)
+    wait_for_reply(zk)
     assert set(zk.get_children("/")) == {"a", "b", "zookeeper"}
 
 
