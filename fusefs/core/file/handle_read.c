@@ -135,6 +135,9 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
         handle_reset(h);
     }
     if (memfile_is(h->inode) && !h->value) {
+        if (h->cached.is_cached) {
+            h->inode->pages.reads++; /* the kernel has new pages: see page_cache_revert */
+        }
         *len = handle_size(h);
         return *len ? h->inode->memfile->buffer.data : "";
     }
