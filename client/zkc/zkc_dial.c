@@ -111,6 +111,7 @@ static void note_connected(struct zkc *z)
     d->is_trying = false;
     d->troubled_ms = d->logged_ms = 0;
     z->refusal.answers = 0;
+    zkc_discovery_discard_zxid(d->discovery);
     zkc_read_only_begin(&z->read_only_server);
     zkc_members_on_connected(z);
     zkc_rotation_note_connected(&d->rotation, clock_now_ms());

@@ -44,16 +44,16 @@ struct zkc_discovery {
     unsigned users;                 /* by lock: the owner, and each thread; the last one frees */
     void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
     void *owner;
-    struct security security;           /* owned; its threads may outlive the caller's options */
-    struct list servers;                /* by lock; owned; the given ones first */
-    bool is_seeking;                    /* by lock */
-    char writable[ADDRESS_BYTES];       /* by lock; "": none was found */
-    bool is_asking;                     /* by lock: for a zxid */
-    int64_t zxid;                       /* by lock; 0: no answer */
-    char *chroot;                       /* owned */
-    enum zkc_verification verification; /* by lock */
-    uint64_t verifications_ended;       /* by lock; a job of an earlier one is abandoned */
-    int verification_error;             /* by lock */
+    struct security security;     /* owned; its threads may outlive the caller's options */
+    struct list servers;          /* by lock; owned; the given ones first */
+    bool is_seeking;              /* by lock */
+    char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
+    enum { ZXID_IDLE, ZXID_ASKING, ZXID_OUTDATED } zxid_probe; /* by lock */
+    int64_t zxid;                                              /* by lock; 0: no answer */
+    char *chroot;                                              /* owned */
+    enum zkc_verification verification;                        /* by lock */
+    uint64_t verifications_ended; /* by lock; a job of an earlier one is abandoned */
+    int verification_error;       /* by lock */
 };
 
 static void leave_locked(struct zkc_discovery *s)
@@ -506,8 +506,10 @@ static void *ask_zxid(void *arg)
     int err = zkc_probe_zxid(&e.address, &e.plan, &zxid);
     end_probe(&e);
     pthread_mutex_lock(&e.discovery->lock);
-    e.discovery->is_asking = false;
-    e.discovery->zxid = err ? 0 : zxid;
+    if (!err && e.discovery->zxid_probe == ZXID_ASKING) {
+        e.discovery->zxid = zxid;
+    }
+    e.discovery->zxid_probe = ZXID_IDLE;
     report(e.discovery);
     return NULL;
 }
@@ -516,7 +518,19 @@ void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *add
                               const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    s->is_asking = s->is_asking || start_probe(s, ask_zxid, address, NULL, security, tls);
+    if (s->zxid_probe == ZXID_IDLE && start_probe(s, ask_zxid, address, NULL, security, tls)) {
+        s->zxid_probe = ZXID_ASKING;
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+void zkc_discovery_discard_zxid(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->zxid = 0;
+    if (s->zxid_probe == ZXID_ASKING) {
+        s->zxid_probe = ZXID_OUTDATED;
+    }
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -66,6 +66,8 @@ bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES
 /* Starts zkc_probe_zxid with the current credentials. One probe at a time. */
 void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *address,
                               const struct security *security, struct tls_context *tls);
+/* Call on each connection: the mount may now see later changes than an earlier probe. */
+void zkc_discovery_discard_zxid(struct zkc_discovery *s);
 /* Its result, once; 0: none. */
 int64_t zkc_discovery_take_zxid(struct zkc_discovery *s);
 
