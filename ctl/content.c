@@ -28,7 +28,9 @@ static struct content_entry *add_entry(struct content *c, const char *path, mode
     if ((c->count & (c->count - 1)) == 0) {
         c->entries = xrealloc(c->entries, (c->count + 1) * 2 * sizeof(*c->entries));
     }
-    c->entries[c->count] = (struct content_entry){ xstrdup(path), mode, group, BUF_EMPTY };
+    c->entries[c->count] = (struct content_entry){
+        .path = xstrdup(path), .mode = mode, .allowed = mode & 0777, .group = group
+    };
     return &c->entries[c->count++];
 }
 
@@ -38,6 +40,7 @@ static void cut_entries(struct content *c, size_t count)
         struct content_entry *last = &c->entries[--c->count];
         c->bytes -= buf_readable(&last->bytes);
         free(last->path);
+        free(last->origin);
         buf_fini(&last->bytes);
     }
 }
@@ -79,6 +82,7 @@ static int read_file(struct content *c, const char *real, const char *path, cons
         return -errno;
     }
     struct content_entry *e = add_entry(c, path, st->st_mode, st->st_gid);
+    e->origin = xstrdup(real);
     int err = files_read(fd, &e->bytes, BYTES_MAX - c->bytes);
     c->bytes += buf_readable(&e->bytes);
     close(fd);
@@ -99,7 +103,7 @@ static int read_node(struct content *c, const char *real, const char *path, stru
     if (!S_ISDIR(st.st_mode)) {
         return S_ISREG(st.st_mode) ? read_file(c, real, path, &st, m && depth > 0) : -EINVAL;
     }
-    add_entry(c, path, st.st_mode, st.st_gid);
+    add_entry(c, path, st.st_mode, st.st_gid)->origin = xstrdup(real);
     struct dirent **names = NULL;
     int err = m ? monitor_add(m, real, NULL) : 0;
     int count = err ? 0 : scandir(real, &names, is_listed, alphasort);
@@ -180,11 +184,58 @@ int content_read_watched(struct content *out, const char *path, struct monitor *
     return err ? err : check_still_there(out, path, &before);
 }
 
+static bool is_readable_by_any_client(const char *path)
+{
+    static const char world[] = "world:anyone:";
+    char acl[XATTR_SIZE_MAX + 1];
+    ssize_t len = getxattr(path, "user.zk.acl", acl, XATTR_SIZE_MAX);
+    acl[len < 0 ? 0 : len] = '\0';
+    char *rest = acl;
+    for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+        if (strncmp(line, world, strlen(world)) == 0 && strchr(line + strlen(world), 'r')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void restrict_entry(struct content_entry *e)
+{
+    struct stat own;
+    struct stat above;
+    if (stat(e->origin, &own) != 0 || !is_readable_by_any_client(e->origin)) {
+        e->allowed &= S_IRWXU;
+        return;
+    }
+    char *dir = xstrdup(e->origin);
+    for (char *slash; (slash = strrchr(dir, '/')) != NULL;) {
+        slash[slash == dir] = '\0';
+        if (stat(dir, &above) != 0 || above.st_dev != own.st_dev) {
+            break;
+        }
+        if (!(above.st_mode & S_IXOTH)) {
+            bool admits_group = (above.st_mode & S_IXGRP) && above.st_gid == e->group;
+            e->allowed &= admits_group ? S_IRWXU | S_IRWXG : S_IRWXU;
+        }
+        if (slash == dir) {
+            break;
+        }
+    }
+    free(dir);
+}
+
+void content_restrict(struct content *c)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        restrict_entry(&c->entries[i]);
+    }
+}
+
 void content_derive(struct content *out, struct buf *take_bytes, const struct content *source)
 {
     mode_t mode = S_IFREG | 0644;
     for (size_t i = 0; i < source->count; i++) {
-        if (!(source->entries[i].mode & S_IROTH)) {
+        if (!(source->entries[i].allowed & S_IROTH)) {
             mode = S_IFREG | 0600;
         }
     }
@@ -230,6 +281,16 @@ bool content_equals(const struct content *a, const struct content *b)
     return a->count == b->count;
 }
 
+bool content_is_wider(const struct content *copy, const struct content *source)
+{
+    for (size_t i = 0; i < copy->count && content_is_directory(copy); i++) {
+        if (copy->entries[i].mode & ~source->entries[i].allowed & S_IROTH) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- writing ----------------------------------------------------------------------------------------------------------- */
 
 static int copy_permissions(int fd, const char *like, const struct stat *st)
@@ -255,11 +316,15 @@ static int set_permissions(int fd, const struct content_entry *e, const char *li
 {
     struct stat st;
     if (stat(like, &st) == 0 && S_ISDIR(st.st_mode) == S_ISDIR(e->mode)) {
+        if (e->path[0] || S_ISDIR(e->mode)) {
+            st.st_mode &=
+                e->allowed | ~(mode_t)(st.st_gid == getegid() ? S_IRWXG | S_IRWXO : S_IRWXO);
+        }
         return copy_permissions(fd, like, &st);
     }
     mode_t mask = umask(0);
     umask(mask);
-    mode_t mode = (e->mode & 0777 & ~mask) | (S_ISDIR(e->mode) ? S_IRWXU : S_IRUSR);
+    mode_t mode = (e->allowed & ~mask) | (S_ISDIR(e->mode) ? S_IRWXU : S_IRUSR);
     mode_t of_group_only = mode & S_IRWXG & ~(mode << 3);
     if (of_group_only && fchown(fd, (uid_t)-1, e->group) != 0) {
         mode &= ~of_group_only;

@@ -13,8 +13,10 @@
 struct monitor;
 
 struct content_entry {
-    char *path; /* "" for the top, else "/a/b" */
+    char *path;   /* "" for the top, else "/a/b" */
+    char *origin; /* the path that it was read from; NULL: none */
     mode_t mode;
+    mode_t allowed; /* the permissions that a copy may have */
     gid_t group;
     struct buf bytes;
 };
@@ -31,6 +33,9 @@ struct content {
 int content_read_watched(struct content *out, const char *path, struct monitor *m);
 /* Reads a local file or directory. */
 int content_read(struct content *out, const char *path);
+/* Narrows allowed to what the mount and the ensemble let a user read: the mode shows neither the directories above a file nor
+ * its ACL. Costs a round trip per entry. What is unknown becomes private. */
+void content_restrict(struct content *c);
 /* Makes a file of the bytes. Every user may read it only if that holds for all of source. */
 void content_derive(struct content *out, struct buf *take_bytes, const struct content *source);
 void content_free(struct content *c);
@@ -39,9 +44,11 @@ bool content_is_directory(const struct content *c);
 /* Covers names and bytes, and no modes: those differ between mounts. */
 uint64_t content_hash(const struct content *c);
 bool content_equals(const struct content *a, const struct content *b);
+/* Whether an entry of a directory's copy is readable by others, although its source is not. Both must be equal. */
+bool content_is_wider(const struct content *copy, const struct content *source);
 
 /* Creates path, which must not exist. Each file gets the mode, owner and ACL of its counterpart in like, or else its own mode.
- * With like the files are also synced; NULL is for a temporary copy. */
+ * In a directory it loses what allowed does not give to others, or to the default group. With like the files are also synced; NULL is for a temporary copy. */
 int content_write(const struct content *c, const char *path, const char *like);
 /* rm -rf, which follows no link and leaves no file system. */
 void content_remove(const char *path);

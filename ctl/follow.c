@@ -109,6 +109,9 @@ static int prepare(struct follower *f)
 {
     const struct ctl_options *o = f->o;
     discard_copies(f);
+    if (o->to && (!target_exists(&f->target) || (content_is_directory(&f->source) && !o->render))) {
+        content_restrict(&f->source);
+    }
     if (content_is_directory(&f->source) && (o->render || !o->to)) {
         int err = copy_source(f);
         if (err) {
@@ -261,7 +264,8 @@ static int read_source(struct follower *f, bool *is_new)
     }
     monitor_end(&f->monitor);
     *is_new =
-        !err && (strcmp(version, f->report.version) != 0 || !content_equals(&source, &f->source));
+        !err && (strcmp(version, f->report.version) != 0 || !content_equals(&source, &f->source) ||
+                 content_is_wider(&f->source, &source));
     if (*is_new) {
         content_free(&f->source);
         f->source = source;

@@ -143,7 +143,7 @@ int group_check_turns(const struct group *g, struct monitor *m, struct report *o
     char own[16];
     snprintf(own, sizeof(own), "/%d", g->turn_number);
     int err = content_read_watched(&turns, g->turns, m);
-    for (size_t i = 1; i < turns.count && !err && outcome->state != REPORT_HELD; i++) {
+    for (size_t i = 1; i < turns.count && !err && outcome->state == REPORT_PENDING; i++) {
         const struct content_entry *e = &turns.entries[i];
         struct report turn;
         report_parse(&turn, buf_head(&e->bytes), buf_readable(&e->bytes));

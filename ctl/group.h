@@ -41,7 +41,7 @@ int group_publish(struct group *g, const struct report *report);
 
 /* Waits for a turn. Afterwards the mount shows all that the hosts before have seen. */
 int group_take_turn(struct group *g);
-/* Sets outcome to REPORT_HELD if a turn forbids its version. Watches the turns. */
+/* Settles the pending outcome if a turn forbids its version. Watches the turns. */
 int group_check_turns(const struct group *g, struct monitor *m, struct report *outcome);
 /* Records that this host begins to install. Fails if the turn's lock is lost. */
 int group_begin_turn(struct group *g, const struct report *running);

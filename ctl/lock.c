@@ -3,11 +3,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/xalloc.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/say.h"
@@ -16,11 +19,44 @@
 
 enum { LEADER_TRIES = 20, LEADER_RETRY_MS = 50 };
 
-/* A missing lock is created as a directory, the form that kazoo and Curator share. Returns the descriptor or -errno. */
-static int open_lock(const char *path, bool must_be_directory)
+/* -EBUSY if a host holds or awaits the lock of a file with this name, which may have been removed or become a directory. */
+static int check_no_file_lock(const char *path)
 {
-    int err = files_make_directory(path);
-    if (err == -ENOTDIR && !must_be_directory) {
+    char *real = realpath(path, NULL);
+    const char *whole = real ? real : path;
+    const char *name = strrchr(whole, '/') ? strrchr(whole, '/') + 1 : whole;
+    char *queue = xasprintf("%.*s.zklock.%s", (int)(name - whole), whole, name);
+    int64_t entries = 0;
+    int err = files_read_number(queue, "numChildren", &entries);
+    free(queue);
+    free(real);
+    if (err == -ENOENT || files_is_permanent(err)) {
+        return 0;
+    }
+    return entries > 0 ? -EBUSY : err;
+}
+
+/* A file and a directory of one name have separate queues. Each holder enters its own and then looks at the other, so at most
+ * one goes on. A directory's queue is its children, so a file that is still a file has no rival. */
+static int check_other_queue(const char *path, bool is_file)
+{
+    int64_t children = 0;
+    if (!is_file) {
+        return check_no_file_lock(path);
+    }
+    int err = files_read_number(path, "numChildren", &children);
+    return children > 0 || err == -ENOENT ? -EBUSY : err;
+}
+
+/* A missing lock is created as a directory, the form that kazoo and Curator share. Returns the descriptor or -errno. */
+static int open_lock(const char *path, bool must_be_directory, bool *is_file)
+{
+    int err = access(path, F_OK) == 0 ? 0 : check_no_file_lock(path);
+    if (!err) {
+        err = files_make_directory(path);
+    }
+    *is_file = err == -ENOTDIR && !must_be_directory;
+    if (*is_file) {
         int fd = open(path, O_RDONLY | O_CLOEXEC);
         return fd < 0 ? -errno : fd;
     }
@@ -48,8 +84,12 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
                      struct supervisor_result *result)
 {
     bool is_named = o->name || o->campaign;
-    int lock = open_lock(o->path, is_named);
+    bool is_file;
+    int lock = open_lock(o->path, is_named, &is_file);
     int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, deadline_ms);
+    if (!err) {
+        err = check_other_queue(o->path, is_file);
+    }
     if (!err) {
         const struct supervisor_job job = {
             .lock = lock, .path = o->path, .argv = o->command, .input = -1, .timeout_ms = CTL_NEVER
@@ -82,7 +122,9 @@ int ctl_lock(const struct ctl_options *o)
         }
         if (!err) {
             deadline_ms = signals_after(wait_ms);
-        } else if (err == -EWOULDBLOCK) {
+        } else if (err == -EBUSY && clock_boot_ms() < deadline_ms) {
+            signals_sleep(signals_earlier(deadline_ms, signals_after(CTL_RETRY_MS)));
+        } else if (err == -EWOULDBLOCK || err == -EBUSY) {
             say("%s is locked", o->path);
             return CTL_EXIT_TIMEOUT;
         } else {

@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,12 +33,15 @@ enum { ITEM_BYTES_MAX = 255 * 4096 };
 
 /* ---- enqueue ----------------------------------------------------------------------------------------------------------- */
 
-static int read_item(const char *file, struct buf *out)
+/* Also finds the mode that the item may have. */
+static int read_item(const char *file, struct buf *out, mode_t *mode)
 {
+    struct stat st;
     bool is_input = strcmp(file, "-") == 0;
     int fd = is_input ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
     int err = fd < 0 ? -errno : files_read(fd, out, ITEM_BYTES_MAX);
     const char *name = is_input ? "standard input" : file;
+    *mode = !err && !is_input && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? st.st_mode : 0666;
     files_close(fd);
     if (err == -EFBIG) {
         say("cannot enqueue %s: an item has at most %d bytes", name, ITEM_BYTES_MAX);
@@ -49,11 +53,14 @@ static int read_item(const char *file, struct buf *out)
     return err || buf_readable(out) == 0 ? CTL_EXIT_FAILED : 0;
 }
 
-static int append_item(const char *queue, const struct buf *item)
+static int append_item(const char *queue, const struct buf *item, mode_t mode)
 {
     char name[64];
     int err = files_make_directory(queue);
+    mode_t mask = umask(0);
+    umask(mask | (~mode & 077));
     int fd = err ? err : files_create_znode(queue, "sequential", "item-", item);
+    umask(mask);
     if (fd == -EIO || fd == -ETIMEDOUT) {
         say("the ensemble did not answer; %s may or may not have the item", queue);
         return CTL_EXIT_UNAVAILABLE;
@@ -74,11 +81,12 @@ int ctl_enqueue(const struct ctl_options *o)
     int status = 0;
     for (int i = 1; !status && (i == 1 || i < o->operand_count); i++) {
         struct buf item = BUF_EMPTY;
-        status = read_item(i < o->operand_count ? o->operands[i] : "-", &item);
+        mode_t mode;
+        status = read_item(i < o->operand_count ? o->operands[i] : "-", &item, &mode);
         if (signals_stop()) {
             status = CTL_EXIT_SIGNAL + signals_stop();
         } else if (!status) {
-            status = append_item(o->path, &item);
+            status = append_item(o->path, &item, mode);
         }
         buf_fini(&item);
     }
@@ -106,7 +114,7 @@ static int claim(struct item *item)
 {
     struct stat opened;
     struct stat named;
-    int64_t created = 0;
+    int64_t written = 0;
     item->fd = open(item->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (item->fd < 0 || fstat(item->fd, &opened) != 0) {
         return errno == ELOOP || errno == ESTALE ? -ENOENT : -errno;
@@ -124,7 +132,7 @@ static int claim(struct item *item)
     if (named.st_ino != opened.st_ino) {
         return -EWOULDBLOCK;
     }
-    err = files_read_number(item->path, "czxid", &created);
+    err = files_read_number(item->path, "mzxid", &written);
     if (!err) {
         err = files_read(item->fd, &item->bytes, CHILD_OUTPUT_BYTES_MAX);
     }
@@ -132,12 +140,12 @@ static int claim(struct item *item)
         err = files_read_report(item->record, &item->report);
     }
     char version[REPORT_VERSION_BYTES];
-    snprintf(version, sizeof(version), "0x%" PRIx64, (uint64_t)created);
+    snprintf(version, sizeof(version), "0x%" PRIx64, (uint64_t)written);
     if (!err && item->report.state == REPORT_UNKNOWN) {
         say_cannot("understand", item->record, -EBADMSG);
         return -EWOULDBLOCK;
     }
-    if (strcmp(item->report.version, version) != 0) { /* of an earlier item with this name */
+    if (strcmp(item->report.version, version) != 0) { /* of earlier bytes under this name */
         item->report = (struct report){ .state = REPORT_PENDING };
         memcpy(item->report.version, version, sizeof(version));
     } else if (item->report.state == REPORT_RUNNING) {
@@ -152,6 +160,59 @@ static int check_claim(const struct item *item)
 {
     char byte;
     return pread(item->fd, &byte, 1, 0) < 0 ? -errno : 0;
+}
+
+/* -ESTALE: a producer has put other bytes under the name. */
+static int check_bytes(const struct item *item, const char *path)
+{
+    struct buf present = BUF_EMPTY;
+    int err = files_read_path(path, &present);
+    if (!err && (present.len != item->bytes.len ||
+                 memcmp(present.data, item->bytes.data, present.len) != 0)) {
+        err = -ESTALE;
+    }
+    buf_fini(&present);
+    return err;
+}
+
+/* Returns .NAME.done to the queue, unless a newer item has replaced it there. */
+static void put_back(const char *queue, const char *name)
+{
+    char *from = xasprintf("%s/.%s.done", queue, name);
+    char *to = xasprintf("%s/%s", queue, name);
+    if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) != 0 && errno == EEXIST) {
+        unlink(from);
+    }
+    free(to);
+    free(from);
+}
+
+/* unlink would also delete bytes that a producer has just put under the name, so the file is renamed and then compared. That is
+ * needless for the names of enqueue, which are never used again, and impossible for an ephemeral. */
+static int remove_item(const char *queue, const struct item *item)
+{
+    int err = check_bytes(item, item->path);
+    if (err) {
+        return err;
+    }
+    char *done = xasprintf("%s/.%s.done", queue, item->name);
+    const char *path = item->path;
+    if (fnmatch("item-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]", item->name, 0) != 0) {
+        if (rename(item->path, done) == 0) {
+            path = done;
+            err = check_bytes(item, done);
+        } else if (!files_is_permanent(-errno) && errno != EXDEV) {
+            err = -errno;
+        }
+    }
+    if (!err && unlink(path) != 0) {
+        err = -errno;
+    }
+    if (err == -ESTALE && path == done) {
+        put_back(queue, item->name);
+    }
+    free(done);
+    return err;
 }
 
 static int set_aside(const struct ctl_options *o, struct item *item)
@@ -229,7 +290,10 @@ static int handle(const struct ctl_options *o, struct item *item)
 {
     int err = 0;
     while (!err && item->report.state != REPORT_APPLIED && !signals_stop()) {
-        err = check_claim(item);
+        err = check_bytes(item, item->path);
+        if (!err) {
+            err = check_claim(item);
+        }
         if (!err && item->report.attempts >= o->attempts) {
             return set_aside(o, item);
         }
@@ -244,20 +308,15 @@ static int handle(const struct ctl_options *o, struct item *item)
             signals_sleep(signals_after(o->delay_ms));
         }
     }
-    if (item->report.state != REPORT_APPLIED) {
+    if (item->report.state == REPORT_APPLIED) {
+        err = remove_item(o->path, item);
+    } else if (err != -ENOENT && err != -ESTALE) {
         return err;
     }
-    /* The name must still be this item's: a producer may have replaced it, or written new bytes. */
-    struct buf present = BUF_EMPTY;
-    err = files_read_path(item->path, &present);
-    if (!err && present.len == item->bytes.len &&
-        memcmp(present.data, item->bytes.data, present.len) == 0 && unlink(item->path) != 0) {
-        err = -errno;
-    }
-    if (!err || err == -ENOENT) {
+    if (!err || err == -ENOENT || err == -ESTALE) {
         unlink(item->record);
+        err = 0; /* the next pass finds a replacement */
     }
-    buf_fini(&present);
     return err;
 }
 
@@ -286,7 +345,24 @@ static int consume_item(const struct ctl_options *o, const char *name, bool is_p
 
 static int is_item_name(const struct dirent *e)
 {
-    return e->d_name[0] != '.' && e->d_type != DT_DIR;
+    return (e->d_name[0] != '.' || fnmatch(".?*.done", e->d_name, 0) == 0) && e->d_type != DT_DIR;
+}
+
+/* A live consumer keeps .NAME.done for a moment. One that stays was left by a dead one, and may not have been handled. */
+static int recover_done(const char *queue, const char *done, bool is_probing)
+{
+    struct stat before;
+    struct stat after;
+    char *path = xasprintf("%s/%s", queue, done);
+    char *name = xstrndup(done + 1, strlen(done) - strlen("..done"));
+    int err = stat(path, &before) == 0 ? -EWOULDBLOCK : -errno;
+    if (err == -EWOULDBLOCK && is_probing && signals_sleep(signals_after(CTL_RETRY_MS)) &&
+        stat(path, &after) == 0 && after.st_ino == before.st_ino) {
+        put_back(queue, name);
+    }
+    free(name);
+    free(path);
+    return err;
 }
 
 struct pass {
@@ -313,8 +389,11 @@ static int consume_listed(const struct ctl_options *o, struct pass *pass, int64_
     bool is_reachable = true;
     for (int i = 0; i < count; i++) {
         struct dirent *entry = names[i];
-        int err = signals_stop() || !is_reachable ? -EWOULDBLOCK
-                                                  : consume_item(o, entry->d_name, i < probed);
+        int err = -EWOULDBLOCK;
+        if (!signals_stop() && is_reachable) {
+            err = entry->d_name[0] == '.' ? recover_done(o->path, entry->d_name, i < probed)
+                                          : consume_item(o, entry->d_name, i < probed);
+        }
         pass->has_consumed = pass->has_consumed || !err;
         if (files_is_permanent(err)) {
             pass->permanent = err;

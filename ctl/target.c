@@ -68,7 +68,8 @@ bool target_exists(const struct target *t)
 bool target_has(const struct target *t, const struct content *c)
 {
     struct content installed;
-    bool has = content_read(&installed, t->path) == 0 && content_equals(&installed, c);
+    bool has = content_read(&installed, t->path) == 0 && content_equals(&installed, c) &&
+               !content_is_wider(&installed, c);
     content_free(&installed);
     return has && !exists(t->unverified);
 }

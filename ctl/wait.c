@@ -21,7 +21,7 @@ enum { PROGRESS_MS = 250 };
 
 struct tally {
     int hosts, applied, pending;
-    bool has_absent_failure;
+
     struct buf lines;
 };
 
@@ -67,7 +67,7 @@ static enum report_state state_of_host(const struct content *hosts, const char *
     return REPORT_NONE;
 }
 
-/* A host that the version took down has no entry any more, and its error is lost if it has restarted. Its turn remains. */
+/* A host that the version took down has no entry any more. Its turn remains. */
 static void count_turns(struct tally *t, const struct content *turns, const struct content *hosts,
                         const char *version)
 {
@@ -80,10 +80,10 @@ static void count_turns(struct tally *t, const struct content *turns, const stru
             continue;
         }
         enum report_state own = state_of_host(hosts, turn.host, version);
-        if (own == REPORT_NONE || own == REPORT_HELD) {
+        if (own == REPORT_NONE) {
             add_line(t, turn.host, REPORT_FAILED,
                      state == REPORT_FAILED ? turn.message : "it did not finish its turn");
-            t->has_absent_failure = true;
+            t->hosts++;
         }
     }
 }
@@ -149,7 +149,7 @@ static int conclude(const struct ctl_options *o, const struct tally *t)
     if (signals_stop()) {
         return CTL_EXIT_SIGNAL + signals_stop();
     }
-    if (t->applied + t->pending < t->hosts || t->has_absent_failure) {
+    if (t->applied + t->pending < t->hosts) {
         say("%d of %d hosts have applied %s; change it, or repeat with --retry", t->applied,
             t->hosts, o->path);
         return CTL_EXIT_FAILED;
@@ -178,7 +178,7 @@ static int await_hosts(const struct ctl_options *o, const struct group *g, struc
         if (is_stale) {
             unreadable = look(o, g, m, &t, &err);
         }
-        bool has_failure = t.applied < t.hosts || t.has_absent_failure;
+        bool has_failure = t.applied < t.hosts;
         bool is_settled = t.pending == 0 && (t.hosts >= o->hosts || has_failure);
         if (unreadable ? err == -ENOENT || files_is_permanent(err) : is_settled) {
             break;

@@ -106,12 +106,16 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
                           struct report *outcome)
 {
     bool is_same = strcmp(turn->version, version) == 0;
+    bool is_own = strcmp(turn->host, outcome->host) == 0;
     if (turn->state == REPORT_UNKNOWN) {
         report_set(outcome, REPORT_HELD, "a turn file of the group has an unknown format");
+    } else if (is_same && turn->state == REPORT_FAILED && is_own) {
+        report_set(outcome, REPORT_FAILED, "%s", turn->message);
     } else if (is_same && turn->state == REPORT_FAILED) {
         report_set(outcome, REPORT_HELD, "this version failed on %s", turn->host);
     } else if (is_same && turn->state == REPORT_RUNNING && is_vacant) {
-        report_set(outcome, REPORT_HELD, "%s did not finish its turn", turn->host);
+        report_set(outcome, is_own ? REPORT_FAILED : REPORT_HELD, "%s did not finish its turn",
+                   turn->host);
     } else {
         return false;
     }

@@ -51,7 +51,8 @@ void report_set(struct report *r, enum report_state state, const char *format, .
 void report_format(const struct report *r, struct buf *out);
 void report_parse(struct report *r, const void *bytes, size_t len);
 
-/* Whether a turn's file forbids the version; if so, outcome is set to REPORT_HELD with the reason. is_vacant: no host holds the
+/* Whether a turn's file forbids the version; if so, outcome is set to REPORT_HELD with the reason, or to REPORT_FAILED if the
+ * turn was its own host's. is_vacant: no host holds the
  * turn's lock. A host keeps that lock until it has replaced REPORT_RUNNING, so such a report in a vacant turn is a failure. */
 bool report_holds_version(const struct report *turn, bool is_vacant, const char *version,
                           struct report *outcome);

@@ -173,7 +173,7 @@ def test_host_that_dies_in_its_turn_halts_the_rollout_and_recovers(ctl, mount):
     followers[victim].kill9()
     status, states, text = wait(ctl, mount)
     assert (status, states) == (1, ["failed", "held", "held"]) and f"{victim} did not finish its turn" in text
-    await_log(start(victim), "held")
+    await_log(start(victim), f"failed: {victim} did not finish its turn")
     assert ctl.lines("reloads")[3:] == [f"{victim} hang", f"{victim} good"]
 
 
@@ -191,3 +191,24 @@ def test_idle_follower_makes_no_request_and_does_not_wake(ctl, mount):
         return holds_for(1.2, lambda: activity() == before, pause=0.2)
 
     wait_for("it is idle for longer than its retry period", is_idle)
+
+
+def test_copy_is_no_more_readable_than_its_source(bench, ctl, new_mount):
+    mount = new_mount(options=["posix"])
+    (mount / "private").mkdir(0o700)
+    (mount / "d").mkdir()
+    for name in ("private/file", "d/public", "d/guarded"):
+        mount.write(name, b"x")
+    (mount / "d/link").symlink_to("../private/file")
+    os.setxattr(mount / "d/guarded", "user.zk.acl", b"ip:127.0.0.1:cdrwa")
+
+    def mode(name):
+        return bench.path(name).stat().st_mode & 0o777
+
+    follower = ctl.start("follow", mount / "d", "--to", "d")
+    await_log(follower, "applied")
+    await_log(ctl.start("follow", mount / "private/file", "--to", "file"), "applied")
+    await_log(ctl.start("follow", mount / "d/guarded", "--to", "rendered", "--render", "cat"), "applied")
+    assert [mode(name) for name in ("d/public", "d/guarded", "d/link", "file", "rendered")] == [0o644, *[0o600] * 4]
+    (mount / "d/public").chmod(0o600)
+    wait_for("the chmod arrives", lambda: mode("d/public") == 0o600)

@@ -80,8 +80,8 @@ def test_leader_campaigns_again_after_a_loss(bench, ctl, mount, zk):
     bench.expect_log(" WARN +lock lost")
     leader = ctl.start("lock", mount / "e", "--campaign", "--", "sh", "-c", "echo leads >>log; exec sleep 1000")
     ctl.await_lines("log", ["leads"])
-    for name in set(zk.get_children("/e")) - {"leader"}:
-        zk.delete(f"/e/{name}")
+    (entry,) = [name for name in zk.get_children("/e") if "__lock__" in name]
+    zk.delete(f"/e/{entry}")
     ctl.await_lines("log", ["leads", "leads"])
     await_log(leader, "lost the lock")
 
@@ -107,3 +107,16 @@ def test_barrier_can_be_reused_and_ignores_the_dead(bench, ctl, mount):
     assert [member.wait() for member in members] == [0, 0, 0]
     assert ctl.lines("log") == sorted("1234" * 3)
     assert os.listdir(path) == [] and not bench.path("early").exists()
+
+
+@pytest.mark.parametrize("change", ["removed", "directory"])
+def test_lock_of_a_file_holds_when_its_name_changes_kind(ctl, new_mount, zk, change):
+    here, there = new_mount("here"), new_mount("there")
+    here.write("l", b"x")
+    holder = ctl.start("lock", here / "l", "--", "sh", "-c", "echo $$ >pid; exec sleep 1000")
+    await_pid(ctl)
+    zk.delete("/l") if change == "removed" else zk.create("/l/child")
+    there.sync()
+    assert ctl.run("lock", there / "l", "--nonblock", "--", "true").returncode == 75
+    holder.terminate()
+    assert ctl.run("lock", there / "l", "--", "true").returncode == 0

@@ -53,3 +53,21 @@ def test_stop_lets_the_attempt_finish(bench, ctl, mount):
     bench.path("go").touch()
     assert consumer.wait() == 0
     assert os.listdir(mount / "q") == second
+
+
+def test_new_bytes_under_an_items_name_are_a_new_item(ctl, mount):
+    (mount / "q").mkdir()
+    mount.write("q/job", b"fails\n")
+    mount.write("q/.orphan.done", b"orphan\n")
+    handler = f"""read item; echo $item $ZKFS_ATTEMPT >>log
+        case $item in fails) echo succeeds >{mount / 'q/job'}; exit 1;; succeeds) echo last >{mount / 'q/job'};; esac"""
+    assert ctl.run("consume", mount / "q", "--until-empty", "--attempts", 1, "--", "sh", "-c", handler).returncode == 0
+    assert sorted(ctl.lines("log")) == ["fails 1", "last 1", "orphan 1", "succeeds 1"]
+    assert os.listdir(mount / "q") == []
+
+
+def test_item_is_as_private_as_its_file(bench, ctl, new_mount):
+    mount = new_mount(options=["posix"])
+    bench.sh("umask 077; echo secret >file")
+    name = ctl.run("enqueue", mount / "q", "file").stdout.strip()
+    assert (mount / "q" / name).stat().st_mode & 0o777 == 0o600

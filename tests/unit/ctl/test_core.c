@@ -77,7 +77,7 @@ static void test_long_message_is_cut_between_characters(void **state)
 static bool holds(const char *text, bool is_vacant)
 {
     struct report turn = parse(text);
-    struct report outcome = { .state = REPORT_PENDING };
+    struct report outcome = { .state = REPORT_PENDING, .host = "other" };
     bool result = report_holds_version(&turn, is_vacant, "v", &outcome);
     assert_int_equal(outcome.state, result ? REPORT_HELD : REPORT_PENDING);
     return result;
