@@ -178,6 +178,7 @@ static void send_barrier(struct core *core)
         b->has_barrier = true;
         b->has_sent_urgent = false;
         list_move_all(&b->waiters, &b->covered);
+        fetch_relist_now(core);
         zk_request_exists(core, "/", ZKC_PATIENT, on_barrier, core);
     }
 }

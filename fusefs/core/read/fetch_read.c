@@ -144,10 +144,26 @@ void fetch_request_perms(struct fetch_read *r)
 
 static void on_children_due(void *arg, bool is_due)
 {
-    if (is_due) {
-        fetch_request_children(arg);
+    struct fetch_read *r = arg;
+    bool is_replaced = list_is_empty(&r->link); /* by fetch_relist_now */
+    list_remove(&r->link);
+    if (is_due && !is_replaced) {
+        fetch_request_children(r);
     } else {
-        end_read(arg);
+        end_read(r);
+    }
+}
+
+void fetch_relist_now(struct core *core)
+{
+    list_for_each_safe (l, next, &core->refetch.relists) {
+        const struct fetch_read *delayed = list_entry(l, struct fetch_read, link);
+        if (delayed->inode->dir.has_negative_entries) {
+            struct fetch_read *r = fetch_read_new(core, delayed->inode, NULL);
+            r->is_by_delta = delayed->is_by_delta;
+            list_remove(l);
+            fetch_request_children(r);
+        }
     }
 }
 
@@ -182,8 +198,9 @@ struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
         fetch_request_perms(planned_read_new(core, inode, plan, batch));
     }
     if (plan->children && plan->children_delay_ms > 0) {
-        zk_request_defer_read(core, plan->children_delay_ms, on_children_due,
-                              planned_read_new(core, inode, plan, batch));
+        struct fetch_read *r = planned_read_new(core, inode, plan, batch);
+        list_push_back(&core->refetch.relists, &r->link);
+        zk_request_defer_read(core, plan->children_delay_ms, on_children_due, r);
     } else if (plan->children) {
         fetch_request_children(planned_read_new(core, inode, plan, batch));
     }

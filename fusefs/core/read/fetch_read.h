@@ -16,6 +16,7 @@
 
 #include <zookeeper/zookeeper.h>
 
+#include "common/list.h"
 #include "fusefs/core/read/wait_queue.h"
 
 struct core;
@@ -32,6 +33,7 @@ struct fetch_batch {
 };
 
 struct fetch_read {
+    struct list link; /* in core->refetch.relists, while it is delayed */
     struct core *core;
     struct inode *inode;       /* referenced, so that the node is not forgotten meanwhile */
     char *path;                /* owned; what was asked for, whatever has become of the inode */
@@ -76,6 +78,9 @@ void fetch_request_perms(struct fetch_read *r);
 /* Asks for the reads that are due, as part of the batch or in the background. Returns that of the value, or NULL. */
 struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
                                  const struct refresh_plan *plan, struct fetch_batch *batch);
+
+/* Sends the delayed listings of directories in which the kernel may cache a new name as absent. */
+void fetch_relist_now(struct core *core);
 
 /* Asks for what ls -l needs of a node: its Stat if wants_stat, and its ACL unless that is known. */
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch);

@@ -20,6 +20,7 @@ void refetch_init(struct refetch *r)
 {
     list_init(&r->now);
     list_init(&r->later);
+    list_init(&r->relists);
     list_init(&r->to_arm);
     list_init(&r->arming);
 }
@@ -179,6 +180,7 @@ void refetch_own_now(struct core *core)
 {
     watch_again(core, &core->refetch.now);
     watch_again(core, &core->refetch.later);
+    fetch_relist_now(core);
 }
 
 static void on_own_pause(void *arg, bool is_due)

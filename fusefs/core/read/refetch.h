@@ -30,6 +30,7 @@ struct refetch {
     /* struct inode, to be watched again at the end of a step in which there is a server. */
     struct list now;
     struct list later; /* struct inode, to be watched again after a pause */
+    struct list relists; /* struct fetch_read, of listings that are delayed */
     bool is_timed;     /* a timer runs for that pause */
     /* struct inode, referenced: directories to be armed at the next connection. */
     struct list to_arm;
@@ -77,7 +78,7 @@ void refetch_note_unarmed(struct core *core, struct inode *dir);
 
 /* Reads what the first two have noted, but for what waits for a pause. For the end of each step. */
 void refetch_own(struct core *core);
-/* Reads what waits for a pause, too. What others have changed in those files is known before the caller's next answer. */
+/* Reads what waits for a pause, too. What others have changed there is known before the caller's next answer. */
 void refetch_own_now(struct core *core);
 
 #endif

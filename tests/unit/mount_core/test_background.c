@@ -3,6 +3,7 @@
 #include "tests/unit/mount_calls.h"
 
 #include "fusefs/core/read/background.h"
+#include "fusefs/core/tree/listing.h"
 
 enum { FILES = 100, WINDOW = 4 };
 
@@ -163,6 +164,27 @@ static void test_a_lock_waits_for_open_files_but_not_for_the_rest(void **state)
     close_session();
 }
 
+/* Lock entries delay the listing of their directory, and the last holder may have created a file there. */
+static void test_a_lock_does_not_leave_a_new_name_absent(void **state)
+{
+    (void)state;
+    struct inode *dir = inode_add(&core->cache.table, core->cache.table.root, "/d", INODE_DIR);
+    struct Stat stat = { .czxid = 5, .mzxid = 5, .pzxid = 5 };
+    dir->nlookup = 1;
+    fetch_arm(core, dir, NULL, NULL);
+    answer_data("data /d", &stat, NULL);
+    answer_names("names /d", &stat, "");
+    dir->dir.has_negative_entries = dir->dir.listing->is_lock_traffic = true;
+    refetch_on_watch(core, ZOO_CHILD_EVENT, "/d");
+    expect_silence();
+    refetch_own_now(core);
+    stat.pzxid = 6;
+    answer_names("names /d", &stat, "done");
+    assert_true(core_find_path(core, "/d/done")->notify.stale & STALE_ABSENCE);
+    answer_rc("stat /d/done", ZNONODE);
+    pass_time();
+}
+
 static void test_every_refusal_is_retried_with_backoff(void **state)
 {
     (void)state;
@@ -246,6 +268,7 @@ int main(void)
         TEST(test_the_kernel_loses_the_attributes_of_what_waits),
         TEST(test_access_asks_whether_an_unwatched_file_exists),
         TEST(test_a_lock_waits_for_open_files_but_not_for_the_rest),
+        TEST(test_a_lock_does_not_leave_a_new_name_absent),
         TEST(test_every_refusal_is_retried_with_backoff),
         TEST(test_a_refused_directory_is_armed_later),
         TEST(test_invalidations_and_grants_pass_a_busy_helper),
