@@ -61,6 +61,8 @@ struct mirror {
     size_t outstanding;
     size_t path_bytes;
     size_t record_bytes;
+    size_t unvisited;  /* nodes at the front of all that this pass still has to queue */
+    bool is_all_dirty; /* for the next pass */
     bool is_in_pass;
     int error;
 };
@@ -418,6 +420,25 @@ void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zk
     }
 }
 
+/* Returns the first node of the rotation, and makes it the last. */
+static struct node *rotate(struct mirror *m)
+{
+    struct node *n = list_entry(list_take_front(&m->all), struct node, all);
+    list_push_back(&m->all, &n->all);
+    return n;
+}
+
+static void queue_unvisited(struct mirror *m)
+{
+    struct node *n = rotate(m);
+    m->unvisited--;
+    if (n->need != NEED_NOTHING) {
+        list_remove(&n->work);
+        n->need = NEED_NOTHING;
+    }
+    schedule(n->visit ? &m->dirty : &m->queue, n, NEED_VISIT);
+}
+
 struct mirror_read *mirror_next_read(struct mirror *m)
 {
     while (m->error == ZOK) {
@@ -426,10 +447,16 @@ struct mirror_read *mirror_next_read(struct mirror *m)
             m->outstanding++;
             return &v->read;
         }
-        if (m->visits >= MIRROR_VISITS_MAX || list_is_empty(&m->queue)) {
+        if (m->visits >= MIRROR_VISITS_MAX) {
             break;
         }
-        start_visit(m, list_entry(list_take_front(&m->queue), struct node, work));
+        if (!list_is_empty(&m->queue)) {
+            start_visit(m, list_entry(list_take_front(&m->queue), struct node, work));
+        } else if (m->unvisited > 0) {
+            queue_unvisited(m);
+        } else {
+            break;
+        }
     }
     return NULL;
 }
@@ -439,7 +466,12 @@ struct mirror_read *mirror_next_read(struct mirror *m)
 void mirror_begin_pass(struct mirror *m)
 {
     m->is_in_pass = true;
-    list_move_all(&m->dirty, &m->queue);
+    if (m->is_all_dirty) {
+        m->is_all_dirty = false;
+        m->unvisited = m->nodes.count;
+    } else {
+        list_move_all(&m->dirty, &m->queue);
+    }
 }
 
 void mirror_end_pass(struct mirror *m, struct list *changes)
@@ -478,9 +510,7 @@ void mirror_invalidate_dir(struct mirror *m, const char *path)
 
 void mirror_invalidate_all(struct mirror *m)
 {
-    list_for_each (l, &m->all) {
-        schedule(&m->dirty, list_entry(l, struct node, all), NEED_VISIT);
-    }
+    m->is_all_dirty = true;
 }
 
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result)
@@ -498,9 +528,7 @@ void mirror_observe(struct mirror *m, const char *path, const struct zkc_result 
 void mirror_recheck(struct mirror *m, size_t count)
 {
     for (size_t i = 0; i < count && i < m->nodes.count; i++) {
-        struct node *n = list_entry(list_take_front(&m->all), struct node, all);
-        list_push_back(&m->all, &n->all);
-        schedule(&m->dirty, n, NEED_CHECK);
+        schedule(&m->dirty, rotate(m), NEED_CHECK);
     }
 }
 
@@ -547,9 +575,10 @@ enum mirror_state mirror_state(const struct mirror *m)
         return m->outstanding > 0 ? MIRROR_READING : MIRROR_FAILED;
     }
     if (m->is_in_pass) {
-        return m->visits > 0 || !list_is_empty(&m->queue) ? MIRROR_READING : MIRROR_READ;
+        bool has_work = m->visits > 0 || !list_is_empty(&m->queue) || m->unvisited > 0;
+        return has_work ? MIRROR_READING : MIRROR_READ;
     }
-    return list_is_empty(&m->dirty) ? MIRROR_CLEAN : MIRROR_DIRTY;
+    return list_is_empty(&m->dirty) && !m->is_all_dirty ? MIRROR_CLEAN : MIRROR_DIRTY;
 }
 
 int mirror_error(const struct mirror *m)

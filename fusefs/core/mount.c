@@ -300,6 +300,16 @@ void mount_save(struct core *core, struct record_log *log, bool is_whole)
     takeover_save(core, log, is_whole);
 }
 
+void mount_begin_copy(struct core *core)
+{
+    takeover_begin_copy(core);
+}
+
+bool mount_is_copying(const struct core *core)
+{
+    return core->cache.table.scans[SCAN_SAVE] != NULL;
+}
+
 bool mount_is_changing(const struct core *core)
 {
     return core->pending_changes > 0 || !list_is_empty(&core->unlinks.waiters);

@@ -382,6 +382,11 @@ void mount_actions_fini(struct mount_actions *actions);
  * here, provided that the actions of those steps are executed only afterwards. */
 void mount_save(struct core *core, struct record_log *log, bool is_whole);
 
+/* Has the next calls of mount_save append a copy of the whole state as well, a few hundred inodes each. */
+void mount_begin_copy(struct core *core);
+/* Whether that copy is incomplete. Once it is complete, a successor needs no record from before it. */
+bool mount_is_copying(const struct core *core);
+
 /* Whether a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);
 

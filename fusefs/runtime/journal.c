@@ -143,12 +143,24 @@ void *journal_slot(const struct journal *j, int slot)
 /* A compaction still copies at most a constant factor of what was appended or freed. */
 void journal_note_freed(struct journal *j, size_t bytes)
 {
-    j->limit = j->limit / 4 > bytes ? j->limit - 4 * bytes : 0;
+    if (j->limit > 0) {
+        j->limit = j->limit / 4 > bytes ? j->limit - 4 * bytes : 1;
+    }
 }
 
 bool journal_wants_whole(const struct journal *j, int64_t now_ms)
 {
-    return j->log.has_failed ? now_ms - j->failed_ms >= RETRY_MS : j->log.len >= j->limit;
+    return j->log.has_failed ? now_ms - j->failed_ms >= RETRY_MS : j->limit == 0;
+}
+
+bool journal_wants_copy(const struct journal *j)
+{
+    return !j->log.has_failed && j->copy_start == 0 && j->limit > 0 && j->log.len >= j->limit;
+}
+
+void journal_begin_copy(struct journal *j)
+{
+    j->copy_start = j->log.len;
 }
 
 void journal_begin(struct journal *j, bool is_whole)
@@ -157,6 +169,7 @@ void journal_begin(struct journal *j, bool is_whole)
         j->log.len = j->log.has_failed ? 0 : j->log.len;
         j->log.has_failed = false;
         j->start = j->log.len;
+        j->copy_start = 0;
     }
 }
 
@@ -181,6 +194,16 @@ static void compact(struct journal *j)
     if (j->log.cap / 4 > j->limit) {
         resize(j, j->limit);
     }
+}
+
+void journal_end_copy(struct journal *j)
+{
+    if (!j->log.has_failed) {
+        j->start = j->copy_start;
+        publish(j);
+        compact(j);
+    }
+    j->copy_start = 0;
 }
 
 void journal_commit(struct journal *j, bool is_whole, int64_t now_ms)

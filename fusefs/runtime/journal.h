@@ -36,7 +36,8 @@ struct journal {
     int fd; /* -1: nothing is saved */
     struct journal_header *header;
     size_t start;      /* of the records that count, in log */
-    size_t limit;      /* the length of log at which it is compacted */
+    size_t limit;      /* the length of log at which it is compacted; 0: at once, as a whole */
+    size_t copy_start; /* of the copy of the state that is being appended; 0: there is none */
     int64_t failed_ms; /* monotonic time of the last transaction that did not fit; 0: none since */
 };
 
@@ -54,8 +55,13 @@ void *journal_slot(const struct journal *j, int slot);
 
 /* Brings the next compaction forward, because about that many bytes of the log are obsolete. */
 void journal_note_freed(struct journal *j, size_t bytes);
-/* Whether the next transaction should hold the whole state. */
+/* Whether the next transaction has to hold the whole state: the first, and one after a failure. */
 bool journal_wants_whole(const struct journal *j, int64_t now_ms);
+/* Whether the log has grown so much that the state should be copied. */
+bool journal_wants_copy(const struct journal *j);
+/* A copy is appended between these two, in many transactions. At its end it replaces all earlier records. */
+void journal_begin_copy(struct journal *j);
+void journal_end_copy(struct journal *j);
 /* A transaction is what is appended to j->log between these two. A whole one replaces all earlier ones. */
 void journal_begin(struct journal *j, bool is_whole);
 void journal_commit(struct journal *j, bool is_whole, int64_t now_ms);

@@ -92,19 +92,29 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
             journal_note_freed(j, actions->all[i].number);
         }
     }
-    bool is_whole = journal_wants_whole(j, ev->now.ms) && atomic_load(&t->inflight.unsent) == 0;
+    /* The records of replies that are not sent yet must stay. */
+    bool may_drop = atomic_load(&t->inflight.unsent) == 0;
+    bool is_whole = may_drop && journal_wants_whole(j, ev->now.ms);
+    bool begins_copy = may_drop && journal_wants_copy(j);
     journal_begin(j, is_whole);
+    if (begins_copy) {
+        journal_begin_copy(j);
+        mount_begin_copy(fs->core);
+    }
     mount_save(fs->core, &j->log, is_whole);
-    if (is_whole || is_new_session) {
+    if (is_whole || begins_copy || is_new_session) {
         struct record r = record_begin(&j->log, RECORD_SESSION, 0);
         format_session(&r, &t->session);
         record_end(&r);
     }
-    if (is_whole) {
+    if (is_whole || begins_copy) {
         inflight_save_all(&t->inflight, &j->log);
     }
     inflight_save_step(&t->inflight, &j->log, ev->kind == MOUNT_ON_OP ? ev->op : NULL, actions);
     journal_commit(j, is_whole, ev->now.ms);
+    if (j->copy_start > 0 && !mount_is_copying(fs->core)) {
+        journal_end_copy(j);
+    }
 }
 
 void takeover_note_sent(struct fusefs *fs)

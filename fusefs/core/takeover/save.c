@@ -105,6 +105,13 @@ static void save_memfile(struct record_log *log, struct memfile *s, struct node_
 static void save_node(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct inode *inode = list_entry(mark, struct inode, dirty);
+    if (inode->saved_round != core->takeover.round) { /* its earlier records will be dropped */
+        inode->saved_round = core->takeover.round;
+        inode->dir.is_listing_saved = false;
+        if (inode->memfile) {
+            dirty_range_add(&inode->memfile->buffer.unsaved, 0, inode->memfile->buffer.len);
+        }
+    }
     struct buf acl = BUF_EMPTY;
     const char *name = inode_name(inode);
     struct node_head head = { .parent = inode->parent ? inode->parent->ino : 0,
@@ -213,12 +220,12 @@ static void save_gone(struct core *core, struct record_log *log, const struct di
     record_end(&r);
 }
 
-static void save_mount(struct core *core, struct record_log *log, bool is_whole)
+static void save_mount(struct core *core, struct record_log *log)
 {
     int64_t heard_zxid = core->session.heard_zxid;
     struct saved_mount now = { heard_zxid ? heard_zxid : core->notified_zxid, core->session_changes,
                                core->expired_session_id, core->is_read_only };
-    if (is_whole || memcmp(&now, &core->takeover.saved, sizeof(now)) != 0) {
+    if (memcmp(&now, &core->takeover.saved, sizeof(now)) != 0) {
         struct record r = record_begin(log, RECORD_MOUNT, 0);
         format_mount(&r, &now);
         record_end(&r);
@@ -236,16 +243,11 @@ static void mark_file(struct hlink *link, void *arg)
     dirty_range_add(&h->writer.buffer.unsaved, 0, h->writer.buffer.len);
 }
 
-static void mark_everything(struct core *core)
+void takeover_begin_copy(struct core *core)
 {
-    list_for_each (l, &core->cache.table.all) {
-        struct inode *inode = list_entry(l, struct inode, all);
-        dirty_note(&inode->dirty);
-        inode->dir.is_listing_saved = false;
-        if (inode->memfile) {
-            dirty_range_add(&inode->memfile->buffer.unsaved, 0, inode->memfile->buffer.len);
-        }
-    }
+    core->takeover.round++;
+    core->takeover.saved.is_read_only = -1; /* which differs from every state */
+    inode_scan_begin(&core->cache.table, SCAN_SAVE);
     struct htable_walk walk;
     htable_walk_begin(&core->files, &walk);
     while (htable_walk_step(&core->files, &walk, mark_file, NULL)) {
@@ -256,8 +258,18 @@ static void mark_everything(struct core *core)
     list_for_each (l, &core->locks.all) {
         dirty_note(&list_entry(l, struct lock, link)->dirty);
     }
-    dirty_set_clear_gone(&core->cache.table.dirty);
     core->takeover.first_shared = core->takeover.last_shared;
+}
+
+static void mark_inodes(struct core *core, size_t most)
+{
+    struct inode_table *t = &core->cache.table;
+    for (size_t i = 0; i < most && t->scans[SCAN_SAVE]; i++) {
+        struct inode *inode = inode_scan_next(t, SCAN_SAVE);
+        if (inode->saved_round != core->takeover.round) {
+            dirty_note(&inode->dirty);
+        }
+    }
 }
 
 void takeover_save(struct core *core, struct record_log *log, bool is_whole)
@@ -265,9 +277,11 @@ void takeover_save(struct core *core, struct record_log *log, bool is_whole)
     struct dirty_set *dirty = &core->cache.table.dirty;
     dirty->is_saved = true;
     if (is_whole) {
-        mark_everything(core);
+        takeover_begin_copy(core);
+        dirty_set_clear_gone(dirty);
     }
-    save_mount(core, log, is_whole);
+    mark_inodes(core, is_whole ? SIZE_MAX : core->background.window);
+    save_mount(core, log);
     list_for_each (l, &dirty->gone) {
         save_gone(core, log, list_entry(l, struct dirty_gone, link));
     }

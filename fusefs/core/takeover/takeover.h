@@ -36,9 +36,13 @@ struct takeover {
     /* Values and listings are saved once, under a number. Those up to first_shared are no longer in the log. */
     uint64_t first_shared;
     uint64_t last_shared;
+    unsigned round; /* counts the copies of the whole state that were begun */
 };
 
-/* Appends what has changed since the last call, or the whole state. */
+/* Begins a new copy of the whole state, which the next calls of takeover_save append, a few hundred inodes each. */
+void takeover_begin_copy(struct core *core);
+
+/* Appends what has changed since the last call and a part of that copy, or else the whole state at once. */
 void takeover_save(struct core *core, struct record_log *log, bool is_whole);
 
 /* Rebuilds the state of a new core from its predecessor's log. False if that is damaged; the core can then only be stopped. */

@@ -113,6 +113,7 @@ struct inode {
     uint64_t nlookup; /* references that the kernel holds */
     bool is_helpers;  /* all are due to the event helper, so no program watches it */
     unsigned refs;    /* references of handles and pending operations */
+    unsigned saved_round; /* takeover.round of its last record */
     struct dirty_mark dirty;
 
     /* The cached znode, see cache.h. */
