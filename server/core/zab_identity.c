@@ -25,6 +25,9 @@ bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id)
 {
     const struct lineage own = lineage_of(z->tree, &z->history);
     *origin_id = identity_of_origin(own.origin);
+    if (handover_is_holding(z)) {
+        return false; /* it has served beside this leader */
+    }
     return z->tree->database_id == 0 && z->history.logged_zxid > 0 &&
            (own.root_changes == 0 || *origin_id != 0);
 }

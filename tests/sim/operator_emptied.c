@@ -74,11 +74,11 @@ static void keep_disk(struct world *w, struct node *n, bool is_away)
     if (copy->creations < o->creations) {
         o->creations = copy->creations;
     }
-    if (is_away && world_chance(w, 2)) {
+    if (is_away && world_chance(w, 4)) {
         faults_split(w, 1u << n->index);
     } else if (is_away) {
         node_kill(w, n);
-        node_start_after(w, n, world_below(w, AWAY_US_MAX));
+        node_start_after(w, n, START_US_MAX + world_below(w, AWAY_US_MAX));
     }
 }
 
@@ -91,7 +91,7 @@ static void empty_event(struct world *w, const struct event *ev)
     (void)ev;
     truth_end_history(w);
     o->is_majority = quorum_config_has_quorum(w->truth.members, is_in_mask, &mask);
-    o->forbids_writes = !world_chance(w, 3);
+    o->forbids_writes = world_chance(w, 2);
     o->creations = INT32_MAX;
     world_saw(w, o->is_majority ? SEEN_EMPTIED_MAJORITY : SEEN_EMPTIED_MINORITY);
     for (int32_t i = 0; i < w->plan.server_count; i++) {

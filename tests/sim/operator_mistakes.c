@@ -69,6 +69,10 @@ static struct node *find_replaceable(struct world *w)
 struct node *operator_add_stranger(struct world *w, bool has_data)
 {
     struct node *n = find_replaceable(w);
+    /* Users never delete /q. Without it the tree may become empty, and then rightly yields to a stranger's data. */
+    if (n && has_data && !data_tree_find(n->tree, slice_of_str("/q"))) {
+        return NULL;
+    }
     if (n) {
         /* Standalone, or in an ensemble that has held more elections. */
         int64_t epoch = world_chance(w, 3) ? 0 : n->peer->zab.accepted_epoch + 3;
