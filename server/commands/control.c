@@ -278,6 +278,10 @@ int control_stop(const struct control *c)
                files.pid_path, c->cfg->data_dir);
         fflush(stdout);
         tell_of_others(c);
+    } else if (pid == 0 && process_find(c->cfg) > 0) {
+        printf("no zookeeper to stop (%s is stale)\n", files.pid_path);
+        fflush(stdout);
+        tell_of_others(c);
     } else {
         int err = pid > 0 ? end_process(pid) : pid;
         if (err < 0) {

@@ -9,6 +9,7 @@
 
 #include "common/xalloc.h"
 #include "server/commands/instance.h"
+#include "server/commands/process.h"
 #include "server/commands/snapshot_nodes.h"
 #include "server/store/backup_tree.h"
 #include "server/store/log_pair.h"
@@ -54,24 +55,20 @@ static char *find_version_dir(const char *dir)
     return inner;
 }
 
-/* Where the server that wrote these snapshots has their log now; NULL if that is unknown or elsewhere. */
+/* Where the server that wrote these snapshots last had their log; NULL if that is beside them, or unknown. */
 static char *find_paired_log(const char *snapshot_dir)
 {
     const struct version_list none = { 0 };
-    struct log_pair here;
-    struct log_pair there = { 0 };
+    struct log_pair pair;
     char *found = NULL;
-    if (log_pair_read(&fsops_posix, snapshot_dir, snapshot_dir, &none, &here) != 0) {
+    if (count_files(snapshot_dir, VERSION_LOG) > 0 ||
+        log_pair_read(&fsops_posix, snapshot_dir, snapshot_dir, &none, &pair) != 0) {
         return NULL;
     }
-    bool is_elsewhere = here.state != LOG_PAIR_GOOD && here.expected_dir;
-    if (is_elsewhere &&
-        log_pair_read(&fsops_posix, snapshot_dir, here.expected_dir, &none, &there) == 0 &&
-        there.state == LOG_PAIR_GOOD) {
-        found = xstrdup(here.expected_dir);
+    if (pair.state != LOG_PAIR_GOOD && pair.expected_dir) {
+        found = xstrdup(pair.expected_dir);
     }
-    log_pair_fini(&there);
-    log_pair_fini(&here);
+    log_pair_fini(&pair);
     return found;
 }
 
@@ -94,7 +91,7 @@ static char *find_live_dir(const char *dir, char **suffix)
  * the log, which continues what is still in version-2. */
 static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
 {
-    char *live_logs = count_files(live, VERSION_LOG) == 0 ? find_paired_log(live) : NULL;
+    char *live_logs = find_paired_log(live);
     if (live_logs) {
         free(f->log_dir);
         f->log_dir = volume_aside_path(&fsops_posix, live_logs, suffix);
@@ -109,35 +106,52 @@ static void find_replaced(const char *live, const char *suffix, struct replay_fi
     free(live_logs);
 }
 
+/* A copy of a data directory names the log of the original, which has gone on since. Only a running server shows that
+ * this is the original. */
+static bool follow_paired_log(struct replay_files *f)
+{
+    char *paired = find_paired_log(f->snapshot_dir);
+    if (!paired) {
+        return true;
+    }
+    free(f->log_dir);
+    f->log_dir = paired;
+    if (process_has_locked(f->snapshot_dir)) {
+        return true;
+    }
+    fprintf(
+        stderr,
+        "%s has no transaction log; its server kept that in %s. Name that directory, or its copy "
+        "if this is a copy, with --log-dir. To read only a snapshot, name the file\n",
+        f->snapshot_dir, paired);
+    return false;
+}
+
 /* log_dir NULL: not given. */
-static void take_dirs(const char *data_dir, const char *log_dir, struct replay_files *f)
+static bool take_dirs(const char *data_dir, const char *log_dir, struct replay_files *f)
 {
     f->snapshot_dir = find_version_dir(data_dir);
     f->log_dir = log_dir ? find_version_dir(log_dir) : xstrdup(f->snapshot_dir);
     if (log_dir) {
-        return;
+        return true;
     }
     char *suffix = NULL;
     char *live = find_live_dir(f->snapshot_dir, &suffix);
-    char *paired = NULL;
+    bool ok = true;
     if (live) {
         find_replaced(live, suffix, f);
-    } else if (count_files(f->log_dir, VERSION_LOG) == 0) {
-        paired = find_paired_log(f->snapshot_dir);
+    } else {
+        ok = follow_paired_log(f);
     }
-    if (paired) {
-        fprintf(stderr, "reading the transaction log in %s\n", paired);
-        free(f->log_dir);
-        f->log_dir = paired;
-    } else if (!f->branch_dir && count_files(f->log_dir, VERSION_LOG) == 0 &&
-               count_files(f->snapshot_dir, VERSION_SNAPSHOT) > 0) {
+    if (ok && !f->branch_dir && count_files(f->log_dir, VERSION_LOG) == 0 &&
+        count_files(f->snapshot_dir, VERSION_SNAPSHOT) > 0) {
         fprintf(stderr,
-                "warning: %s has no transaction log; if that is elsewhere, name it as dataLogDir "
-                "in a zoo.cfg\n",
+                "warning: %s has no transaction log; if that is elsewhere, pass --log-dir\n",
                 f->log_dir);
     }
     free(suffix);
     free(live);
+    return ok;
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */
@@ -167,13 +181,12 @@ static bool take_snapshot(const char *path, struct data_source *s)
     }
     if (rc != 0) {
         fprintf(stderr, "cannot read %s: %s\n", path, reason ? reason : strerror(-rc));
-        data_source_fini(s);
     }
     s->files.backup = &s->backup;
     return rc == 0;
 }
 
-static bool take_config(const char *path, struct data_source *s)
+static bool take_config(const char *path, const char *log_dir, struct data_source *s)
 {
     struct config_report report = { 0 };
     struct config *cfg = config_load_storage(path, &report);
@@ -184,13 +197,34 @@ static bool take_config(const char *path, struct data_source *s)
     if (!cfg) {
         return false;
     }
-    bool has_log_dir = strcmp(cfg->log_dir, cfg->data_dir) != 0;
-    take_dirs(cfg->data_dir, has_log_dir ? cfg->log_dir : NULL, &s->files);
+    if (!log_dir && strcmp(cfg->log_dir, cfg->data_dir) != 0) {
+        log_dir = cfg->log_dir;
+    }
+    bool ok = take_dirs(cfg->data_dir, log_dir, &s->files);
     s->files.frame_bytes_max = (size_t)cfg->jute_maxbuffer;
     s->files.ignores_digests = !cfg->digest_enabled;
     s->audit_log = cfg->audit_enabled ? instance_log_path(cfg) : NULL;
     config_free(cfg);
-    return true;
+    return ok;
+}
+
+static bool take_source(const struct tool_target *target, struct data_source *s)
+{
+    const char *name = target->config_name;
+    if (name && is_dir(name)) {
+        return take_dirs(name, target->log_dir, &s->files);
+    }
+    if (name && is_snapshot(name)) {
+        if (target->log_dir) {
+            fprintf(stderr, "--log-dir needs a directory of snapshots, not %s\n", name);
+            return false;
+        }
+        return take_snapshot(name, s);
+    }
+    char *path = instance_config_path(name, target->config_dir);
+    bool ok = take_config(path, target->log_dir, s);
+    free(path);
+    return ok;
 }
 
 bool data_source_parse(const struct argp *argp, int argc, char **argv, void *options,
@@ -198,20 +232,10 @@ bool data_source_parse(const struct argp *argp, int argc, char **argv, void *opt
 {
     *out = (struct data_source){ .files.frame_bytes_max = FRAME_BYTES_DEFAULT };
     argp_err_exit_status = 2;
-    if (argp_parse(argp, argc, argv, 0, NULL, options) != 0) {
-        return false;
+    bool ok = argp_parse(argp, argc, argv, 0, NULL, options) == 0 && take_source(target, out);
+    if (!ok) {
+        data_source_fini(out);
     }
-    const char *name = target->config_name;
-    if (name && is_dir(name)) {
-        take_dirs(name, NULL, &out->files);
-        return true;
-    }
-    if (name && is_snapshot(name)) {
-        return take_snapshot(name, out);
-    }
-    char *path = instance_config_path(name, target->config_dir);
-    bool ok = take_config(path, out);
-    free(path);
     return ok;
 }
 

@@ -315,7 +315,7 @@ static bool run(struct export_run *e)
 int tool_export(int argc, char **argv)
 {
     static const struct argp argp = { option_table, parse_option,      "PATH [SOURCE]",
-                                      program_doc,  tool_target_child, NULL,
+                                      program_doc,  tool_source_child, NULL,
                                       NULL };
     struct export_run e = { 0 };
     if (!data_source_parse(&argp, argc, argv, &e, &e.tool.target, &e.tool.source)) {

@@ -250,7 +250,7 @@ static int run(struct history_run *h)
 int tool_history(int argc, char **argv)
 {
     static const struct argp argp = { option_table, parse_option,      "PATH [SOURCE]",
-                                      program_doc,  tool_target_child, NULL,
+                                      program_doc,  tool_source_child, NULL,
                                       NULL };
     struct history_run h = { .audit_logs = xcalloc((size_t)argc, sizeof(char *)) };
     int status = 2;

@@ -21,7 +21,7 @@ struct history_tool {
     int out_errno;  /* of the first write that failed */
 };
 
-/* The default case of the tool's argp parser, whose child is tool_target_child. */
+/* The default case of the tool's argp parser, whose child is tool_source_child. */
 error_t history_tool_parse(struct history_tool *t, int key, char *arg, struct argp_state *state);
 /* Exits with a usage error if arg is not a point. */
 struct point history_tool_parse_point(const struct history_tool *t, const char *arg,

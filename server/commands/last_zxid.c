@@ -66,7 +66,7 @@ static int print_last(const struct replay_files *f)
 int tool_last_zxid(int argc, char **argv)
 {
     static const struct argp argp = { NULL,        parse_option,      "[SOURCE]",
-                                      program_doc, tool_target_child, NULL,
+                                      program_doc, tool_source_child, NULL,
                                       NULL };
     struct tool_target target = { 0 };
     struct data_source source;

@@ -65,6 +65,11 @@ static pid_t find_by_lock(const struct config *cfg)
     return pid;
 }
 
+bool process_has_locked(const char *version_dir)
+{
+    return lock_holder(version_dir) != 0;
+}
+
 /* Whether an argument of the process names this file. Apache's server takes no lock. */
 static bool was_started_with(pid_t pid, const char *config_path)
 {

@@ -14,6 +14,8 @@
 /* The process that uses its data directory, however it was started, or whose number is in its pid file,
  * which may be Apache's. 0: none is seen. */
 pid_t process_find(const struct config *cfg);
+/* Whether a zkserver runs on this version-2. */
+bool process_has_locked(const char *version_dir);
 /* Whether this server process has locked cfg's data directory or was started with its file. A pid file proves neither:
  * it may have been copied with the directory. */
 bool process_uses(const struct config *cfg, pid_t pid);

@@ -6,7 +6,11 @@
 
 #include "server/commands/instance.h"
 
+enum { OPTION_LOG_DIR = 512 };
+
+/* The first one is only for tool_source_child. */
 static const struct argp_option option_table[] = {
+    { "log-dir", OPTION_LOG_DIR, "DIR", 0, "where the transaction log of SOURCE is", 0 },
     { "config", 'C', "DIR", 0, "configuration directory, as for zkserver itself", 0 },
     { 0 },
 };
@@ -16,6 +20,8 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     struct tool_target *target = state->input;
     if (key == 'C') {
         target->config_dir = arg;
+    } else if (key == OPTION_LOG_DIR) {
+        target->log_dir = arg;
     } else if (key == ARGP_KEY_ARG) {
         if (target->config_name) {
             argp_error(state, "too many arguments");
@@ -27,9 +33,11 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-static const struct argp target_argp = { option_table, parse_option, NULL, NULL, NULL, NULL, NULL };
+static const struct argp target_argp = { .options = option_table + 1, .parser = parse_option };
+static const struct argp source_argp = { .options = option_table, .parser = parse_option };
 
 const struct argp_child tool_target_child[] = { { &target_argp, 0, NULL, 0 }, { 0 } };
+const struct argp_child tool_source_child[] = { { &source_argp, 0, NULL, 0 }, { 0 } };
 
 struct config *tool_config_parse(const struct argp *argp, int argc, char **argv, void *options,
                                  const struct tool_target *target)

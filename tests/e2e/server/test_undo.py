@@ -107,12 +107,13 @@ def test_a_data_directory_leads_to_its_separate_log(bench, new_server):
     assert "only in the log" in tool(bench, "export", "/a", server.data).stdout
     server.close_clients()
     server.stop()
-    shutil.copytree(server.data / "version-2", bench.path("copy"))
+    copy = shutil.copytree(server.data / "version-2", bench.path("copy"))
+    assert "--log-dir" in tool(bench, "export", "/a", copy, status=2).stderr
+    assert "only in the log" in tool(bench, "export", f"--log-dir={bench.path('logs')}", "/a", copy).stdout
     tool(bench, "initialize", "--force", server.config)
     server.start()
     (before,) = server.data.glob("version-2.before-*")
     assert "only in the log" in tool(bench, "export", "/a", before).stdout
-    assert "has no transaction log" in tool(bench, "export", "/", bench.path("copy")).stderr
 
 
 def test_export_names_the_quotas_that_it_leaves_out(bench, new_server):
@@ -148,3 +149,6 @@ def test_stop_ignores_a_pid_file_that_was_copied(bench, new_server):
     (copy.data / "zookeeper_server.pid").write_text(str(server.process.pid))
     assert "does not use" in tool(bench, "stop", copy.config).stdout
     assert server.is_serving()
+    (server.data / "zookeeper_server.pid").write_text("0")
+    said = tool(bench, "stop", server.config)
+    assert "STOPPED" not in said.stdout and f"But process {server.process.pid} uses" in said.stderr
