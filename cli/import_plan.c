@@ -225,6 +225,9 @@ static void plan_create(struct planner *p, const struct export_znode *source)
     if (!export_acl_is_exact(op.acl)) {
         conflict(p, MASKED_SOURCE);
     }
+    if (!*p->target->job->cli->client.chroot && strcmp(p->top->path, EXPORT_SYSTEM_PATH) == 0) {
+        conflict(p, "belongs to the server; import below another path");
+    }
     buf_reset(&p->held);
     import_op_encode(&p->held, &op);
     p->holds_create = true;
@@ -367,6 +370,14 @@ static void limit_update(struct planner *p, struct update *u, const struct expor
     }
 }
 
+/* Whether the source's data would be readable by every client, although neither its ACL nor that of -acl allows that. */
+static bool would_publish(struct planner *p, const struct export_znode *source, struct vec acl)
+{
+    return export_acl_grants_world(acl, PERM_READ) &&
+           !export_acl_grants_world(source->acl, PERM_READ) &&
+           !export_acl_grants_world(p->options->acl, PERM_READ);
+}
+
 static void plan_update(struct planner *p, const struct export_znode *source,
                         const struct export_record *target)
 {
@@ -381,6 +392,10 @@ static void plan_update(struct planner *p, const struct export_znode *source,
     }
     if (p->options->existing != IMPORT_OVERWRITE) {
         limit_update(p, &u, source, target);
+    }
+    if (u.sets_data && would_publish(p, source, u.acl)) {
+        conflict(p, "every client could read the new data, because -acl keeps the permissions of "
+                    "an existing znode; change them with setAcl first");
     }
     if (u.sets_acl && !export_acl_is_exact(u.acl)) {
         conflict(p, MASKED_SOURCE);

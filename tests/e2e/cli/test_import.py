@@ -112,6 +112,19 @@ def expected_tree(before, options):
     return tree
 
 
+def test_given_acl_does_not_publish_private_data(zkcli, zk):
+    before = {"": ("placeholder", {OPEN})}
+    create_tree(zk, "/t", before)
+    status, _, err = zkcli("import", "-overwrite", "-acl", LOCAL, "/t", stdin=export_of({"": ("secret", {BOB})}))
+    assert (status, read_tree(zk, "/t")) == (FAILED, before) and "every client could read" in err
+
+
+def test_system_path_is_refused_before_writing(zkcli, zk):
+    tree = {path: ("", {OPEN}) for path in ("", "/a", "/zookeeper")}
+    status, _, err = zkcli("import", "-overwrite", "-b", "1", "/", stdin=export_of(tree))
+    assert status == FAILED and "belongs to the server" in err and not zk.exists("/a")
+
+
 @pytest.mark.parametrize("before", [PARTLY_DELETED, CHANGED], ids=["deleted", "changed"])
 def test_every_pair_of_options(bench, zkcli, zk, before):
     text = export_of(SOURCE, {"/lost": 7})
