@@ -489,7 +489,9 @@ static bool begin_edit(struct http_request *r)
     e->is_greeting = false;
     e->is_answered = false;
     e->type = r->method == HTTP_DELETE ? OP_DELETE : version ? OP_SET_DATA : OP_CREATE;
-    e->version = version ? (int32_t)strtol(version, NULL, 10) : -1;
+    char *end = NULL;
+    long long number = version ? strtoll(version, &end, 10) : -1;
+    e->version = (int32_t)number;
     e->path = xstrdup(path ? path : "");
     e->data =
         r->upload.len > 0 ? (struct slice){ r->upload.data, (int32_t)r->upload.len } : SLICE_EMPTY;
@@ -497,8 +499,13 @@ static bool begin_edit(struct http_request *r)
     r->q.answer = answer_edit;
     if (r->is_cut) {
         respond_edit(r, HTTP_TOO_LARGE, "too large");
+        return false;
     }
-    return !r->is_cut;
+    if (version && (end == version || *end != '\0' || number != e->version)) {
+        respond_edit(r, HTTP_BAD_REQUEST, "invalid version");
+        return false;
+    }
+    return true;
 }
 
 static bool begin_page(struct http_request *r)

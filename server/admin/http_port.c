@@ -33,7 +33,11 @@ struct guest {
 
 const char *http_request_argument(const struct http_request *r, const char *name)
 {
-    return MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, name);
+    const char *value = NULL;
+    size_t len = 0;
+    MHD_lookup_connection_value_n(r->connection, MHD_GET_ARGUMENT_KIND, name, strlen(name), &value,
+                                  &len);
+    return value && strlen(value) != len ? "" : value;
 }
 
 static bool find_digest_credentials(const struct http_request *r, char **user, char **password)

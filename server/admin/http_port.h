@@ -78,7 +78,8 @@ void http_port_adopt(struct http_port *port, int fd, const struct sockaddr_stora
 /* No question of it is on its way any more. NULL is fine. */
 void http_port_close(struct http_port *port);
 
-/* The value of `name=` in the query; NULL: there is none. On the port's thread, in begin(). */
+/* The value of `name=` in the query; NULL: there is none. A value with a NUL is returned as empty, not cut short. On the port's
+ * thread, in begin(). */
 const char *http_request_argument(const struct http_request *r, const char *name);
 /* Where it comes from. */
 void http_request_address(const struct http_request *r, struct sockaddr_storage *out);

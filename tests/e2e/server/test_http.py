@@ -251,6 +251,9 @@ def test_zkserver_is_edited(new_server, bench):
     assert port.edit("PUT", "/a/..") == (400, "no path of a znode")
     assert port.edit("PUT", "/a/b") == (200, None) and zk.get("/a/b")[0] == b""
     assert port.edit("DELETE", "/a") == (409, "it has children")
+    assert port.edit("DELETE", "/a/b%00c") == (400, "no path of a znode")
+    for version in ("0.5", "x", "", "4294967296"):
+        assert port.edit("DELETE", f"/a/b&version={version}") == (400, "invalid version")
     # ACLs count as for any client.
     zk.create("/bobs", b"", acl=[make_digest_acl("bob", "pw", write=True)])
     zk.create("/anns", b"", acl=[make_digest_acl("ann", "pw", all=True)])
