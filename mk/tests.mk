@@ -99,8 +99,8 @@ $(B)/bin/simfs: LIBS = $(SIMFS_WRAPPED:%=-Wl$(comma)--wrap=%) $(MOUNT_LIBS)
 sim-mount-check: $(B)/bin/simfs
 	@$< -j $(JOBS) 1 1000
 
-sim-mount: $(B)/bin/simfs ## simulate mounts: SEEDS=1000 runs from seed FIRST=1 on; V=1 shows every step
-	@$< $(if $(filter 1,$(V)),-v) -j $(JOBS) $(FIRST) $(SEEDS)
+sim-mount: $(B)/bin/simfs ## simulate mounts: SEEDS=1000 runs from seed FIRST=1 on; V=1 shows every step; LIMITS=1 plays a documented limit
+	@$< $(if $(filter 1,$(V)),-v) $(if $(filter 1,$(LIMITS)),-l) -j $(JOBS) $(FIRST) $(SEEDS)
 
 .PHONY: check
 check: all unit sim-check sim-mount-check fuzz-replay lint-arrows ## fast tests, under a minute

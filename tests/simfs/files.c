@@ -10,6 +10,7 @@
 #include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
+#include "tests/simfs/exemptions.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
@@ -49,9 +50,8 @@ static struct deeds {
     size_t closed_before; /* and of the one before that */
     int64_t written_us;   /* when they wrote last, successfully or not */
     struct count writes;
-    int failed_writes;
-    uint64_t created
-        [CREATED_MAX]; /* hashes of the last values of new files, which the machine reads unstored */
+    /* Hashes of the last values of new files, which the machine reads unstored. */
+    uint64_t created[CREATED_MAX];
     int created_count;
     struct count removals;
     struct count readings; /* from the open to the close */
@@ -60,6 +60,38 @@ static struct deeds {
 static int machine_index(void)
 {
     return process_current()->machine->index;
+}
+
+static uint64_t ino_of(int fd)
+{
+    int64_t offset;
+    uint64_t ino;
+    call_find_file(process_current(), fd, &offset, &ino);
+    return ino;
+}
+
+/* New files whose first write has failed, by inode number. */
+static struct {
+    uint64_t inos[REFUSED_MAX];
+    int count;
+} never_stored[MACHINES_MAX];
+
+static void note_never_stored(uint64_t ino)
+{
+    int *count = &never_stored[machine_index()].count;
+    if (*count < REFUSED_MAX) {
+        never_stored[machine_index()].inos[(*count)++] = ino;
+    }
+}
+
+static bool was_never_stored(uint64_t ino)
+{
+    for (int i = 0; i < never_stored[machine_index()].count; i++) {
+        if (never_stored[machine_index()].inos[i] == ino) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- values ------------------------------------------------------------------------------------------------------------- */
@@ -193,6 +225,9 @@ struct look {
     int removals;  /* the same */
     int readings;  /* that had ended when he opened it */
     bool is_again; /* he has had the file open since long */
+    uint64_t ino;  /* of the open file */
+    int writes_at_open;
+    int removals_at_open;
 };
 
 static struct look look_now(struct view *v, int file)
@@ -205,7 +240,9 @@ static struct look look_now(struct view *v, int file)
                           .floor = floor,
                           .writes = d->writes.done,
                           .removals = d->removals.done,
-                          .readings = d->readings.done };
+                          .readings = d->readings.done,
+                          .writes_at_open = d->writes.done,
+                          .removals_at_open = d->removals.done };
 }
 
 /* Whether readers on this machine share the kernel's pages. Without them the moment of a change excuses nothing. */
@@ -227,7 +264,21 @@ static struct look look_again(const struct look *before)
     look.floor = closed > v->seen[file] ? closed : v->seen[file];
     look.readings = before->readings; /* who has read since may have left other pages */
     look.is_again = true;
+    look.ino = before->ino;
+    look.writes_at_open = before->writes_at_open;
+    look.removals_at_open = before->removals_at_open;
     return look;
+}
+
+/* Whether a program on this machine may have removed or replaced the file since the open. */
+static bool is_unlinked(const struct look *l)
+{
+    return l->removals_at_open != deeds[machine_index()][l->file].removals.begun;
+}
+
+static bool has_had_writer(const struct look *l)
+{
+    return l->writes_at_open != deeds[machine_index()][l->file].writes.begun;
 }
 
 /* Whether no local change explains the result. With direct reads, a writer explains only an empty file: a new one. */
@@ -271,15 +322,50 @@ static bool is_moment(int file)
     return has_pages() && timeline_now_us() - since_us < (is_long ? LONG_PASS_US : MOMENT_US);
 }
 
-/* What docs/internals/mount.md says of the moment of a change: a read can end too early, or in zero bytes, and one in several
- * pieces can get them from two versions if it shares the kernel's pages or size with another program. */
-static bool is_excused(const struct look *l, const char *bytes, int len, enum way way)
+/* Whether the bytes are one whole version, followed by the rest of a later and longer one. */
+static bool has_new_tail(const struct entry *e, const char *bytes, int len)
 {
-    bool may_be_mixed = way == IN_PIECES && !is_only_user(l);
-    return way != DIRECTLY && is_moment(l->file) && (may_be_mixed || is_of_one(bytes, len));
+    int head = RECORD_BYTES;
+    while (head < len && is_of_one(bytes, head + RECORD_BYTES)) {
+        head += RECORD_BYTES;
+    }
+    int serial = 0;
+    if (head >= len || sscanf(bytes + head, "%9d", &serial) != 1) {
+        return false;
+    }
+    char longer[2 * VALUE_BYTES_MAX];
+    put_records(longer, serial, len / RECORD_BYTES);
+    ssize_t old_at = find_moment(e, true, ensemble_hash(bytes, head));
+    return len % RECORD_BYTES == 0 &&
+           memcmp(longer + head, bytes + head, (size_t)(len - head)) == 0 && old_at >= 0 &&
+           old_at < find_moment(e, true, ensemble_hash(longer, len));
 }
 
-/* Whether it is the value of a new file that this machine was writing meanwhile. */
+/* Returns the exemption for a pass whose bytes the file has never had, or EXEMPTION_COUNT. */
+static enum exemption find_exemption(const struct look *l, const char *bytes, int len, enum way way)
+{
+    if (len == 0 && was_never_stored(l->ino)) {
+        return EXEMPT_NEVER_STORED;
+    }
+    if (is_unlinked(l) && has_had_writer(l)) {
+        return EXEMPT_UNLINKED;
+    }
+    if (way == DIRECTLY || !is_moment(l->file)) {
+        return EXEMPTION_COUNT;
+    }
+    if (is_of_one(bytes, len)) {
+        return EXEMPT_SHORT_OR_PADDED;
+    }
+    if (way == IN_PIECES && !is_only_user(l)) {
+        return EXEMPT_SHARED_PAGES;
+    }
+    if (way == IN_PIECES && has_new_tail(ensemble_entry(file_paths[l->file]), bytes, len)) {
+        return EXEMPT_NEW_TAIL;
+    }
+    return EXEMPTION_COUNT;
+}
+
+/* Whether it is the value of a new file that this machine was writing meanwhile, or has failed to store. */
 static bool is_of_creator(const struct look *l, uint64_t hash)
 {
     const struct deeds *d = &deeds[machine_index()][l->file];
@@ -287,7 +373,7 @@ static bool is_of_creator(const struct look *l, uint64_t hash)
     for (int i = 0; i < CREATED_MAX; i++) {
         is_found = is_found || d->created[i] == hash;
     }
-    return is_found && l->writes != d->writes.begun;
+    return is_found && (l->writes != d->writes.begun || was_never_stored(l->ino));
 }
 
 /* Of bytes that are wrong. */
@@ -300,20 +386,35 @@ static void see(const struct look *l, const char *bytes, int len, enum way way)
     const struct entry *e = ensemble_entry(file_paths[l->file]);
     uint64_t hash = ensemble_hash(bytes, len);
     if (bytes && is_of_creator(l, hash)) {
+        exemption_use(was_never_stored(l->ino) ? EXEMPT_NEVER_STORED : EXEMPT_BEING_CREATED);
         return;
     }
     ssize_t at = find_moment(e, bytes != NULL, hash);
-    bool is_checked = is_undisturbed(l, bytes && len == 0);
-    if (is_checked && at < 0 && !is_excused(l, bytes, len, way)) {
-        timeline_fail("%s on machine %d gets %d bytes of %s that it has never had:\n%.*s", v->who,
-                      machine_index(), len, e->path, len < SHOWN_MAX ? len : SHOWN_MAX, bytes);
-    }
-    /* A read that ends too early looks like an empty version. */
-    bool is_late = (l->is_again || len == 0) && bytes && is_moment(l->file);
-    if (is_checked && !is_late && at >= 0 && (size_t)at < l->floor) {
-        timeline_fail("%s on machine %d sees %s as it was at %" PRIx64 ", and knew of %" PRIx64,
-                      v->who, machine_index(), e->path, e->moments[at].zxid,
-                      e->moments[l->floor].zxid);
+    bool is_wrong = at < 0 || (size_t)at < l->floor;
+    bool is_torn = bytes && way == DIRECTLY && !is_of_one(bytes, len);
+    if (is_wrong && !is_torn && !is_undisturbed(l, bytes && len == 0)) {
+        exemption_use(EXEMPT_LOCAL_CHANGE);
+    } else if (at < 0) {
+        enum exemption exemption = find_exemption(l, bytes, len, way);
+        if (exemption == EXEMPTION_COUNT) {
+            timeline_fail("%s on machine %d gets %d bytes of %s that it has never had:\n%.*s",
+                          v->who, machine_index(), len, e->path, len < SHOWN_MAX ? len : SHOWN_MAX,
+                          bytes);
+        }
+        exemption_use(exemption);
+    } else if (is_wrong) {
+        bool is_empty = bytes && len == 0;
+        if (is_empty && was_never_stored(l->ino)) {
+            exemption_use(EXEMPT_NEVER_STORED);
+        } else if (is_empty && is_moment(l->file)) { /* it looks like an empty version */
+            exemption_use(EXEMPT_SHORT_OR_PADDED);
+        } else if (bytes && l->is_again && is_moment(l->file)) {
+            exemption_use(EXEMPT_OLD_VERSION);
+        } else {
+            timeline_fail("%s on machine %d sees %s as it was at %" PRIx64 ", and knew of %" PRIx64,
+                          v->who, machine_index(), e->path, e->moments[at].zxid,
+                          e->moments[l->floor].zxid);
+        }
     }
     /* A file can have been away several times, and he need not know of the last one. */
     size_t first = v->seen[l->file];
@@ -345,6 +446,7 @@ int file_read(struct view *v, int file)
     int fd = call_open(file_paths[file], O_RDONLY);
     int rc = fd;
     if (fd >= 0) {
+        look.ino = ino_of(fd);
         rc = read_pass(&look, fd);
         call_close(fd);
     } else if (fd == -ENOENT) {
@@ -368,20 +470,20 @@ static bool is_same_file(const struct view *v, int file)
 void file_read_again_and_again(struct view *v, int file)
 {
     struct deeds *d = &deeds[machine_index()][file];
-    int removed = d->removals.done;
-    int failed = d->failed_writes;
     struct look look = look_now(v, file);
     struct view unknowing = *v;
     d->readings.begun++;
     int fd = call_open(file_paths[file], O_RDONLY);
     bool goes_on = fd >= 0;
+    if (goes_on) {
+        look.ino = ino_of(fd);
+    }
     for (int pass = 0; pass < 10 && goes_on; pass++) {
         goes_on = read_pass(&look, fd) == 0;
         fiber_pause(chance_below(3000));
-        /* A new file that could not be stored stays empty for its readers. */
-        goes_on = goes_on && removed == d->removals.begun && failed == d->failed_writes;
         look = look_again(&look);
-        if (!is_same_file(v, file)) { /* it may be any version now, but it is one */
+        /* It may be any version now, but it is one. */
+        if (is_unlinked(&look) || !is_same_file(v, file)) {
             look.view = &unknowing;
             look.floor = 0;
         }
@@ -456,11 +558,16 @@ static int write_new(struct deeds *d, const char *path, char *bytes, int *len)
     if (fd < 0) {
         return fd;
     }
-    if (d && call_is_created(fd)) {
+    uint64_t ino = ino_of(fd);
+    bool is_new = call_is_created(fd);
+    if (d && is_new) {
         d->created[d->created_count++ % CREATED_MAX] = ensemble_hash(bytes, *len);
     }
     ssize_t written = call_write(fd, bytes, (size_t)*len);
     int rc = call_close(fd);
+    if (is_new && (rc != 0 || written != *len)) {
+        note_never_stored(ino);
+    }
     timeline_note("closed    %s on machine %d: %d", path, machine_index(), rc);
     if (rc != 0 && !leaves_it_open(rc)) {
         note_refused(path, bytes, *len, rc);
@@ -479,7 +586,6 @@ void file_write(int file)
     if (rc == 0 && removed == d->removals.begun) {
         note_closed(file, bytes, len);
     }
-    d->failed_writes += rc != 0;
     d->writes.done++;
     d->written_us = timeline_now_us();
 }

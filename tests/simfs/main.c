@@ -13,7 +13,9 @@
 #include "common/log.h"
 #include "fusefs/core/base/mutant.h"
 #include "tests/simfs/ensemble.h"
+#include "tests/simfs/exemptions.h"
 #include "tests/simfs/fiber.h"
+#include "tests/simfs/limits.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/programs.h"
 #include "tests/simfs/timeline.h"
@@ -21,11 +23,16 @@
 enum { RUN_US_MAX = 300000000 };
 
 static bool is_over;
+static bool shows_limit;
 
 static void run(void *arg)
 {
     (void)arg;
-    programs_run();
+    if (shows_limit) {
+        limits_run();
+    } else {
+        programs_run();
+    }
     is_over = true;
 }
 
@@ -55,8 +62,8 @@ static bool passes(uint64_t seed, bool is_verbose)
     }
     waitpid(pid, &status, 0);
     if (status != 0) {
-        printf("FAILED: seed %" PRIu64 "; again: make sim-mount SEEDS=1 FIRST=%" PRIu64 " V=1\n",
-               seed, seed);
+        printf("FAILED: seed %" PRIu64 "; again: make sim-mount SEEDS=1 FIRST=%" PRIu64 " V=1%s\n",
+               seed, seed, shows_limit ? " LIMITS=1" : "");
     }
     return status == 0;
 }
@@ -102,7 +109,7 @@ static int hunt(const char *bug, uint64_t first, uint64_t count, bool is_verbose
 
 static int usage(void)
 {
-    fprintf(stderr, "usage: simfs [-v] [-j jobs] [-m bug] first count\n");
+    fprintf(stderr, "usage: simfs [-v] [-l] [-j jobs] [-m bug] first count\n");
     return 2;
 }
 
@@ -112,9 +119,11 @@ int main(int argc, char **argv)
     int jobs = 1;
     const char *bug = NULL;
     int option;
-    while ((option = getopt(argc, argv, "vj:m:")) != -1) {
+    while ((option = getopt(argc, argv, "vlj:m:")) != -1) {
         if (option == 'v') {
             is_verbose = true;
+        } else if (option == 'l') {
+            shows_limit = true;
         } else if (option == 'j' && atoi(optarg) > 0) {
             jobs = atoi(optarg);
         } else if (option == 'm' && plant(optarg)) {
@@ -128,6 +137,7 @@ int main(int argc, char **argv)
     }
     uint64_t first = strtoull(argv[optind], NULL, 10);
     uint64_t count = strtoull(argv[optind + 1], NULL, 10);
+    exemptions_begin();
     if (bug) {
         return hunt(bug, first, count, is_verbose);
     }
@@ -155,6 +165,11 @@ int main(int argc, char **argv)
     }
     while (wait(NULL) > 0) {
     }
+    if (shows_limit && exemption_count(EXEMPT_NEW_TAIL) == 0 && failures == 0) {
+        printf("FAILED: none of these seeds has a mount with page_cache\n");
+        failures++;
+    }
+    exemptions_print();
     printf("mounts: %" PRIu64 " passed, %" PRIu64 " failed\n", count - failures, failures);
     return failures > 0;
 }

@@ -10,6 +10,7 @@
 
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
+#include "tests/simfs/exemptions.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
@@ -106,7 +107,8 @@ static void replace_file(void)
     char copy[ENSEMBLE_PATH_BYTES];
     name_copy(copy, kind, machine_index());
     call_unlink(copy);
-    int rc = write_file(copy, create_flags(), is_private || widens ? SECRET_MODE : PUBLIC_MODE, kind);
+    int rc =
+        write_file(copy, create_flags(), is_private || widens ? SECRET_MODE : PUBLIC_MODE, kind);
     rc = rc == 0 && widens ? call_chmod(copy, PUBLIC_MODE) : rc;
     if (rc == 0) {
         call_rename(copy, shared_path);
@@ -175,15 +177,53 @@ void modes_change(void)
 
 /* ---- reads --------------------------------------------------------------------------------------------------------------- */
 
-/* Fails the run if a name that always exists does not, or if an error has no reason. */
-static void check_result(const char *path, int rc)
+/* The newest moment of link_path or shared_path that a call on this machine has returned. */
+static size_t *shown_moment(const char *path)
+{
+    static size_t moments[MACHINES_MAX][2];
+    return &moments[machine_index()][path == link_path];
+}
+
+/* Returns the first moment from `since` on at which the path had this value, or its number of moments. */
+static size_t find_value(const char *path, size_t since, const char *value)
+{
+    const struct entry *e = ensemble_entry(path);
+    uint64_t hash = ensemble_hash(value, (int)strlen(value));
+    size_t at = since;
+    while (at < e->count && e->moments[at].data_hash != hash) {
+        at++;
+    }
+    return at;
+}
+
+static void note_shown(const char *path, const char *value)
+{
+    size_t at = find_value(path, *shown_moment(path), value);
+    if (at < ensemble_entry(path)->count) {
+        *shown_moment(path) = at;
+    }
+}
+
+/* How often the path has lost its znode since that moment. */
+static int count_deletes(const struct entry *e, size_t since)
+{
+    int count = 0;
+    for (size_t i = since + 1; i < e->count; i++) {
+        count += !e->moments[i].is_there;
+    }
+    return count;
+}
+
+/* Fails the run if a name that always exists does not, or if an error has no reason. known: the moment that the machine had
+ * shown when the call began. */
+static void check_result(const char *path, size_t known, int rc)
 {
     bool is_offline = rc == -ETIMEDOUT || rc == -EHOSTDOWN || rc == -EINTR;
     bool is_refused = rc == -EACCES && process_current()->uid != 0 && path != link_path;
     bool is_other_type = path == shared_path && (rc == -ELOOP || rc == -EINVAL);
-    /* The kernel repeats a call only once, and this file can be replaced twice meanwhile. */
-    bool is_overtaken = path == shared_path && rc == -ESTALE;
-    if (rc < 0 && !is_offline && !is_refused && !is_other_type && !is_overtaken) {
+    if (rc == -ESTALE && count_deletes(ensemble_entry(path), known) >= 2) {
+        exemption_use(EXEMPT_REPLACED_TWICE);
+    } else if (rc < 0 && !is_offline && !is_refused && !is_other_type) {
         timeline_fail("machine %d cannot read %s: %s", machine_index(), path, strerror(-rc));
     }
 }
@@ -208,6 +248,9 @@ static int read_file(const char *path)
             timeline_fail("another user on machine %d reads \"%s\" in %s", machine_index(), value,
                           path);
         }
+        if (is_whole && path == shared_path) {
+            note_shown(path, value);
+        }
         if (is_root && is_early && serial > *shown) {
             *shown = serial;
         }
@@ -218,39 +261,27 @@ static int read_file(const char *path)
     return 0;
 }
 
-/* How often the path has lost its znode since that moment. */
-static int count_deletes(const struct entry *e, size_t since)
-{
-    int count = 0;
-    for (size_t i = since + 1; i < e->count; i++) {
-        count += !e->moments[i].is_there;
-    }
-    return count;
-}
-
 static void read_link(const char *path)
 {
-    static size_t shown_moments[MACHINES_MAX]; /* of link_path */
-    size_t *shown = &shown_moments[machine_index()];
-    size_t at = path == link_path ? *shown : 0;
+    size_t known = *shown_moment(path);
     char target[2 * VALUE_BYTES] = "";
     ssize_t len = call_readlink(path, target, sizeof(target) - 1);
-    const struct entry *e = ensemble_entry(path);
-    if (len == -ESTALE && count_deletes(e, at) >= 2) {
-        return; /* the kernel repeats a call only once */
-    }
-    check_result(path, (int)len);
+    check_result(path, known, (int)len);
     if (len < 0) {
         return;
     }
-    while (at < e->count && e->moments[at].data_hash != ensemble_hash(target, (int)len)) {
-        at++;
-    }
-    if (at == e->count || is_secret(target)) {
+    size_t at = find_value(path, path == link_path ? known : 0, target);
+    if (at == ensemble_entry(path)->count || is_secret(target)) {
         timeline_fail("machine %d shows \"%s\" as the target of %s, which is outdated or never was",
                       machine_index(), target, path);
     }
-    *shown = path == link_path && at > *shown ? at : *shown;
+    note_shown(path, target);
+}
+
+static void read_shared(void)
+{
+    size_t known = *shown_moment(shared_path);
+    check_result(shared_path, known, read_file(shared_path));
 }
 
 void modes_read(void)
@@ -266,10 +297,10 @@ void modes_read(void)
         break;
     case 2:
     case 3:
-        check_result(shared_path, read_file(shared_path));
+        read_shared();
         break;
     case 4:
-        check_result(edited_path, read_file(edited_path));
+        check_result(edited_path, 0, read_file(edited_path));
         break;
     case 5:
         read_file(renewed_path);

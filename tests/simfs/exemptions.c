@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/simfs/exemptions.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#include "tests/simfs/timeline.h"
+
+static const char *const names[EXEMPTION_COUNT] = {
+    [EXEMPT_SHORT_OR_PADDED] = "short-or-padded",
+    [EXEMPT_OLD_VERSION] = "old-version",
+    [EXEMPT_NEW_TAIL] = "new-tail",
+    [EXEMPT_SHARED_PAGES] = "shared-pages",
+    [EXEMPT_BEING_CREATED] = "being-created",
+    [EXEMPT_NEVER_STORED] = "never-stored",
+    [EXEMPT_UNLINKED] = "unlinked",
+    [EXEMPT_LOCAL_CHANGE] = "local-change",
+    [EXEMPT_REPLACED_TWICE] = "replaced-twice",
+};
+
+static _Atomic uint64_t *counts;
+
+void exemptions_begin(void)
+{
+    void *shared = mmap(NULL, EXEMPTION_COUNT * sizeof(*counts), PROT_READ | PROT_WRITE,
+                        MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) {
+        perror("simfs: mmap");
+        exit(1);
+    }
+    counts = shared;
+}
+
+void exemption_use(enum exemption which)
+{
+    timeline_note("exempt    %s", names[which]);
+    counts[which]++;
+}
+
+uint64_t exemption_count(enum exemption which)
+{
+    return counts[which];
+}
+
+void exemptions_print(void)
+{
+    printf("exemptions used:");
+    for (enum exemption which = 0; which < EXEMPTION_COUNT; which++) {
+        printf(" %s=%" PRIu64, names[which], exemption_count(which));
+    }
+    putchar('\n');
+}

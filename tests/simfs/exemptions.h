@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef TESTS_SIMFS_EXEMPTIONS_H
+#define TESTS_SIMFS_EXEMPTIONS_H
+
+/*
+ * Results that a checker would reject, but that the manual allows. The simulator counts each kind over all its runs, so that
+ * one that has become common or is never needed shows.
+ */
+#include <stdint.h>
+
+enum exemption {
+    /* docs/internals/mount.md, "The page cache". A cached read that overlaps an invalidation */
+    EXEMPT_SHORT_OR_PADDED, /* ends early, or is padded with zeros */
+    EXEMPT_OLD_VERSION,     /* repeats the old version */
+    EXEMPT_NEW_TAIL,        /* continues the old version with the end of the new one */
+    /* The same section: several cached readers, or a local write, can mix two versions. */
+    EXEMPT_SHARED_PAGES,
+    /* docs/semantics.md: the writer's host reads a new file as it is being written, */
+    EXEMPT_BEING_CREATED,
+    EXEMPT_NEVER_STORED, /* and its open descriptors keep that if it cannot be stored */
+    /* docs/internals/mount.md, "Deleted while open": the descriptors of an unlinked file share its bytes, so a local
+     * writer disturbs its readers as on a local disk. */
+    EXEMPT_UNLINKED,
+    /* docs/semantics.md: a mount shows its own changes at once, so a pass that overlaps one can see it before it is stored. */
+    EXEMPT_LOCAL_CHANGE,
+    /* docs/internals/metadata.md, "Limits": the kernel repeats a call only once after ESTALE. */
+    EXEMPT_REPLACED_TWICE,
+    EXEMPTION_COUNT
+};
+
+/* Call it before the first fork: the counts are shared with child processes. */
+void exemptions_begin(void);
+/* Records that a checker has accepted a result only because of this exemption. */
+void exemption_use(enum exemption which);
+uint64_t exemption_count(enum exemption which);
+/* Prints all counts on one line. */
+void exemptions_print(void);
+
+#endif
