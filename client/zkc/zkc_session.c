@@ -100,9 +100,10 @@ static void on_disconnected(struct zkc *z)
     }
     pthread_mutex_unlock(&z->lock);
     if (was_connected) {
+        /* First, because it never returns in a daemon that is leaving and has stopped its embedded server. */
+        z->callbacks.on_state(z->callbacks.owner, ZKC_DISCONNECTED);
         log_warn("zkc", "connection lost; reconnecting session=0x%llx server=%s",
                  (unsigned long long)z->session_id, z->server);
-        z->callbacks.on_state(z->callbacks.owner, ZKC_DISCONNECTED);
     }
 }
 

@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from harness.bench import BROKEN_LINE
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import TIMEOUT, holds_for, wait_for
 
 PROBE_TIMEOUT_MS = 4000  # in its connect request
 
@@ -62,6 +62,7 @@ def test_probe_from_before_a_connection_proves_no_regression(bench, server, new_
     wait_for("it is connected", lambda: mount.session()["server"] != "-")
     relay(probe, server.port)
     mount.write("later", b"v")
+    assert holds_for(0.1, lambda: mount.session()["server"] != "-")  # a shorter one counts as a failed attempt
     gate.shut()
     gate.probes.get(timeout=TIMEOUT).close()
     assert "zxid regression" not in mount.process.log()
