@@ -32,6 +32,7 @@
 
 #include "client/base/ensemble.h"
 #include "client/security.h"
+#include "client/zkc/zkc_anchors.h"
 
 struct zkc;
 
@@ -48,12 +49,20 @@ struct zkc_options {
     struct security security;
 };
 
+/* What a successor needs to reach the ensemble without a given server. */
+struct zkc_learned {
+    const char *members; /* as for hosts_split; NULL or "": none */
+    struct zkc_anchors anchors;
+};
+
 struct zkc_callbacks {
     void (*on_watch)(void *owner, int type, const char *path);
     void (*on_state)(void *owner, enum zkc_event event);
     /* Something has been created, deleted or changed in a directory whose tree is watched, or in a child of one. If there is
      * a watch of the child, on_watch has told of it before. */
     void (*on_child)(void *owner, int type, const char *dir, const char *name);
+    /* It has changed; the argument is valid during the call. */
+    void (*on_learned)(void *owner, const struct zkc_learned *learned);
     void *owner;
 };
 
@@ -75,6 +84,8 @@ struct zkc_info {
 struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callbacks *callbacks);
 /* Has zkc_start continue the session of another process, without its watches. If it has expired, a new one follows. */
 void zkc_resume(struct zkc *z, const clientid_t *session);
+/* Before zkc_start: adopts what the other process has learned. The members are still verified before use. */
+void zkc_resume_learned(struct zkc *z, const struct zkc_learned *learned);
 /* Returns the id and password of the last connected or resumed session; the id is 0 if there was none. */
 void zkc_get_session(struct zkc *z, clientid_t *out);
 /* Opens the session and starts the keeper thread; does not wait for the connection. 0 or -errno. */

@@ -5,7 +5,7 @@
 /*
  * Persistent znodes by which the mount recognizes its ensemble: another database has no znode with the same path, czxid and
  * ctime, unless it is a copy. A znode outlives its descendants, so only the topmost known ones are kept. If there are too
- * many, the oldest stay, and the last one seen. Pure. Private to zkc*.c. Starts as all 0.
+ * many, the oldest stay, and the last one seen. Pure. Starts as all 0.
  */
 #include <stddef.h>
 #include <stdint.h>

@@ -94,6 +94,7 @@ static bool process_replies(struct zkc *z, zhandle_t *zh, int events)
     zkc_trees_dispatch_events(z);
     if (count > 0) {
         ping_while_receiving(z);
+        zkc_members_report(z);
     }
     return count == TURN_REPLIES_MAX;
 }

@@ -7,6 +7,7 @@
 
 #include "common/hosts.h"
 #include "common/log.h"
+#include "common/xalloc.h"
 #include "client/member_list.h"
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_discovery.h"
@@ -58,6 +59,7 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     if (strcmp(list, m->list ? m->list : "") != 0) {
         log_info("zkc", "members of the ensemble: %s", list[0] ? list : "unknown");
         zkc_discovery_set_members(z->dial.discovery, list);
+        m->is_unreported = true;
     }
     free(m->list);
     m->list = list;
@@ -101,6 +103,35 @@ void zkc_members_refresh(struct zkc *z, zhandle_t *zh)
     if (m->is_stale) {
         m->is_stale = false;
         zoo_awgetconfig(zh, m->is_watched ? on_config_changed : NULL, z, on_config, z);
+    }
+}
+
+void zkc_members_report(struct zkc *z)
+{
+    struct zkc_members *m = &z->dial.members;
+    if (!m->list) {
+        return;
+    }
+    struct zkc_learned learned;
+    pthread_mutex_lock(&z->lock);
+    bool is_due = m->is_unreported || (m->list[0] && z->anchors.count != m->reported_anchors);
+    if (is_due) {
+        learned = (struct zkc_learned){ m->list, z->anchors };
+    }
+    pthread_mutex_unlock(&z->lock);
+    if (is_due) {
+        m->is_unreported = false;
+        m->reported_anchors = learned.anchors.count;
+        z->callbacks.on_learned(z->callbacks.owner, &learned);
+    }
+}
+
+void zkc_resume_learned(struct zkc *z, const struct zkc_learned *learned)
+{
+    if (z->options->follows_members && learned->members && learned->members[0]) {
+        z->anchors = learned->anchors;
+        z->dial.members.list = xstrdup(learned->members);
+        zkc_discovery_set_members(z->dial.discovery, learned->members);
     }
 }
 

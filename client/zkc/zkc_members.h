@@ -15,6 +15,8 @@ struct zkc;
 struct zkc_members {
     bool is_stale;   /* it is to be read */
     bool is_watched; /* ... with a watch */
+    bool is_unreported; /* list has changed since the last on_learned */
+    size_t reported_anchors; /* their count at that time */
     char *list;      /* owned; the last result of member_list_parse; NULL: none yet */
 };
 
@@ -24,6 +26,8 @@ void zkc_members_on_connected(struct zkc *z);
 void zkc_members_on_unwatched(struct zkc *z, const char *path);
 /* Queues the read if one is due. The handle is connected. */
 void zkc_members_refresh(struct zkc *z, zhandle_t *zh);
+/* Calls on_learned if the members, or the number of anchors, have changed. Outside calls into the library. */
+void zkc_members_report(struct zkc *z);
 void zkc_members_fini(struct zkc_members *m);
 
 #endif

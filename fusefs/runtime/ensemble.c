@@ -71,9 +71,14 @@ static void on_state(void *owner, enum zkc_event event)
     step_with_identity(owner, (struct mount_event){ .kind = MOUNT_ON_SESSION, .session = event });
 }
 
+static void on_learned(void *owner, const struct zkc_learned *learned)
+{
+    takeover_save_learned(owner, learned);
+}
+
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
 {
-    return (struct zkc_callbacks){ on_watch, on_state, on_child, fs };
+    return (struct zkc_callbacks){ on_watch, on_state, on_child, on_learned, fs };
 }
 
 /* ---- requests ------------------------------------------------------------------------------------------------------------ */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <linux/fuse.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,6 +50,7 @@ void takeover_fini(struct fusefs *fs)
 {
     inflight_fini(&fs->takeover.inflight);
     journal_close(&fs->takeover.journal);
+    free(fs->takeover.members);
 }
 
 void takeover_set_helper(struct fusefs *fs, pid_t pid)
@@ -62,14 +64,59 @@ void takeover_set_helper(struct fusefs *fs, pid_t pid)
 
 /* ---- saving ------------------------------------------------------------------------------------------------------------ */
 
-static void format_session(struct record *r, clientid_t *session)
+static void set_members(struct takeover_io *t, const char *members)
 {
+    free(t->members);
+    t->members = members ? xstrdup(members) : NULL;
+}
+
+static void format_anchor(struct record *r, struct zkc_anchor *anchor)
+{
+    RECORD_FIELD(r, anchor->czxid);
+    RECORD_FIELD(r, anchor->ctime_ms);
+    const char *path = record_text(r, anchor->path);
+    if (!r->log) {
+        snprintf(anchor->path, sizeof(anchor->path), "%s", path ? path : "/");
+        anchor->path_len = strlen(anchor->path);
+    }
+}
+
+static void format_session(struct record *r, struct takeover_io *t)
+{
+    clientid_t *session = &t->session;
     size_t len = sizeof(session->passwd);
     RECORD_FIELD(r, session->client_id);
     const void *password = record_bytes(r, session->passwd, &len);
     if (!r->log && len == sizeof(session->passwd)) {
         memcpy(session->passwd, password, len);
     }
+    const char *members = record_text(r, t->members);
+    if (!r->log) {
+        set_members(t, members);
+    }
+    RECORD_FIELD(r, t->anchors.count);
+    if (t->anchors.count > ZKC_ANCHORS_MAX) {
+        t->anchors.count = ZKC_ANCHORS_MAX;
+    }
+    for (size_t i = 0; i < t->anchors.count; i++) {
+        format_anchor(r, &t->anchors.entries[i]);
+    }
+}
+
+void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned)
+{
+    struct takeover_io *t = &fs->takeover;
+    struct journal *j = &t->journal;
+    pthread_mutex_lock(&fs->lock);
+    set_members(t, learned->members);
+    t->anchors = learned->anchors;
+    if (t->is_saving && j->fd >= 0) {
+        struct record r = record_begin(&j->log, RECORD_SESSION, 0);
+        format_session(&r, t);
+        record_end(&r);
+        journal_commit(j, false, clock_now_ms());
+    }
+    pthread_mutex_unlock(&fs->lock);
 }
 
 void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
@@ -104,7 +151,7 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
     mount_save(fs->core, &j->log, is_whole);
     if (is_whole || begins_copy || is_new_session) {
         struct record r = record_begin(&j->log, RECORD_SESSION, 0);
-        format_session(&r, &t->session);
+        format_session(&r, t);
         record_end(&r);
     }
     if (is_whole || begins_copy) {
@@ -213,10 +260,11 @@ int takeover_load(struct fusefs *fs)
     struct record r;
     for (const uint8_t *at = saved.log; record_next(&at, saved.log + saved.len, &r);) {
         if (r.type == RECORD_SESSION) {
-            format_session(&r, &t->session);
+            format_session(&r, t);
         }
     }
     zkc_resume(fs->zkc, &t->session);
+    zkc_resume_learned(fs->zkc, &(struct zkc_learned){ t->members, t->anchors });
     repeat_init(fs);
     inflight_load(&t->inflight, j, fuse_session_fd(fs->se));
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_RESTORE, .saved = &saved });

@@ -12,6 +12,7 @@
 #include <sys/types.h>
 #include <zookeeper/zookeeper.h>
 
+#include "client/zkc/zkc.h"
 #include "fusefs/runtime/inflight.h"
 #include "fusefs/runtime/journal.h"
 
@@ -27,6 +28,8 @@ struct takeover_io {
     struct journal journal;
     struct inflight inflight;
     clientid_t session;
+    char *members; /* owned; with anchors, a struct zkc_learned */
+    struct zkc_anchors anchors;
     bool is_inherited;
     bool is_saving;           /* false until a predecessor's state is restored */
     bool has_connected;       /* in this process */
@@ -55,6 +58,8 @@ void takeover_describe(struct op *op);
 /* Commits a step; with the lock. */
 void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
                         const struct mount_actions *actions);
+/* Commits what the session has learned about its ensemble; without the lock. */
+void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned);
 /* Reports that a reply of a step has been written. */
 void takeover_note_sent(struct fusefs *fs);
 

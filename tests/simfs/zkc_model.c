@@ -213,6 +213,13 @@ void zkc_resume(struct zkc *z, const clientid_t *session)
     z->is_expired = false;
 }
 
+/* The model has one server. */
+void zkc_resume_learned(struct zkc *z, const struct zkc_learned *learned)
+{
+    (void)z;
+    (void)learned;
+}
+
 void zkc_get_session(struct zkc *z, clientid_t *out)
 {
     *out = (clientid_t){ .client_id = z->session_id };

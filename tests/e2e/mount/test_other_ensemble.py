@@ -9,6 +9,7 @@ from harness.bench import BROKEN_LINE
 from harness.ensemble import freeze
 from harness.members import Changing
 from harness.mounts import Mount
+from harness.takeover import PATIENT, replace
 from harness.tap import Tap
 from harness.waiting import wait_for
 
@@ -111,3 +112,30 @@ def test_member_is_recognized_by_a_private_chroot_after_an_expiry(bench, member,
     wait_for("it has a new session", lambda: mount.session_id() != session)
     assert mount.session()["server"] == member.hosts
     assert mount.unmount() == 0
+
+
+@pytest.mark.parametrize("how", ["kill", "reload"])
+def test_successor_inherits_the_learned_members(bench, member, tap, how):
+    mount = start_mount(bench, tap.hosts, *PATIENT)
+    session = mount.session_id()
+    tap.cut()
+    mount.write("before", b"v")
+    replace(mount, how)
+    mount.write("after", b"v")
+    assert mount.session_id() == session
+    mount.close()
+
+
+def test_successor_recognizes_a_member_after_an_expiry(bench, member, tap):
+    mount = start_mount(bench, tap.hosts, *PATIENT, "session_timeout=1", "timeout=100")
+    mount.write("f", b"v")
+    mount.sync()
+    session = mount.session_id()
+
+    def expire():
+        tap.cut()
+        wait_for("the session expires", lambda: f"{session:#x}" not in member.four_letter("dump"))
+
+    replace(mount, "kill", meanwhile=expire)
+    wait_for("it is connected", lambda: mount.session()["server"] == member.hosts)
+    mount.close()
