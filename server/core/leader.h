@@ -53,6 +53,7 @@ struct handler {
     int64_t sid;
     bool is_observer;
     bool understands_handover; /* and so, what our PINGs say */
+    bool is_counted;           /* its ACKEPOCH counts towards the quorum of the new epoch */
     bool has_no_id;            /* ZAB_HAS_NO_ID, */
     int64_t origin_id;         /* and the id that its history would get */
     uint64_t wanted_votes;        /* in its file; 0: it does not say */

@@ -18,7 +18,7 @@ static bool has_said_epoch(const struct handler *h, const void *arg)
 static bool has_acked_epoch(const struct handler *h, const void *arg)
 {
     (void)arg;
-    return h->state >= HANDLER_ACKED && h->current_epoch != -1 && h->last_zxid != -1;
+    return h->state >= HANDLER_ACKED && h->is_counted;
 }
 
 static void send_leaderinfo(struct zab *z, struct handler *h)
@@ -329,14 +329,24 @@ void leader_advance(struct zab *z)
 /* May the follower have a txn that is committed, and that we lack? Whoever has come to an epoch has all that was committed
  * before it. So the start of that epoch, or of an earlier one, is no more than we have: no txn has that zxid, but a
  * snapshot that was taken there does, and its server names it after a restart. */
-static bool is_ahead(const struct zab *z, const struct handler *h)
+static bool is_ahead(const struct zab *z, int64_t current_epoch, int64_t last_zxid)
 {
-    if (h->current_epoch != z->current_epoch) {
-        return h->current_epoch > z->current_epoch;
+    if (current_epoch != z->current_epoch) {
+        return current_epoch > z->current_epoch;
     }
     bool has_no_txn_of_epoch =
-        zxid_counter(h->last_zxid) == 0 && h->last_zxid <= zxid_make(z->current_epoch, 0);
-    return h->last_zxid > z->history.logged_zxid && !has_no_txn_of_epoch;
+        zxid_counter(last_zxid) == 0 && last_zxid <= zxid_make(z->current_epoch, 0);
+    return last_zxid > z->history.logged_zxid && !has_no_txn_of_epoch;
+}
+
+/* S14: a follower that asks for SNAP names a false position first. It has voted low, so the leader does not step aside for
+ * it; but it counts if its true position is not ahead. */
+static bool counts_despite_divergence(const struct zab *z, struct wire *w)
+{
+    int32_t current_epoch = wire_int(w);
+    int64_t last_zxid = wire_long(w);
+    return wire_ok(w) && current_epoch != -1 && last_zxid != -1 &&
+           !is_ahead(z, current_epoch, last_zxid);
 }
 
 /* D6: a log gets shorter only when a leader cuts it. If we have, we have forgotten what was acked; another leader has
@@ -368,10 +378,12 @@ void leader_on_ackepoch(struct zab *z, struct handler *h, const struct quorum_pa
     }
     h->current_epoch = current;
     h->last_zxid = packet->zxid;
+    h->is_counted = current == -1 ? counts_despite_divergence(z, &w) : h->last_zxid != -1;
     h->state = HANDLER_ACKED;
     tell_if_gone_back(z, h);
     if (z->leader.phase == LEADER_EPOCH) {
-        if (is_ahead(z, h) && has_promised_a_vote(z, h) && !MUTANT(E5)) {
+        if (is_ahead(z, h->current_epoch, h->last_zxid) && has_promised_a_vote(z, h) &&
+            !MUTANT(E5)) {
             zab_look(z, "a follower is ahead of the leader"); /* E5: never overwrite it */
             return;
         }

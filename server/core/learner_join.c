@@ -45,6 +45,10 @@ void learner_on_leaderinfo(struct zab *z, const struct quorum_packet *packet)
     l->epoch = epoch;
     struct buf data = BUF_EMPTY;
     put_int(&data, l->wants_snap ? -1 : current);
+    if (l->wants_snap && lineage_parse(packet->data).is_known) {
+        put_int(&data, current); /* S14: a zkserver also gets the true position */
+        put_long(&data, z->history.logged_zxid);
+    }
     learner_send(z, ZAB_ACKEPOCH,
                  l->wants_snap ? zxid_that_asks_for_snap(l) : z->history.logged_zxid,
                  (struct slice){ data.data, (int32_t)data.len });

@@ -146,7 +146,8 @@ static void start_election(struct zab *z)
     if (zab_discard_standalone_history(z)) {
         return;
     }
-    /* S14: a diverged tree must not lead. The low vote is safe, since no leader counts this server's ACKEPOCH. */
+    /* S14: a diverged tree must not lead. The low vote is safe, since no leader counts this server's ACKEPOCH
+     * if it is ahead. */
     election_start(&z->election, z->wants_snap ? 0 : z->history.logged_zxid,
                    z->wants_snap ? 0 : z->current_epoch, z->now_ms);
     add_votes(z);

@@ -141,6 +141,9 @@ static const struct node *choose_copy(const struct world *w, int *kept_count)
     *kept_count = 0;
     for (int32_t i = 0; i < w->plan.voter_count; i++) {
         const struct node *n = &w->nodes[i];
+        if (n->is_blank) {
+            continue;
+        }
         if (w->operator.copies[i].must_last) {
             chosen = n;
             ++*kept_count;
@@ -156,11 +159,15 @@ bool operator_settle_copies(struct world *w, int rounds)
     struct operator* o = & w->operator;
     int kept_count;
     const struct node *chosen = choose_copy(w, &kept_count);
+    if (!chosen) {
+        sim_fail(w, "no voter has a database that it trusts");
+    }
     int64_t id = database_of(chosen);
     bool has_emptied = false;
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         struct node *n = &w->nodes[i];
-        if (n->is_up && database_of(n) != 0 && database_of(n) != id) {
+        /* A server abstains if a reused epoch has spliced two histories in its log. */
+        if (n->is_up && (n->is_blank || (database_of(n) != 0 && database_of(n) != id))) {
             o->copies[i].must_last = false;
             empty_disk(w, n);
             has_emptied = true;

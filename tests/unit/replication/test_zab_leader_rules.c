@@ -99,6 +99,31 @@ static void test_E5_a_leader_steps_aside_for_a_follower_that_is_ahead(void **sta
     }
 }
 
+static void test_S14_a_diverged_follower_counts_unless_it_is_ahead(void **state)
+{
+    (void)state;
+    static const struct {
+        int32_t current_epoch;
+        int64_t zxid;
+        bool counts;
+    } cases[] = { { 4, 0x40000000a, true }, { 4, 0x40000000b, false }, { -1, 0x400000001, false } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        struct buf data = BUF_EMPTY;
+        lead(&f);
+        join_ours(&f, -1, 1, 4);
+        put_int(&data, -1);
+        put_int(&data, cases[i].current_epoch);
+        put_long(&data, cases[i].zxid);
+        receive_from(&f, -1, ZAB_ACKEPOCH, zxid_make(6, 0),
+                     (struct slice){ data.data, (int32_t)data.len });
+        assert_int_equal(f.z.role, STATE_LEADING);
+        assert_int_equal(find(&f, ZAB_DO_SNAP_SEND) >= 0, cases[i].counts);
+        buf_fini(&data);
+        fini(&f);
+    }
+}
+
 /* A snapshot that was taken at the start of an epoch gives its server a zxid that no txn has. */
 static void test_E5_the_start_of_an_epoch_is_not_ahead(void **state)
 {
@@ -520,6 +545,7 @@ int main(void)
         cmocka_unit_test(test_E1_a_leader_makes_way_for_an_epoch_above_its_own),
         cmocka_unit_test(test_E2_an_ack_before_that_of_newleader_does_not_count_yet),
         cmocka_unit_test(test_E5_a_leader_steps_aside_for_a_follower_that_is_ahead),
+        cmocka_unit_test(test_S14_a_diverged_follower_counts_unless_it_is_ahead),
         cmocka_unit_test(test_E5_the_start_of_an_epoch_is_not_ahead),
         cmocka_unit_test(test_E6_nothing_is_served_before_a_quorum_acked_newleader),
         cmocka_unit_test(test_S6_a_learner_gets_history_newleader_and_everything_after),
