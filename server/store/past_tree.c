@@ -45,6 +45,9 @@ static int find_time(struct replay *r, struct point at, struct target *t)
     int64_t newest = r->snapshots.files[r->snapshots.count - 1].zxid;
     if (at.kind == POINT_NONE && newest > zxid) {
         zxid = newest;
+    } else if (r->options.files.backup) {
+        return replay_fail(r, -ERANGE,
+                           "a snapshot has no times; omit the point for its only state");
     } else if (zxid < 0) {
         return fail_too_early(r);
     }

@@ -456,6 +456,14 @@ static int remove_marker(struct run *r, const char *name)
     return rc == -ENOENT ? 0 : rc;
 }
 
+int recovery_end_join(const struct fsops *fs, const char *log_dir)
+{
+    char *path = fs_join(log_dir, join_marker);
+    int rc = fs->unlink(fs->ctx, path);
+    free(path);
+    return rc == -ENOENT ? 0 : rc;
+}
+
 static int start_fresh(struct run *r)
 {
     struct recovery *out = r->out;

@@ -63,6 +63,8 @@ struct recovery {
  * (data_tree_kill_orphans).
  */
 int recovery_run(const struct fsops *fs, const struct recovery_options *opts, struct recovery *out);
+/* Removes the marker of `initialize --join` from dataLogDir, once a leader's tree is durable. 0 or -errno. */
+int recovery_end_join(const struct fsops *fs, const char *log_dir);
 /* Frees what *out owns and lets other servers into the directories. */
 void recovery_fini(struct recovery *out);
 

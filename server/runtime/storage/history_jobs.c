@@ -273,6 +273,9 @@ static void run_disk_work(struct store_job *job)
                rebuild_after_snap(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid,
                                   d->shared_zxid, storage_entry_bytes_max(d->storage)),
                "end the old log");
+        if (d->rc == 0) { /* after a failure the next start removes it */
+            (void)recovery_end_join(&fsops_posix, d->storage->rt->cfg->log_dir);
+        }
         break;
     case DISK_STOP:
         break;

@@ -157,5 +157,6 @@ def test_one_server_and_two_that_join_elect(bench, holder):
     for sid in set(THREE) - {holder}:
         initialize(ensemble, sid, "--join")
     ensemble.start_some(THREE, THREE)
+    assert not any((server.data / "join").exists() for server in ensemble.servers)
     assert top_level(ensemble) == ["/paid"]
     ensemble.close()

@@ -92,7 +92,7 @@ def test_every_source_gives_the_same_export(bench, new_server, kind):
         assert tool(bench, "export", "/", source).stdout == expected
         assert tool(bench, "last-zxid", source).stdout == last_zxid
     assert " create /lease/child " in tool(bench, "history", "/", server.data).stdout
-    assert "before the start" in tool(bench, "export", "--at=1h", "/", backup, status=1).stderr
+    assert "has no times" in tool(bench, "export", "--at=1h", "/", backup, status=1).stderr
 
     other = Server(bench, "zkserver", "other")
     tool(bench, "restore", backup, other.config)
