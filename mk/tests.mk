@@ -80,7 +80,7 @@ sim-builds: $(B)/bin/sim ## the simulator takes the same steps under the address
 
 MUTANTS ?= D1 D3 D4 D5 E1 E2 E3 E5 E6 E8 H2 H3 R1 S1 S2 S3 S4 S5 S6 S8 S10 S11 S12 S13 L6 W1 W2 W3 W4 W5 W6 W8 W11 F1 F2 F8 I1 I5 I6 SYNC
 MOUNT_MUTANTS ?= ATTR BORN CHILD COUNTED CREATED DOUBT EVENT FAILED GONE GRANTED LOCKED LOOK LOST MOVED NAMES NEWS \
-	OWN PASS PID RENEW SESSION SIGNAL TREE TURN TWICE UNWATCH VERSION WATCH
+	OWN PASS PID RENEW SESSION SIGNAL SIZE TREE TURN TWICE UNWATCH VERSION WATCH
 sim-mutants: ## plant each of the bugs MUTANTS="E1 E2 ..." and MOUNT_MUTANTS="LOST ..." in a build of its own: the simulators must find it
 	@IS_INNER=yes $(MAKE) --no-print-directory VARIANT=mutants build/mutants/bin/sim build/mutants/bin/simfs
 	@tests/sim/run-mutants build/mutants/bin $(MUTANTS) -- $(MOUNT_MUTANTS)
@@ -88,7 +88,7 @@ sim-mutants: ## plant each of the bugs MUTANTS="E1 E2 ..." and MOUNT_MUTANTS="LO
 # The mount's simulator: fibers take the place of threads, and a model of the kernel that of libfuse's notices.
 SIMFS_O := $(call objs_of,$(wildcard tests/simfs/*.c))
 SIMFS_WRAPPED := $(addprefix pthread_,create join mutex_lock mutex_unlock cond_wait cond_timedwait cond_signal \
-	cond_broadcast) $(addprefix fuse_lowlevel_notify_,inval_inode inval_entry delete poll) \
+	cond_broadcast) $(addprefix fuse_lowlevel_notify_,inval_inode inval_entry delete store poll) \
 	fuse_req_interrupt_func geteuid getrandom read write
 $(SIMFS_O): CPPFLAGS_ALL += $(FUSE_CFLAGS)
 

@@ -231,8 +231,9 @@ enum action_kind {
     ACTION_WAKE_POLL,  /* wake poll, and free it; without one, the poll_id number */
     ACTION_FREE_POLL,  /* only free poll */
     /* Those that may block, for the notifier threads only: */
-    ACTION_INVAL_PAGES,  /* invalidate the attributes and pages of ino */
-    ACTION_INVAL_ENTRY,  /* invalidate the name text in the directory ino */
+    ACTION_INVAL_PAGES, /* invalidate the attributes and pages of ino */
+    ACTION_STORE_BYTE,  /* store the byte text at the offset number of ino, which raises its size */
+    ACTION_INVAL_ENTRY, /* invalidate the name text in the directory ino */
     ACTION_DELETE_ENTRY, /* the same, and its node id, number, has been deleted */
     /* have the event helper raise the enum event_kind number at the path text; a rename comes from more */
     ACTION_RAISE,

@@ -328,6 +328,12 @@ static int notify(struct fusefs *fs, const struct action *m)
     if (!fs->se) {
         return -ENOENT;
     }
+    if (m->kind == ACTION_STORE_BYTE) {
+        struct fuse_bufvec byte = FUSE_BUFVEC_INIT(1);
+        byte.buf[0].mem = m->text;
+        return fuse_lowlevel_notify_store(fs->se, m->ino, (off_t)m->number, &byte,
+                                          FUSE_BUF_NO_SPLICE);
+    }
     if (m->kind == ACTION_INVAL_ENTRY) {
         return fuse_lowlevel_notify_inval_entry(fs->se, m->ino, m->text, strlen(m->text));
     }

@@ -251,12 +251,13 @@ int call_open(const char *path, int flags)
 
 /* ---- read ---------------------------------------------------------------------------------------------------------------- */
 
-static int ask_for_bytes(const struct file *f, int64_t offset, size_t size, char *out)
+static int ask_for_bytes(const struct file *f, int64_t offset, size_t size, char *out,
+                         bool is_direct)
 {
     struct fuse_read_in in = {
         .fh = f->fh, .offset = (uint64_t)offset, .size = (uint32_t)size, .flags = (uint32_t)f->flags
     };
-    if (f->open_flags & FOPEN_DIRECT_IO) {
+    if (is_direct) {
         in.read_flags = FUSE_READ_LOCKOWNER;
         in.lock_owner = lock_owner();
     }
@@ -275,7 +276,7 @@ static int fill_pages(const struct file *f, int64_t first)
     uint64_t attr_version = v->machine->attr_version;
     char *got = xcalloc(1, size);
     v->reading++;
-    int rc = ask_for_bytes(f, first * PAGE_BYTES, size, got);
+    int rc = ask_for_bytes(f, first * PAGE_BYTES, size, got, false);
     timeline_note("%5u       gets %d bytes for its pages: %.9s", process_current()->pid, rc, got);
     for (int64_t i = first; i <= last && rc >= 0; i++) {
         memcpy(v->pages[i], got + (i - first) * PAGE_BYTES, PAGE_BYTES);
@@ -293,22 +294,18 @@ static int fill_pages(const struct file *f, int64_t first)
     return rc < 0 ? rc : 0;
 }
 
-static ssize_t read_pages(struct file *f, char *out, size_t size)
+/* Up to the size that the kernel has. */
+static ssize_t copy_pages(struct file *f, char *out, size_t size)
 {
     struct vnode *v = f->vnode;
     size_t done = 0;
-    struct fuse_attr attr;
-    int rc = vnode_update(v, &f->fh, &attr);
-    if (rc) {
-        return rc;
-    }
     timeline_note("%5u       reads %zu bytes of inode %llu, %lld bytes long, from %lld on",
                   process_current()->pid, size, (unsigned long long)v->nodeid, (long long)v->size,
                   (long long)f->offset);
     while (done < size && f->offset < v->size) {
         int64_t page = f->offset / PAGE_BYTES;
         if (!v->has_page[page]) {
-            rc = fill_pages(f, page);
+            int rc = fill_pages(f, page);
             if (rc) {
                 return done ? (ssize_t)done : rc;
             }
@@ -325,13 +322,25 @@ static ssize_t read_pages(struct file *f, char *out, size_t size)
     return (ssize_t)done;
 }
 
+static ssize_t read_pages(struct file *f, char *out, size_t size)
+{
+    struct fuse_attr attr;
+    int rc = vnode_update(f->vnode, &f->fh, &attr);
+    return rc ? rc : copy_pages(f, out, size);
+}
+
+ssize_t call_sendfile(int fd, void *out, size_t size)
+{
+    return copy_pages(enter_by(SYS_sendfile, fd), out, size);
+}
+
 ssize_t call_read(int fd, void *out, size_t size)
 {
     struct file *f = enter_by(SYS_read, fd);
     if (!(f->open_flags & FOPEN_DIRECT_IO)) {
         return read_pages(f, out, size);
     }
-    int len = ask_for_bytes(f, f->offset, size, out);
+    int len = ask_for_bytes(f, f->offset, size, out, true);
     timeline_note("%5u       gets %d bytes of inode %llu from %lld on: %.*s",
                   process_current()->pid, len, (unsigned long long)f->vnode->nodeid,
                   (long long)f->offset,

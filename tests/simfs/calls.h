@@ -22,6 +22,8 @@ ssize_t call_read(int fd, void *out, size_t size);
 /* lseek to the beginning */
 void call_rewind(int fd);
 /* Whether its reads go past the pages that the kernel keeps for all. */
+/* Reads through the pages without asking for the size, as Linux 6.5 does. */
+ssize_t call_sendfile(int fd, void *out, size_t size);
 bool call_is_direct(int fd);
 /* Whether its open was a CREATE. */
 bool call_is_created(int fd);

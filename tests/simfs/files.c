@@ -456,6 +456,36 @@ int file_read(struct view *v, int file)
     return rc;
 }
 
+/* sendfile is not isolated. So it is judged only if the file was opened at the last version, and nothing changes it meanwhile. */
+void file_send(int file)
+{
+    const struct deeds *d = &deeds[machine_index()][file];
+    const struct entry *e = ensemble_entry(file_paths[file]);
+    if (has_pages()) {
+        return; /* its kernel is older than 6.5 */
+    }
+    size_t moments = e->count;
+    bool has_arrived = timeline_now_us() - heard_us(e) > MOMENT_US;
+    int changes = d->writes.done + d->removals.done;
+    int fd = call_open(e->path, O_RDONLY);
+    if (fd < 0) {
+        return;
+    }
+    char sent[2 * VALUE_BYTES_MAX];
+    /* The first record names the value. A direct read leaves the kernel's size alone. */
+    bool is_last = call_read(fd, sent, RECORD_BYTES) == RECORD_BYTES && e->is_there &&
+                   e->stat.dataLength >= RECORD_BYTES && memcmp(sent, e->data, RECORD_BYTES) == 0;
+    call_rewind(fd);
+    int len = (int)call_sendfile(fd, sent, sizeof(sent));
+    call_close(fd);
+    bool is_quiet = moments == e->count && changes == d->writes.begun + d->removals.begun;
+    if (has_arrived && is_last && is_quiet && len >= 0 &&
+        (len != e->stat.dataLength || memcmp(sent, e->data, (size_t)len) != 0)) {
+        timeline_fail("sendfile on machine %d gets %d bytes that are not the %d of %s",
+                      machine_index(), len, e->stat.dataLength, e->path);
+    }
+}
+
 /* Whether the name has stood for one znode since the moment that he has seen; the next one is another file. */
 static bool is_same_file(const struct view *v, int file)
 {

@@ -37,6 +37,8 @@ int file_read(struct view *v, int file);
 /* Opens it, and reads it from its beginning to its end several times. */
 void file_read_again_and_again(struct view *v, int file);
 /* echo > */
+/* Reads it by sendfile. */
+void file_send(int file);
 void file_write(int file);
 /* Writes another file, and renames it over this one. */
 void file_replace(int file);

@@ -20,6 +20,8 @@ int __wrap_fuse_lowlevel_notify_inval_entry(struct fuse_session *se, fuse_ino_t 
                                             const char *name, size_t len);
 int __wrap_fuse_lowlevel_notify_delete(struct fuse_session *se, fuse_ino_t parent, fuse_ino_t child,
                                        const char *name, size_t len);
+int __wrap_fuse_lowlevel_notify_store(struct fuse_session *se, fuse_ino_t ino, off_t offset,
+                                      struct fuse_bufvec *bytes, enum fuse_buf_copy_flags flags);
 int __wrap_fuse_lowlevel_notify_poll(struct fuse_pollhandle *ph);
 
 /* Begins the system call, unless it returns NULL. */
@@ -98,6 +100,30 @@ int __wrap_fuse_lowlevel_notify_delete(struct fuse_session *se, fuse_ino_t paren
     vnode_doubt(dir);
     vnode_unlock(dir, false);
     return end_call(dir, rc);
+}
+
+/* Of one byte. It raises the size first, and then waits for the page. */
+int __wrap_fuse_lowlevel_notify_store(struct fuse_session *se, fuse_ino_t ino, off_t offset,
+                                      struct fuse_bufvec *bytes, enum fuse_buf_copy_flags flags)
+{
+    (void)flags;
+    struct vnode *v = find(se, ino);
+    if (!v) {
+        return -ENOENT;
+    }
+    timeline_note("notice    inode %llu, byte %lld", (unsigned long long)ino, (long long)offset);
+    if (offset >= v->size) {
+        v->attr_version = ++v->machine->attr_version;
+        v->size = offset + 1;
+        vnode_doubt(v);
+    }
+    while (v->reading > 0) {
+        fiber_wait(&v->pages_read, -1);
+    }
+    if (offset / PAGE_BYTES < PAGES_MAX) {
+        v->pages[offset / PAGE_BYTES][offset % PAGE_BYTES] = *(const char *)bytes->buf[0].mem;
+    }
+    return end_call(v, 0);
 }
 
 int __wrap_fuse_lowlevel_notify_poll(struct fuse_pollhandle *ph)

@@ -68,6 +68,8 @@ static void reader(int arg)
     while (goes_on()) {
         if (chance_one_in(10)) {
             file_read_again_and_again(&v, any_file());
+        } else if (chance_one_in(4)) {
+            file_send(any_file());
         } else {
             file_read(&v, any_file());
         }

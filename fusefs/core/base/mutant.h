@@ -32,6 +32,7 @@ enum mount_mutant {
     MUTANT_RENEW,   /* a directory relies on a recursive watch for its names */
     MUTANT_SESSION, /* nothing is read again after a lost session */
     MUTANT_SIGNAL,  /* any signal ends a close, or another change that is under way */
+    MUTANT_SIZE,    /* an open leaves the kernel with the size of an older version */
     MUTANT_TREE,    /* files' watches are removed though none of the tree stands in for them */
     MUTANT_TURN,    /* a lock is granted out of turn */
     MUTANT_TWICE,   /* a new file is told as changed, too */

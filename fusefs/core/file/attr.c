@@ -178,6 +178,13 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
         inode->pages.size_mzxid = inode->stat.mzxid;
     }
     out->entry_timeout = entry_timeout(inode);
+    if (inode_is_text(inode)) {
+        out->attr.st_size = ATTR_TEXT_SIZE; /* never shown, since the timeout is 0 */
+    }
+    if (inode->nlookup == 0) {
+        inode->kernel_size_min = UINT32_MAX;
+    }
+    inode_note_size(inode, (size_t)out->attr.st_size);
     inode->nlookup++;
     dirty_note(&inode->dirty);
     posix_note_attributes_sent(inode);

@@ -12,6 +12,10 @@
 /* Seconds; the kernel's way to say "until told otherwise". */
 #define ATTR_FOREVER 1e9
 
+/* The kernel's size of a text file, for which stat shows 0. With 0, sendfile and splice would report an empty file. With this
+ * they ask for a page, which is refused, and programs fall back on read(2). */
+enum { ATTR_TEXT_SIZE = 2 };
+
 struct core;
 struct handle;
 struct inode;

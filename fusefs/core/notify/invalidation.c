@@ -9,6 +9,7 @@
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/notify/kernel_size.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
@@ -46,7 +47,7 @@ static unsigned cached_parts(const struct inode *inode)
         return STALE_ATTR | STALE_PAGES | STALE_DATA;
     }
     if (inode->nlookup > 0) {
-        return STALE_ATTR | STALE_PAGES | STALE_DATA | STALE_ENTRY;
+        return STALE_ATTR | STALE_PAGES | STALE_DATA | STALE_ENTRY | STALE_SIZE;
     }
     return STALE_ENTRY | (inode->parent->dir.has_negative_entries ? STALE_ABSENCE : 0);
 }
@@ -66,6 +67,21 @@ void invalidation_add(struct core *core, struct inode *inode, unsigned stale)
 void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id)
 {
     push(core, (struct invalidation){ .fn = fn, .id = id });
+}
+
+static void push_first(struct core *core, struct invalidation item)
+{
+    struct invalidation *copy = xmemdup(&item, sizeof(item));
+    list_push_front(&core->invalidations.queue, &copy->link);
+    core->invalidations.count++;
+}
+
+void invalidation_first(struct core *core, struct inode *inode, unsigned stale, invalidation_fn fn,
+                        uint64_t id)
+{
+    inode->notify.stale |= (uint8_t)stale;
+    push_first(core, (struct invalidation){ .fn = fn, .id = id });
+    push_first(core, (struct invalidation){ .inode = inode_ref(inode) });
 }
 
 /* ---- one inode --------------------------------------------------------------------------------------------------------- */
@@ -116,6 +132,9 @@ static void begin(struct core *core, struct inode *inode)
     }
     if (stale & (STALE_ATTR | STALE_PAGES | STALE_DATA)) {
         invalidate_inode(core, inode, stale);
+    }
+    if (stale & STALE_SIZE) {
+        kernel_size_raise(core, inode);
     }
     /* After a local delete the name may belong to a new directory, which would lose its path. */
     if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode->notify.deleted_here) {

@@ -11,7 +11,7 @@
  *               |                                        ^
  *               +--> events:  the oldest one ------------+
  *
- * An inode is in the queue at most once.
+ * An inode is in the queue at most once, but for the empty item that invalidation_first leaves behind.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -37,6 +37,10 @@ void invalidation_add(struct core *core, struct inode *inode, unsigned stale);
 
 /* Calls fn in a later step of a notifier thread, once the invalidations that are queued now have been sent. */
 void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id);
+
+/* Does both for one inode, ahead of the queue: it sends those parts and all that is queued for the inode, and then calls fn. */
+void invalidation_first(struct core *core, struct inode *inode, unsigned stale, invalidation_fn fn,
+                        uint64_t id);
 
 /* ---- for mount_step ---------------------------------------------------------------------------------------------------- */
 

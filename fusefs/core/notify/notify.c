@@ -259,7 +259,7 @@ unsigned notify_undelivered(const struct inode *inode)
         bits |= bit_of[n->type];
     }
     /* A successor invalidates all attributes, and the data of each event. */
-    unsigned implied = STALE_ATTR | (bits & UNDELIVERED_DATA ? STALE_DATA : 0);
+    unsigned implied = STALE_ATTR | STALE_SIZE | (bits & UNDELIVERED_DATA ? STALE_DATA : 0);
     if ((inode->notify.stale | inode->notify.invalidating) & ~implied) {
         bits |= UNDELIVERED_INVALIDATION;
     }

@@ -16,6 +16,7 @@ enum {
     STALE_DATA = 4,     /* a new version: the same, but cached readers keep their pages */
     STALE_ENTRY = 8,    /* its name, also if the inode is dead */
     STALE_ABSENCE = 16, /* the negative entry that the kernel may have for its name */
+    STALE_SIZE = 32,    /* its size, which may be too small; see kernel_size.h */
 };
 
 /* notify.h */

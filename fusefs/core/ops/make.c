@@ -78,6 +78,9 @@ static void open_made(struct make *m, struct inode *node)
     if (is_emptied && h->is_writable && !m->is_new) {
         (void)handle_truncate(h, 0);
     }
+    if (m->fi.flags & O_TRUNC) {
+        inode_note_size(node, 0);
+    }
     m->fi.fh = h->fh;
     m->fi.direct_io = 1;
     m->fi.keep_cache = 1;

@@ -21,6 +21,7 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/kernel_size.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/ops/deferred_op.h"
@@ -107,6 +108,9 @@ static void end_write(struct request *r, struct handle *h, const struct op *op, 
     /* O_SYNC includes O_DSYNC. */
     bool is_synchronous = is_doubtful || op->is_begun || (op->file.flags & O_DSYNC);
     if (err || !is_synchronous || op->size == 0 || memfile_is(h->inode)) {
+        if (!err && !op->file.writepage) {
+            kernel_size_note_write(h->inode, (size_t)op->offset + op->size);
+        }
         reply_write(r, err == HANDLE_NOT_LOADED ? ESTALE : err, op->size);
         return;
     }
@@ -235,6 +239,8 @@ void ops_read(struct request *r, const struct op *op)
     int err = !handle_is_lock_in_order(h) ? EIO : h->is_text ? 0 : precheck_read(r->core);
     if (err) {
         reply_err(r, err);
+    } else if (inode_is_text(h->inode) && op->file.lock_owner == 0) {
+        reply_err(r, EINVAL); /* text has no pages, see ATTR_TEXT_SIZE */
     } else if (h->ops && h->ops->read) {
         h->ops->read(r, h, op);
     } else if (must_renew(h, op) || must_load(h, op->offset)) {

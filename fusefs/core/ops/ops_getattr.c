@@ -69,7 +69,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
             ? page_cache_getattr(core, inode, h, where ? where : &nowhere, is_discarded, &attr)
             : fill_direct(r, inode, h, &attr);
     posix_note_attributes_sent(inode);
-    reply_with_attr(r, &attr, timeout);
+    reply_with_attr(r, inode, h ? ATTR_FOR_FILE : ATTR_FOR_STAT, &attr, timeout);
 }
 
 /* ---- what has to be known for it --------------------------------------------------------------------------------------- */

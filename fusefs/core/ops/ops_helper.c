@@ -134,6 +134,7 @@ void ops_helper_create(struct request *r, const struct op *op)
     if (page_cache_keeps_size(inode)) {
         /* The kernel takes this one over whatever it has heard since: it is to stay as its reader needs it. */
         attr_fill(core, inode, handle_find(inode, page_cache_is_stale), &e.attr);
+        inode_note_size(inode, (size_t)e.attr.st_size);
     }
     core->view.creates = false;
     reply_with_created(r, &e, op->has_file ? &fi : NULL);
@@ -185,7 +186,7 @@ void ops_helper_attr(struct request *r, const struct op *op)
     struct inode *inode = inode_find(&core->cache.table, op->ino);
     struct stat attr;
     if (fill_own(core, op->ino, &attr)) {
-        reply_with_attr(r, &attr, 0);
+        reply_with_attr(r, NULL, ATTR_FOR_STAT, &attr, 0);
         return;
     }
     if (!inode) {
@@ -204,5 +205,5 @@ void ops_helper_attr(struct request *r, const struct op *op)
     if (!is_set && page_cache_keeps_size(inode)) {
         action_inval_attr(core, op->ino);
     }
-    reply_with_attr(r, &attr, timeout);
+    reply_with_attr(r, inode, is_set ? ATTR_FOR_SETATTR : ATTR_FOR_STAT, &attr, timeout);
 }

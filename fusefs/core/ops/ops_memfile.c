@@ -47,6 +47,9 @@ struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct f
     if ((fi->flags & O_TRUNC) && (inode->memfile->buffer.len > 0 || inode->memfile->write_error)) {
         (void)memfile_setattr(r->core, inode, &(struct stat){ .st_size = 0 }, FUSE_SET_ATTR_SIZE);
     }
+    if (fi->flags & O_TRUNC) {
+        inode_note_size(inode, 0);
+    }
     fi->fh = h->fh;
     fi->direct_io = 1;
     fi->noflush = !h->is_writable; /* by its last close it may have become a znode */

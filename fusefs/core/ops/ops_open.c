@@ -19,6 +19,8 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/invalidation.h"
+#include "fusefs/core/notify/kernel_size.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
@@ -80,7 +82,7 @@ static bool reads_last_bytes(const struct request *r, struct inode *node)
 static struct handle *make_reader(struct request *r, struct inode *inode, struct fuse_file_info *fi)
 {
     struct inode *node = inode_owner(inode);
-    if (inode == node ? !node->value : node->dead) {
+    if (inode == node ? !node->value || node->local.is_superseded : node->dead) {
         return NULL;
     }
     struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
@@ -112,6 +114,7 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
     }
     if (fi->flags & O_TRUNC) {
         (void)handle_truncate(h, 0);
+        inode_note_size(inode, 0);
     }
     h->writer.used_ms = h->reader.pass.opened_ms = r->core->now.ms;
     fi->direct_io = 1;
@@ -119,25 +122,111 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
     return h;
 }
 
-static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
+static void reply_now(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
     if (posix_must_retry_open(r, inode, fi.flags, notify_count(r->core, inode->ino))) {
         reply_err(r, ESTALE);
         return;
     }
-    struct handle *h = memfile_is(inode) && ops_is_usable(inode) ? ops_memfile_open(r, inode, &fi)
-                       : open_is_for_writing(&fi)                ? make_writer(r, inode, &fi)
-                                                                 : make_reader(r, inode, &fi);
+    struct handle *h;
+    if (memfile_is(inode) && ops_is_usable(inode)) {
+        h = ops_memfile_open(r, inode, &fi);
+    } else if (open_is_for_writing(&fi)) {
+        h = make_writer(r, inode, &fi);
+    } else {
+        h = make_reader(r, inode, &fi);
+    }
     reply_with_handle(r, h, &fi);
 }
 
-/* ---- asking first ------------------------------------------------------------------------------------------------------ */
+/* ---- waiting for the kernel's size ------------------------------------------------------------------------------------- */
+
+/* A file that keeps changing is opened after so many waits, as if the last change had come after the open. */
+enum { SIZE_WAITS_MAX = 3 };
 
 struct open {
     struct request r;
     struct inode *inode; /* referenced */
     struct fuse_file_info fi;
+    int size_waits;
 };
+
+/* Returns NULL, and replies ENOMEM, without memory. */
+static struct open *open_keep(struct request *r, struct inode *inode, struct fuse_file_info fi)
+{
+    struct open *o = request_keep(r, sizeof(*o), REQUEST_READS);
+    if (o) {
+        o->inode = inode_ref(inode);
+        o->fi = fi;
+    }
+    return o;
+}
+
+static void open_free(struct open *o)
+{
+    core_unref(o->r.core, o->inode);
+    free(o);
+}
+
+static bool needs_size(const struct core *core, struct inode *inode, int flags)
+{
+    return (flags & O_ACCMODE) != O_WRONLY && !(flags & O_TRUNC) &&
+           kernel_size_is_unsafe(core, inode);
+}
+
+static void on_size_sent(struct core *core, uint64_t id);
+
+/* The size is set by the value's last byte, so a writer needs the value too, if it can be had. */
+static void on_value_for_size(void *arg, int rc)
+{
+    struct open *o = arg;
+    bool is_writer = open_is_for_writing(&o->fi);
+    if (rc != ZOK && !is_writer) {
+        reply_err(&o->r, errno_of_inode(rc));
+    }
+    if (request_is_open(&o->r) && rc == ZOK && o->size_waits++ < SIZE_WAITS_MAX &&
+        needs_size(o->r.core, o->inode, o->fi.flags)) {
+        invalidation_first(o->r.core, o->inode, STALE_SIZE, on_size_sent, (uintptr_t)o);
+        return;
+    }
+    if (request_is_open(&o->r)) {
+        reply_now(&o->r, o->inode, o->fi);
+    }
+    open_free(o);
+}
+
+static void wait_for_size(struct open *o)
+{
+    struct core *core = o->r.core;
+    struct inode *node = inode_owner(o->inode);
+    bool lacks_value = !node->value && (node->kind == INODE_FILE || node->stat.dataLength > 0);
+    bool can_wait = !open_is_for_writing(&o->fi) || core->session.is_connected;
+    if (lacks_value && can_wait && !node->dead && request_is_open(&o->r)) {
+        fetch_value(core, node, on_value_for_size, o);
+    } else {
+        on_value_for_size(o, ZOK);
+    }
+}
+
+static void on_size_sent(struct core *core, uint64_t id)
+{
+    (void)core;
+    wait_for_size((struct open *)(uintptr_t)id);
+}
+
+static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
+{
+    if (!needs_size(r->core, inode, fi.flags)) {
+        reply_now(r, inode, fi);
+        return;
+    }
+    struct open *o = open_keep(r, inode, fi);
+    if (o) {
+        wait_for_size(o);
+    }
+}
+
+/* ---- asking first ------------------------------------------------------------------------------------------------------ */
 
 static void on_fetched(void *arg, int rc)
 {
@@ -151,22 +240,22 @@ static void on_fetched(void *arg, int rc)
     }
     if (err) {
         reply_err(&o->r, err);
+    } else if (needs_size(o->r.core, o->inode, o->fi.flags)) {
+        wait_for_size(o);
+        return;
     } else if (request_is_open(&o->r)) {
-        reply_opened(&o->r, o->inode, o->fi);
+        reply_now(&o->r, o->inode, o->fi);
     }
-    core_unref(o->r.core, o->inode);
-    free(o);
+    open_free(o);
 }
 
 static void open_asking(struct request *r, const struct op *op, struct inode *inode)
 {
     struct inode *node = inode_owner(inode);
-    struct open *o = request_keep(r, sizeof(*o), REQUEST_READS);
+    struct open *o = open_keep(r, inode, op->file);
     if (!o) {
         return;
     }
-    o->inode = inode_ref(inode);
-    o->fi = op->file;
     if (open_is_for_writing(&o->fi)) {
         fetch_perms(r->core, node, on_fetched, o);
     } else if (!readahead_wait_for_value(node, on_fetched, o)) {

@@ -64,7 +64,7 @@ static void reply_set(struct request *r, int err, struct inode *inode, const str
     const struct handle *seen_by = handle_find(inode, page_cache_is_stale);
     seen_by = seen_by ? seen_by : h ? h : handle_find_changed(inode, r->thread);
     attr_fill(r->core, inode, seen_by, &attr);
-    reply_with_attr(r, &attr, attr_timeout(r->core, inode));
+    reply_with_attr(r, inode, ATTR_FOR_SETATTR, &attr, attr_timeout(r->core, inode));
 }
 
 /* ---- times ------------------------------------------------------------------------------------------------------------- */

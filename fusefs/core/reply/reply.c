@@ -12,6 +12,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -82,8 +83,17 @@ void reply_with_handle(struct request *r, struct handle *h, const struct fuse_fi
     reply_with(r, &m);
 }
 
-void reply_with_attr(struct request *r, const struct stat *attr, double timeout)
+void reply_with_attr(struct request *r, struct inode *inode, enum attr_use use, struct stat *attr,
+                     double timeout)
 {
+    if (inode && inode_is_text(inode) && use == ATTR_FOR_STAT) {
+        action_inval_attr(r->core, inode->ino); /* the kernel shows the size 0, and keeps its own */
+    } else if (inode && inode_is_text(inode) && use == ATTR_FOR_SETATTR) {
+        attr->st_size = ATTR_TEXT_SIZE;
+    }
+    if (inode) {
+        inode_note_size(inode, (size_t)attr->st_size);
+    }
     reply_with(r, &(struct action){ .kind = ACTION_REPLY_ATTR,
                                     .entry = { .attr = *attr, .attr_timeout = timeout } });
 }
@@ -122,6 +132,9 @@ void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offs
         /* What has been added and not committed follows. */
         copied += copy_part(h->writer.buffer.data, h->writer.buffer.len, at + copied - have,
                             len - copied, out + copied);
+    }
+    if (copied < len) {
+        inode_note_size(h->inode, at + copied); /* a short read of pages sets it */
     }
     h->reader.pass.from = at;
     h->reader.pass.to = at + copied;

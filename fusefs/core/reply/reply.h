@@ -14,6 +14,7 @@
 
 struct core;
 struct handle;
+struct inode;
 struct request;
 
 /* Answers a LOOKUP with an entry, of attr_fill_entry or one that says that there is no such name. */
@@ -26,8 +27,15 @@ void reply_with_created(struct request *r, const struct fuse_entry_param *e,
 /* Answers with the open file h. NULL: nothing is left to be opened, which makes the kernel look the name up again. */
 void reply_with_handle(struct request *r, struct handle *h, const struct fuse_file_info *fi);
 
-/* Answers with attributes, which the kernel may keep for so many seconds. */
-void reply_with_attr(struct request *r, const struct stat *attr, double timeout);
+enum attr_use {
+    ATTR_FOR_STAT,    /* a GETATTR without a descriptor */
+    ATTR_FOR_FILE,    /* one with a descriptor, for lseek or a cached read */
+    ATTR_FOR_SETATTR, /* the kernel applies them in any case, and shows them to nobody */
+};
+
+/* Answers with the inode's attributes, which the kernel may keep for so many seconds. inode may be NULL. */
+void reply_with_attr(struct request *r, struct inode *inode, enum attr_use use, struct stat *attr,
+                     double timeout);
 
 /* Answers with what h has at this offset. */
 void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offset);

@@ -491,6 +491,12 @@ bool inode_is_control(const struct inode *inode)
     return inode->kind >= INODE_CONTROL_DIR;
 }
 
+bool inode_is_text(const struct inode *inode)
+{
+    return inode->kind >= INODE_CONTROL_MADE && inode->kind != INODE_CONTROL_DATA &&
+           inode->kind != INODE_CONTROL_LOCK;
+}
+
 bool inode_is_maker(const struct inode *inode)
 {
     return inode->kind >= INODE_CONTROL_EPHEMERAL && inode->kind <= INODE_CONTROL_TTL_SECONDS;

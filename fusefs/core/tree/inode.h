@@ -127,7 +127,8 @@ struct inode {
     struct list lru;         /* in inode_table.lru while value is cached */
     struct times *times;     /* owned; NULL: the znode has them all. See times.h */
     struct memfile *memfile; /* owned; INODE_MEMFILE only */
-    int64_t changed_ms;      /* monotonic time of the last change of the data seen; 0: none */
+    uint32_t kernel_size_min; /* the kernel's size is at least this, see notify/kernel_size.h */
+    int64_t changed_ms;       /* monotonic time of the last change of the data seen; 0: none */
 
     /* Parts that other modules own. */
     struct inode_directory dir;
@@ -242,6 +243,17 @@ bool inode_is_maker(const struct inode *inode);
 /* Returns the directory whose control directory this is, or is in; the inode itself if it is no part of one. */
 struct inode *inode_owner(struct inode *control);
 bool inode_is_dir(const struct inode *inode);
+/* Whether it is a control file whose text is generated when it is read. */
+bool inode_is_text(const struct inode *inode);
+
+/* Records that the kernel may take this for the file's size. */
+static inline void inode_note_size(struct inode *inode, size_t size)
+{
+    if (size < inode->kernel_size_min) {
+        inode->kernel_size_min = (uint32_t)size;
+    }
+}
+
 /* A symbolic link is an INODE_FILE whose bytes are its target. */
 static inline bool inode_is_link(const struct inode *inode)
 {

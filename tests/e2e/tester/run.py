@@ -74,8 +74,6 @@ class Run:
         self.record.write(json.dumps(setup._asdict()) + "\n")
         self.counts, self.failures = collections.Counter(), []
         self.history, self.held, self.protected, self.inodes = [], [], set(), {}
-        self.sizes = {}  # of the oracle's files
-        self.outdated_sizes = {"A": set(), "B": set()}  # what files had before a change that this host did not make
         self.number = self.serial = 0
         self.changed_at = self.change_age_s = 0.0  # the end of the last change, and its age when this step began
 
@@ -105,7 +103,6 @@ class Run:
                 return
             self.changed_at = time.monotonic()
             before, self.inodes = self.inodes, {n: os.lstat(self.oracle / n).st_ino for n in read_directory(self.oracle, False)}
-            self._note_sizes(step)
             self._compare_acls(step, before, succeeded)
             for held in self.held:
                 self._follow(held, step, before)
@@ -275,16 +272,6 @@ class Run:
         for name, got in found.items():
             self._report("tree", step, expected.get(name), got, name=name)
         return not found
-
-    def _note_sizes(self, step):
-        before, self.sizes = self.sizes, {name: os.lstat(self.oracle / name).st_size for name in self.inodes}
-        outdated = {size for name, size in before.items() if self.sizes.get(name) != size}
-        if KINDS[step.kind].has("exclusive"):
-            outdated.add(0)
-        if step.kind == "append":  # the kernel adds to the size that it has
-            self.outdated_sizes[step.host] |= {size + len(f"line {step.size}\n") for size in self.outdated_sizes[step.host]}
-        for host in "AB" if step.kind == "set" else other(step.host):
-            self.outdated_sizes[host] |= outdated
 
     def _compare_acls(self, step, before, succeeded):
         """A protected file stays so under a new name, and a protected name stays so when its file is replaced."""

@@ -9,8 +9,6 @@ from typing import Callable, NamedTuple
 
 from .steps import KINDS, Setup, Step
 
-FILEOP_CHUNK = 16384
-
 
 class Excuse(NamedTuple):
     name: str
@@ -79,26 +77,6 @@ def creates_exclusively(step):
     return KINDS[step.kind].has("exclusive")
 
 
-def has_an_old_size(finding, version, got):
-    """`got` is the version, cut or padded to a size that another host has changed. AIO completes the read that passes it."""
-    sizes = finding.run.outdated_sizes[(finding.held or finding).step.host]
-    if finding.step.way in ("aio", "io_uring"):
-        sizes = sizes | {-(-size // FILEOP_CHUNK) * FILEOP_CHUNK for size in sizes}
-    return len(got) in sizes and got == version[: len(got)].ljust(len(got), "\0")
-
-
-def uses_the_old_size(finding):
-    """These reads stop at the size that the kernel has."""
-    step = finding.step
-    if finding.check == "tree" and step.kind == "copy_file_range" and finding.got and finding.expected:
-        return has_an_old_size(finding, finding.expected.data.decode(), finding.got.data.decode())
-    is_limited = step.kind in ("read", "look") and step.way in ("sendfile", "splice", "aio", "io_uring")
-    if finding.check not in ("step", "look") or not (is_limited or step.kind == "busybox-cat") or not finding.got.succeeded:
-        return False
-    versions = [finding.expected.output, *filter(None, finding.held.fetched_versions() if finding.held else [])]
-    return any(has_an_old_size(finding, version, finding.got.output) for version in versions)
-
-
 def loses_its_acl(finding, tag):
     return finding.check == "acl" and finding.name == finding.step.f and KINDS[finding.step.kind].has(tag)
 
@@ -163,12 +141,6 @@ EXCUSES = [
 
 POSIX = Setup(options=("posix", "allow_other"))
 KNOWN_FAILURES = [
-    KnownFailure(
-        "read-stops-at-the-old-size",
-        uses_the_old_size,
-        Setup(),
-        [Step("redirect", "B"), Step("cat"), Step("redirect", "B", size=23), Step("busybox-cat")],
-    ),
     KnownFailure(
         "replacer-drops-the-acl",
         lambda f: loses_its_acl(f, "replacer") and (f.setup.is_posix or is_being_read(f)),

@@ -108,6 +108,8 @@ static void test_a_file_is_read_on_demand_before_the_scan_reaches_it(void **stat
                 &(struct zkc_result){ .stat = &changed, .value = "new", .value_len = 3 });
     answer_last("names /f99",
                 &(struct zkc_result){ .stat = &changed, .names = &(struct String_vector){ 0 } });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_NOTIFY }); /* the size */
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     assert_int_equal(reply, 0);
     assert_int_equal(last->value->len, 3);
     close_session();

@@ -362,6 +362,7 @@ static void test_an_open_new_file_does_not_hide_the_znode_of_another_client(void
     call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true });
     answer_rc("create /n", ZNODEEXISTS);
     answer_reads(&theirs, "theirs");
+    drain_notifier();
     call_on(OP_READ, ino, replied.file, NULL);
     assert_int_equal(replied.number, theirs.dataLength);
 }

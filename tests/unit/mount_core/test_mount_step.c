@@ -169,6 +169,7 @@ static void test_a_file_that_has_just_become_readable_is_read_directly(void **st
     answer_data("data /s", &secret, "x");
     answer_acl("acl /s", &secret);
     call((struct op){ .kind = OP_OPEN, .ino = replied.entry.ino, .has_file = true });
+    drain_notifier();
     assert_int_equal(reply, 0);
     assert_true(replied.file.direct_io);
 }

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/notify/kernel_size.h"
+
+#include "common/xalloc.h"
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/page_cache.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/tree/inode.h"
+
+/* A writer may have dirty pages, and a cached reader may be in the middle of an older version. */
+static bool needs_pages(const struct handle *h)
+{
+    return (h->is_writable && h->reader.has_filled_pages) || page_cache_is_stale(h) ||
+           page_cache_may_revert(h);
+}
+
+/* Whether readers get the stored value. The size of bytes that are in memory follows their writes. */
+static bool shows_value(const struct inode *inode)
+{
+    if (inode->kind != INODE_FILE && inode->kind != INODE_CONTROL_DATA) {
+        return false;
+    }
+    bool may_need_pages = inode->open.writers > 0 || inode->open.has_cached;
+    return !handle_find_creator(inode) && !(may_need_pages && handle_find(inode, needs_pages));
+}
+
+bool kernel_size_is_unsafe(const struct core *core, struct inode *inode)
+{
+    bool is_short = (uint32_t)inode_owner(inode)->stat.dataLength > inode->kernel_size_min;
+    bool is_pending =
+        (inode->notify.stale | inode->notify.invalidating) & (STALE_DATA | STALE_SIZE);
+    return (is_short || is_pending) && core->phase == CORE_SERVING && shows_value(inode) &&
+           !MUTANT(SIZE);
+}
+
+void kernel_size_raise(struct core *core, struct inode *inode)
+{
+    const struct value *value = inode_owner(inode)->value;
+    if (!value || value->len <= inode->kernel_size_min || !shows_value(inode)) {
+        return;
+    }
+    /* An old last page would be padded with zeros, and the stored byte must not outlive its version. */
+    const struct action drop_pages = { .kind = ACTION_INVAL_PAGES, .ino = inode->ino };
+    action_add(core, &drop_pages);
+    action_add(core, &(struct action){ .kind = ACTION_STORE_BYTE,
+                                       .ino = inode->ino,
+                                       .number = value->len - 1,
+                                       .text = xmemdup(&value->bytes[value->len - 1], 1) });
+    action_add(core, &drop_pages);
+    inode->kernel_size_min = (uint32_t)value->len;
+}
+
+void kernel_size_note_write(struct inode *inode, size_t end)
+{
+    if (end > inode->kernel_size_min && end <= INT32_MAX) {
+        inode->kernel_size_min = (uint32_t)end;
+    }
+}

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every way to read gives the same bytes, with no stat before: see docs/semantics.md."""
+import errno
+import os
+
+import pytest
+
+pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
+
+
+def send(path, flags=os.O_RDONLY):
+    """As BusyBox's cat does: sendfile, or read if that fails with EINVAL."""
+    fd, out = os.open(path, flags), os.memfd_create("out")
+    try:
+        while os.sendfile(out, fd, None, 1 << 20):
+            pass
+        return os.pread(out, 1 << 20, 0)
+    except OSError as error:
+        assert error.errno == errno.EINVAL
+        return os.read(fd, 1 << 20)
+    finally:
+        os.close(fd)
+        os.close(out)
+
+
+def copy_range(path, flags):
+    fd, out = os.open(path, flags), os.open(path.with_name("copy"), os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+    while os.copy_file_range(fd, out, 1 << 20):
+        pass
+    os.close(fd)
+    os.close(out)
+    return path.with_name("copy").read_bytes()
+
+
+@pytest.mark.parametrize("flags", [os.O_RDONLY, os.O_RDWR])
+@pytest.mark.parametrize("read", [send, copy_range])
+def test_open_after_a_change_gets_the_whole_value(mount, zk, read, flags):
+    zk.create("/f", b"")
+    for number, size in enumerate([1, 8, 23, 5000, 9000, 4096, 7, 0, 70000]):
+        value = bytes([ord("a") + number]) * size
+        zk.set("/f", value)
+        mount.sync()
+        assert read(mount / "f", flags) == value
+
+
+def test_data_of_a_directory_is_sent_whole(mount, zk):
+    zk.create("/d/child", makepath=True)
+    for value in (b"one", b"a longer one"):
+        zk.set("/d", value)
+        mount.sync()
+        assert send(mount / "d/.zk/data") == value
+
+
+@pytest.mark.parametrize("name", ["stat", "acl", "session", "stats"])
+def test_control_files_are_not_empty_for_sendfile(bench, mount, name):
+    path = mount / ".zk" / name
+    lines = path.read_bytes().splitlines()
+    assert path.stat().st_size == 0
+    assert len(send(path).splitlines()) == len(lines) > 0
+    assert bench.sh(f"tail -n 1 {path}").encode()[:3] == lines[-1][:3]
