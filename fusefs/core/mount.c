@@ -107,9 +107,9 @@ static void on_start(struct core *core)
     recheck_start(core);
 }
 
-static bool is_too_long(const char *name)
+static bool is_too_long(const struct core *core, const char *name)
 {
-    return name && strlen(name) > NAME_BYTES_MAX;
+    return name && strlen(name) > (size_t)core->options->name_max;
 }
 
 static void on_op(struct core *core, const struct op *op)
@@ -117,7 +117,7 @@ static void on_op(struct core *core, const struct op *op)
     struct request r;
     request_begin(&r, core, op);
     ops_count(core, op);
-    if (is_too_long(op->name) || is_too_long(op->new_name)) {
+    if (is_too_long(core, op->name) || is_too_long(core, op->new_name)) {
         reply_err(&r, ENAMETOOLONG);
     } else if (op->is_begun) {
         takeover_repeat(&r, op);

@@ -75,6 +75,9 @@ static const struct option_row rows[] = {
           "permission bits to clear from 0666 and 0777 (022)"),
     VALUE("max_data=", OPTION_INT, max_data, 1024, 1 << 30, "BYTES",
           "jute.maxbuffer of the ensemble (1048575); a larger\nwrite fails with EFBIG"),
+    VALUE("name_max=", OPTION_INT, name_max, 255, 1024, "BYTES",
+          "show longer names under an alias (1024); 255 suits\n"
+          "programs that assume NAME_MAX"),
     VALUE("child_watches=", OPTION_INT, child_watches, 0, 10000000, "COUNT",
           "maximum children to watch per directory; in a\n"
 "larger one only the names are cached (10000)"),
@@ -182,6 +185,7 @@ void fusefs_options_init(struct fusefs_options *o)
         .gid = -1,
         .umask = 022,
         .max_data = 1048575,
+        .name_max = 1024,
         .child_watches = 10000,
         .idle_time_ms = 300000,
         .recheck_time_ms = 60000,

@@ -59,6 +59,7 @@ struct fusefs_options {
     int umask;                /* bits taken from 0666 and 0777 */
     int max_data;             /* bytes: the ensemble's jute.maxbuffer; a value must leave room in it
                                  for its path and 20 bytes */
+    int name_max;             /* bytes; a longer name is shown under an alias */
     int child_watches;        /* children of a known directory that are watched too, at most */
     int tree_watch; /* files from which on a directory has one watch at the servers, see tree_watch.h; 0: never */
     int recheck_time_ms; /* how often cached znodes are looked at without a watch's word, see recheck.h; 0: never */

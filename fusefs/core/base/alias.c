@@ -7,13 +7,12 @@
 
 #include "common/buf.h"
 #include "common/htable.h"
-#include "fusefs/core/base/name.h"
 
 enum { PREFIX_BYTES_MAX = 220, HASH_DIGITS = 32 };
 
 static const char separator[] = "\xef\xbf\xbd";
 
-/* len exceeds NAME_BYTES_MAX. Returns the length of the alias. */
+/* len exceeds NAME_MAX. Returns the length of the alias. */
 static size_t print_alias(const char *name, size_t len, char out[ALIAS_SIZE])
 {
     int prefix = PREFIX_BYTES_MAX;
@@ -24,23 +23,23 @@ static size_t print_alias(const char *name, size_t len, char out[ALIAS_SIZE])
                             separator, hash_bytes(name, len, 1), hash_bytes(name, len, 2));
 }
 
-const char *alias_show(const char *name, char buffer[ALIAS_SIZE])
+const char *alias_show(const char *name, int name_max, char buffer[ALIAS_SIZE])
 {
     size_t len = strlen(name);
-    if (len <= NAME_BYTES_MAX) {
+    if (len <= (size_t)name_max) {
         return name;
     }
     print_alias(name, len, buffer);
     return buffer;
 }
 
-char *alias_show_path(const char *path)
+char *alias_show_path(const char *path, int name_max)
 {
     struct buf shown = BUF_EMPTY;
     char alias[ALIAS_SIZE];
     while (*path) {
         size_t len = *path == '/' ? 1 : strcspn(path, "/");
-        if (len > NAME_BYTES_MAX) {
+        if (len > (size_t)name_max) {
             buf_append(&shown, alias, print_alias(path, len, alias));
         } else {
             buf_append(&shown, path, len);

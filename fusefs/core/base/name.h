@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* FUSE_NAME_MAX of Linux before 6.15. It applies on every kernel, so that all hosts show the same names. */
+/* FUSE_NAME_MAX of Linux before 6.15. It is the default and the maximum of name_max on every kernel, so that all hosts show the same names. */
 enum { NAME_BYTES_MAX = 1024 };
 
 /* Returns 0, or the positive errno that creating or looking up this name gives, whatever its length:

@@ -560,7 +560,7 @@ static int check_name(const struct core *core, enum inode_kind kind, const struc
 {
     int err = name_check(name);
     if (!err && control_is_sequential(kind)) {
-        return strlen(name) > NAME_BYTES_MAX - SEQUENCE_BYTES ? ENAMETOOLONG : 0;
+        return strlen(name) > (size_t)core->options->name_max - SEQUENCE_BYTES ? ENAMETOOLONG : 0;
     }
     return !err && control_is_name(core, dir, name) ? EEXIST : err;
 }

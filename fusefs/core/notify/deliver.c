@@ -53,7 +53,7 @@ static void take_task(struct core *core, struct fs_notification *n)
     t->is_void = n->type == NOTIFICATION_DELETED ? is_end_known : inode->dead || is_create_known;
     t->parent_ino = inode->parent ? inode->parent->ino : 0;
     free(t->path);
-    t->path = alias_show_path(inode->path + 1);
+    t->path = alias_show_path(inode->path + 1, core->options->name_max);
     t->is_dir = inode_is_dir(inode);
     t->is_move = n->source || is_reported_as_move(core, n);
     t->has_view = !t->is_void && helper_view_set(core, inode, n->source ? n->source->inode : NULL,

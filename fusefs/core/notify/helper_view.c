@@ -52,13 +52,14 @@ bool helper_view_set(struct core *core, struct inode *inode, struct inode *sourc
     return true;
 }
 
-static struct inode *find_below(const struct helper_path *p, uint64_t parent, const char *name,
-                                bool *is_last)
+static struct inode *find_below(const struct core *core, const struct helper_path *p,
+                                uint64_t parent, const char *name, bool *is_last)
 {
     char alias[ALIAS_SIZE];
     for (size_t i = 0; i + 1 < p->count; i++) {
         struct inode *next = p->chain[i + 1];
-        if (p->chain[i]->ino == parent && strcmp(alias_show(inode_name(next), alias), name) == 0) {
+        if (p->chain[i]->ino == parent &&
+            strcmp(alias_show(inode_name(next), core->options->name_max, alias), name) == 0) {
             *is_last = i + 2 == p->count;
             return next;
         }
@@ -69,7 +70,7 @@ static struct inode *find_below(const struct helper_path *p, uint64_t parent, co
 struct inode *helper_view_find(const struct core *core, uint64_t parent, const char *name,
                                bool *is_last)
 {
-    struct inode *found = find_below(&core->view.node, parent, name, is_last);
+    struct inode *found = find_below(core, &core->view.node, parent, name, is_last);
     bool is_source = false;
-    return found ? found : find_below(&core->view.source, parent, name, &is_source);
+    return found ? found : find_below(core, &core->view.source, parent, name, &is_source);
 }

@@ -91,11 +91,12 @@ static void invalidate_entry(struct core *core, const struct inode *inode)
     char alias[ALIAS_SIZE];
     core->stats.invalidations++;
     /* No event deletes a replaced file, so its own watchers get DELETE_SELF here. */
-    action_add(core, &(struct action){ .kind = inode->notify.is_replaced ? ACTION_DELETE_ENTRY
-                                                                         : ACTION_INVAL_ENTRY,
-                                       .ino = inode->parent->ino,
-                                       .number = inode->ino,
-                                       .text = xstrdup(alias_show(inode_name(inode), alias)) });
+    action_add(
+        core, &(struct action){
+                  .kind = inode->notify.is_replaced ? ACTION_DELETE_ENTRY : ACTION_INVAL_ENTRY,
+                  .ino = inode->parent->ino,
+                  .number = inode->ino,
+                  .text = xstrdup(alias_show(inode_name(inode), core->options->name_max, alias)) });
 }
 
 static bool is_attr_only(const struct invalidation *item)

@@ -53,7 +53,7 @@ static void ops_statfs(struct request *r, const struct op *op)
     uint64_t bytes = t->data_bytes;
     const struct statvfs out = { .f_bsize = 4096,
                                  .f_frsize = BLOCK_BYTES,
-                                 .f_namemax = NAME_BYTES_MAX,
+                                 .f_namemax = (unsigned long)r->core->options->name_max,
                                  .f_blocks = (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES + FREE_BLOCKS,
                                  .f_bfree = FREE_BLOCKS,
                                  .f_bavail = FREE_BLOCKS,

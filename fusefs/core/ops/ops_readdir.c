@@ -182,7 +182,7 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
         attr_fill_entry(core, inode, told);
     }
     char alias[ALIAS_SIZE];
-    name = alias_show(name, alias);
+    name = alias_show(name, core->options->name_max, alias);
     if (!rd->plus) {
         return fuse_add_direntry(rd->r.req, buf, room, name, &told->attr, at + 1);
     }

@@ -16,7 +16,7 @@
 #include "fusefs/core/tree/listing.h"
 
 /* Returns a copy of the name that has this alias, or NULL. Only names with the alias's prefix are hashed. */
-static char *find_name(const struct listing *names, const char *alias)
+static char *find_name(const struct listing *names, const char *alias, int name_max)
 {
     char *prefix = xstrndup(alias, alias_prefix_len(alias));
     size_t len = strlen(prefix);
@@ -24,7 +24,7 @@ static char *find_name(const struct listing *names, const char *alias)
     char *found = NULL;
     for (size_t i = listing_index(names, prefix);
          !found && i < names->count && strncmp(names->names[i], prefix, len) == 0; i++) {
-        if (strcmp(alias_show(names->names[i], shown), alias) == 0) {
+        if (strcmp(alias_show(names->names[i], name_max, shown), alias) == 0) {
             found = xstrdup(names->names[i]);
         }
     }
@@ -40,7 +40,7 @@ static bool resolve(struct request *r, const struct op *op, uint64_t ino, const 
     if (!dir || dir->dead || dir->kind != INODE_DIR) {
         return true;
     }
-    *out = dir->dir.listing ? find_name(dir->dir.listing, name) : NULL;
+    *out = dir->dir.listing ? find_name(dir->dir.listing, name, r->core->options->name_max) : NULL;
     int rc = ZOK;
     if (*out || !deferred_op_query_names(r, op, dir, &rc)) {
         return *out != NULL;

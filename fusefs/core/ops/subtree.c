@@ -164,7 +164,7 @@ static void learn_name(struct reading *r, const struct subtree_node *dir, const 
         r->tree->has_sequential = true;
         note_loss(r, SUBTREE_LOSES_COUNTER, dir->path);
     }
-    if (strlen(name) > NAME_BYTES_MAX ||
+    if (strlen(name) > (size_t)o->name_max ||
         (o->control != FUSEFS_CONTROL_OFF && strcmp(name, o->control_name) == 0)) {
         note_loss(r, SUBTREE_LOSES_NAME, path);
     }

@@ -259,3 +259,16 @@ def test_last_holder_removes_the_queue_unless_kazoo_made_it(new_mount, zk):
 def test_bad_option_is_refused(bench, option):
     done = bench.run([ZKFS, "localhost:1", bench.folder, "-o", option], check=False)
     assert done.returncode != 0 and f"{option}: expected" in done.stderr
+
+
+def test_name_max_keeps_events_within_an_ordinary_buffer(new_mount, zk):
+    mount = new_mount(options=["name_max=255"])
+    watcher = mount.watch(".")
+    for name in ("k" * 255, "n" * 256, "next"):
+        zk.create(f"/{name}", b"value")
+    watcher.wait("next", "CREATE")
+    kept, following, alias = sorted(set(os.listdir(mount.path)) - {"zookeeper"})
+    assert (kept, following, len(os.fsencode(alias))) == ("k" * 255, "next", 255)
+    watcher.wait(alias, "CREATE")
+    assert mount.read(alias) == b"value" and os.statvfs(mount.path).f_namemax == 255
+    fails_with(errno.ENAMETOOLONG, mount.write, "m" * 256, b"")

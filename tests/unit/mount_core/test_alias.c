@@ -19,11 +19,11 @@ static void test_only_long_names_have_an_alias(void **state)
     char name[NAME_BYTES_MAX + 2] = { 0 };
     char alias[ALIAS_SIZE];
     memset(name, 'a', NAME_BYTES_MAX);
-    assert_ptr_equal(alias_show(name, alias), name);
+    assert_ptr_equal(alias_show(name, NAME_BYTES_MAX, alias), name);
     assert_int_equal(alias_prefix_len(name), 0);
 
     name[NAME_BYTES_MAX] = 'a';
-    assert_ptr_equal(alias_show(name, alias), alias);
+    assert_ptr_equal(alias_show(name, NAME_BYTES_MAX, alias), alias);
     assert_int_equal(alias_prefix_len(alias), 220);
     assert_int_equal(name_check(alias), EINVAL);
     /* Scripts store aliases, so every release has to compute the same. */
@@ -31,7 +31,7 @@ static void test_only_long_names_have_an_alias(void **state)
 
     char *path = xasprintf("p/%s/f", name);
     char *expected = xasprintf("p/%s/f", alias);
-    char *shown = alias_show_path(path);
+    char *shown = alias_show_path(path, NAME_BYTES_MAX);
     assert_string_equal(shown, expected);
     free(path);
     free(expected);
@@ -46,7 +46,7 @@ static void test_prefix_ends_between_characters(void **state)
     for (size_t i = 0; i < 1500; i++) {
         name[i] = "\xe6\x97\xa5"[i % 3];
     }
-    assert_int_equal(alias_prefix_len(alias_show(name, alias)), 219);
+    assert_int_equal(alias_prefix_len(alias_show(name, NAME_BYTES_MAX, alias)), 219);
     assert_int_equal(name_check(alias), EINVAL); /* not EILSEQ */
 }
 
