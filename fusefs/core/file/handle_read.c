@@ -129,6 +129,16 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
     }
 }
 
+void handle_hold_unstored(struct handle *h, const struct write_buffer *buffer)
+{
+    struct value *copy = h->is_writable ? NULL : value_new(buffer->data, buffer->len, 0, 0);
+    if (copy) {
+        value_unref(h->value);
+        h->value = copy;
+        dirty_note(&h->dirty);
+    }
+}
+
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len)
 {
     if (memfile_is(h->inode) && h->value && !goes_on(h, offset, now_ms)) {
@@ -139,6 +149,7 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
             h->inode->pages.reads++; /* the kernel has new pages: see page_cache_revert */
         }
         *len = handle_size(h);
+        pass_note_read(&h->reader.pass, (size_t)offset, *len);
         return *len ? h->inode->memfile->buffer.data : "";
     }
     if (h->node->value && handle_moves_on(h, offset, now_ms)) {
@@ -152,6 +163,10 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     if (creator) {
         h->is_fresh = false;
         *len = creator->writer.buffer.len;
+        if (offset == 0 || !h->reader.pass.has_read) {
+            handle_hold_unstored(h, &creator->writer.buffer);
+        }
+        pass_note_read(&h->reader.pass, (size_t)offset, *len);
         return write_buffer_bytes(&creator->writer.buffer);
     }
     if (!h->value) {

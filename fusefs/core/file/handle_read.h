@@ -18,6 +18,7 @@ struct fuse_file_info;
 struct handle;
 struct inode;
 struct value;
+struct write_buffer;
 
 struct handle_reader {
     struct pass pass;
@@ -62,6 +63,10 @@ bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms);
 /* Switches h to whole, the bytes of a file that is in memory from now on (orphan.h). A pass through an older version is
  * finished first, unless that version is a prefix of whole. */
 void handle_share(struct handle *h, const struct value *whole, int64_t now_ms);
+
+/* Gives a reader a copy of the unstored bytes that it is reading, as an old version. It finishes its pass in that one if the znode
+ * gets other bytes. */
+void handle_hold_unstored(struct handle *h, const struct write_buffer *buffer);
 
 /* Returns the whole version for a read at this offset, and its length in *len; NULL if the value has to be loaded first. A
  * direct reader advances here if the present value is cached; a cached reader has done so at GETATTR. */

@@ -217,6 +217,12 @@ void memfile_drop(struct core *core, struct inode *inode, int err)
 
 void memfile_end(struct inode_table *t, struct inode *inode)
 {
+    list_for_each (l, &inode->open.handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (inode->memfile && !h->value && h->reader.pass.has_read && !h->reader.pass.is_over) {
+            handle_hold_unstored(h, &inode->memfile->buffer);
+        }
+    }
     memfile_free(t, inode);
     inode_set_kind(inode, INODE_FILE);
 }
