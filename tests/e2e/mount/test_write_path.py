@@ -18,7 +18,7 @@ REPLACE = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 READ_ONLY = [make_acl("world", "anyone", read=True)]
 
 
-@pytest.mark.settings("host", "user", "page_cache")
+@pytest.mark.settings("host", "page_cache")
 def test_empty_file_is_stored_at_its_last_close(mount, zk):
     for number in range(20):
         open(mount / f"marker{number}", "w").close()
