@@ -9,6 +9,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/eviction.h"
@@ -148,12 +149,32 @@ static void push_data(struct core *core, struct inode *inode)
     }
 }
 
+/* The restored tree may use the numbers of an open file's version for other bytes. So that version becomes older than any, and
+ * a change in place that builds on it fails. */
+static void rewind_open_files(struct inode *inode)
+{
+    list_for_each (l, &inode->open.handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (h->value && !h->is_text) {
+            h->value->mzxid = 1;
+            h->value->version = INT32_MAX;
+        }
+        h->poll.seen = 0;
+        dirty_note(&h->dirty);
+    }
+    inode->notify.poll_state = inode->open.settled_mzxid = inode->pages.size_mzxid = 0;
+}
+
 void notify_on_change(void *owner, enum change change, struct inode *inode)
 {
     struct core *core = owner;
     if (change == CHANGE_LISTED) {
         invalidation_add(core, inode, STALE_ABSENCE);
         refetch_listed(core, inode);
+        return;
+    }
+    if (change == CHANGE_REWOUND) {
+        rewind_open_files(inode);
         return;
     }
     if (change == CHANGE_DROPPED) {

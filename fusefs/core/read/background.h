@@ -41,7 +41,7 @@ struct background {
     struct list queues[BACKGROUND_PRIORITY_COUNT]; /* struct inode, or struct background_job */
     size_t job_count;
     /* For background_after_urgent. */
-    bool has_sent_urgent; /* from the queue, since the last barrier read */
+    bool has_sent_urgent; /* later than its watch event, since the last barrier read */
     bool has_barrier;     /* a read is in flight whose reply follows theirs */
     struct list waiters;  /* wait queue for the next barrier read */
     struct list covered;  /* wait queue of the one in flight */

@@ -160,7 +160,7 @@ void fetch_relist_now(struct core *core)
         const struct fetch_read *delayed = list_entry(l, struct fetch_read, link);
         if (delayed->inode->dir.has_negative_entries) {
             struct fetch_read *r = fetch_read_new(core, delayed->inode, NULL);
-            r->is_by_delta = delayed->is_by_delta;
+            r->is_by_delta = listing_delta_is_complete(delayed->inode->dir.delta);
             list_remove(l);
             fetch_request_children(r);
         }
@@ -515,6 +515,9 @@ static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
                      WATCH_CHILDREN_DROPPED); /* further events wait for this listing */
     const struct refresh_plan plan = refresh_plan_relist(dir, core->now.ms);
     fetch_planned(core, dir, &plan, NULL);
+    if (dir->dir.has_negative_entries) {
+        core->background.has_sent_urgent = true; /* a lock's last read may have left already */
+    }
 }
 
 static void on_delta(void *arg, const struct zkc_result *result)

@@ -45,4 +45,7 @@ void zxid_regression_check(struct core *core, struct inode *inode, const struct 
         inode->dir.deletions.cversion = now->cversion + 1; /* which no delta matches */
     }
     inode_set_stat(&core->cache.table, inode, &before);
+    if (is_same_znode && !has_same_data) {
+        core->cache.on_change(core->cache.owner, CHANGE_REWOUND, inode);
+    }
 }

@@ -127,6 +127,25 @@ static void test_a_read_on_demand_notices_a_restored_tree(void **state)
     close_session();
 }
 
+static void test_an_open_file_notices_other_bytes_under_the_same_zxid(void **state)
+{
+    (void)state;
+    struct Stat restored = old;
+    restored.mtime++;
+    restored.dataLength = 3;
+    call((struct op){ .kind = OP_OPEN, .ino = files[0]->ino, .has_file = true });
+    const struct fuse_file_info fi = replied.file;
+    call_on(OP_READ, files[0]->ino, fi, NULL);
+    assert_int_equal(replied.number, 8);
+    now_ms += 1000;
+    begin_session();
+    answer_names("names /f0", &restored, "");
+    answer_data("data /f0", &restored, "new");
+    call_on(OP_READ, files[0]->ino, fi, NULL);
+    assert_int_equal(replied.number, 3);
+    close_session();
+}
+
 static void test_the_kernel_loses_the_attributes_of_what_waits(void **state)
 {
     (void)state;
@@ -267,6 +286,7 @@ int main(void)
         TEST(test_a_second_session_adds_no_work),
         TEST(test_a_file_is_read_on_demand_before_the_scan_reaches_it),
         TEST(test_a_read_on_demand_notices_a_restored_tree),
+        TEST(test_an_open_file_notices_other_bytes_under_the_same_zxid),
         TEST(test_the_kernel_loses_the_attributes_of_what_waits),
         TEST(test_access_asks_whether_an_unwatched_file_exists),
         TEST(test_a_lock_waits_for_open_files_but_not_for_the_rest),
