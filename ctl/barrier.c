@@ -136,6 +136,13 @@ static int step_enter(struct barrier *b)
     return 1;
 }
 
+/* Only a server can tell whether the member's file has lasted. */
+static int step_confirm(struct barrier *b)
+{
+    int err = files_reach_server(b->o->path);
+    return err ? err : 1;
+}
+
 static int step_leave(struct barrier *b)
 {
     struct census c;
@@ -216,6 +223,13 @@ int ctl_barrier(const struct ctl_options *o)
     int status = await_step(&b, step_enter);
     if (!status && o->command) {
         status = run_command(o->command);
+    }
+    if (!status && o->command) {
+        status = await_step(&b, step_confirm);
+    }
+    if (!status && o->command && !files_holds_znode(b.member, o->path)) {
+        say("lost the place in %s while the command ran; the others may not have waited", o->path);
+        status = CTL_EXIT_LOCK_LOST;
     }
     files_close(b.member);
     b.member = -1;

@@ -120,3 +120,12 @@ def test_lock_of_a_file_holds_when_its_name_changes_kind(ctl, new_mount, zk, cha
     assert ctl.run("lock", there / "l", "--nonblock", "--", "true").returncode == 75
     holder.terminate()
     assert ctl.run("lock", there / "l", "--", "true").returncode == 0
+
+
+def test_barrier_reports_a_place_that_was_lost(bench, ctl, mount, zk):
+    command = ["sh", "-c", "echo $$ >pid; until [ -e go ]; do sleep 0.02; done"]
+    member = ctl.start("barrier", mount / "b", 1, "--name", "a", "--", *command)
+    await_pid(ctl)
+    zk.delete("/b/a")
+    bench.path("go").touch()
+    assert member.wait() == 76
