@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* Returns the length, or -1. */
@@ -116,14 +117,23 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
     return is_complete;
 }
 
+int process_count_descriptors(pid_t pid)
+{
+    char path[32];
+    struct stat st;
+    snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+    return pid > 0 && is_proc_ours() && stat(path, &st) == 0 ? (int)st.st_size : 0;
+}
+
 static bool visit_children(pid_t pid, DIR *threads, bool (*see)(void *arg, pid_t child), void *arg)
 {
     enum { ENTRIES_MAX = 128 };
+    bool is_listed = false; /* the kernel lists children */
     for (int count = 0; count < ENTRIES_MAX; count++) {
         errno = 0;
         const struct dirent *e = readdir(threads);
         if (!e) {
-            return errno == 0;
+            return errno == 0 && is_listed;
         }
         if (e->d_name[0] == '.') {
             continue;
@@ -132,9 +142,13 @@ static bool visit_children(pid_t pid, DIR *threads, bool (*see)(void *arg, pid_t
         char text[PROCESS_LINE_BYTES];
         snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid, atoi(e->d_name));
         ssize_t len = read_text(path, text, sizeof(text));
+        if (len < 0 && (errno == ENOENT || errno == ESRCH)) {
+            continue; /* the thread has exited */
+        }
         if (len < 0 || len > PROCESS_LINE_BYTES / 2) {
             return false;
         }
+        is_listed = true;
         char *at = text;
         for (long child; (child = strtol(at, &at, 10)) > 0;) {
             if (!see(arg, (pid_t)child)) {

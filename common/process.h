@@ -29,6 +29,9 @@ typedef bool (*process_descriptor_fn)(void *arg, int fd, const char *target);
  * or ended the search. False: unknown, because there are more or some cannot be read. */
 bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg);
 
+/* Returns the number of its descriptors without visiting them; 0 if that is unknown, as before Linux 6.2. */
+int process_count_descriptors(pid_t pid);
+
 /* Calls see for each child of any of its threads. True: see got them all, or ended the search by returning false. False:
  * unknown, because it has very many threads or children, or the kernel does not list them. */
 bool process_each_child(pid_t pid, bool (*see)(void *arg, pid_t child), void *arg);

@@ -96,8 +96,8 @@ struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_b
 
 /* ---- is a close the last? ---------------------------------------------------------------------------------------------- */
 
-/* Limits of one search: of a process's descriptor table, and of the open files that are inspected in all. */
-enum { TABLE_SIZE_MAX = 1024, INSPECTED_MAX = 128 };
+/* Limits of one search: of a process's descriptors, and of the open files that are inspected in all. */
+enum { DESCRIPTORS_MAX = 1024, INSPECTED_MAX = 128 };
 
 struct writer_search {
     uint64_t st_inos[2];
@@ -115,10 +115,15 @@ static bool note_writer(void *arg, int fd, const char *target)
     char file[32];
     char text[512];
     snprintf(file, sizeof(file), "fdinfo/%d", fd);
-    bool is_read =
-        ++s->inspected <= INSPECTED_MAX && process_read(s->process, file, text, sizeof(text));
-    const char *flags = is_read ? strstr(text, "\nflags:") : NULL;
-    const char *ino = is_read ? strstr(text, "\nino:") : NULL;
+    if (++s->inspected > INSPECTED_MAX) {
+        s->found = -1;
+        return false;
+    }
+    if (!process_read(s->process, file, text, sizeof(text))) {
+        return true; /* closed meanwhile */
+    }
+    const char *flags = strstr(text, "\nflags:");
+    const char *ino = strstr(text, "\nino:");
     if (!flags || !ino) {
         s->found = -1;
         return false;
@@ -129,20 +134,13 @@ static bool note_writer(void *arg, int fd, const char *target)
     return s->found == 0;
 }
 
-static bool has_large_table(pid_t process)
-{
-    char text[1024];
-    const char *line =
-        process_read(process, "status", text, sizeof(text)) ? strstr(text, "\nFDSize:") : NULL;
-    return line && atoi(line + strlen("\nFDSize:")) > TABLE_SIZE_MAX;
-}
-
 static bool search_process(void *arg, pid_t process)
 {
     struct writer_search *s = arg;
     s->process = process;
-    if (has_large_table(process) ||
-        !process_each_descriptor(process, TABLE_SIZE_MAX, note_writer, s)) {
+    bool is_complete = process_count_descriptors(process) <= DESCRIPTORS_MAX &&
+                       process_each_descriptor(process, DESCRIPTORS_MAX, note_writer, s);
+    if (!is_complete && process_is_alive(process)) {
         s->found = -1;
     }
     return s->found == 0;

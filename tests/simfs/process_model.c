@@ -112,6 +112,12 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
     return p;
 }
 
+int process_count_descriptors(pid_t pid)
+{
+    (void)pid;
+    return 0;
+}
+
 /* The opener's own descriptor stands for those of its children. */
 bool process_each_child(pid_t pid, bool (*see)(void *arg, pid_t child), void *arg)
 {

@@ -20,6 +20,7 @@ READ_ONLY = [make_acl("world", "anyone", read=True)]
 
 @pytest.mark.settings("host", "page_cache")
 def test_empty_file_is_stored_at_its_last_close(mount, zk):
+    os.close(fcntl.fcntl(2, fcntl.F_DUPFD, 1000))  # the descriptor table stays large
     for number in range(20):
         open(mount / f"marker{number}", "w").close()
         assert zk.exists(f"/marker{number}")
