@@ -55,6 +55,8 @@ static int probe_errno(struct probe *p)
     case ZAUTHFAILED:
     case ZSESSIONCLOSEDREQUIRESASLAUTH:
         return -EACCES;
+    case ZTHROTTLEDOP:
+        return -EAGAIN;
     case ZOK:
     case ZNOAUTH: /* the ensemble answered; what may be read shows later */
         return 0;
@@ -87,7 +89,7 @@ static int probe_wait(struct fusefs *fs, struct probe *p, int timeout_ms)
     }
 }
 
-int fusefs_connect(struct fusefs *fs, int timeout_ms)
+static int probe_root(struct fusefs *fs, int timeout_ms)
 {
     struct probe *p = xcalloc(1, sizeof(*p));
     pthread_mutex_init(&p->lock, NULL);
@@ -102,6 +104,26 @@ int fusefs_connect(struct fusefs *fs, int timeout_ms)
     zkc_exists(fs->zkc, "/", ZKC_PATIENT, on_root, p);
     int err = probe_wait(fs, p, timeout_ms);
     probe_unref(p);
+    return err;
+}
+
+enum { THROTTLED_PAUSE_MS = 100 };
+
+int fusefs_connect(struct fusefs *fs, int timeout_ms)
+{
+    int64_t deadline_ms = clock_now_ms() + timeout_ms;
+    struct pollfd stop = { .fd = fs->stop_fd, .events = POLLIN };
+    int err = probe_root(fs, timeout_ms);
+    while (err == -EAGAIN) {
+        if (poll(&stop, 1, THROTTLED_PAUSE_MS) > 0) {
+            return -EINTR;
+        }
+        int64_t left_ms = deadline_ms - clock_now_ms();
+        if (left_ms <= 0) {
+            return -ETIMEDOUT;
+        }
+        err = probe_root(fs, (int)left_ms);
+    }
     return err;
 }
 
