@@ -32,7 +32,7 @@ def as_pattern(message):
 
 def read_strings():
     """Those of the sources, each joined as the compiler joins it."""
-    for folder in ("common", "fusefs", "mountd", "server", "client", "cli"):
+    for folder in ("common", "fusefs", "mountd", "server", "client", "cli", "ctl"):
         for file in sorted((REPO / folder).rglob("*.c")):
             for string in STRINGS.findall(re.sub(r"\bPRI\w+", '""', file.read_text())):
                 yield re.sub(r'(?<!\\)"\s*"|^"|"\s*$', "", string).replace('\\"', '"')
