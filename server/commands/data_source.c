@@ -127,6 +127,21 @@ static bool follow_paired_log(struct replay_files *f)
     return false;
 }
 
+/* A directory that zkserver has paired with itself has simply logged nothing yet. */
+static bool may_lack_log(const struct replay_files *f)
+{
+    const struct version_list none = { 0 };
+    struct log_pair pair;
+    if (count_files(f->log_dir, VERSION_LOG) > 0 ||
+        count_files(f->snapshot_dir, VERSION_SNAPSHOT) == 0 ||
+        log_pair_read(&fsops_posix, f->snapshot_dir, f->log_dir, &none, &pair) != 0) {
+        return false;
+    }
+    bool may = pair.state != LOG_PAIR_GOOD;
+    log_pair_fini(&pair);
+    return may;
+}
+
 /* log_dir NULL: not given. */
 static bool take_dirs(const char *data_dir, const char *log_dir, struct replay_files *f)
 {
@@ -143,8 +158,7 @@ static bool take_dirs(const char *data_dir, const char *log_dir, struct replay_f
     } else {
         ok = follow_paired_log(f);
     }
-    if (ok && !f->branch_dir && count_files(f->log_dir, VERSION_LOG) == 0 &&
-        count_files(f->snapshot_dir, VERSION_SNAPSHOT) > 0) {
+    if (ok && !f->branch_dir && may_lack_log(f)) {
         fprintf(stderr,
                 "warning: %s has no transaction log; if that is elsewhere, pass --log-dir\n",
                 f->log_dir);

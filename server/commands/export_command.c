@@ -109,8 +109,8 @@ static void note_doubts(struct export_run *e, const struct removal *chosen)
 {
     static const char advice[] = "; to undo that one, pass its zxid to --before";
     struct history_tool *t = &e->tool;
-    const struct removal *previous = removal_find_previous(chosen);
-    const struct removal *later = removal_find_later(e->finder, chosen);
+    const struct removal *previous = removal_find_previous(e->finder, chosen);
+    const struct removal *later = removal_find_later(e->finder);
     if (previous) {
         note_removal(t, "an earlier removal", previous, advice);
     }

@@ -43,6 +43,8 @@ struct removal_finder {
     struct series *of_root; /* the last one that deleted the root */
     void *by_session;       /* tsearch(3) tree of each session's latest series */
     void *missing;          /* tsearch(3) tree of struct missing, by path */
+    struct removal best;    /* the result of removal_find_best */
+    int64_t chosen_zxid;    /* of the last series in it */
     bool is_root_back;      /* it was created again after that */
     int64_t write_count;
     int64_t
@@ -304,7 +306,7 @@ void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
 
 /* ---- results --------------------------------------------------------------------------------- */
 
-const struct removal *removal_find_best(const struct removal_finder *f, bool has_root)
+static const struct series *choose_series(const struct removal_finder *f, bool has_root)
 {
     const struct series *best = f->of_root;
     while (best && best->joined) {
@@ -312,7 +314,7 @@ const struct removal *removal_find_best(const struct removal_finder *f, bool has
     }
     if (!has_root) {
         /* If it was back, it has gone again in a gap. */
-        return best && !f->is_root_back ? &best->removal : NULL;
+        return f->is_root_back ? NULL : best;
     }
     int64_t since_zxid = best ? best->removal.zxid : 0;
     for (const struct series *s = f->latest; s; s = s->earlier) {
@@ -322,24 +324,50 @@ const struct removal *removal_find_best(const struct removal_finder *f, bool has
             best = s;
         }
     }
-    return best ? &best->removal : NULL;
+    return best;
 }
 
-const struct removal *removal_find_previous(const struct removal *r)
+const struct removal *removal_find_best(struct removal_finder *f, bool has_root)
 {
-    const struct series *s = (const struct series *)r;
-    const struct series *previous = s->interrupted ? s->interrupted : s->previous;
-    if (!previous || previous->removal.missing_count == 0 ||
-        r->time_ms - previous->last_ms > RELATED_MS_MAX) {
+    const struct series *chosen = choose_series(f, has_root);
+    if (!chosen) {
         return NULL;
     }
-    return &previous->removal;
+    struct removal *best = &f->best;
+    *best = chosen->removal;
+    f->chosen_zxid = best->zxid;
+    for (const struct series *s = f->latest; s && !best->is_cut_short; s = s->earlier) {
+        const struct removal *r = &s->removal;
+        if (!s->joined && r->zxid < best->zxid && s->writes_at_first == chosen->writes_at_first &&
+            best->time_ms - s->last_ms <= PAUSE_MS_MAX) {
+            best->zxid = r->zxid;
+            best->time_ms = r->time_ms;
+            best->session_id = r->session_id;
+            best->is_cut_short = r->is_cut_short;
+            best->deleted_count += r->deleted_count;
+            best->missing_count += r->missing_count;
+        }
+    }
+    return best;
 }
 
-const struct removal *removal_find_later(const struct removal_finder *f, const struct removal *r)
+const struct removal *removal_find_previous(const struct removal_finder *f, const struct removal *r)
+{
+    const struct removal *previous = NULL;
+    for (const struct series *s = f->latest; s; s = s->earlier) {
+        bool is_related = !s->joined && s->removal.zxid < r->zxid && s->removal.missing_count > 0 &&
+                          r->time_ms - s->last_ms <= RELATED_MS_MAX;
+        if (is_related && (!previous || s->removal.zxid < previous->zxid)) {
+            previous = &s->removal;
+        }
+    }
+    return previous;
+}
+
+const struct removal *removal_find_later(const struct removal_finder *f)
 {
     for (const struct series *s = f->latest; s; s = s->earlier) {
-        if (!s->joined && s->removal.zxid > r->zxid && s->removal.missing_count > 0) {
+        if (!s->joined && s->removal.zxid > f->chosen_zxid && s->removal.missing_count > 0) {
             return &s->removal;
         }
     }

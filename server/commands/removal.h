@@ -13,7 +13,8 @@
  *    share one session.
  *
  * The last removal of the subtree's root is chosen. If there is none, or the root exists again, the later removals
- * compete with it: the one that has left the most znodes missing wins.
+ * compete with it: the one that has left the most znodes missing wins. It then takes in the removals of any session just
+ * before it, as long as nothing was written in between: a script may use one session for each delete.
  */
 #include "server/tree/data_tree.h"
 #include "server/tree/txn_ops.h"
@@ -42,10 +43,10 @@ void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
 void removal_finder_take_gap(struct removal_finder *f);
 
 /* These stay valid until the next txn is taken in. NULL: there is none. */
-const struct removal *removal_find_best(const struct removal_finder *f, bool has_root);
-/* The same session's removal just before this one, if it may be part of it and has left znodes missing. */
-const struct removal *removal_find_previous(const struct removal *r);
-/* The last removal after this one that has left znodes missing. */
-const struct removal *removal_find_later(const struct removal_finder *f, const struct removal *r);
+const struct removal *removal_find_best(struct removal_finder *f, bool has_root);
+/* The first removal of the minute before this one that has left znodes missing. */
+const struct removal *removal_find_previous(const struct removal_finder *f, const struct removal *r);
+/* After removal_find_best: the last removal after its result that has left znodes missing. */
+const struct removal *removal_find_later(const struct removal_finder *f);
 
 #endif

@@ -119,7 +119,7 @@ static void test_a_delete_before_the_sessions_own_write_is_separate(void **state
     int64_t zxid = drop_children(w, 1, MANY, 0);
     drop(w, OPERATOR, "/app");
     assert_int_equal(best(w)->zxid, zxid);
-    assert_int_equal(removal_find_previous(best(w))->zxid, earlier);
+    assert_int_equal(removal_find_previous(w->finder, best(w))->zxid, earlier);
 }
 
 static void test_a_delete_before_a_pause_is_separate(void **state)
@@ -170,7 +170,7 @@ static void test_a_root_that_clients_create_again_does_not_hide_the_removal(void
     create(w, APP, "/app/item", false);
     int64_t later = drop(w, APP, "/app/item");
     assert_int_equal(best(w)->zxid, zxid);
-    assert_int_equal(removal_find_later(w->finder, best(w))->zxid, later);
+    assert_int_equal(removal_find_later(w->finder)->zxid, later);
 }
 
 static void test_a_partial_removal_wins_over_one_that_was_undone(void **state)
@@ -203,6 +203,24 @@ static void test_a_removal_that_reaches_into_a_gap_is_not_trusted(void **state)
     assert_false(best(w)->is_cut_short);
 }
 
+static void test_a_script_may_use_a_session_for_each_delete(void **state)
+{
+    struct world *w = *state;
+    int64_t earlier = drop(w, 100, child(0));
+    set(w, APP, child(1));
+    int64_t zxid = w->tree->last_zxid + 1;
+    for (int i = 1; i < MANY; i++) {
+        drop(w, 100 + i, child(i));
+        w->now_ms += 1000;
+    }
+    assert_int_equal(best(w)->zxid, zxid);
+    drop(w, OPERATOR, "/app");
+    assert_int_equal(best(w)->zxid, zxid);
+    assert_int_equal(best(w)->deleted_count, MANY);
+    assert_int_equal(removal_find_previous(w->finder, best(w))->zxid, earlier);
+    assert_null(removal_find_later(w->finder));
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
 
 int main(void)
@@ -216,6 +234,7 @@ int main(void)
         TEST(test_a_root_that_clients_create_again_does_not_hide_the_removal),
         TEST(test_a_partial_removal_wins_over_one_that_was_undone),
         TEST(test_a_removal_that_reaches_into_a_gap_is_not_trusted),
+        TEST(test_a_script_may_use_a_session_for_each_delete),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
