@@ -142,13 +142,29 @@ static bool may_lack_log(const struct replay_files *f)
     return may;
 }
 
+static bool check_pair(const struct replay_files *f)
+{
+    const struct version_list none = { 0 };
+    struct log_pair pair;
+    if (log_pair_read(&fsops_posix, f->snapshot_dir, f->log_dir, &none, &pair) != 0) {
+        return true; /* reading the files reports it */
+    }
+    bool is_foreign = pair.state == LOG_PAIR_FOREIGN;
+    if (is_foreign) {
+        fprintf(stderr, "%s has another log than that of the snapshots in %s\n", f->log_dir,
+                f->snapshot_dir);
+    }
+    log_pair_fini(&pair);
+    return !is_foreign;
+}
+
 /* log_dir NULL: not given. */
 static bool take_dirs(const char *data_dir, const char *log_dir, struct replay_files *f)
 {
     f->snapshot_dir = find_version_dir(data_dir);
     f->log_dir = log_dir ? find_version_dir(log_dir) : xstrdup(f->snapshot_dir);
     if (log_dir) {
-        return true;
+        return check_pair(f);
     }
     char *suffix = NULL;
     char *live = find_live_dir(f->snapshot_dir, &suffix);

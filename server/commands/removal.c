@@ -45,6 +45,7 @@ struct removal_finder {
     void *missing;          /* tsearch(3) tree of struct missing, by path */
     struct removal best;    /* the result of removal_find_best */
     int64_t chosen_zxid;    /* of the last series in it */
+    bool is_root_reaped;    /* the server has deleted it, as a container or TTL znode, since then */
     bool is_root_back;      /* it was created again after that */
     int64_t write_count;
     int64_t
@@ -246,6 +247,9 @@ static void take_write(void *arg, const struct txn_op *op)
 static void take_delete(void *arg, const struct txn_op *op)
 {
     struct removal_finder *f = arg;
+    if (op->kind == TXN_OP_DELETE && slice_eq_str(op->path, f->root)) {
+        f->is_root_reaped = op->txn.hdr.type == OP_DELETE_CONTAINER;
+    }
     if (op->kind != TXN_OP_DELETE || !is_relevant(f, op)) {
         return;
     }
@@ -312,7 +316,7 @@ static const struct series *choose_series(const struct removal_finder *f, bool h
     while (best && best->joined) {
         best = best->joined;
     }
-    if (!has_root) {
+    if (!has_root && !f->is_root_reaped) {
         /* If it was back, it has gone again in a gap. */
         return f->is_root_back ? NULL : best;
     }

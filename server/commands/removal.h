@@ -12,7 +12,7 @@
  *  - when that session itself writes to the subtree, unless it has deleted ten znodes by then: all programs on a mount
  *    share one session.
  *
- * The last removal of the subtree's root is chosen. If there is none, or the root exists again, the later removals
+ * The last removal of the subtree's root is chosen. If there is none, or the root exists again or has expired, the later removals
  * compete with it: the one that has left the most znodes missing wins. It then takes in the removals of any session just
  * before it, as long as nothing was written in between: a script may use one session for each delete.
  */

@@ -38,10 +38,11 @@ static int find_branch(struct replay *r, const char *dir)
         free(snapshots->files[--snapshots->count].name);
     }
     if (snapshots->count == 0 || r->branch_zxid == INT64_MAX) {
-        return replay_fail(r, -ENOENT,
-                           "%s has no snapshot, and the one before its txns has been purged; "
-                           "zkserver txnlog dump prints them",
-                           dir);
+        return replay_fail(
+            r, -ENOENT,
+            "%s has no snapshot, and version-2 no longer has one from before its txns; "
+            "zkserver txnlog dump prints them",
+            dir);
     }
     return 0;
 }

@@ -114,6 +114,7 @@ def test_a_data_directory_leads_to_its_separate_log(bench, new_server):
     server.start()
     (before,) = server.data.glob("version-2.before-*")
     assert "only in the log" in tool(bench, "export", "/a", before).stdout
+    assert "another log" in tool(bench, "export", f"--log-dir={bench.path('logs')}", "/a", before, status=2).stderr
 
 
 def test_export_names_the_quotas_that_it_leaves_out(bench, new_server):

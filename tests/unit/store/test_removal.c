@@ -221,6 +221,15 @@ static void test_a_script_may_use_a_session_for_each_delete(void **state)
     assert_null(removal_find_later(w->finder));
 }
 
+static void test_a_container_that_expires_afterwards_does_not_hide_the_removal(void **state)
+{
+    struct world *w = *state;
+    int64_t zxid = drop_children(w, 0, MANY, 0);
+    w->now_ms += 60000;
+    run(w, 0, OP_DELETE_CONTAINER, (union txn_body){ .delete = { slice_of_str("/app") } });
+    assert_int_equal(best(w)->zxid, zxid);
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
 
 int main(void)
@@ -235,6 +244,7 @@ int main(void)
         TEST(test_a_partial_removal_wins_over_one_that_was_undone),
         TEST(test_a_removal_that_reaches_into_a_gap_is_not_trusted),
         TEST(test_a_script_may_use_a_session_for_each_delete),
+        TEST(test_a_container_that_expires_afterwards_does_not_hide_the_removal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
