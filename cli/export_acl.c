@@ -147,6 +147,21 @@ bool export_acl_grants_world(struct vec acl, int32_t perms)
     return (perms_of(acl, make_entry(0, "world", "anyone")) & perms) == perms;
 }
 
+bool export_acl_adds_anonymous_reader(struct vec acl, struct vec a, struct vec b)
+{
+    if (export_acl_grants_world(a, PERM_READ) || export_acl_grants_world(b, PERM_READ)) {
+        return false;
+    }
+    struct acl entry;
+    for (struct wire w = entries_of(acl); next_entry(&w, &entry);) {
+        bool is_anonymous = slice_eq_str(entry.scheme, "world") || slice_eq_str(entry.scheme, "ip");
+        if (is_anonymous && (entry.perms & ~perms_of(a, entry) & ~perms_of(b, entry) & PERM_READ)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool export_acl_has_auth(struct vec acl)
 {
     struct acl entry;

@@ -28,6 +28,8 @@ bool export_acl_has_equal_metadata(struct vec a, struct vec b);
 struct metadata export_acl_find_metadata(struct vec acl);
 /* Whether world:anyone has all of perms. */
 bool export_acl_grants_world(struct vec acl, int32_t perms);
+/* Whether acl lets a client without a login read, by an entry that neither a nor b has. */
+bool export_acl_adds_anonymous_reader(struct vec acl, struct vec a, struct vec b);
 bool export_acl_has_auth(struct vec acl);
 
 /* Adds entries that grant only what both ACLs do; perhaps none. Returns whether that is less than old grants. */

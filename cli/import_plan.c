@@ -370,14 +370,6 @@ static void limit_update(struct planner *p, struct update *u, const struct expor
     }
 }
 
-/* Whether the source's data would be readable by every client, although neither its ACL nor that of -acl allows that. */
-static bool would_publish(struct planner *p, const struct export_znode *source, struct vec acl)
-{
-    return export_acl_grants_world(acl, PERM_READ) &&
-           !export_acl_grants_world(source->acl, PERM_READ) &&
-           !export_acl_grants_world(p->options->acl, PERM_READ);
-}
-
 static void plan_update(struct planner *p, const struct export_znode *source,
                         const struct export_record *target)
 {
@@ -393,9 +385,9 @@ static void plan_update(struct planner *p, const struct export_znode *source,
     if (p->options->existing != IMPORT_OVERWRITE) {
         limit_update(p, &u, source, target);
     }
-    if (u.sets_data && would_publish(p, source, u.acl)) {
-        conflict(p, "every client could read the new data, because -acl keeps the permissions of "
-                    "an existing znode; change them with setAcl first");
+    if (u.sets_data && export_acl_adds_anonymous_reader(u.acl, source->acl, p->options->acl)) {
+        conflict(p, "a client without a login could read the new data, because -acl keeps the "
+                    "permissions of an existing znode; change them with setAcl first");
     }
     if (u.sets_acl && !export_acl_is_exact(u.acl)) {
         conflict(p, MASKED_SOURCE);

@@ -112,11 +112,12 @@ def expected_tree(before, options):
     return tree
 
 
-def test_given_acl_does_not_publish_private_data(zkcli, zk):
-    before = {"": ("placeholder", {OPEN})}
+@pytest.mark.parametrize("entry", [OPEN, "ip:127.0.0.0/8:cdrwa"])
+def test_given_acl_does_not_publish_private_data(zkcli, zk, entry):
+    before = {"": ("placeholder", {entry})}
     create_tree(zk, "/t", before)
     status, _, err = zkcli("import", "-overwrite", "-acl", LOCAL, "/t", stdin=export_of({"": ("secret", {BOB})}))
-    assert (status, read_tree(zk, "/t")) == (FAILED, before) and "every client could read" in err
+    assert (status, read_tree(zk, "/t")) == (FAILED, before) and "without a login could read" in err
 
 
 def test_system_path_is_refused_before_writing(zkcli, zk):
