@@ -101,15 +101,23 @@ static int update_ready(const struct barrier *b, struct census *c)
     return err;
 }
 
+/* -ECANCELED: the member's file is lost. The barrier may have opened for it meanwhile, and arriving again would put it one round
+ * behind the others. */
 static int arrive(struct barrier *b)
 {
     if (files_holds_znode(b->member, b->o->path)) {
         return 0;
     }
-    files_close(b->member);
+    if (b->member >= 0) {
+        int err = files_reach_server(b->o->path);
+        return err || files_holds_znode(b->member, b->o->path) ? err : -ECANCELED;
+    }
     char *path = xasprintf("%s/%s", b->o->path, b->name);
     b->member = files_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
     int err = b->member < 0 ? b->member : files_read_number(path, "czxid", &b->arrival);
+    if (b->member >= 0 && (err == -ENOENT || err == -ESTALE)) {
+        err = -ECANCELED;
+    }
     if (err) {
         files_close(b->member);
         b->member = -1;
@@ -140,6 +148,9 @@ static int step_enter(struct barrier *b)
 static int step_confirm(struct barrier *b)
 {
     int err = files_reach_server(b->o->path);
+    if (!err) {
+        err = arrive(b);
+    }
     return err ? err : 1;
 }
 
@@ -168,6 +179,10 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b))
         monitor_end(&b->monitor);
         if (result == 0) {
             result = step(b);
+        }
+        if (result == -ECANCELED || (result == -ENOENT && step == step_confirm)) {
+            say("lost the place in %s; the others may have gone on", b->o->path);
+            return CTL_EXIT_LOCK_LOST;
         }
         if (result > 0 || (result == -ENOENT && b->round)) {
             return 0;
@@ -227,10 +242,7 @@ int ctl_barrier(const struct ctl_options *o)
     if (!status && o->command) {
         status = await_step(&b, step_confirm);
     }
-    if (!status && o->command && !files_holds_znode(b.member, o->path)) {
-        say("lost the place in %s while the command ran; the others may not have waited", o->path);
-        status = CTL_EXIT_LOCK_LOST;
-    }
+
     files_close(b.member);
     b.member = -1;
     if (!status) {

@@ -41,7 +41,10 @@ static int read_item(const char *file, struct buf *out, mode_t *mode)
     int fd = is_input ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
     int err = fd < 0 ? -errno : files_read(fd, out, ITEM_BYTES_MAX);
     const char *name = is_input ? "standard input" : file;
-    *mode = !err && !is_input && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? st.st_mode : 0666;
+    /* The item gets another group. A file without a name is a shell's here-document. */
+    bool is_private = !err && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink > 0 &&
+                      !(st.st_mode & S_IROTH);
+    *mode = is_private ? 0600 : 0666;
     files_close(fd);
     if (err == -EFBIG) {
         say("cannot enqueue %s: an item has at most %d bytes", name, ITEM_BYTES_MAX);
@@ -107,6 +110,22 @@ struct item {
 static char *record_path(const char *dir, const char *name)
 {
     return xasprintf("%s/.%s.attempts", dir, name);
+}
+
+/* What a consumer creates is as open as the queue: other users' consumers must write it, and nobody else may read it. Returns the
+ * previous umask. */
+static mode_t adopt_queue_mode(const char *queue)
+{
+    struct stat st;
+    return umask(stat(queue, &st) == 0 ? ~st.st_mode & 077 : 077);
+}
+
+static int store_record(const char *queue, const char *path, const struct report *report)
+{
+    mode_t mask = adopt_queue_mode(queue);
+    int err = files_store_report(path, report);
+    umask(mask);
+    return err;
 }
 
 /* -ENOENT: there is no such item, or not yet. -EWOULDBLOCK: another consumer has it. */
@@ -220,7 +239,9 @@ static int set_aside(const struct ctl_options *o, struct item *item)
     char *dir = o->failed ? xstrdup(o->failed) : xasprintf("%s/.failed", o->path);
     char *name = xstrdup(item->name);
     char *to = xasprintf("%s/%s", dir, name);
+    mode_t mask = adopt_queue_mode(o->path);
     int err = files_make_directory(dir);
+    umask(mask);
     if (access(to, F_OK) == 0) {
         free(name);
         free(to);
@@ -234,7 +255,7 @@ static int set_aside(const struct ctl_options *o, struct item *item)
         say("%s is set aside as %s after %d attempts: %s", item->name, to, item->report.attempts,
             item->report.message);
         char *record = record_path(dir, name);
-        (void)files_store_report(record, &item->report);
+        (void)store_record(o->path, record, &item->report);
         unlink(item->record);
         free(record);
     }
@@ -261,7 +282,7 @@ static int attempt(const struct ctl_options *o, struct item *item)
                                         .input = files_open_memory(&item->bytes),
                                         .timeout_ms = o->timeout_ms,
                                         .outlasts_stop = true };
-    int err = job.input < 0 ? job.input : files_store_report(item->record, &item->report);
+    int err = job.input < 0 ? job.input : store_record(o->path, item->record, &item->report);
     if (!err) {
         err = supervisor_run(&job, &result);
     }
@@ -280,7 +301,7 @@ static int attempt(const struct ctl_options *o, struct item *item)
         return 0;
     }
     if (check_claim(item) == 0) {
-        (void)files_store_report(item->record, &item->report);
+        (void)store_record(o->path, item->record, &item->report);
     }
     return err;
 }

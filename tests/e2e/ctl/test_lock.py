@@ -129,3 +129,7 @@ def test_barrier_reports_a_place_that_was_lost(bench, ctl, mount, zk):
     zk.delete("/b/a")
     bench.path("go").touch()
     assert member.wait() == 76
+    waiter = ctl.start("barrier", mount / "b", 2, "--name", "w")
+    wait_for("it waits", lambda: zk.exists("/b/w"))
+    zk.delete("/b/w")
+    assert waiter.wait() == 76

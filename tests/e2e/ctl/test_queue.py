@@ -68,6 +68,14 @@ def test_new_bytes_under_an_items_name_are_a_new_item(ctl, mount):
 
 def test_item_is_as_private_as_its_file(bench, ctl, new_mount):
     mount = new_mount(options=["posix"])
-    bench.sh("umask 077; echo secret >file")
+    bench.sh("umask 027; echo secret >file")
     name = ctl.run("enqueue", mount / "q", "file").stdout.strip()
     assert (mount / "q" / name).stat().st_mode & 0o777 == 0o600
+
+
+def test_items_that_are_set_aside_stay_as_private_as_the_queue(ctl, new_mount):
+    mount = new_mount(options=["posix"])
+    (mount / "q").mkdir(0o700)
+    mount.write("q/job", b"secret")
+    ctl.run("consume", mount / "q", "--until-empty", "--attempts", 1, "--failed", mount / "dead", "--", "false")
+    assert (mount / "dead").stat().st_mode & 0o777 == 0o700 and mount.read("dead/job") == b"secret"
