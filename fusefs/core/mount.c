@@ -310,6 +310,11 @@ bool mount_is_copying(const struct core *core)
     return core->cache.table.scans[SCAN_SAVE] != NULL;
 }
 
+size_t mount_inode_count(const struct core *core)
+{
+    return core->cache.table.count;
+}
+
 bool mount_is_changing(const struct core *core)
 {
     return core->pending_changes > 0 || !list_is_empty(&core->unlinks.waiters);

@@ -388,6 +388,9 @@ void mount_begin_copy(struct core *core);
 /* Whether that copy is incomplete. Once it is complete, a successor needs no record from before it. */
 bool mount_is_copying(const struct core *core);
 
+/* Returns the number of inodes, each of which has a record in such a copy. */
+size_t mount_inode_count(const struct core *core);
+
 /* Whether a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);
 

@@ -20,6 +20,7 @@ enum {
     SLOT_BYTES = (1 << 20) + UNIT_BYTES,
     LOG_OFFSET = UNIT_BYTES + JOURNAL_SLOTS * SLOT_BYTES,
     SLACK_BYTES = 256 << 10, /* that the log grows by, at least, between compactions */
+    INODE_BYTES = 256,       /* between two and three records of an inode */
     RETRY_MS = 1000,
 };
 
@@ -153,9 +154,11 @@ bool journal_wants_whole(const struct journal *j, int64_t now_ms)
     return j->log.has_failed ? now_ms - j->failed_ms >= RETRY_MS : j->limit == 0;
 }
 
-bool journal_wants_copy(const struct journal *j)
+bool journal_wants_copy(const struct journal *j, size_t inodes)
 {
-    return !j->log.has_failed && j->copy_start == 0 && j->limit > 0 && j->log.len >= j->limit;
+    /* While a walk adds inodes the log grows with the state, and a copy would free little. */
+    bool has_grown = j->log.len >= j->limit && j->log.len - j->start >= inodes * INODE_BYTES;
+    return !j->log.has_failed && j->copy_start == 0 && j->limit > 0 && has_grown;
 }
 
 void journal_begin_copy(struct journal *j)

@@ -57,8 +57,8 @@ void *journal_slot(const struct journal *j, int slot);
 void journal_note_freed(struct journal *j, size_t bytes);
 /* Whether the next transaction has to hold the whole state: the first, and one after a failure. */
 bool journal_wants_whole(const struct journal *j, int64_t now_ms);
-/* Whether the log has grown so much that the state should be copied. */
-bool journal_wants_copy(const struct journal *j);
+/* Whether the log has grown so much that a state with so many inodes should be copied. */
+bool journal_wants_copy(const struct journal *j, size_t inodes);
 /* A copy is appended between these two, in many transactions. At its end it replaces all earlier records. */
 void journal_begin_copy(struct journal *j);
 void journal_end_copy(struct journal *j);

@@ -142,7 +142,7 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
     /* The records of replies that are not sent yet must stay. */
     bool may_drop = atomic_load(&t->inflight.unsent) == 0;
     bool is_whole = may_drop && journal_wants_whole(j, ev->now.ms);
-    bool begins_copy = may_drop && journal_wants_copy(j);
+    bool begins_copy = may_drop && journal_wants_copy(j, mount_inode_count(fs->core));
     journal_begin(j, is_whole);
     if (begins_copy) {
         journal_begin_copy(j);

@@ -381,9 +381,8 @@ int64_t notify_due_ms(const struct core *core)
     return due_ms < core->eviction.due_ms ? due_ms : core->eviction.due_ms;
 }
 
-static void begin_event(struct core *core)
+static void begin_event(struct core *core, struct fs_notification *n)
 {
-    struct fs_notification *n = notification_oldest(core);
     if (n->end.is_told || core->phase != CORE_SERVING) {
         notification_finish(core, n);
     } else {
@@ -399,8 +398,9 @@ void notify_run(struct core *core)
     if (!all->is_helper_busy) {
         eviction_run(core);
     }
-    if (!all->is_helper_busy && core->now.ms >= event_due_ms(core)) {
-        begin_event(core);
+    struct fs_notification *n = notification_oldest(core);
+    if (n && !all->is_helper_busy && core->now.ms >= event_due_ms(core)) {
+        begin_event(core, n);
     }
     if (core->actions->count > 0) {
         return;
@@ -416,8 +416,9 @@ void notify_run(struct core *core)
 void notify_drop_all(struct core *core)
 {
     invalidation_drop_all(core);
-    while (notification_oldest(core)) {
-        notification_finish(core, notification_oldest(core));
+    while (!list_is_empty(&core->notifications.queue)) {
+        notification_finish(core, list_entry(list_take_front(&core->notifications.queue),
+                                             struct fs_notification, link));
     }
     helper_view_clear(core);
 }

@@ -102,9 +102,20 @@ static void save_memfile(struct record_log *log, struct memfile *s, struct node_
     }
 }
 
+/* Whether the inode only stands for a name that is being read to arm its directory. A successor arms that again. */
+static bool is_placeholder(const struct inode *inode)
+{
+    return inode->saved_round == 0 && inode->kind == INODE_UNKNOWN && !inode->stat_known &&
+           !inode->dead && !inode->notify.announce && !inode->notify.has_changed &&
+           list_is_empty(&inode->children) && watch_is_arming(inode->parent->watch);
+}
+
 static void save_node(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct inode *inode = list_entry(mark, struct inode, dirty);
+    if (is_placeholder(inode)) {
+        return;
+    }
     if (inode->saved_round != core->takeover.round) { /* its earlier records will be dropped */
         inode->saved_round = core->takeover.round;
         inode->dir.is_listing_saved = false;
