@@ -112,7 +112,7 @@ def test_each_guarantee_names_a_test():
     tests = "".join(file.read_text() for file in REPO.glob("tests/e2e/mount/test_*.py"))
     page = (REPO / "docs/semantics.md").read_text()
     tables = re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)
-    assert len(tables) == 6 and all("`test_" in row for table in tables for row in table.splitlines())
+    assert len(tables) == 7 and all("`test_" in row for table in tables for row in table.splitlines())
     assert [name for name in re.findall(r"`(test_\w+)`", page) if f"def {name}(" not in tests] == []
 
 

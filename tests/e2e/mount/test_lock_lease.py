@@ -16,8 +16,10 @@ def test_lease_is_a_transaction_that_checks_the_lock(bench, mount, zk):
         before = zk.set("/", b"").mzxid
         assert os.getxattr(lock.fileno(), "user.zk.lease").decode() == f"{fence} {mount.session()['timeout_ms']}"
         assert zk.set("/", b"").mzxid == before + 2
+        deletion = zk.transaction()  # the mount deletes the other entries once it misses one
         for entry in zk.get_children("/d"):
-            zk.delete(f"/d/{entry}")
+            deletion.delete(f"/d/{entry}")
+        assert set(deletion.commit()) == {True}
         with pytest.raises(OSError) as lost:
             os.getxattr(lock.fileno(), "user.zk.lease")
         assert lost.value.errno == errno.ENODATA
