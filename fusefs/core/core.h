@@ -23,7 +23,9 @@
  *      takeover/  saves and restores the state for a successor
  *
  * tests/lint-arrows reads this table, and the layer comments in struct core. Control passes upwards only through callbacks,
- * such as file/compat_hooks.h. A layer's state.h declares its parts of struct inode and struct handle.
+ * such as file/compat_hooks.h. The layers from file/ on are opaque in struct core. Open files and control
+ * files are opaque in struct inode too, and allocated only for an inode that has any. A layer's state.h declares the small parts
+ * that every inode or handle has.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,18 +36,7 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "client/base/ensemble.h"
-#include "fusefs/core/compat/deferred_unlink.h"
-#include "fusefs/core/file/deferred_create.h"
-#include "fusefs/core/file/writeback_timer.h"
-#include "fusefs/core/lock/lock.h"
-#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/notify/eviction.h"
-#include "fusefs/core/notify/helper_view.h"
-#include "fusefs/core/notify/invalidation.h"
-#include "fusefs/core/notify/notify.h"
-#include "fusefs/core/notify/renames.h"
-#include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/recheck.h"
@@ -54,7 +45,6 @@
 #include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/step/request.h"
-#include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
@@ -62,6 +52,18 @@
 
 struct ACL_vector;
 struct compat_hooks;
+struct create_run;
+struct deferred_creates;
+struct deferred_unlinks;
+struct eviction;
+struct helper_view;
+struct invalidations;
+struct lock_table;
+struct lockers;
+struct notification_queue;
+struct renames;
+struct takeover;
+struct writeback_timer;
 
 enum core_phase {
     CORE_SERVING,
@@ -114,24 +116,24 @@ struct core {
     const struct compat_hooks *compat;
     struct htable files; /* struct handle by fh, until it is freed */
     uint64_t last_fh;    /* of files and directories */
-    struct deferred_creates creates;
+    struct deferred_creates *creates;
     struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
-    struct writeback_timer writeback;
+    struct writeback_timer *writeback;
     bool has_warned_of_mode; /* posix.h */
 
     /* compat/ */
-    struct deferred_unlinks unlinks;
+    struct deferred_unlinks *unlinks;
 
     /* notify/ */
-    struct invalidations invalidations;
-    struct notification_queue notifications;
-    struct renames renames;
-    struct helper_view view;
-    struct eviction eviction;
+    struct invalidations *invalidations;
+    struct notification_queue *notifications;
+    struct renames *renames;
+    struct helper_view *view;
+    struct eviction *eviction;
 
     /* lock/ */
-    struct lock_table locks;
-    struct lockers lockers;
+    struct lock_table *locks;
+    struct lockers *lockers;
 
     /* control/ */
     struct list services; /* see control_service.h */
@@ -139,10 +141,10 @@ struct core {
     /* ops/ */
     struct list dirs;              /* struct dir_handle that the kernel has open */
     struct htable dirs_by_fh;      /* the same */
-    struct create_run create_run;
+    struct create_run *create_run;
 
     /* takeover/ */
-    struct takeover takeover;
+    struct takeover *takeover;
 };
 
 /* Drops a reference, which may free the inode. inode may be NULL. */

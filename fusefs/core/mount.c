@@ -21,11 +21,14 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/notify/eviction.h"
+#include "fusefs/core/notify/helper_view.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/notify/renames.h"
+#include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/background.h"
@@ -48,13 +51,25 @@ struct core *mount_new(const struct mount_setup *setup)
 {
     struct core *core = xcalloc(1, sizeof(*core));
     const char *chroot = strchr(setup->options->hosts, '/');
+    core->creates = xcalloc(1, sizeof(*core->creates));
+    core->writeback = xcalloc(1, sizeof(*core->writeback));
+    core->unlinks = xcalloc(1, sizeof(*core->unlinks));
+    core->invalidations = xcalloc(1, sizeof(*core->invalidations));
+    core->notifications = xcalloc(1, sizeof(*core->notifications));
+    core->renames = xcalloc(1, sizeof(*core->renames));
+    core->view = xcalloc(1, sizeof(*core->view));
+    core->eviction = xcalloc(1, sizeof(*core->eviction));
+    core->locks = xcalloc(1, sizeof(*core->locks));
+    core->lockers = xcalloc(1, sizeof(*core->lockers));
+    core->create_run = xcalloc(1, sizeof(*core->create_run));
+    core->takeover = xcalloc(1, sizeof(*core->takeover));
     core->options = setup->options;
     core->compat = &compat_hook_table;
     core->new_acl = setup->new_acl;
     core->chroot_bytes = chroot ? strlen(chroot) : 0;
     core->is_privileged = setup->is_privileged;
     core->is_read_only = setup->options->ro;
-    core->eviction.due_ms = INT64_MAX;
+    core->eviction->due_ms = INT64_MAX;
 
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
     core->cache.has_metadata = setup->options->posix;
@@ -69,30 +84,42 @@ struct core *mount_new(const struct mount_setup *setup)
     tree_watches_init(&core->tree_watches);
     readahead_init(&core->readahead);
     unwatch_init(&core->unwatch);
-    deferred_creates_init(&core->creates);
-    deferred_unlinks_init(&core->unlinks);
+    deferred_creates_init(core->creates);
+    deferred_unlinks_init(core->unlinks);
     list_init(&core->appenders);
     htable_init(&core->files);
     list_init(&core->dirs);
     list_init(&core->services);
     htable_init(&core->dirs_by_fh);
-    writeback_timer_init(&core->writeback);
-    invalidations_init(&core->invalidations);
-    notifications_init(&core->notifications);
-    renames_init(&core->renames);
-    lockers_init(&core->lockers);
-    lock_table_init(&core->locks, setup->host, setup->secret);
+    writeback_timer_init(core->writeback);
+    invalidations_init(core->invalidations);
+    notifications_init(core->notifications);
+    renames_init(core->renames);
+    lockers_init(core->lockers);
+    lock_table_init(core->locks, setup->host, setup->secret);
     return core;
 }
 
 void mount_free(struct core *core)
 {
-    deferred_unlinks_fini(&core->unlinks);
+    deferred_unlinks_fini(core->unlinks);
     unwatch_fini(&core->unwatch);
     cache_fini(&core->cache);
-    lockers_fini(&core->lockers);
+    lockers_fini(core->lockers);
     htable_fini(&core->files);
     htable_fini(&core->dirs_by_fh);
+    free(core->creates);
+    free(core->writeback);
+    free(core->unlinks);
+    free(core->invalidations);
+    free(core->notifications);
+    free(core->renames);
+    free(core->view);
+    free(core->eviction);
+    free(core->locks);
+    free(core->lockers);
+    free(core->create_run);
+    free(core->takeover);
     free(core);
 }
 
@@ -174,7 +201,7 @@ static void on_session(struct core *core, enum zkc_event event)
         notify_forget_everything(core);
     }
     lock_on_state(core, event);
-    if (core->locks.is_doubtful) {
+    if (core->locks->is_doubtful) {
         background_release_waiters(core); /* no lock is granted now */
     }
     control_service_on_session(core);
@@ -317,12 +344,12 @@ size_t mount_inode_count(const struct core *core)
 
 bool mount_is_changing(const struct core *core)
 {
-    return core->pending_changes > 0 || !list_is_empty(&core->unlinks.waiters);
+    return core->pending_changes > 0 || !list_is_empty(&core->unlinks->waiters);
 }
 
 bool mount_has_lease(const struct core *core, int64_t now_ms)
 {
-    list_for_each (i, &core->locks.all) {
+    list_for_each (i, &core->locks->all) {
         const struct lock *l = list_entry(i, struct lock, link);
         if (lock_sm_is_granted(&l->sm) && now_ms < l->leased_until_ms) {
             return true;
@@ -335,7 +362,7 @@ void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
                          void *arg)
 {
-    list_for_each (l, &core->creates.files) {
+    list_for_each (l, &core->creates->files) {
         const struct memfile *s = list_entry(l, struct memfile, link);
         if (!s->inode->dead && (!s->is_new || s->is_complete || s->appends)) {
             fn(arg, s->inode->path, s->buffer.data, s->buffer.len);

@@ -3,6 +3,7 @@
 #define TESTS_UNIT_MOUNT_CALLS_H
 
 /* A mount with one file, /f, and the requests that the kernel sends for it. */
+#include "fusefs/core/notify/notify.h"
 #include "tests/unit/mount_world.h"
 
 #include <errno.h>

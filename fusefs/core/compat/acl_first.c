@@ -48,7 +48,7 @@ static bool is_blank(const struct inode *inode)
 {
     const struct Stat *s = &inode->stat;
     return inode->kind == INODE_FILE && inode->stat_known && !inode->dead && s->version == 0 &&
-           s->dataLength == 0 && s->ephemeralOwner == 0 && list_is_empty(&inode->open.handles);
+           s->dataLength == 0 && s->ephemeralOwner == 0 && !inode_is_open(inode);
 }
 
 bool acl_first_may_apply(const struct core *core, const struct inode *inode,

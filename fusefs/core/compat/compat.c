@@ -30,7 +30,7 @@ static void note_exit(struct core *core, pid_t thread)
 
 static bool has_pending(const struct core *core)
 {
-    return !list_is_empty(&core->unlinks.all);
+    return !list_is_empty(&core->unlinks->all);
 }
 
 const struct compat_hooks compat_hook_table = {

@@ -32,7 +32,7 @@ enum { PATIENCE_MS = 5000, LOOK_MS = 50 };
 enum { NO_MEMORY_PAUSE_MS = 200 };
 
 struct deferred_unlink {
-    struct list link; /* in core->unlinks.all */
+    struct list link; /* in core->unlinks->all */
     struct core *core;
     char *path;                   /* owned */
     struct in_doubt_write source; /* the znode's end, as it was at that time */
@@ -50,7 +50,7 @@ struct deferred_unlink {
 };
 
 struct deferred_unlink_waiter {
-    struct list link; /* in core->unlinks.waiters */
+    struct list link; /* in core->unlinks->waiters */
     char *path;       /* owned */
     void (*done)(void *arg);
     void *arg;
@@ -60,7 +60,7 @@ struct deferred_unlink_waiter {
 
 static struct deferred_unlink *find(const struct core *core, const char *path)
 {
-    list_for_each (l, &core->unlinks.all) {
+    list_for_each (l, &core->unlinks->all) {
         struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);
         if (strcmp(a->path, path) == 0) {
             return a;
@@ -87,7 +87,7 @@ void deferred_unlink_add(struct core *core, const char *path, const struct Stat 
     if (copy) {
         copy->memfile->holder = &a->copy;
     }
-    list_push_back(&core->unlinks.all, &a->link);
+    list_push_back(&core->unlinks->all, &a->link);
     writeback_timer_schedule(core, LOOK_MS);
 }
 
@@ -119,7 +119,7 @@ void deferred_unlinks_fini(struct deferred_unlinks *all)
 
 bool deferred_unlink_is_pending(const struct core *core, const struct inode *dir, const char *name)
 {
-    if (list_is_empty(&core->unlinks.all)) {
+    if (list_is_empty(&core->unlinks->all)) {
         return false;
     }
     char *path = name_join(dir->path, name);
@@ -142,7 +142,7 @@ bool deferred_unlink_hide_names(const struct core *core, const struct inode *dir
                                 struct listing **names)
 {
     bool is_done = true;
-    list_for_each (l, &core->unlinks.all) {
+    list_for_each (l, &core->unlinks->all) {
         const char *path = list_entry(l, struct deferred_unlink, link)->path;
         const char *name = name_base(path);
         char *here = name_join(dir->path, name);
@@ -165,7 +165,7 @@ static bool is_below(const char *path, const char *top)
 /* Whether there is something to wait for at the path or below it. */
 static bool must_wait(const struct core *core, const char *top)
 {
-    list_for_each (l, &core->unlinks.all) {
+    list_for_each (l, &core->unlinks->all) {
         if (is_below(list_entry(l, struct deferred_unlink, link)->path, top)) {
             return core->phase != CORE_CLOSED;
         }
@@ -181,8 +181,8 @@ void deferred_unlink_flush(struct core *core, const char *path, void (*done)(voi
     }
     struct deferred_unlink_waiter *w = xmalloc(sizeof(*w));
     *w = (struct deferred_unlink_waiter){ .path = xstrdup(path), .done = done, .arg = arg };
-    list_push_back(&core->unlinks.waiters, &w->link);
-    list_for_each (l, &core->unlinks.all) {
+    list_push_back(&core->unlinks->waiters, &w->link);
+    list_for_each (l, &core->unlinks->all) {
         struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);
         a->deadline_ms = is_below(a->path, path) ? 0 : a->deadline_ms;
     }
@@ -196,7 +196,7 @@ static void wake_waiters(struct core *core)
 {
     struct list ready;
     list_init(&ready);
-    list_for_each_safe (l, next, &core->unlinks.waiters) {
+    list_for_each_safe (l, next, &core->unlinks->waiters) {
         if (!must_wait(core, list_entry(l, struct deferred_unlink_waiter, link)->path)) {
             list_remove(l);
             list_push_back(&ready, l);
@@ -380,7 +380,7 @@ static void settle(struct deferred_unlink *a)
 /* Nothing is known of a process outside of our PID namespace but that it takes no longer than others. */
 void deferred_unlink_query(struct core *core)
 {
-    list_for_each (l, &core->unlinks.all) {
+    list_for_each (l, &core->unlinks->all) {
         const struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);
         if (a->thread > 0 && !a->is_settling) {
             writeback_timer_query(core, a->thread);
@@ -390,7 +390,7 @@ void deferred_unlink_query(struct core *core)
 
 void deferred_unlink_note_exit(struct core *core, pid_t thread)
 {
-    list_for_each (l, &core->unlinks.all) {
+    list_for_each (l, &core->unlinks->all) {
         struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);
         a->deadline_ms = a->thread == thread ? 0 : a->deadline_ms;
     }
@@ -398,7 +398,7 @@ void deferred_unlink_note_exit(struct core *core, pid_t thread)
 
 void deferred_unlink_start_due(struct core *core)
 {
-    list_for_each (l, &core->unlinks.all) {
+    list_for_each (l, &core->unlinks->all) {
         struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);
         if (!a->is_settling && (core->now.ms >= a->deadline_ms || core->phase != CORE_SERVING)) {
             settle(a);

@@ -50,10 +50,10 @@ bool page_cache_is_in_pass(const struct handle *h)
 
 bool page_cache_keeps_size(const struct inode *inode)
 {
-    if (!inode->open.has_cached) {
+    if (!open_files_of(inode)->has_cached) {
         return false;
     }
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         if (page_cache_is_stale(h) && is_reading_on(h, h->core->now.ms)) {
             return !inode->pages.size_moved;
@@ -71,8 +71,8 @@ static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 
 bool page_cache_is_current(const struct inode *inode)
 {
-    return !inode->open.has_cached || (!handle_find(inode, page_cache_is_stale) &&
-                                       !may_have_other_pages(inode, inode->stat.mzxid));
+    return !open_files_of(inode)->has_cached || (!handle_find(inode, page_cache_is_stale) &&
+                                                 !may_have_other_pages(inode, inode->stat.mzxid));
 }
 
 bool page_cache_may_revert(const struct handle *h)
@@ -97,7 +97,7 @@ void page_cache_open(struct handle *h, struct fuse_file_info *fi)
         return;
     }
     h->cached.is_cached = may_cache(inode, h->core->now.ms);
-    inode->open.has_cached = inode->open.has_cached || h->cached.is_cached;
+    inode->open->has_cached = open_files_of(inode)->has_cached || h->cached.is_cached;
     fi->direct_io = !h->cached.is_cached;
     fi->keep_cache = inode->pages.mzxid == h->value->mzxid && inode->pages.invalidations == 0;
     h->cached.paged_ms = h->core->now.ms;
@@ -113,7 +113,7 @@ int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct ha
 {
     unsigned candidates = 0;
     *out = NULL;
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (h->is_writable && h->is_fresh && h->opener.thread == thread) {
             *out = h;
@@ -128,7 +128,7 @@ void page_cache_advance_readers(struct inode *inode)
     if (!inode->value) {
         return;
     }
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (page_cache_is_stale(h) && (h->poll.is_polled || handle_is_continued(h))) {
             handle_advance(h);
@@ -187,7 +187,7 @@ static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
 {
     struct handle *own = NULL;
     struct handle *old = NULL;
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (thread_is_same(h->opener.thread, thread)) {
             own = h;

@@ -76,7 +76,7 @@ static int64_t closed_due_ms(const struct memfile *s, int64_t idle_ms)
 
 int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms)
 {
-    bool is_open = !list_is_empty(&s->inode->open.handles);
+    bool is_open = inode_is_open(s->inode);
     s->used_ms = is_open ? now_ms : s->used_ms;
     if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
         return SESSION_POLL_MS;
@@ -92,7 +92,7 @@ int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms)
 
 void scratch_query_creators(struct core *core)
 {
-    list_for_each (l, &core->creates.files) {
+    list_for_each (l, &core->creates->files) {
         const struct memfile *s = list_entry(l, struct memfile, link);
         if (!deferred_create_is_waiting(s)) {
             continue;
@@ -105,7 +105,7 @@ void scratch_query_creators(struct core *core)
 
 void scratch_note_exit(struct core *core, pid_t process)
 {
-    list_for_each (l, &core->creates.files) {
+    list_for_each (l, &core->creates->files) {
         struct memfile *s = list_entry(l, struct memfile, link);
         s->has_maker = s->has_maker && s->maker != process;
     }

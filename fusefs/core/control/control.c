@@ -8,6 +8,8 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/notify/invalidation.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
@@ -114,7 +116,7 @@ static void measure(const struct core *core, struct gauges *g)
                           .data_watches = t->watches.data,
                           .child_watches = t->watches.children,
                           .handles = core->files.count,
-                          .notifications = core->notifications.count + core->invalidations.count +
+                          .notifications = core->notifications->count + core->invalidations->count +
                                            (t->scans[SCAN_FORGET] != NULL),
                           .requests = core->pending_requests + background_count(core) };
 }

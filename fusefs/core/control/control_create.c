@@ -25,6 +25,20 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 
+const struct inode_made *control_state(const struct inode *inode)
+{
+    static const struct inode_made none;
+    return inode->made ? inode->made : &none;
+}
+
+struct inode_made *control_need_state(struct inode *inode)
+{
+    if (!inode->made) {
+        inode->made = xcalloc(1, sizeof(*inode->made));
+    }
+    return inode->made;
+}
+
 /* ==== deleting ephemerals ================================================================================================= */
 
 /* ---- one znode --------------------------------------------------------------------------------------------- */
@@ -109,7 +123,7 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
 static bool control_is_held(struct core *core, const char *path)
 {
     const struct inode *node = core_find_path(core, path);
-    return node && node->made.holders > 0;
+    return node && control_state(node)->holders > 0;
 }
 
 /* ---- the remains of a lost create --------------------------------------------------------------------------- */
@@ -133,7 +147,7 @@ static void sweep_end(struct sweep *s, int rc)
     for (size_t i = 0; s->paths && i < s->count; i++) {
         free(s->paths[i]);
     }
-    s->dir->made.sweeps--;
+    control_need_state(s->dir)->sweeps--;
     core_unref(s->core, s->dir);
     free(s->paths);
     free(s->dir_path);
@@ -216,7 +230,7 @@ static struct sweep *sweep_new(struct core *core, struct inode *dir, const char 
     struct sweep *s = xcalloc(1, sizeof(*s));
     s->core = core;
     s->dir = inode_ref(dir);
-    dir->made.sweeps++;
+    control_need_state(dir)->sweeps++;
     s->prefix = name ? xstrdup(name) : NULL;
     s->done = done;
     s->arg = arg;
@@ -319,7 +333,7 @@ static int create_mode(enum inode_kind kind)
 
 void control_let_go(struct core *core, struct inode *take_node, int64_t session_id)
 {
-    if (--take_node->made.holders == 0 && session_id != 0) {
+    if (--control_need_state(take_node)->holders == 0 && session_id != 0) {
         control_gone(core, take_node, session_id);
     }
     core_unref(core, take_node);
@@ -357,7 +371,8 @@ static void learn_node(struct creation *c, const char *name, const struct Stat *
     enum inode_kind kind = c->kind == INODE_CONTROL_CONTAINER ? INODE_DIR : INODE_FILE;
     c->node = inode_ref(cache_made(&core->cache, c->dir, name, stat, kind));
     c->node->metadata.stored = c->metadata;
-    c->node->made.holders++; /* before any later answer of the session can find it unheld */
+    control_need_state(c->node)
+        ->holders++; /* before any later answer of the session can find it unheld */
     fetch_node(core, c->node, on_node_known, c);
 }
 

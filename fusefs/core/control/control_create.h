@@ -15,9 +15,24 @@
 
 #include "fusefs/core/tree/inode.h"
 
+struct control_deferred;
 struct core;
 struct request;
+struct service;
 struct value;
+
+/* Of a znode that was created through the control directory, of its directory, or of the control file that stands for it. */
+struct inode_made {
+    unsigned holders;                /* of the znode: open control files that stand for it */
+    unsigned sweeps;                 /* of a directory: searches for what a lost create has left */
+    struct control_deferred *create; /* of the file; NULL: none is pending */
+    struct service *service;         /* of the file: see control_service.h; NULL: not recreated */
+};
+
+/* Returns the inode's part, which is all zero if it has none. */
+const struct inode_made *control_state(const struct inode *inode);
+/* Returns it for a change. */
+struct inode_made *control_need_state(struct inode *inode);
 
 /* What is to be made. */
 struct control_spec {

@@ -53,8 +53,8 @@ static void control_deferred_unref(struct control_deferred *create)
 static void control_deferred_end(struct control_deferred *create)
 {
     list_remove(&create->link);
-    create->handle->inode->made.create = NULL;
-    create->core->creates.count--;
+    control_need_state(create->handle->inode)->create = NULL;
+    create->core->creates->count--;
     if (create->is_closed && create->rc != ZOK) {
         action_log(create->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
                    create->handle->inode->path, strerror(errno_from_zk(create->rc)));
@@ -95,7 +95,7 @@ static void end_unsent(struct control_deferred *create)
 /* Cancels the create of an abandoned handle, unless it has been sent. */
 static void control_deferred_cancel(const struct handle *h)
 {
-    struct control_deferred *create = h->inode->made.create;
+    struct control_deferred *create = control_state(h->inode)->create;
     if (create && !create->is_sent) {
         end_unsent(create);
     }
@@ -103,7 +103,7 @@ static void control_deferred_cancel(const struct handle *h)
 
 void control_deferred_stop(struct core *core)
 {
-    list_for_each_safe (l, next, &core->creates.control) {
+    list_for_each_safe (l, next, &core->creates->control) {
         control_deferred_cancel(list_entry(l, struct control_deferred, link)->handle);
     }
 }
@@ -175,9 +175,9 @@ static void control_deferred_add(struct handle *h, const struct request *open)
                                          .has_timer = has_timer };
     list_init(&create->waiters);
     list_init(&create->lookers);
-    list_push_back(&core->creates.control, &create->link);
-    h->inode->made.create = create;
-    core->creates.count++;
+    list_push_back(&core->creates->control, &create->link);
+    control_need_state(h->inode)->create = create;
+    core->creates->count++;
     if (has_timer) {
         zk_request_timer(core, FIRST_WRITE_MS, on_time, create);
     }
@@ -297,7 +297,7 @@ static void write_deferred(struct made_write *w, struct control_deferred *create
 
 static void made_write(struct request *r, struct handle *h, const struct op *op)
 {
-    struct control_deferred *create = h->inode->made.create;
+    struct control_deferred *create = control_state(h->inode)->create;
     int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
     if (err && create && !create->is_sent) {
         control_deferred_cancel(h); /* its directory is gone; the close fails too */
@@ -334,7 +334,7 @@ static void made_flush(struct request *r, struct handle *h)
 
 static bool has_other_handle(const struct handle *h)
 {
-    list_for_each (l, &h->inode->open.handles) {
+    list_for_each (l, &open_files_of(h->inode)->handles) {
         if (l != &h->link) {
             return true;
         }
@@ -345,7 +345,7 @@ static bool has_other_handle(const struct handle *h)
 /* Ends the handle's hold, which deletes an ephemeral znode if it was the last. Call it before handle_release. */
 static void control_made_release(struct handle *h)
 {
-    struct control_deferred *create = h->inode->made.create;
+    struct control_deferred *create = control_state(h->inode)->create;
     if (!has_other_handle(h)) {
         control_service_remove(h->inode);
     }
@@ -424,9 +424,9 @@ static bool control_made_bear(struct handle *h, struct inode *take_node)
 
 static const struct handle *first_holder(const struct inode *made)
 {
-    const struct handle *h = list_is_empty(&made->open.handles)
-                                 ? NULL
-                                 : list_entry(made->open.handles.next, struct handle, link);
+    const struct handle *h =
+        !inode_is_open(made) ? NULL
+                             : list_entry(open_files_of(made)->handles.next, struct handle, link);
     return h && !h->writer.sticky_error ? h : NULL;
 }
 
@@ -441,8 +441,8 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
     const struct handle *first = first_holder(made);
     struct fuse_file_info fi = op->file;
     struct handle *h = NULL;
-    if (first && first->node->made.holders > 0) {
-        first->node->made.holders++;
+    if (first && control_state(first->node)->holders > 0) {
+        control_need_state(first->node)->holders++;
         h = open_made(r->core, made, &fi);
         hold(h, inode_ref(first->node), first->made.session_id, value_ref(first->value));
     }
@@ -594,7 +594,7 @@ enum made_stage control_resume_stage(const struct handle *h)
     if (h->inode->kind != INODE_CONTROL_MADE || h->writer.sticky_error) {
         return MADE_NONE;
     }
-    const struct control_deferred *create = h->inode->made.create;
+    const struct control_deferred *create = control_state(h->inode)->create;
     if (!create || create->handle != h) {
         return h->value ? MADE_HELD : MADE_NONE;
     }
@@ -606,7 +606,7 @@ void control_resume_build(struct handle *h, enum made_stage stage, bool is_relea
     enum inode_kind kind = h->inode->kind;
     h->ops = kind == INODE_CONTROL_MADE ? &control_made_ops : control_file_ops(kind);
     if (stage == MADE_SHOWN || (stage == MADE_HELD && !is_released)) {
-        h->node->made.holders++;
+        control_need_state(h->node)->holders++;
     }
 }
 

@@ -61,7 +61,7 @@ struct inode *control_made_node(const struct inode *made);
  * If the create fails, that write, read or close returns the error, and so do all later ones.
  */
 struct control_deferred {
-    struct list link; /* in core->creates.control, until the kernel has been notified */
+    struct list link; /* in core->creates->control, until the kernel has been notified */
     uint64_t id;      /* of the request that opened it */
     unsigned refs;    /* one while it is in that list, one while it is waited for its first bytes */
     struct core *core;

@@ -47,14 +47,14 @@ static void service_unref(struct service *s)
 /* Returns one of the file's handles, which all hold the same znode; NULL if it has been closed. */
 static struct handle *any_handle(const struct service *s)
 {
-    return s->made && !list_is_empty(&s->made->open.handles)
-               ? list_entry(s->made->open.handles.next, struct handle, link)
+    return s->made && inode_is_open(s->made)
+               ? list_entry(open_files_of(s->made)->handles.next, struct handle, link)
                : NULL;
 }
 
 static void mark_dirty(const struct inode *made)
 {
-    list_for_each (l, &made->open.handles) {
+    list_for_each (l, &open_files_of(made)->handles) {
         dirty_note(&list_entry(l, struct handle, link)->dirty);
     }
 }
@@ -117,12 +117,12 @@ static void attempt_end(struct service *s, int rc)
 /* Moves the file's handles from the lost znode to the new one. */
 static void hold_instead(struct service *s, struct inode *node)
 {
-    list_for_each (l, &s->made->open.handles) {
+    list_for_each (l, &open_files_of(s->made)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         struct inode *lost = h->node;
         h->node = inode_ref(node);
         h->made.session_id = node->stat.ephemeralOwner;
-        node->made.holders++;
+        control_need_state(node)->holders++;
         control_let_go(s->core, lost, 0);
     }
     mark_dirty(s->made);
@@ -241,7 +241,7 @@ static struct service *service_new(struct core *core, struct inode *made)
     *s = (struct service){ .core = core, .refs = 1, .made = made, .retry_ms = RETRY_MS_MIN };
     list_init(&s->waiters);
     list_push_back(&core->services, &s->link);
-    made->made.service = s;
+    control_need_state(made)->service = s;
     mark_dirty(made);
     return s;
 }
@@ -255,7 +255,7 @@ void control_service_add(struct core *core, struct inode *made)
 
 enum service_stage control_service_save(const struct inode *made, struct value **value)
 {
-    const struct service *s = made->made.service;
+    const struct service *s = control_state(made)->service;
     *value = s ? s->value : NULL;
     if (!s) {
         return SERVICE_STAGE_NONE;
@@ -266,7 +266,7 @@ enum service_stage control_service_save(const struct inode *made, struct value *
 void control_service_resume(struct core *core, struct inode *made, enum service_stage stage,
                             struct value *value)
 {
-    if (stage != SERVICE_STAGE_NONE && !made->made.service) {
+    if (stage != SERVICE_STAGE_NONE && !control_state(made)->service) {
         service_new(core, made)->state =
             stage == SERVICE_STAGE_LOST ? SERVICE_LOST : SERVICE_REGISTERED;
         control_service_set_value(made, value);
@@ -275,10 +275,10 @@ void control_service_resume(struct core *core, struct inode *made, enum service_
 
 void control_service_remove(struct inode *made)
 {
-    struct service *s = made->made.service;
+    struct service *s = control_state(made)->service;
     if (s) {
         list_remove(&s->link);
-        made->made.service = NULL;
+        control_need_state(made)->service = NULL;
         s->made = NULL;
         mark_dirty(made);
         service_unref(s);
@@ -294,7 +294,7 @@ void control_service_stop(struct core *core)
 
 void control_service_set_value(struct inode *made, struct value *value)
 {
-    struct service *s = made->made.service;
+    struct service *s = control_state(made)->service;
     if (s && value) {
         value_ref(value);
         value_unref(s->value);
@@ -305,12 +305,13 @@ void control_service_set_value(struct inode *made, struct value *value)
 
 bool control_service_is_lost(const struct inode *made)
 {
-    return made->made.service && made->made.service->state != SERVICE_REGISTERED;
+    return control_state(made)->service &&
+           control_state(made)->service->state != SERVICE_REGISTERED;
 }
 
 void control_service_restore(struct inode *made, done_fn done, void *arg)
 {
-    struct service *s = made->made.service;
+    struct service *s = control_state(made)->service;
     wait_queue_add(&s->waiters, done, arg);
     if (s->state == SERVICE_LOST) {
         attempt_start(s);

@@ -42,7 +42,7 @@ static struct inode *get_inode(struct core *core, struct inode *dir)
 static bool exists(const struct inode *dir)
 {
     const struct inode *file = dir->dir.data_file;
-    return dir->stat.dataLength > 0 || (file && !list_is_empty(&file->open.handles));
+    return dir->stat.dataLength > 0 || (file && inode_is_open(file));
 }
 
 struct inode *data_file_find(struct core *core, struct inode *dir)

@@ -144,10 +144,10 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 
 double attr_timeout(const struct core *core, const struct inode *inode)
 {
-    bool is_settled = cache_is_watched(inode) && inode->open.writers == 0 &&
+    bool is_settled = cache_is_watched(inode) && open_files_of(inode)->writers == 0 &&
                       !inode->local.closing && core->compat->are_pages_current(inode) &&
                       !handle_has_unread_stale(inode) &&
-                      !(inode->open.has_locked && handle_find(inode, handle_is_locked));
+                      !(open_files_of(inode)->has_locked && handle_find(inode, handle_is_locked));
     bool is_complete =
         inode->perms_known && (inode->kind != INODE_DIR || watch_is_armed(inode->watch));
     return (is_settled && is_complete) || MUTANT(ATTR) ? ATTR_FOREVER : 0;

@@ -32,7 +32,7 @@ struct commit {
     struct core *core;
     struct commit_sm sm;
     struct zk_write write;
-    struct list link;          /* in handle->commit.waiters, then in node->open.appends */
+    struct list link;          /* in handle->commit.waiters, then in node->open->appends */
     struct request *requester; /* whose it is; NULL: nobody's */
     bool is_flush;             /* the requester waits for nothing else */
     done_fn done;              /* may be NULL */
@@ -137,7 +137,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     if (!c->is_announced) {
         /* Whoever has read it because of the close may have been too early. */
         if (c->requester && c->requester->is_given_up) {
-            c->node->open.read_early = true;
+            c->node->local.read_early = true;
         }
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
         handle_outdate_readers(core, c->node);
@@ -202,8 +202,8 @@ static void commit_start(struct commit *c)
 /* Lets the next append begin; all of them if there may be no server, so that they wait for it at the same time. */
 static void end_turn(struct core *core, struct inode *node, int rc)
 {
-    node->open.is_appending = !list_is_empty(&node->open.appends);
-    for (struct list *l; (l = list_pop_front(&node->open.appends)) != NULL;) {
+    node->open->is_appending = !list_is_empty(&node->open->appends);
+    for (struct list *l; (l = list_pop_front(&node->open->appends)) != NULL;) {
         fetch_value(core, node, on_read, list_entry(l, struct commit, link));
         if (rc == ZOK || rc == ZKC_WITHDRAWN) {
             break;
@@ -241,6 +241,9 @@ static void commit_end(struct commit *c, int rc)
     }
     if (h && rc != ZOK) {
         hand_on(h); /* what done has taken back is not for the next in line */
+    }
+    if (h) {
+        open_files_unref(c->node);
     }
     handle_unref(h);
     core_unref(c->core, c->node);
@@ -315,11 +318,11 @@ static void carry_out(struct commit *c, const struct commit_actions *out)
         list_push_back(&c->handle->commit.waiters, &c->link);
         break;
     case COMMIT_ACTION_WAIT_TURN:
-        list_push_back(&c->node->open.appends, &c->link);
+        list_push_back(&c->node->open->appends, &c->link);
         break;
     case COMMIT_ACTION_READ:
         if (c->handle) {
-            c->node->open.is_appending = true;
+            c->node->open->is_appending = true;
         }
         fetch_value(c->core, c->node, on_read, c);
         break;
@@ -349,7 +352,7 @@ static void look_around(const struct commit *c, struct commit_event *ev)
         ev->is_clean =
             c->sm.only_adds ? handle_appended_lines(h) == 0 : !writer_is_dirty(&h->writer);
         ev->is_forbidden = !handle_is_lock_in_order(h) || h->writer.sticky_error == EIO;
-        ev->is_appending = c->node->open.is_appending;
+        ev->is_appending = c->node->open->is_appending;
     }
 }
 
@@ -428,6 +431,7 @@ static struct commit *commit_of(struct handle *h, struct request *requester, don
 {
     struct commit *c = commit_new(h->core, h->node, requester, done, arg);
     c->handle = handle_ref(h);
+    open_files_ref(c->node); /* for its turn as an append; that of .zk/data is a directory */
     return c;
 }
 
@@ -518,7 +522,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
                                                .len = (int)c->value->len };
     note_sent(c);
     if (c->sm.has_turn) {
-        h->node->open.is_appending = true;
+        h->node->open->is_appending = true;
     }
     h->node->local.writing++;
     h->node->local.closing++;

@@ -38,7 +38,7 @@ enum { RECHECK_MS = 100, RETRY_MS = 10000, TRIES_MAX = 10 };
 struct deferred_create {
     struct core *core;
     struct inode *inode; /* referenced once it is sent */
-    struct list link;    /* in core->creates.sent */
+    struct list link;    /* in core->creates->sent */
     bool is_sent;
     bool is_new;              /* see memfile.is_new */
     int flags;                /* of a new file: those of its open(2) */
@@ -171,13 +171,13 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
         cache_created(&core->cache, dir, name, stat, INODE_FILE);
         cache_learn_value(&core->cache, inode, stat, create->value->bytes, (int)create->value->len,
                           core->now.ms);
-        list_for_each (l, &inode->open.handles) {
+        list_for_each (l, &open_files_of(inode)->handles) {
             handle_start_new(list_entry(l, struct handle, link), inode->value);
         }
         refetch_note_own(core, inode, dir);
     }
-    if (inode->open.read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
-        inode->open.read_early = false; /* a local reader may have got only a part */
+    if (inode->local.read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
+        inode->local.read_early = false; /* a local reader may have got only a part */
         core->cache.on_change(core, CHANGE_DATA, inode);
     }
     free(name);
@@ -273,12 +273,12 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
     struct core *core = create->core;
     struct inode *inode = create->inode;
     rc = in_doubt_failure(&create->write.change, rc);
-    core->creates.count--;
+    core->creates->count--;
     list_remove(&create->link);
     if (inode->memfile) {
         inode->memfile->create = NULL;
         list_remove(&inode->memfile->link); /* pending creates come first */
-        list_push_back(&core->creates.files, &inode->memfile->link);
+        list_push_back(&core->creates->files, &inode->memfile->link);
     }
     if (rc == ZOK && !inode->dead && strcmp(inode->path, create->path) == 0) {
         end_created(create, stat);
@@ -517,9 +517,9 @@ static struct deferred_create *create_new(struct core *core, struct inode *inode
                                                     .reads_rival = create->is_new };
     list_init(&create->waiters);
     file->create = create;
-    core->creates.count++;
+    core->creates->count++;
     list_remove(&file->link); /* pending creates come first */
-    list_push_front(&core->creates.files, &file->link);
+    list_push_front(&core->creates->files, &file->link);
     return create;
 }
 
@@ -597,7 +597,7 @@ bool deferred_create_is_written(const struct inode *inode)
 void deferred_create_cancel(struct deferred_create *create)
 {
     if (!create->is_sent) {
-        create->core->creates.count--;
+        create->core->creates->count--;
         free(create);
     }
 }
@@ -615,7 +615,7 @@ void deferred_create_start(struct core *core, struct inode *inode, done_fn done,
     wait_queue_add(&create->waiters, done, arg);
     if (!create->is_sent) {
         create->is_sent = true;
-        list_push_back(&core->creates.sent, &create->link);
+        list_push_back(&core->creates->sent, &create->link);
         inode_ref(inode);
         try_store(create);
     }
@@ -637,7 +637,7 @@ struct inode *deferred_create_find_sent(const struct core *core, const struct in
     if (dir->dir.memfiles == 0) {
         return NULL;
     }
-    list_for_each (l, &core->creates.sent) {
+    list_for_each (l, &core->creates->sent) {
         struct inode *inode = list_entry(l, struct deferred_create, link)->inode;
         if (inode->parent == dir && inode->memfile && !inode->dead) {
             return inode;
@@ -654,7 +654,7 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
     }
     struct deferred_create *create = create_new(core, inode_ref(inode));
     create->is_sent = create->must_refetch = true;
-    list_push_back(&core->creates.sent, &create->link);
+    list_push_back(&core->creates->sent, &create->link);
     create->path = xstrdup(inode->path);
     create->changes = changes;
     create->acl = acl_take(take_acl);
@@ -685,7 +685,7 @@ static bool is_untried(const struct memfile *file)
 
 void deferred_create_start_due(struct core *core)
 {
-    list_for_each_safe (l, next, &core->creates.files) {
+    list_for_each_safe (l, next, &core->creates->files) {
         struct memfile *file = list_entry(l, struct memfile, link);
         bool is_serving = core->phase == CORE_SERVING;
         if (!(is_serving ? deferred_create_is_waiting(file) : is_untried(file))) {
@@ -705,7 +705,7 @@ void deferred_create_start_due(struct core *core)
 
 struct inode *deferred_create_find_untried(struct core *core)
 {
-    list_for_each (l, &core->creates.files) {
+    list_for_each (l, &core->creates->files) {
         const struct memfile *file = list_entry(l, struct memfile, link);
         if (is_untried(file)) {
             return file->inode;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/assert.h"
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/value.h"
@@ -18,6 +19,37 @@
 
 /* For so long, a new file's creation time counts as the present. */
 enum { JUST_MS = 1000 };
+
+const struct open_files *open_files_of(const struct inode *inode)
+{
+    static const struct open_files none = {
+        .handles = { (struct list *)&none.handles, (struct list *)&none.handles },
+        .active_writers = { (struct list *)&none.active_writers,
+                            (struct list *)&none.active_writers },
+    };
+    return inode->open ? inode->open : &none;
+}
+
+void open_files_ref(struct inode *inode)
+{
+    if (!inode->open) {
+        inode->open = xcalloc(1, sizeof(*inode->open));
+        list_init(&inode->open->handles);
+        list_init(&inode->open->active_writers);
+        list_init(&inode->open->appends);
+    }
+    inode->open->refs++;
+}
+
+void open_files_unref(struct inode *inode)
+{
+    if (--inode->open->refs == 0) {
+        zk_assert(!inode_is_open(inode));
+        zk_assert(list_is_empty(&inode->open->appends));
+        free(inode->open);
+        inode->open = NULL;
+    }
+}
 
 struct value *handle_first_value(const struct inode *node)
 {
@@ -52,13 +84,15 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
         h->writer.any_version = true;
     }
     h->poll.seen = node->stat.mzxid;
-    if (list_is_empty(&inode->open.handles)) {
+    if (!inode_is_open(inode)) {
         inode->notify.poll_state = h->poll.seen;
     }
     list_init(&h->commit.waiters);
     list_init(&h->writeback.link);
-    list_push_back(&inode->open.handles, &h->link);
-    inode->open.writers += h->is_writable;
+    open_files_ref(inode);
+    inode->opens++;
+    list_push_back(&inode->open->handles, &h->link);
+    inode->open->writers += h->is_writable;
     list_init(&h->writer_link);
     if (inode->memfile) {
         handle_note_writer(h);
@@ -69,7 +103,7 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
 void handle_note_writer(struct handle *h)
 {
     if (h->is_writable && !list_is_empty(&h->link) && list_is_empty(&h->writer_link)) {
-        list_push_back(&h->inode->open.active_writers, &h->writer_link);
+        list_push_back(&h->inode->open->active_writers, &h->writer_link);
     }
 }
 
@@ -88,11 +122,12 @@ void handle_release(struct handle *h)
     list_remove(&h->link);
     list_remove(&h->writeback.link);
     list_remove(&h->writer_link);
-    h->inode->open.writers -= h->is_writable;
-    if (list_is_empty(&h->inode->open.handles)) {
-        h->inode->open.has_cached = h->inode->open.has_locked = false;
+    h->inode->opens--;
+    h->inode->open->writers -= h->is_writable;
+    if (!inode_is_open(h->inode)) {
+        h->inode->open->has_cached = h->inode->open->has_locked = false;
     }
-    if (h->inode->dead && list_is_empty(&h->inode->open.handles)) {
+    if (h->inode->dead && !inode_is_open(h->inode)) {
         memfile_free(&h->core->cache.table, h->inode);
     }
     handle_unref(h);
@@ -115,8 +150,9 @@ void handle_release_all(struct core *core)
         inode_ref(list_entry(l, struct inode, all)); /* none is freed before the table's end */
     }
     list_for_each (l, all) {
-        list_for_each_safe (it, next, &list_entry(l, struct inode, all)->open.handles) {
-            handle_release(list_entry(it, struct handle, link));
+        const struct inode *inode = list_entry(l, struct inode, all);
+        while (inode_is_open(inode)) {
+            handle_release(list_entry(inode->open->handles.next, struct handle, link));
         }
     }
 }
@@ -144,6 +180,7 @@ void handle_unref(struct handle *h)
         h->writer.buffer.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
     value_unref(h->value);
     value_unref(h->cached.left);
+    open_files_unref(h->inode);
     core_unref(h->core, h->node);
     core_unref(h->core, h->inode);
     free(h->lock.guard);
@@ -153,7 +190,7 @@ void handle_unref(struct handle *h)
 
 struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct handle *h))
 {
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (is_it(h)) {
             return h;
@@ -164,7 +201,7 @@ struct handle *handle_find(const struct inode *inode, bool (*is_it)(const struct
 
 struct handle *handle_find_writer(const struct inode *inode, bool (*is_it)(const struct handle *h))
 {
-    list_for_each (l, &inode->open.active_writers) {
+    list_for_each (l, &open_files_of(inode)->active_writers) {
         struct handle *h = list_entry(l, struct handle, writer_link);
         if (is_it(h)) {
             return h;
@@ -176,14 +213,15 @@ struct handle *handle_find_writer(const struct inode *inode, bool (*is_it)(const
 /* A direct reader becomes stale only through a new version or a delete, so one scan for each version is enough. */
 bool handle_has_unread_stale(const struct inode *inode)
 {
-    bool is_plain = inode->kind == INODE_FILE && !inode->dead && !inode->open.has_cached;
-    if (is_plain && inode->open.settled_mzxid == inode->stat.mzxid) {
+    bool is_plain = inode->kind == INODE_FILE && !inode->dead && !open_files_of(inode)->has_cached;
+    if (is_plain && open_files_of(inode)->settled_mzxid == inode->stat.mzxid) {
         return handle_find_writer(inode, handle_is_unread_stale);
     }
     bool is_found = handle_find(inode, handle_is_unread_stale);
-    if (!is_found && !list_is_empty(&inode->open.handles)) {
-        const struct handle *h = list_entry(inode->open.handles.next, struct handle, link);
-        h->inode->open.settled_mzxid = inode->stat.mzxid;
+    if (!is_found && inode_is_open(inode)) {
+        const struct handle *h =
+            list_entry(open_files_of(inode)->handles.next, struct handle, link);
+        h->inode->open->settled_mzxid = inode->stat.mzxid;
     }
     return is_found;
 }
@@ -195,7 +233,8 @@ static bool reads_present_version(const struct handle *h)
 
 bool handle_is_running(const struct inode *inode)
 {
-    if (inode->kind != INODE_FILE || inode->open.writers > 0 || inode->local.writing > 0) {
+    if (inode->kind != INODE_FILE || open_files_of(inode)->writers > 0 ||
+        inode->local.writing > 0) {
         return false;
     }
     const struct handle *h = handle_find(inode, reads_present_version);
@@ -236,7 +275,7 @@ void handle_reset(struct handle *h)
 
 struct handle *handle_find_made(const struct inode *inode, pid_t opener)
 {
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (h->made_ms > 0 && thread_is_same(h->opener.thread, opener)) {
             return h;
@@ -254,7 +293,7 @@ bool handle_is_just_made(const struct handle *h, int64_t now_ms)
 
 struct handle *handle_find_changed(const struct inode *inode, pid_t changer)
 {
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (handle_has_unstored(h) && thread_is_same(h->writer.thread, changer)) {
             return h;
@@ -268,7 +307,8 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
     const struct handle *found = NULL;
     size_t size = (size_t)inode->stat.dataLength;
     bool has_stale = handle_has_unread_stale(inode);
-    const struct list *handles = has_stale ? &inode->open.handles : &inode->open.active_writers;
+    const struct list *handles =
+        has_stale ? &open_files_of(inode)->handles : &open_files_of(inode)->active_writers;
     list_for_each (l, handles) {
         const struct handle *h = has_stale ? list_entry(l, struct handle, link)
                                            : list_entry(l, struct handle, writer_link);
@@ -291,7 +331,8 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 bool handle_has_own_size(const struct handle *h)
 {
     bool has_changed = handle_has_unstored(h) || writer_is_whole(&h->writer);
-    bool has_cached = h->inode->open.has_cached && handle_find(h->inode, handle_is_cached);
+    bool has_cached =
+        open_files_of(h->inode)->has_cached && handle_find(h->inode, handle_is_cached);
     return handle_is_old(h) || (has_changed && !has_cached);
 }
 

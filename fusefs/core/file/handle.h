@@ -14,12 +14,10 @@
 #include "common/list.h"
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/compat/state.h"
-#include "fusefs/core/control/state.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle_read.h"
 #include "fusefs/core/file/handle_write.h"
 #include "fusefs/core/file/opener.h"
-#include "fusefs/core/lock/state.h"
 #include "fusefs/core/notify/state.h"
 
 struct core;
@@ -38,14 +36,48 @@ struct handle_ops {
     void (*abandon)(struct handle *h); /* instead, if the kernel never got the handle */
 };
 
+/* The open files of one inode. */
+struct open_files {
+    unsigned refs; /* of its handles, released or not, and of their commits */
+    struct list handles;
+    unsigned writers;           /* handles open for writing */
+    struct list active_writers; /* those that have changed the file; see handle_note_writer */
+    /* So that a request does not visit every handle. The flags stay set until the last one is closed. */
+    bool has_cached;       /* one reads through the page cache */
+    bool has_locked;       /* one has had a lock */
+    int64_t settled_mzxid; /* none was an unread stale reader at this version */
+    bool is_appending;     /* an append is in flight, see commit_sm.h */
+    struct list appends;   /* struct commit, queued after it */
+};
+
+/* Returns the inode's open files; an empty set if it has none. */
+const struct open_files *open_files_of(const struct inode *inode);
+/* Makes inode->open exist until the matching open_files_unref. */
+void open_files_ref(struct inode *inode);
+void open_files_unref(struct inode *inode);
+
+/* The conditions that a lock sets for I/O through the handle. */
+struct handle_lock {
+    char *guard;        /* owned; path of the lock's znode; NULL: none is held */
+    bool is_lost;       /* all I/O fails */
+    bool is_doubtful;   /* it may be lost; no I/O until that is known */
+    uint64_t last_seen; /* number of the last lock that its reads have taken into account */
+};
+
+/* Of a control file that stands for the znode which it has created. */
+struct handle_made {
+    int64_t session_id; /* that owns its znode; 0: it is not ephemeral */
+    size_t cursor;      /* bytes of the name that have been read */
+};
+
 struct handle_writeback {
     struct list link; /* in core->appenders, while lines wait to be stored */
     int64_t since_ms; /* monotonic time of the first of them */
 };
 
 struct handle {
-    struct list link;        /* in inode->open.handles until released */
-    struct list writer_link; /* in inode->open.active_writers, or in none */
+    struct list link;        /* in inode->open->handles until released */
+    struct list writer_link; /* in inode->open->active_writers, or in none */
     struct hlink by_fh;      /* in core->files */
     uint64_t fh;             /* the kernel's number for it; never reused */
     struct dirty_mark dirty;

@@ -101,7 +101,7 @@ bool handle_start_over(struct handle *h)
 void handle_outdate_readers(const struct core *core, struct inode *inode)
 {
     core->compat->advance_cached_readers(inode);
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         h->reader.pass.is_outdated = true;
         dirty_note(&h->dirty);
@@ -191,13 +191,13 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
 void handle_note_read(const struct handle *h)
 {
     struct inode *inode = h->inode;
-    if (inode->open.writers == 0 || inode->open.read_early) {
+    if (open_files_of(inode)->writers == 0 || inode->local.read_early) {
         return;
     }
-    list_for_each (l, &inode->open.active_writers) {
+    list_for_each (l, &open_files_of(inode)->active_writers) {
         const struct handle *other = list_entry(l, struct handle, writer_link);
         if (other != h && handle_has_unstored(other)) {
-            inode->open.read_early = true;
+            inode->local.read_early = true;
         }
     }
 }

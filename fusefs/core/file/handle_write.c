@@ -87,10 +87,10 @@ const struct handle *handle_follows_creator(const struct handle *h)
 /* RELEASE comes some time after the last close; the handle does not count as a writer in between. */
 bool handle_has_writer(const struct inode *inode, int64_t since_ms)
 {
-    if (inode->open.writers == 0) {
+    if (open_files_of(inode)->writers == 0) {
         return false;
     }
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         bool was_used = !writer_is_flushed(&h->writer) && h->writer.used_ms >= since_ms;
         if (h->is_writable && (was_used || writer_is_dirty(&h->writer) || h->commit.in_flight)) {

@@ -108,7 +108,7 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
         if (inode->memfile->appends && old == 0) {
             writeback_timer_schedule(core, FIRST_CHECK_MS);
         }
-        list_for_each (l, &inode->open.handles) {
+        list_for_each (l, &open_files_of(inode)->handles) {
             struct handle *h = list_entry(l, struct handle, link);
             h->is_fresh = false;
             writer_step(&h->writer, WRITE_ON_SHARED);
@@ -159,7 +159,7 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
     file->maker = maker;
     file->has_maker = maker != 0;
     file->made_ms = core->now.ms;
-    list_push_back(&core->creates.files, &file->link);
+    list_push_back(&core->creates->files, &file->link);
     writeback_timer_schedule(core, FIRST_CHECK_MS);
     inode_set_kind(inode, INODE_MEMFILE);
     inode->stat_known = true;
@@ -210,14 +210,14 @@ void memfile_free(struct inode_table *t, struct inode *inode)
 void memfile_drop(struct core *core, struct inode *inode, int err)
 {
     inode->memfile->error = err;
-    if (inode->open.writers == 0) {
+    if (open_files_of(inode)->writers == 0) {
         commit_log_lost(core, inode, err);
     }
 }
 
 void memfile_end(struct inode_table *t, struct inode *inode)
 {
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (inode->memfile && !h->value && h->reader.pass.has_read && !h->reader.pass.is_over) {
             handle_hold_unstored(h, &inode->memfile->buffer);

@@ -36,7 +36,7 @@ struct memfile {
     /* that is the ACL of the znode which it was before a rename, and nobody has set one */
     bool is_acl_inherited;
     struct inode **holder; /* who else points to the inode: NULL when its bytes go; or NULL */
-    struct list link;      /* in core->creates.files */
+    struct list link;      /* in core->creates->files */
     struct inode *inode;   /* whose this is */
     struct deferred_create *create; /* owned until it is sent; NULL: no znode is on its way */
     bool is_new;                    /* an ordinary new file, see deferred_create_add */

@@ -13,13 +13,12 @@
 
 bool orphan_is(const struct inode *inode)
 {
-    return inode->dead && memfile_is(inode) && !list_is_empty(&inode->open.handles);
+    return inode->dead && memfile_is(inode) && inode_is_open(inode);
 }
 
 bool orphan_needs_value(const struct inode *inode)
 {
-    return inode->kind == INODE_FILE && !inode->dead && !inode->value &&
-           !list_is_empty(&inode->open.handles);
+    return inode->kind == INODE_FILE && !inode->dead && !inode->value && inode_is_open(inode);
 }
 
 /* What was written through the handle and is not in the ensemble. */
@@ -34,7 +33,7 @@ static struct value *compose(const struct inode *inode, struct value *last)
 {
     struct value *whole = inode->value ? inode->value : last;
     whole = whole ? value_ref(whole) : NULL;
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         size_t kept = h->writer.mode == WRITE_APPEND && whole ? whole->len : 0;
         if (!has_unstored_bytes(h) || (h->writer.mode == WRITE_APPEND && !whole)) {
@@ -58,7 +57,7 @@ static struct value *compose(const struct inode *inode, struct value *last)
 
 void orphan_keep(struct core *core, struct inode *inode, struct value *last)
 {
-    if (inode->kind != INODE_FILE || list_is_empty(&inode->open.handles)) {
+    if (inode->kind != INODE_FILE || !inode_is_open(inode)) {
         return;
     }
     struct Stat stat = inode->stat;
@@ -69,7 +68,7 @@ void orphan_keep(struct core *core, struct inode *inode, struct value *last)
         inode_set_stat(&core->cache.table, inode, &stat);
         inode->st_ino = st_ino; /* by which those know it who have it open */
         times_hold_number(&core->cache.table, inode);
-        list_for_each (l, &inode->open.handles) {
+        list_for_each (l, &open_files_of(inode)->handles) {
             handle_share(list_entry(l, struct handle, link), whole, core->now.ms);
         }
     }

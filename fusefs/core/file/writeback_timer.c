@@ -57,14 +57,14 @@ static void on_queried(void *arg, const struct proc_query *p)
     if (!p->found) {
         core->compat->note_exit(core, p->thread);
     }
-    if (--core->writeback.queries == 0) {
+    if (--core->writeback->queries == 0) {
         do_due(core);
     }
 }
 
 void writeback_timer_query(struct core *core, pid_t thread)
 {
-    struct writeback_timer *c = &core->writeback;
+    struct writeback_timer *c = core->writeback;
     if (c->last != thread) {
         c->last = thread;
         c->queries++;
@@ -77,7 +77,7 @@ void writeback_timer_query(struct core *core, pid_t thread)
 static void on_time(void *arg, bool is_due)
 {
     struct core *core = arg;
-    struct writeback_timer *c = &core->writeback;
+    struct writeback_timer *c = core->writeback;
     if (!is_due || core->now.ms < c->due_ms) {
         return; /* an earlier timer has taken the place of this one */
     }
@@ -91,7 +91,7 @@ static void on_time(void *arg, bool is_due)
 
 void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 {
-    struct writeback_timer *c = &core->writeback;
+    struct writeback_timer *c = core->writeback;
     /* A round visits every in-memory file. Spacing rounds by that number bounds their share of the time. */
     int64_t spacing_ms = (int64_t)(core->cache.table.memfile_count / FILES_PER_MS);
     if (delay_ms < spacing_ms) {
@@ -106,7 +106,7 @@ void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 void writeback_timer_drain(struct core *core)
 {
     do_due(core);
-    if (!deferred_create_find_untried(core) && list_is_empty(&core->creates.sent) &&
+    if (!deferred_create_find_untried(core) && list_is_empty(&core->creates->sent) &&
         !core->compat->has_pending(core)) {
         core->phase = CORE_DRAINED;
         action_add(core, &(struct action){ .kind = ACTION_DRAINED });

@@ -28,7 +28,7 @@ void lock_table_init(struct lock_table *t, const char *host,
 struct lock *lock_find_granted(const struct core *core, const struct inode *inode, uint64_t owner,
                                bool is_flock)
 {
-    list_for_each (i, &core->locks.all) {
+    list_for_each (i, &core->locks->all) {
         struct lock *l = list_entry(i, struct lock, link);
         if (lock_sm_is_granted(&l->sm) && l->inode == inode && l->owner == owner &&
             l->is_flock == is_flock) {
@@ -75,7 +75,7 @@ static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
     if (!l) {
         return NULL;
     }
-    l->id = ++core->locks.last_id;
+    l->id = ++core->locks->last_id;
     l->core = core;
     l->refs = 1;
     dirty_begin(&core->cache.table.dirty, DIRTY_LOCK, &l->dirty);
@@ -84,13 +84,13 @@ static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
     l->owner = spec->owner;
     l->is_flock = spec->is_flock;
     l->pid = spec->pid;
-    snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks.host, (int)l->pid);
+    snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks->host, (int)l->pid);
     l->queue = lock_queue_path(core, l->inode);
     l->sm.blocks = spec->blocks;
     l->sm.mode = spec->mode;
     l->sm.is_dir = l->inode->kind == INODE_DIR;
-    make_guid(&core->locks, l);
-    list_push_back(&core->locks.all, &l->link);
+    make_guid(core->locks, l);
+    list_push_back(&core->locks->all, &l->link);
     return l;
 }
 
@@ -159,7 +159,7 @@ void lock_drop_owner(struct handle *h, uint64_t owner)
 
 void lock_drop_handle(const struct handle *h)
 {
-    list_for_each_safe (i, next, &h->core->locks.all) {
+    list_for_each_safe (i, next, &h->core->locks->all) {
         struct lock *l = list_entry(i, struct lock, link);
         if (l->handle == h) {
             l->refs++;

@@ -37,7 +37,7 @@ static bool precedes(const struct lock *a, const struct lock *b)
 
 bool lock_local_has_rival(const struct lock *l)
 {
-    list_for_each (i, &l->core->locks.all) {
+    list_for_each (i, &l->core->locks->all) {
         const struct lock *other = list_entry(i, struct lock, link);
         if (!other->sm.leaves && shares_queue(other, l)) {
             return true;
@@ -48,7 +48,7 @@ bool lock_local_has_rival(const struct lock *l)
 
 const struct lock *lock_local_predecessor(const struct lock *l)
 {
-    for (const struct list *i = l->link.prev; i != &l->core->locks.all; i = i->prev) {
+    for (const struct list *i = l->link.prev; i != &l->core->locks->all; i = i->prev) {
         const struct lock *other = list_entry(i, struct lock, link);
         if (shares_queue(other, l)) {
             return !other->sm.leaves && precedes(other, l) ? other : NULL;
@@ -64,7 +64,7 @@ void lock_local_hand_over(const struct lock *l)
     if (l->sm.fence == 0 || !last) {
         return; /* it was never held */
     }
-    list_for_each (i, &l->core->locks.all) {
+    list_for_each (i, &l->core->locks->all) {
         struct lock *other = list_entry(i, struct lock, link);
         if (other->owner == l->owner && shares_queue(other, l)) {
             return; /* a lock is granted despite the earlier entries of its owner */

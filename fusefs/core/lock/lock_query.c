@@ -29,7 +29,7 @@ struct query {
 static pid_t pid_of(const struct core *core, const struct lock_entry *entry)
 {
     pid_t pid = 0;
-    list_for_each (i, &core->locks.all) {
+    list_for_each (i, &core->locks->all) {
         const struct lock *l = list_entry(i, struct lock, link);
         pid = strcmp(l->sm.guid, entry->guid) == 0 ? l->pid : pid;
     }
@@ -78,7 +78,7 @@ void lock_query(struct request *r, const struct lock_spec *spec)
 struct lock *lock_of_caller(const struct core *core, const struct inode *inode, pid_t pid)
 {
     struct lock *newest = NULL;
-    list_for_each (i, &core->locks.all) {
+    list_for_each (i, &core->locks->all) {
         struct lock *l = list_entry(i, struct lock, link);
         if (!lock_sm_is_granted(&l->sm) || l->inode != inode) {
             continue;

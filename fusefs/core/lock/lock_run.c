@@ -29,10 +29,10 @@ static void mark_handle(struct core *core, struct handle *h)
     if (!h) {
         return;
     }
-    h->inode->open.has_locked = true;
+    h->inode->open->has_locked = true;
     free(h->lock.guard);
     h->lock.guard = NULL;
-    list_for_each (i, &core->locks.all) {
+    list_for_each (i, &core->locks->all) {
         const struct lock *l = list_entry(i, struct lock, link);
         if (!h->lock.guard && l->handle == h && lock_sm_binds(&l->sm)) {
             h->lock.guard = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
@@ -130,12 +130,12 @@ void lock_take_plain(struct lock *l, enum lock_event_type type)
 void lock_resume(struct core *core, struct lock *take, bool is_downgrading)
 {
     struct lock *l = take;
-    l->id = ++core->locks.last_id;
+    l->id = ++core->locks->last_id;
     l->core = core;
     l->refs = 1;
-    snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks.host, (int)l->pid);
+    snprintf(l->identity, sizeof(l->identity), "%s:%d", core->locks->host, (int)l->pid);
     dirty_begin(&core->cache.table.dirty, DIRTY_LOCK, &l->dirty);
-    list_push_back(&core->locks.all, &l->link);
+    list_push_back(&core->locks->all, &l->link);
     if (!l->handle) {
         l->sm.has_unknown = true;
         lock_take_plain(l, LOCK_ON_LEAVE);
@@ -156,7 +156,7 @@ void lock_resume(struct core *core, struct lock *take, bool is_downgrading)
 
 static struct lock *find(const struct core *core, uint64_t id)
 {
-    list_for_each (i, &core->locks.all) {
+    list_for_each (i, &core->locks->all) {
         struct lock *l = list_entry(i, struct lock, link);
         if (l->id == id) {
             return l;
@@ -181,11 +181,11 @@ static void on_unheard(struct core *core, const struct action *m, int err)
 static void on_granted(struct core *core, uint64_t id)
 {
     struct lock *l = find(core, id);
-    if (l && core->locks.is_doubtful && !l->sm.blocks) {
+    if (l && core->locks->is_doubtful && !l->sm.blocks) {
         lock_take_plain(l, LOCK_ON_LEAVE);
         return;
     }
-    if (!l || core->locks.is_doubtful) {
+    if (!l || core->locks->is_doubtful) {
         return;
     }
     struct lock *old = lock_find_granted(core, l->inode, l->owner, l->is_flock);

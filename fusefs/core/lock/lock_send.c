@@ -29,7 +29,7 @@ enum { MINE_MAX = 16 };
 static size_t collect_mine(const struct lock *l, const char *mine[MINE_MAX])
 {
     size_t count = 0;
-    list_for_each (i, &l->core->locks.all) {
+    list_for_each (i, &l->core->locks->all) {
         const struct lock *other = list_entry(i, struct lock, link);
         if (other->inode == l->inode && other->owner == l->owner &&
             other->is_flock == l->is_flock && count < MINE_MAX) {
@@ -93,8 +93,8 @@ static void make_lock_dir(struct lock *l, const char *lock_dir)
 static void on_queue_made(void *arg, const struct zkc_result *result)
 {
     struct lock *l = arg;
-    bool must_do_without = result->rc == ZUNIMPLEMENTED && !l->core->locks.has_no_containers;
-    l->core->locks.has_no_containers |= must_do_without;
+    bool must_do_without = result->rc == ZUNIMPLEMENTED && !l->core->locks->has_no_containers;
+    l->core->locks->has_no_containers |= must_do_without;
     const char *missing_dir = result->rc == ZNONODE ? l->core->options->lock_dir : NULL;
     bool makes_dir = missing_dir && !l->has_made_lock_dir;
     if (makes_dir) {
@@ -238,7 +238,7 @@ static void send_entries(struct lock *l, struct entries *e, zkc_done_fn done)
 
 static void send_make_queue(struct lock *l, zkc_done_fn done)
 {
-    int mode = l->core->locks.has_no_containers ? 0 : ZOO_CONTAINER;
+    int mode = l->core->locks->has_no_containers ? 0 : ZOO_CONTAINER;
     zk_request_create_mode(l->core, l->queue, NULL, -1, NULL, mode, -1, NULL, done, l);
 }
 

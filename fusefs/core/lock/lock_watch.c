@@ -29,7 +29,7 @@ void lock_on_watch(struct core *core, const char *path)
     if (!lock_name_parse(changed.name, &entry)) {
         return;
     }
-    list_for_each_safe (i, next, &core->locks.all) {
+    list_for_each_safe (i, next, &core->locks->all) {
         struct lock *l = list_entry(i, struct lock, link);
         if (is_in_queue(l, path)) {
             lock_take(l, &changed);
@@ -55,14 +55,14 @@ void lock_on_state(struct core *core, enum zkc_event event)
     bool is_new = event == ZKC_NEW_SESSION;
     const struct lock_event ended = { .type = LOCK_ON_SESSION,
                                       .session_id = is_new ? core->session.id : 0 };
-    bool was_doubtful = core->locks.is_doubtful;
-    core->locks.is_doubtful =
+    bool was_doubtful = core->locks->is_doubtful;
+    core->locks->is_doubtful =
         !core->session.is_connected && !MUTANT(DOUBT) && (event == ZKC_DOUBTFUL || was_doubtful);
-    list_for_each_safe (i, next, &core->locks.all) {
+    list_for_each_safe (i, next, &core->locks->all) {
         struct lock *l = list_entry(i, struct lock, link);
         int64_t was = l->sm.session_id;
-        if (core->locks.is_doubtful != was_doubtful) {
-            set_doubtful(l, core->locks.is_doubtful);
+        if (core->locks->is_doubtful != was_doubtful) {
+            set_doubtful(l, core->locks->is_doubtful);
         }
         if (event == ZKC_EXPIRED || (is_new && was && was != core->session.id)) {
             lock_take(l, &ended);
@@ -74,7 +74,7 @@ void lock_on_state(struct core *core, enum zkc_event event)
 
 void lock_stop(struct core *core)
 {
-    list_for_each_safe (i, next, &core->locks.all) {
+    list_for_each_safe (i, next, &core->locks->all) {
         lock_take_plain(list_entry(i, struct lock, link), LOCK_ON_LEAVE);
     }
 }

@@ -46,7 +46,7 @@ static void on_checked(void *arg, const struct proc_query *p)
 
 static void check_next(struct core *core)
 {
-    struct lockers *lockers = &core->lockers;
+    struct lockers *lockers = core->lockers;
     struct locker *locker = list_entry(list_take_front(&lockers->all), struct locker, link);
     list_push_back(&lockers->all, &locker->link);
     const struct proc_query query = { .kind = PROC_QUERY_IS_ALIVE,
@@ -58,7 +58,7 @@ static void check_next(struct core *core)
 
 void lockers_note(struct core *core, pid_t thread)
 {
-    struct lockers *lockers = &core->lockers;
+    struct lockers *lockers = core->lockers;
     struct locker *locker = find(lockers, thread);
     if (!locker && lockers->by_thread.count >= LOCKERS_UNCHECKED_MAX) {
         check_next(core);

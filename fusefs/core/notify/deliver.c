@@ -20,6 +20,7 @@
 #include "fusefs/core/notify/helper_view.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notification.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/renames.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
@@ -83,7 +84,7 @@ static void invalidate_entry(struct core *core, const struct fs_notification *n)
 /* The other end of a rename leaves when its turn comes. */
 static void finish(struct core *core)
 {
-    core->notifications.is_helper_busy = false;
+    core->notifications->is_helper_busy = false;
     notification_finish(core, notification_oldest(core));
 }
 
@@ -241,7 +242,7 @@ static void on_invalidated(struct core *core, uint64_t id)
 
 static void raise_after_invalidations(struct core *core, struct fs_notification *n)
 {
-    if (core->invalidations.count > 0) {
+    if (core->invalidations->count > 0) {
         invalidation_after(core, on_invalidated, (uint64_t)(uintptr_t)n);
     } else {
         on_invalidated(core, (uint64_t)(uintptr_t)n);
@@ -260,7 +261,7 @@ static void begin_alone(struct core *core, struct fs_notification *n)
 
 void deliver_notification(struct core *core, struct fs_notification *n)
 {
-    core->notifications.is_helper_busy = true;
+    core->notifications->is_helper_busy = true;
     struct rename_end *end = renames_find_other(core, &n->end);
     if (!end) {
         begin_alone(core, n);

@@ -9,6 +9,7 @@
 #include "common/try_alloc.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -23,14 +24,14 @@ enum { TRIM_BYTES = 16 << 20, TRIM_DELAY_MS = 1000 };
 void eviction_start(struct core *core)
 {
     int pause_ms = core->options->idle_time_ms;
-    core->eviction.phase = EVICTION_RESTING;
-    core->eviction.due_ms = pause_ms > 0 ? core->now.ms + pause_ms : INT64_MAX;
+    core->eviction->phase = EVICTION_RESTING;
+    core->eviction->due_ms = pause_ms > 0 ? core->now.ms + pause_ms : INT64_MAX;
 }
 
 void eviction_stop(struct core *core)
 {
-    free(core->eviction.held);
-    core->eviction = (struct eviction){ .due_ms = INT64_MAX };
+    free(core->eviction->held);
+    *core->eviction = (struct eviction){ .due_ms = INT64_MAX };
 }
 
 static bool hold(struct eviction *i, struct inode *inode);
@@ -112,14 +113,14 @@ static bool hold_some(struct core *core, struct eviction *i)
 static void on_shrunk(struct core *core, const struct action *m, int err)
 {
     (void)m;
-    core->notifications.is_helper_busy = false;
+    core->notifications->is_helper_busy = false;
     action_log(core, LOG_DEBUG, "idle", "%zu znodes held, names dropped by the kernel: %s",
-               core->eviction.count, err ? strerror(-err) : "done");
+               core->eviction->count, err ? strerror(-err) : "done");
 }
 
 void eviction_run(struct core *core)
 {
-    struct eviction *i = &core->eviction;
+    struct eviction *i = core->eviction;
     if (core->now.ms < i->due_ms) {
         return;
     }
@@ -139,7 +140,7 @@ void eviction_run(struct core *core)
         }
         core->refetch.has_busy = false;
     } else if (i->phase == EVICTION_HOLDING && hold_some(core, i)) {
-        core->notifications.is_helper_busy = true;
+        core->notifications->is_helper_busy = true;
         action_add(core, &(struct action){
                              .kind = ACTION_SHRINK, .report = REPORT_ALWAYS, .done = on_shrunk });
         eviction_start(core);
@@ -149,7 +150,7 @@ void eviction_run(struct core *core)
 static void on_trim_due(void *arg, bool is_due)
 {
     struct core *core = arg;
-    core->eviction.has_trim_timer = false;
+    core->eviction->has_trim_timer = false;
     if (is_due) {
         action_add(
             core, &(struct action){ .kind = ACTION_TRIM, .number = core->cache.table.freed_bytes });
@@ -159,8 +160,8 @@ static void on_trim_due(void *arg, bool is_due)
 
 void eviction_trim(struct core *core)
 {
-    if (core->cache.table.freed_bytes >= TRIM_BYTES && !core->eviction.has_trim_timer) {
-        core->eviction.has_trim_timer = true;
+    if (core->cache.table.freed_bytes >= TRIM_BYTES && !core->eviction->has_trim_timer) {
+        core->eviction->has_trim_timer = true;
         zk_request_timer(core, TRIM_DELAY_MS, on_trim_due, core);
     }
 }

@@ -17,8 +17,8 @@ static void clear_path(struct core *core, struct helper_path *p)
 
 void helper_view_clear(struct core *core)
 {
-    clear_path(core, &core->view.node);
-    clear_path(core, &core->view.source);
+    clear_path(core, &core->view->node);
+    clear_path(core, &core->view->source);
 }
 
 static size_t depth_of(const struct inode *inode)
@@ -43,10 +43,10 @@ bool helper_view_set(struct core *core, struct inode *inode, struct inode *sourc
     if (depth_of(inode) > HELPER_PATH_MAX || depth_of(source) > HELPER_PATH_MAX) {
         return false;
     }
-    struct helper_view old = core->view; /* what both have is not to go meanwhile */
-    core->view.creates = creates;
-    fill_path(&core->view.node, inode);
-    fill_path(&core->view.source, source);
+    struct helper_view old = *core->view; /* what both have is not to go meanwhile */
+    core->view->creates = creates;
+    fill_path(&core->view->node, inode);
+    fill_path(&core->view->source, source);
     clear_path(core, &old.node);
     clear_path(core, &old.source);
     return true;
@@ -70,7 +70,7 @@ static struct inode *find_below(const struct core *core, const struct helper_pat
 struct inode *helper_view_find(const struct core *core, uint64_t parent, const char *name,
                                bool *is_last)
 {
-    struct inode *found = find_below(core, &core->view.node, parent, name, is_last);
+    struct inode *found = find_below(core, &core->view->node, parent, name, is_last);
     bool is_source = false;
-    return found ? found : find_below(core, &core->view.source, parent, name, &is_source);
+    return found ? found : find_below(core, &core->view->source, parent, name, &is_source);
 }

@@ -36,8 +36,8 @@ static void push(struct core *core, struct invalidation item)
 {
     struct invalidation *copy = xmalloc(sizeof(*copy));
     *copy = item;
-    list_push_back(&core->invalidations.queue, &copy->link);
-    core->invalidations.count++;
+    list_push_back(&core->invalidations->queue, &copy->link);
+    core->invalidations->count++;
 }
 
 /* Returns the parts that the kernel may have cached. */
@@ -72,8 +72,8 @@ void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id)
 static void push_first(struct core *core, struct invalidation item)
 {
     struct invalidation *copy = xmemdup(&item, sizeof(item));
-    list_push_front(&core->invalidations.queue, &copy->link);
-    core->invalidations.count++;
+    list_push_front(&core->invalidations->queue, &copy->link);
+    core->invalidations->count++;
 }
 
 void invalidation_first(struct core *core, struct inode *inode, unsigned stale, invalidation_fn fn,
@@ -145,7 +145,7 @@ static void begin(struct core *core, struct inode *inode)
 
 static void end(struct core *core, struct invalidation *item)
 {
-    core->invalidations.count--;
+    core->invalidations->count--;
     if (item->inode) {
         if (item->inode->dead && (item->inode->notify.invalidating & STALE_ENTRY)) {
             item->inode->retrying = INODE_UNLINKED;
@@ -165,13 +165,13 @@ static void end(struct core *core, struct invalidation *item)
 
 static struct invalidation *oldest(const struct core *core)
 {
-    return list_entry(core->invalidations.queue.next, struct invalidation, link);
+    return list_entry(core->invalidations->queue.next, struct invalidation, link);
 }
 
 static struct invalidation *take_oldest(struct core *core)
 {
     struct invalidation *item =
-        list_entry(list_take_front(&core->invalidations.queue), struct invalidation, link);
+        list_entry(list_take_front(&core->invalidations->queue), struct invalidation, link);
     if (item->inode) {
         begin(core, item->inode);
     }
@@ -180,12 +180,12 @@ static struct invalidation *take_oldest(struct core *core)
 
 bool invalidation_is_due(const struct core *core)
 {
-    return list_is_empty(&core->invalidations.sent) && !list_is_empty(&core->invalidations.queue);
+    return list_is_empty(&core->invalidations->sent) && !list_is_empty(&core->invalidations->queue);
 }
 
 static void on_sent(struct core *core, const struct action *m, int err)
 {
-    struct list *sent = &core->invalidations.sent;
+    struct list *sent = &core->invalidations->sent;
     (void)m;
     (void)err;
     for (struct list *l = list_pop_front(sent); l; l = list_pop_front(sent)) {
@@ -195,7 +195,7 @@ static void on_sent(struct core *core, const struct action *m, int err)
 
 void invalidation_send(struct core *core)
 {
-    struct invalidations *all = &core->invalidations;
+    struct invalidations *all = core->invalidations;
     zk_assert(invalidation_is_due(core));
     if (!oldest(core)->inode) {
         end(core, take_oldest(core));
@@ -211,7 +211,7 @@ void invalidation_send(struct core *core)
 
 void invalidation_send_quick(struct core *core)
 {
-    if (core->invalidations.count > QUICK_MAX) {
+    if (core->invalidations->count > QUICK_MAX) {
         return;
     }
     while (invalidation_is_due(core) && is_attr_only(oldest(core))) {
@@ -221,7 +221,7 @@ void invalidation_send_quick(struct core *core)
 
 void invalidation_drop_all(struct core *core)
 {
-    while (!list_is_empty(&core->invalidations.queue)) {
+    while (!list_is_empty(&core->invalidations->queue)) {
         end(core, take_oldest(core));
     }
 }

@@ -23,7 +23,7 @@ static bool shows_value(const struct inode *inode)
     if (inode->kind != INODE_FILE && inode->kind != INODE_CONTROL_DATA) {
         return false;
     }
-    bool may_need_pages = inode->open.writers > 0 || inode->open.has_cached;
+    bool may_need_pages = open_files_of(inode)->writers > 0 || open_files_of(inode)->has_cached;
     return !handle_find_creator(inode) && !(may_need_pages && handle_find(inode, needs_pages));
 }
 

@@ -45,8 +45,8 @@ static struct fs_notification *push(struct core *core, enum notification_type ty
                                    .inode = inode_ref(inode) };
     inode->notify.events = n;
     list_init(&n->end.link);
-    list_push_back(&core->notifications.queue, &n->link);
-    core->notifications.count++;
+    list_push_back(&core->notifications->queue, &n->link);
+    core->notifications->count++;
     return n;
 }
 
@@ -87,7 +87,7 @@ static void push_deleted(struct core *core, struct inode *inode)
     invalidation_add(core, inode, STALE_ENTRY); /* which also keeps the inode for this step */
     invalidation_add(core, inode->parent, STALE_ATTR);
     /* A short queue keeps them, since a temporary file may be the source of a rename. */
-    bool is_unknown = core->notifications.count > LONG_QUEUE && drop_waiting(core, inode);
+    bool is_unknown = core->notifications->count > LONG_QUEUE && drop_waiting(core, inode);
     if (is_unknown || inode->notify.is_replaced) {
         return;
     }
@@ -153,7 +153,7 @@ static void push_data(struct core *core, struct inode *inode)
  * a change in place that builds on it fails. */
 static void rewind_open_files(struct inode *inode)
 {
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (h->value && !h->is_text) {
             h->value->mzxid = 1;
@@ -162,7 +162,10 @@ static void rewind_open_files(struct inode *inode)
         h->poll.seen = 0;
         dirty_note(&h->dirty);
     }
-    inode->notify.poll_state = inode->open.settled_mzxid = inode->pages.size_mzxid = 0;
+    inode->notify.poll_state = inode->pages.size_mzxid = 0;
+    if (inode->open) {
+        inode->open->settled_mzxid = 0;
+    }
 }
 
 void notify_on_change(void *owner, enum change change, struct inode *inode)
@@ -320,7 +323,7 @@ void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
 
 struct fs_notification *notification_oldest(const struct core *core)
 {
-    const struct list *queue = &core->notifications.queue;
+    const struct list *queue = &core->notifications->queue;
     return list_is_empty(queue) ? NULL : list_entry(queue->next, struct fs_notification, link);
 }
 
@@ -328,7 +331,7 @@ void notification_finish(struct core *core, struct fs_notification *n)
 {
     list_remove(&n->link);
     list_remove(&n->end.link);
-    core->notifications.count--;
+    core->notifications->count--;
     struct fs_notification **at = &n->inode->notify.events;
     while (*at != n) {
         at = &(*at)->next;
@@ -353,8 +356,8 @@ static int64_t event_due_ms(const struct core *core)
 static bool is_scan_due(const struct core *core)
 {
     struct inode *const *scans = core->cache.table.scans;
-    return (scans[SCAN_STALE] || scans[SCAN_FORGET]) && core->invalidations.count < SCAN_INODES &&
-           list_is_empty(&core->invalidations.sent);
+    return (scans[SCAN_STALE] || scans[SCAN_FORGET]) && core->invalidations->count < SCAN_INODES &&
+           list_is_empty(&core->invalidations->sent);
 }
 
 static void scan_some(struct core *core)
@@ -374,11 +377,11 @@ int64_t notify_due_ms(const struct core *core)
     if (invalidation_is_due(core) || is_scan_due(core)) {
         return 0;
     }
-    if (core->notifications.is_helper_busy) {
+    if (core->notifications->is_helper_busy) {
         return INT64_MAX;
     }
     int64_t due_ms = event_due_ms(core);
-    return due_ms < core->eviction.due_ms ? due_ms : core->eviction.due_ms;
+    return due_ms < core->eviction->due_ms ? due_ms : core->eviction->due_ms;
 }
 
 static void begin_event(struct core *core, struct fs_notification *n)
@@ -394,7 +397,7 @@ static void begin_event(struct core *core, struct fs_notification *n)
  * only joins their queue, so that one thread does both and the other is not woken. */
 void notify_run(struct core *core)
 {
-    struct notification_queue *all = &core->notifications;
+    struct notification_queue *all = core->notifications;
     if (!all->is_helper_busy) {
         eviction_run(core);
     }
@@ -416,8 +419,8 @@ void notify_run(struct core *core)
 void notify_drop_all(struct core *core)
 {
     invalidation_drop_all(core);
-    while (!list_is_empty(&core->notifications.queue)) {
-        notification_finish(core, list_entry(list_take_front(&core->notifications.queue),
+    while (!list_is_empty(&core->notifications->queue)) {
+        notification_finish(core, list_entry(list_take_front(&core->notifications->queue),
                                              struct fs_notification, link));
     }
     helper_view_clear(core);

@@ -64,7 +64,7 @@ unsigned poll_report(struct handle *h)
 void poll_wake(struct core *core, struct inode *inode)
 {
     inode->notify.poll_state = state_of(core, inode);
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (h->poll.waiter && has_unstored_bytes(h)) {
             action_add(core, &(struct action){ .kind = ACTION_WAKE_POLL, .poll = h->poll.waiter });

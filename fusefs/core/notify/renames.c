@@ -22,7 +22,7 @@ void renames_add(struct core *core, struct rename_end *e, struct inode *inode, e
     e->inode = inode;
     e->change = change;
     e->queued_ms = core->now.ms;
-    list_push_back(&core->renames.queued, &e->link);
+    list_push_back(&core->renames->queued, &e->link);
 }
 
 static bool is_plain_file(const struct inode *inode)
@@ -54,7 +54,7 @@ static bool is_rename(const struct rename_end *from, const struct rename_end *to
 struct rename_end *renames_find_other(const struct core *core, const struct rename_end *e)
 {
     const struct list *l = e->link.next;
-    for (int i = 0; e->inode && i < SEARCHED_MAX && l != &core->renames.queued; i++, l = l->next) {
+    for (int i = 0; e->inode && i < SEARCHED_MAX && l != &core->renames->queued; i++, l = l->next) {
         struct rename_end *other = list_entry(l, struct rename_end, link);
         if (!other->is_told && (is_rename(e, other) || is_rename(other, e))) {
             return other;

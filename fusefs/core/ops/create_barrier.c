@@ -12,6 +12,7 @@
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/control/control.h"
+#include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -128,7 +129,7 @@ static struct inode *find_renamed(const struct core *core, const struct op *op, 
     if (!end || end->kind != INODE_DIR) {
         return may_wait_for(op, end) ? end : NULL;
     }
-    list_for_each (l, &core->creates.files) {
+    list_for_each (l, &core->creates->files) {
         const struct memfile *file = list_entry(l, struct memfile, link);
         if (!file->create) {
             break;
@@ -280,8 +281,8 @@ static bool defers_in_directory(struct request *r, const struct op *op,
 static bool defers_for_control(struct request *r, const struct op *op)
 {
     const struct inode *inode = inode_find(&r->core->cache.table, op->ino);
-    if (inode && inode->made.create) {
-        return defers_for_own_control(r, op, inode->made.create);
+    if (inode && control_state(inode)->create) {
+        return defers_for_own_control(r, op, control_state(inode)->create);
     }
     /* The way to the control directory needs none of them. */
     const char *name = entry_name(op);
@@ -289,7 +290,7 @@ static bool defers_for_control(struct request *r, const struct op *op)
         (name ? control_is_name(r->core, inode, name) : op->kind != OP_OPENDIR)) {
         return false;
     }
-    list_for_each (l, &r->core->creates.control) {
+    list_for_each (l, &r->core->creates->control) {
         if (defers_in_directory(r, op, list_entry(l, struct control_deferred, link))) {
             return true;
         }
@@ -307,7 +308,7 @@ static bool defers_for_unmount(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
     struct inode *file = deferred_create_find_untried(core);
-    bool has_unlinks = !list_is_empty(&core->unlinks.all) && core->session.is_connected &&
+    bool has_unlinks = !list_is_empty(&core->unlinks->all) && core->session.is_connected &&
                        core->phase == CORE_SERVING;
     int64_t is_umount = false;
     if ((file || has_unlinks) && !deferred_op_query_kind(r, op, PROC_QUERY_IS_UMOUNT, &is_umount)) {
@@ -328,7 +329,7 @@ bool create_barrier_defers(struct request *r, const struct op *op)
         return defers_for_unmount(r, op);
     }
     bool is_question = op->kind != OP_FORGET && op->kind != OP_RELEASEDIR;
-    if (!is_question || (r->core->creates.count == 0 && !is_sync(op))) {
+    if (!is_question || (r->core->creates->count == 0 && !is_sync(op))) {
         return false;
     }
     return defers_for_file(r, op) || defers_for_control(r, op);

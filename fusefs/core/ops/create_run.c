@@ -3,6 +3,8 @@
 
 #include "client/base/ensemble.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
@@ -11,19 +13,19 @@ enum { LENGTH_MIN = 4, PAUSE_MS_MAX = 1000 };
 
 static bool continues(const struct core *core, pid_t thread)
 {
-    const struct create_run *run = &core->create_run;
+    const struct create_run *run = core->create_run;
     return run->thread == thread && core->now.ms - run->created_ms < PAUSE_MS_MAX;
 }
 
 static bool is_in_run(const struct core *core, pid_t thread)
 {
-    return continues(core, thread) && core->create_run.length >= LENGTH_MIN &&
+    return continues(core, thread) && core->create_run->length >= LENGTH_MIN &&
            core->session.is_connected && !core->session.is_uncertain;
 }
 
 bool create_run_note_lookup(struct core *core, pid_t thread, const struct inode *dir)
 {
-    struct create_run *run = &core->create_run;
+    struct create_run *run = core->create_run;
     if (!continues(core, thread) || run->has_lookup) {
         run->length = 0;
     }
@@ -32,14 +34,14 @@ bool create_run_note_lookup(struct core *core, pid_t thread, const struct inode 
     bool is_watched =
         watch_has_children(dir->watch) && dir->dir.child_watch.state == CHILD_WATCH_SET;
     bool is_confirmed =
-        run->is_complete && run->dir == dir->ino && run->locks == core->lockers.count;
+        run->is_complete && run->dir == dir->ino && run->locks == core->lockers->count;
     return is_in_run(core, thread) && (is_watched || is_confirmed);
 }
 
 static void on_dir_stat(void *arg, const struct zkc_result *result)
 {
     struct core *core = arg;
-    struct create_run *run = &core->create_run;
+    struct create_run *run = core->create_run;
     const struct inode *dir = inode_find(&core->cache.table, run->dir);
     run->is_complete = run->awaits_stat && result->rc == ZOK && dir &&
                        result->stat->czxid == dir->stat.czxid &&
@@ -59,7 +61,7 @@ bool create_run_note_request(struct core *core, pid_t thread, const struct inode
 void create_run_note_created(struct core *core, pid_t thread, const struct inode *inode,
                              bool has_stat_read)
 {
-    struct create_run *run = &core->create_run;
+    struct create_run *run = core->create_run;
     const struct inode *dir = inode->parent;
     int32_t cversion = dir->dir.deletions.cversion;
     if (run->dir == dir->ino && run->cversion > cversion) {
@@ -69,7 +71,7 @@ void create_run_note_created(struct core *core, pid_t thread, const struct inode
         .thread = thread,
         .length = run->thread == thread && run->has_lookup ? run->length + 1 : 0,
         .created_ms = core->now.ms,
-        .locks = core->lockers.count,
+        .locks = core->lockers->count,
         .ino = inode->ino,
         .dir = dir->ino,
         .cversion = (int32_t)((uint32_t)cversion + 1),
@@ -79,9 +81,9 @@ void create_run_note_created(struct core *core, pid_t thread, const struct inode
 
 bool create_run_has_created(const struct core *core, pid_t thread, const struct inode *inode)
 {
-    const struct create_run *run = &core->create_run;
+    const struct create_run *run = core->create_run;
     return is_in_run(core, thread) && run->ino == inode->ino && inode->kind == INODE_FILE &&
-           run->locks == core->lockers.count && inode->stat_known &&
-           inode->stat.mzxid == inode->stat.czxid && inode->open.writers > 0 &&
+           run->locks == core->lockers->count && inode->stat_known &&
+           inode->stat.mzxid == inode->stat.czxid && open_files_of(inode)->writers > 0 &&
            !inode->local.closing;
 }

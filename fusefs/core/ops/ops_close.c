@@ -164,7 +164,7 @@ static void store_rest(struct handle *h)
 void ops_store_closed(struct core *core)
 {
     list_for_each (i, &core->cache.table.all) {
-        list_for_each (l, &list_entry(i, struct inode, all)->open.handles) {
+        list_for_each (l, &open_files_of(list_entry(i, struct inode, all))->handles) {
             struct handle *h = list_entry(l, struct handle, link);
             if (h->opener.has_writer_closed) {
                 store_rest(h);

@@ -193,7 +193,7 @@ static bool must_load(const struct handle *h, off_t offset)
 
 bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
 {
-    const struct lockers *lockers = &h->core->lockers;
+    const struct lockers *lockers = h->core->lockers;
     const struct pass *pass = &h->reader.pass;
     uint64_t last_lock = 0;
     if (!h->cached.is_cached && (offset == 0 || !pass->has_read || pass->is_over)) {

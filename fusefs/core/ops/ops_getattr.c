@@ -107,7 +107,7 @@ static void on_offset(void *arg, const struct proc_query *p)
 static void on_fetched(void *arg, int rc)
 {
     struct getattr *g = arg;
-    bool is_open = !list_is_empty(&g->inode->open.handles);
+    bool is_open = inode_is_open(g->inode);
     bool is_shown = (rc == ZNONODE && is_open) || rc == ZNOAUTH || is_root(g->inode);
     int err = g->inode->dead && !is_open ? ESTALE : is_shown ? 0 : errno_from_zk(rc);
     if (!err && needs_offset(g->r.core, g->inode, g->handle)) {
@@ -154,8 +154,8 @@ static void getattr_read(struct getattr *g, bool is_current)
 static int getattr_gate(const struct request *r, struct inode *inode, const struct handle *h)
 {
     const struct core *core = r->core;
-    if (!inode || (inode->dead && list_is_empty(&inode->open.handles) &&
-                   !ops_serves_unlinked(inode, r->thread))) {
+    if (!inode ||
+        (inode->dead && !inode_is_open(inode) && !ops_serves_unlinked(inode, r->thread))) {
         return ESTALE;
     }
     int err = precheck_attributes(core, inode);

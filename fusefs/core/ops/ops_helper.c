@@ -48,7 +48,7 @@ static uint64_t find_own(const struct op *op)
 /* Returns the node that the event is of, if it is asked for by its name in the helper's directory; else NULL. */
 static struct inode *find_node(const struct core *core, const struct op *op)
 {
-    const struct helper_path *path = &core->view.node;
+    const struct helper_path *path = &core->view->node;
     bool is_meant = op->ino == HELPER_DIR_INO && strcmp(op->name, EVENT_HELPER_NODE) == 0;
     return is_meant && path->count > 0 ? path->chain[path->count - 1] : NULL;
 }
@@ -94,7 +94,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
     bool is_last = false;
     struct inode *node = find_node(core, op);
     struct inode *inode = node ? node : helper_view_find(core, op->ino, op->name, &is_last);
-    if (!inode || (is_last && (core->view.creates || inode->notify.deleted_here))) {
+    if (!inode || (is_last && (core->view->creates || inode->notify.deleted_here))) {
         reply_err(r, ENOENT);
         return;
     }
@@ -120,7 +120,7 @@ void ops_helper_open(struct request *r, const struct op *op)
 void ops_helper_create(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
-    struct inode *inode = core->view.creates ? find_last(core, op->ino, op->name) : NULL;
+    struct inode *inode = core->view->creates ? find_last(core, op->ino, op->name) : NULL;
     if (inode && inode->dead) {
         inode->notify.create_skipped = true; /* deleted since, and here that has had its event */
     }
@@ -136,7 +136,7 @@ void ops_helper_create(struct request *r, const struct op *op)
         attr_fill(core, inode, handle_find(inode, page_cache_is_stale), &e.attr);
         inode_note_size(inode, (size_t)e.attr.st_size);
     }
-    core->view.creates = false;
+    core->view->creates = false;
     reply_with_created(r, &e, op->has_file ? &fi : NULL);
 }
 
@@ -151,7 +151,7 @@ void ops_helper_delete(struct request *r, const struct op *op)
 
 void ops_helper_rename(struct request *r, const struct op *op)
 {
-    struct helper_view *view = &r->core->view;
+    struct helper_view *view = r->core->view;
     struct inode *inode = find_last(r->core, op->new_dir, op->new_name);
     if (inode && view->creates && inode->dead) {
         inode->notify.create_skipped = true; /* deleted since, and here that has had its event */

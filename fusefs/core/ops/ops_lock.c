@@ -46,13 +46,13 @@ static bool is_whole_file(const struct flock *range)
 static void refuse_range(struct request *r, const struct handle *h)
 {
     struct core *core = r->core;
-    if (!core->locks.has_refused_range) {
+    if (!core->locks->has_refused_range) {
         action_log(core, LOG_INFO, "lock",
                    "refused path=%s: a file can be locked as a whole, not some of its bytes; "
                    "SQLite takes ?vfs=unix-dotfile",
                    h->inode->path);
     }
-    core->locks.has_refused_range = true;
+    core->locks->has_refused_range = true;
     reply_err(r, ENOLCK);
 }
 

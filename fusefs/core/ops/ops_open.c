@@ -18,6 +18,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/kernel_size.h"
@@ -86,7 +87,7 @@ static struct handle *make_reader(struct request *r, struct inode *inode, struct
         return NULL;
     }
     struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
-    h->lock.last_seen = r->core->lockers.count;
+    h->lock.last_seen = r->core->lockers->count;
     if (inode == node) {
         handle_open_reader(h, fi);
     } else {

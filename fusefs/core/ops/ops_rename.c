@@ -189,7 +189,7 @@ static bool stays_in_memory(const struct rename *n)
         return true;
     }
     const struct value *v = n->from->value;
-    return v && n->from_acl.count > 0 && n->from->open.writers == 0 &&
+    return v && n->from_acl.count > 0 && open_files_of(n->from)->writers == 0 &&
            !is_denied(n->from_dir, ZOO_PERM_DELETE) && memfile_has_room(n->r.core, v->len);
 }
 

@@ -38,7 +38,7 @@
 static void rebase_handles(struct inode *inode)
 {
     struct value *now = inode->value;
-    list_for_each (l, &inode->open.handles) {
+    list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         bool is_same =
             now && h->value && h->value->len == now->len && value_is_prefix(h->value, now);

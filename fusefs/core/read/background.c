@@ -74,8 +74,7 @@ bool background_has_room(const struct core *core, enum background_priority prior
 
 bool background_is_urgent(const struct inode *inode)
 {
-    return !inode->parent || inode->dir.has_negative_entries ||
-           !list_is_empty(&inode->open.handles);
+    return !inode->parent || inode->dir.has_negative_entries || inode_is_open(inode);
 }
 
 void background_defer(struct core *core, struct inode *inode, enum background_priority priority)

@@ -30,6 +30,7 @@ struct inode_local_writes {
     unsigned writing;           /* setData requests in flight */
     unsigned closing;           /* stores in flight for files that are already closed */
     unsigned deleting;          /* deletes in flight */
+    bool read_early;            /* the file was read while one was not yet stored */
     bool is_superseded;         /* one has reached the znode that replaced it */
     int64_t leaving_session_id; /* its ephemeral znode of that session is being deleted; 0: none */
     /* Monotonic time of the last write to its data or entries; 0: another client has written since. */

@@ -140,7 +140,7 @@ void format_node(struct record *r, struct inode *inode)
     FIELD(inode->is_helpers);
     FIELD(inode->stat_known);
     FIELD(inode->dir.is_pinned);
-    FIELD(inode->open.read_early);
+    FIELD(inode->local.read_early);
     FIELD(inode->notify.announce);
     FIELD(inode->notify.has_changed);
     FIELD(inode->notify.create_skipped);

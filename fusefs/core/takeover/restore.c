@@ -95,7 +95,7 @@ static void build_memfile(struct restore *x, const struct saved_object *o, struc
     s->has_maker = s->maker != 0;
     s->used_ms = core->now.ms;
     expect(x, !acl || acl_parse(acl, strlen(acl), &s->acl) == 0);
-    list_push_back(&core->creates.files, &s->link);
+    list_push_back(&core->creates->files, &s->link);
     core->cache.table.memfile_bytes += s->buffer.cap + MEMFILE_OVERHEAD_BYTES;
     core->cache.table.memfile_count++;
     inode->perms_known = true;
@@ -208,9 +208,11 @@ static void build_file(struct restore *x, struct saved_object *o)
         expect(x, h->commit.sent.len <= h->writer.buffer.len || h->writer.mode != WRITE_APPEND);
     }
     value_unref(get_value(x, head.service_value));
-    inode->open.has_locked = inode->open.has_locked || h->lock.is_lost;
+    if (h->lock.is_lost) {
+        inode->open->has_locked = true;
+    }
     if (h->cached.is_cached) {
-        inode->open.has_cached = true;
+        inode->open->has_cached = true;
         inode->pages.mzxid = PAGES_UNSURE;
     }
     control_resume_build(h, head.stage, head.is_released);

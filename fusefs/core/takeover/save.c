@@ -7,6 +7,7 @@
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
@@ -34,7 +35,7 @@ static bool needs_saving(struct takeover *t, uint64_t *id)
 
 static uint64_t save_value(struct core *core, struct record_log *log, struct value *v)
 {
-    if (v && needs_saving(&core->takeover, &v->saved_id)) {
+    if (v && needs_saving(core->takeover, &v->saved_id)) {
         struct record r = record_begin(log, RECORD_VALUE, v->saved_id);
         record_bytes(&r, v->bytes, &v->len);
         record_end(&r);
@@ -116,8 +117,8 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
     if (is_placeholder(inode)) {
         return;
     }
-    if (inode->saved_round != core->takeover.round) { /* its earlier records will be dropped */
-        inode->saved_round = core->takeover.round;
+    if (inode->saved_round != core->takeover->round) { /* its earlier records will be dropped */
+        inode->saved_round = core->takeover->round;
         inode->dir.is_listing_saved = false;
         if (inode->memfile) {
             dirty_range_add(&inode->memfile->buffer.unsaved, 0, inode->memfile->buffer.len);
@@ -135,11 +136,11 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
                               .is_refused = inode->perms_known && !inode->stat_known,
                               .arming = arming_of(inode),
                               .undelivered = notify_undelivered(inode),
-                              .is_sweeping = inode->made.sweeps > 0,
+                              .is_sweeping = control_state(inode)->sweeps > 0,
                               .has_perms = inode->kind == INODE_DIR && inode->perms_known,
                               .perms = inode->perms,
                               .has_times = inode->times != NULL };
-    bool is_in_use = !list_is_empty(&inode->open.handles) || (inode->dead && inode->nlookup > 0);
+    bool is_in_use = inode_is_open(inode) || (inode->dead && inode->nlookup > 0);
     head.value = save_value(core, log, is_in_use ? inode->value : NULL);
     if (inode->memfile) {
         save_memfile(log, inode->memfile, &head, &acl);
@@ -183,7 +184,7 @@ static void save_file(struct core *core, struct record_log *log, struct dirty_ma
 static void save_dir(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct dir_handle *d = list_entry(mark, struct dir_handle, dirty);
-    if (d->names && needs_saving(&core->takeover, &d->names->saved_id)) {
+    if (d->names && needs_saving(core->takeover, &d->names->saved_id)) {
         save_names(log, RECORD_LISTING, d->names->saved_id, d->names);
     }
     struct dir_head head = { d->dir->ino, d->names ? d->names->saved_id : 0 };
@@ -236,11 +237,11 @@ static void save_mount(struct core *core, struct record_log *log)
     int64_t heard_zxid = core->session.heard_zxid;
     struct saved_mount now = { heard_zxid ? heard_zxid : core->notified_zxid, core->session_changes,
                                core->expired_session_id, core->is_read_only };
-    if (memcmp(&now, &core->takeover.saved, sizeof(now)) != 0) {
+    if (memcmp(&now, &core->takeover->saved, sizeof(now)) != 0) {
         struct record r = record_begin(log, RECORD_MOUNT, 0);
         format_mount(&r, &now);
         record_end(&r);
-        core->takeover.saved = now;
+        core->takeover->saved = now;
     }
 }
 
@@ -256,8 +257,8 @@ static void mark_file(struct hlink *link, void *arg)
 
 void takeover_begin_copy(struct core *core)
 {
-    core->takeover.round++;
-    core->takeover.saved.is_read_only = -1; /* which differs from every state */
+    core->takeover->round++;
+    core->takeover->saved.is_read_only = -1; /* which differs from every state */
     inode_scan_begin(&core->cache.table, SCAN_SAVE);
     struct htable_walk walk;
     htable_walk_begin(&core->files, &walk);
@@ -266,10 +267,10 @@ void takeover_begin_copy(struct core *core)
     list_for_each (l, &core->dirs) {
         dirty_note(&list_entry(l, struct dir_handle, link)->dirty);
     }
-    list_for_each (l, &core->locks.all) {
+    list_for_each (l, &core->locks->all) {
         dirty_note(&list_entry(l, struct lock, link)->dirty);
     }
-    core->takeover.first_shared = core->takeover.last_shared;
+    core->takeover->first_shared = core->takeover->last_shared;
 }
 
 static void mark_inodes(struct core *core, size_t most)
@@ -277,7 +278,7 @@ static void mark_inodes(struct core *core, size_t most)
     struct inode_table *t = &core->cache.table;
     for (size_t i = 0; i < most && t->scans[SCAN_SAVE]; i++) {
         struct inode *inode = inode_scan_next(t, SCAN_SAVE);
-        if (inode->saved_round != core->takeover.round) {
+        if (inode->saved_round != core->takeover->round) {
             dirty_note(&inode->dirty);
         }
     }

@@ -667,8 +667,8 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
     note_change(inode, now_ms);
     keep_value(c, inode, value ? value_ref(value) : NULL);
     /* The kernel raised MODIFY when it was written: who read at once, and got the old data, is called again. */
-    report(c, inode->open.read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
-    inode->open.read_early = false;
+    report(c, inode->local.read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
+    inode->local.read_early = false;
     inode->notify.has_changed = false;
 }
 

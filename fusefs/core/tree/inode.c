@@ -81,6 +81,7 @@ static void destroy(struct inode_table *t, struct inode *inode)
     watch_gap_free_all(&inode->dir.gaps);
     listing_delta_clear(&inode->dir.delta);
     dir_summary_clear(&inode->dir.summary);
+    free(inode->made);
     free(inode->times);
     free(inode->path);
     free(inode);
@@ -128,9 +129,6 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->fetch.summary_waiters);
     list_init(&inode->readahead.link);
     list_init(&inode->readahead.waiters);
-    list_init(&inode->open.handles);
-    list_init(&inode->open.active_writers);
-    list_init(&inode->open.appends);
     if (parent) {
         list_push_back(&parent->children, &inode->sibling);
     }
@@ -246,7 +244,7 @@ static void kill_one(struct inode_table *t, struct inode *inode)
     inode->dead = true;
     list_remove(&inode->lru); /* its last bytes cannot be read again, so they are not evicted */
     dirty_note(&inode->dirty);
-    if (list_is_empty(&inode->open.handles)) {
+    if (!inode_is_open(inode)) {
         free_memfile(t, inode); /* the kernel may remember the inode for long */
     }
     watch_state_step(&inode->watch, WATCH_DEAD);

@@ -28,14 +28,14 @@
 #include "fusefs/core/base/dirty.h"
 #include "common/proto/metadata.h"
 #include "fusefs/core/compat/state.h"
-#include "fusefs/core/control/state.h"
-#include "fusefs/core/file/state.h"
 #include "fusefs/core/notify/state.h"
 #include "fusefs/core/read/state.h"
 #include "fusefs/core/tree/directory.h"
 #include "fusefs/core/tree/watch_state.h"
 
+struct inode_made;
 struct memfile;
+struct open_files;
 struct times;
 struct value;
 
@@ -114,6 +114,7 @@ struct inode {
     bool is_helpers;  /* all are due to the event helper, so no program watches it */
     unsigned refs;    /* references of handles and pending operations */
     unsigned saved_round; /* takeover.round of its last record */
+    unsigned opens;       /* open files that the kernel has not released */
     struct dirty_mark dirty;
 
     /* The cached znode, see cache.h. */
@@ -136,11 +137,14 @@ struct inode {
     struct inode_local_writes local;
     struct inode_tree_watch tree_watch;
     struct inode_readahead readahead;
-    struct inode_open_files open;
+
     struct inode_page_cache pages;
     struct inode_last_reader last_reader;
     struct inode_notify notify;
-    struct inode_made made;
+
+    /* Opaque here, and NULL for most inodes. */
+    struct open_files *open; /* file/handle.h; while a handle or a commit refers to the inode */
+    struct inode_made *made; /* owned, and without members to free; control/control_create.h */
 };
 
 /* Watches left at the server by a freed inode, or by a lookup of a missing znode. */
@@ -252,6 +256,11 @@ static inline void inode_note_size(struct inode *inode, size_t size)
     if (size < inode->kernel_size_min) {
         inode->kernel_size_min = (uint32_t)size;
     }
+}
+
+static inline bool inode_is_open(const struct inode *inode)
+{
+    return inode->opens > 0;
 }
 
 /* A symbolic link is an INODE_FILE whose bytes are its target. */

@@ -37,7 +37,7 @@ static bool needs_value(const struct inode *inode)
 {
     bool may_become_file =
         inode->kind == INODE_DIR && inode->stat.cversion == 0 && inode->stat.numChildren == 0;
-    return inode->kind == INODE_UNKNOWN || may_become_file || !list_is_empty(&inode->open.handles);
+    return inode->kind == INODE_UNKNOWN || may_become_file || inode_is_open(inode);
 }
 
 bool refresh_plan_wants_value(const struct inode *inode)

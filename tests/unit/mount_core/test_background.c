@@ -2,6 +2,8 @@
 /* The window of background reads, their retries, and what does not wait for events. */
 #include "tests/unit/mount_calls.h"
 
+#include "fusefs/core/notify/invalidation.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/tree/listing.h"
 
@@ -251,21 +253,21 @@ static void test_a_refused_directory_is_armed_later(void **state)
 static void test_invalidations_and_grants_pass_a_busy_helper(void **state)
 {
     (void)state;
-    core->notifications.is_helper_busy = true;
+    core->notifications->is_helper_busy = true;
     cache_learn_stat(&core->cache, files[0], &changed, now_ms);
     cache_learn_gone(&core->cache, files[1]);
     notify_after(core, on_granted, 0);
     assert_int_equal(grants, 0);
     drain_notifier();
     assert_int_equal(grants, 1);
-    assert_int_equal(core->invalidations.count, 0);
-    assert_int_equal(core->notifications.count, 2);
+    assert_int_equal(core->invalidations->count, 0);
+    assert_int_equal(core->notifications->count, 2);
 }
 
 static void test_short_lived_files_do_not_fill_the_event_queue(void **state)
 {
     (void)state;
-    core->notifications.is_helper_busy = true;
+    core->notifications->is_helper_busy = true;
     for (int i = 0; i < 10000; i++) {
         struct inode *job =
             cache_made(&core->cache, core->cache.table.root, "job", &old, INODE_FILE);
@@ -274,7 +276,7 @@ static void test_short_lived_files_do_not_fill_the_event_queue(void **state)
         notify_on_change(core, CHANGE_DELETED, job);
         drain_notifier();
     }
-    assert_true(core->notifications.count < 1100);
+    assert_true(core->notifications->count < 1100);
     assert_true(core->cache.table.count < 1100);
 }
 

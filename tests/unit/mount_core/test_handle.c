@@ -504,7 +504,7 @@ static void test_opener_that_truncates_is_found_while_its_handle_is_fresh(void *
     handle_release(older);
     assert_null(find_truncated(42));
     handle_release(newer);
-    assert_int_equal(file->open.writers, 0);
+    assert_int_equal(open_files_of(file)->writers, 0);
     assert_int_equal(file->refs, 0);
 }
 

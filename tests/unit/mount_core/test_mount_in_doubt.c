@@ -6,6 +6,7 @@
 
 #include "client/base/errno_map.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/tree/listing.h"
 
 /* System calls whose change has lost its answer. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Scratch files, deferred renames and deletes, and what an unmount does with them. */
+#include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "tests/unit/mount_calls.h"
 
 /* Returns how long after its close a scratch file is stored, if the process that wrote it has exited. */
@@ -13,7 +15,7 @@ static int64_t store_delay_ms(const char *name)
     call_on(OP_RELEASE, ino, fi, NULL);
     int64_t delay_ms = 0;
     for (; !next_question() && delay_ms < 5000; delay_ms++) {
-        if (++now_ms >= core->writeback.due_ms) {
+        if (++now_ms >= core->writeback->due_ms) {
             answer_request(list_entry(timers.prev, struct zk_request, link),
                            &(struct zkc_result){ 0 });
         }
@@ -47,7 +49,7 @@ static void test_a_scratch_file_is_not_stored_right_behind_a_look(void **state)
         assert_in_range(now_ms - closed_ms, 0, 2000); /* however often it is looked at */
         now_ms += 50;
         look_up(FUSE_ROOT_ID, "g.tmp");
-        if (now_ms >= core->writeback.due_ms) {
+        if (now_ms >= core->writeback->due_ms) {
             answer_request(list_entry(timers.next, struct zk_request, link),
                            &(struct zkc_result){ 0 });
         }
@@ -102,7 +104,7 @@ static void test_a_put_off_rename_spares_a_znode_that_was_made_anew(void **state
     other.czxid = other.mzxid = 20;
     rename_to_backup();
     answer_stat("stat /f", &other);
-    assert_true(list_is_empty(&core->unlinks.all));
+    assert_true(list_is_empty(&core->unlinks->all));
     list_for_each (l, &questions) {
         assert_int_not_equal(list_entry(l, struct zk_request, link)->kind, ZK_REQUEST_MULTI);
     }

@@ -2,6 +2,7 @@
 /* Cached requests, page-cache readers and change events. */
 #include "tests/unit/mount_calls.h"
 
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/tree/listing.h"
 
 static void test_what_is_cached_takes_one_step_and_one_move(void **state)
@@ -57,7 +58,7 @@ static void test_what_the_kernel_does_not_take_is_given_back(void **state)
     look_up(FUSE_ROOT_ID, "f");
     open_file(O_WRONLY);
     assert_int_equal(inode->nlookup, 1);
-    assert_true(list_is_empty(&inode->open.handles));
+    assert_true(!inode_is_open(inode));
 }
 
 /* The kernel discards a RELEASEDIR that is still queued at the unmount. */
