@@ -148,7 +148,7 @@ static void end(struct core *core, struct invalidation *item)
     core->invalidations->count--;
     if (item->inode) {
         if (item->inode->dead && (item->inode->notify.invalidating & STALE_ENTRY)) {
-            item->inode->retrying = INODE_UNLINKED;
+            item->inode->notify.is_entry_dropped = true;
         }
         item->inode->notify.invalidating = 0;
         if (!(item->inode->notify.stale & STALE_DATA)) {

@@ -30,6 +30,7 @@ struct inode_notify {
     bool was_shown;           /* by a lookup or a listing */
     bool made_here;           /* the kernel itself has raised the CREATE that is queued */
     bool deleted_here;        /* the same for DELETE */
+    bool is_entry_dropped;    /* it is dead, and its name has been invalidated */
     bool is_replaced;         /* by another file, which is reported as moved in */
     bool is_replacement;      /* it is that file */
     bool is_delete_late;      /* its directory's watch fired before its own delete event */

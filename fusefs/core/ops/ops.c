@@ -200,13 +200,13 @@ bool ops_serves_unlinked(struct inode *inode, pid_t thread)
     if (inode->kind != INODE_FILE || !inode->value || inode->local.is_superseded) {
         return false;
     }
-    if (inode->notify.deleted_here || inode->retrying == INODE_UNLINKED) {
-        return true;
-    }
-    /* The kernel's own retry gets here only through a bind mount. */
-    bool is_retry = thread_is_same(thread, inode->retrying);
-    inode->retrying = thread;
-    return is_retry;
+    /* The first request is always refused: a rename whose reply was lost can leave the kernel with a name that is never
+     * invalidated. The kernel's retry drops such a name, and gets here again only through a bind mount. */
+    bool is_unlinked = inode->notify.deleted_here || inode->notify.is_entry_dropped;
+    bool is_served =
+        inode->retrying != 0 && (is_unlinked || thread_is_same(thread, inode->retrying));
+    inode->retrying = thread != 0 ? thread : -1;
+    return is_served;
 }
 
 struct inode *ops_find(struct request *r, uint64_t ino, int err)

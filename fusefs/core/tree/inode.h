@@ -41,9 +41,6 @@ struct value;
 
 enum { INODE_ROOT = 1 };
 
-/* inode.retrying: the kernel has dropped the name. */
-enum { INODE_UNLINKED = -1 };
-
 /* Every ZOO_PERM_ bit. */
 enum { PERMS_ALL = 31 };
 
@@ -109,7 +106,7 @@ struct inode {
     char *path;           /* owned; of the znode, or of the control file as shown */
     enum inode_kind kind;
     bool dead;        /* the znode has been deleted, or belongs to another inode */
-    pid_t retrying;   /* of a dead file: the thread that got ESTALE last, or INODE_UNLINKED */
+    pid_t retrying;   /* of a dead file: the thread that got ESTALE last; -1: unknown; 0: none */
     uint64_t nlookup; /* references that the kernel holds */
     bool is_helpers;  /* all are due to the event helper, so no program watches it */
     unsigned refs;    /* references of handles and pending operations */
