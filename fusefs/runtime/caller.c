@@ -121,16 +121,27 @@ bool caller_read_call(const char *syscall)
     return false;
 }
 
-bool caller_only_reads(pid_t thread)
+static bool read_syscall(pid_t thread, char *text, size_t size)
 {
     enum { WAIT_US_MIN = 50, WAIT_US_MAX = 30000 };
-    char text[256];
-    bool is_read = process_read(thread, "syscall", text, sizeof(text));
+    bool is_read = process_read(thread, "syscall", text, size);
     /* The daemon may have preempted the caller before it could sleep, and then the kernel does not show its call. */
     for (useconds_t us = WAIT_US_MIN;
          is_read && strncmp(text, "running", 7) == 0 && us < WAIT_US_MAX; us *= 2) {
         usleep(us);
-        is_read = process_read(thread, "syscall", text, sizeof(text));
+        is_read = process_read(thread, "syscall", text, size);
     }
-    return is_read && caller_read_call(text);
+    return is_read;
+}
+
+bool caller_only_reads(pid_t thread)
+{
+    char text[256];
+    return read_syscall(thread, text, sizeof(text)) && caller_read_call(text);
+}
+
+bool caller_is_truncating(pid_t thread)
+{
+    char text[256];
+    return read_syscall(thread, text, sizeof(text)) && strtol(text, NULL, 10) == SYS_truncate;
 }

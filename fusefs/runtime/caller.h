@@ -24,4 +24,7 @@ enum caller caller_look(pid_t thread);
 bool caller_read_call(const char *syscall);
 /* The same of the thread with this number; false if that cannot be seen. */
 bool caller_only_reads(pid_t thread);
+/* Whether the thread is known to be in truncate(2). */
+bool caller_is_truncating(pid_t thread);
+
 #endif

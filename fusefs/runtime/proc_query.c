@@ -43,6 +43,8 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
         return is_same_process(p);
     case PROC_QUERY_HAS_WRITER:
         return descriptor_has_writer(p->thread, p->st_ino, p->former_st_ino);
+    case PROC_QUERY_IS_TRUNCATE:
+        return caller_is_truncating(p->thread);
     default:
         return 0;
     }

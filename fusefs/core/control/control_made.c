@@ -465,6 +465,9 @@ static void reply_opened(struct request *r, struct handle *h, const struct fuse_
 {
     struct fuse_entry_param e;
     attr_fill_entry(r->core, h->inode, &e);
+    if (!(fi->flags & O_APPEND)) {
+        e.attr.st_size = INT32_MAX; /* as ATTR_TEXT_SIZE, but beyond the offset that writes move */
+    }
     reply_with_created(r, &e, fi);
 }
 

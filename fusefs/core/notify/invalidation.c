@@ -134,7 +134,9 @@ static void begin(struct core *core, struct inode *inode)
     if (stale & (STALE_ATTR | STALE_PAGES | STALE_DATA)) {
         invalidate_inode(core, inode, stale);
     }
-    if (stale & STALE_SIZE) {
+    /* Descriptors that are open already need the size too, above all after a lock. Cached readers ask for it. */
+    bool is_read_anew = (stale & STALE_DATA) && inode_is_open(inode) && !core->options->page_cache;
+    if ((stale & STALE_SIZE) || is_read_anew) {
         kernel_size_raise(core, inode);
     }
     /* After a local delete the name may belong to a new directory, which would lose its path. */

@@ -16,6 +16,7 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/reply/precheck.h"
@@ -281,7 +282,8 @@ static int find_handle(const struct core *core, const struct inode *inode, const
         *out = handle_from_fh(core, op->file.fh);
     } else if (op->flags & FUSE_SET_ATTR_MTIME_NOW) {
         *out = handle_find_made(inode, op->thread);
-    } else if ((op->flags & FUSE_SET_ATTR_SIZE) && core->options->page_cache) {
+    } else if ((op->flags & FUSE_SET_ATTR_SIZE) && op->attr.st_size == 0 &&
+               core->options->page_cache) {
         return page_cache_find_truncated(inode, op->thread, out);
     }
     return 0;
@@ -304,6 +306,16 @@ void ops_setattr(struct request *r, const struct op *op)
         return;
     }
     bool is_truncate = op->flags & FUSE_SET_ATTR_SIZE;
+    if (h && !op->has_file && is_truncate && op->thread != 0) {
+        /* The O_TRUNC of an open looks like a truncate(2) that follows it. */
+        int64_t is_by_path = false;
+        if (!deferred_op_query_kind(r, op, PROC_QUERY_IS_TRUNCATE, &is_by_path)) {
+            return;
+        }
+        if (is_by_path) {
+            h = NULL;
+        }
+    }
     if (h) {
         h->writer.thread = op->thread;
     }

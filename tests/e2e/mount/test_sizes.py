@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every way to read gives the same bytes, with no stat before: see docs/semantics.md."""
 import errno
+import fcntl
 import os
 
 import pytest
@@ -58,3 +59,16 @@ def test_control_files_are_not_empty_for_sendfile(bench, mount, name):
     assert path.stat().st_size == 0
     assert len(send(path).splitlines()) == len(lines) > 0
     assert bench.sh(f"tail -n 1 {path}").encode()[:3] == lines[-1][:3]
+
+
+@pytest.mark.settings("host", "pid-namespace", "user")
+def test_lock_holder_sends_the_whole_value_through_an_open_descriptor(mount, zk):
+    zk.create("/f", b"tiny")
+    with open(mount / "f", "rb") as file, open(os.memfd_create("out"), "wb") as out:
+        zk.set("/f", b"x" * 9000)
+        fcntl.flock(file, fcntl.LOCK_EX)
+        assert os.sendfile(out.fileno(), file.fileno(), 0, 1 << 20) == 9000
+
+
+def test_generated_name_is_not_empty_for_sendfile(bench, mount):
+    assert bench.sh("exec 9<> .zk/ephemeral/name; echo value >&9; busybox cat <&9", cwd=mount.path) == "name\n"

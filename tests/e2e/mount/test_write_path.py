@@ -94,3 +94,12 @@ def test_lock_ends_the_pass_of_the_thread_that_opened_the_lock_file(mount, zk, t
         else:
             subprocess.run(["flock", str(lock.fileno())], pass_fds=[lock.fileno()], check=True)
         assert file.read() == b"new"
+
+
+@pytest.mark.settings("host", "page_cache")
+@pytest.mark.parametrize("length", [0, 4])
+def test_truncate_by_path_is_stored_beside_an_open_writer(mount, zk, length):
+    zk.create("/log", b"one\ntwo\n")
+    with open(mount / "log", "ab"):
+        os.truncate(mount / "log", length)
+        assert zk.get("/log")[0] == b"one\n"[:length]
