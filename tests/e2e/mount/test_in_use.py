@@ -29,6 +29,7 @@ def test_mapped_program_is_never_changed_by_another_host(mount, zk, change):
     old, new = b"\x7fELF" + b"o" * 20000, b"\x7fELF" + b"n" * 100
     zk.create("/program", old)
     zk.create("/new", new)
+    mount.sync()
     watcher = mount.watch(".")
     with open(mount / "program", "rb") as file, mmap.mmap(file.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapped:
         multi = zk.transaction()
@@ -48,6 +49,7 @@ def test_mapped_program_is_never_changed_by_another_host(mount, zk, change):
 @pytest.mark.parametrize("script", ["sed -i s/old/new/ f", "echo new > g; mv g f", "rm f", "mv f f~; echo new > f; rm f~", None])
 def test_bound_file_stays_readable(bench, mount, zk, script, is_open):
     zk.create("/f", b"old")
+    mount.sync()
     with bound(bench, mount / "f") as path:
         assert path.read_bytes() == b"old"
         with open(path, "rb") if is_open else contextlib.nullcontext():

@@ -136,6 +136,7 @@ static void test_an_open_file_notices_other_bytes_under_the_same_zxid(void **sta
     restored.mtime++;
     restored.dataLength = 3;
     call((struct op){ .kind = OP_OPEN, .ino = files[0]->ino, .has_file = true });
+    drain_notifier(); /* the open waits for the size */
     const struct fuse_file_info fi = replied.file;
     call_on(OP_READ, files[0]->ino, fi, NULL);
     assert_int_equal(replied.number, 8);
