@@ -53,7 +53,8 @@ struct removal_finder {
     int64_t new_sessions[NEW_SESSIONS_MAX]; /* the last ones created since then */
     size_t new_session_count;
     const struct data_tree *tree; /* during removal_finder_take */
-    bool is_write;                /* that txn writes to the subtree */
+    int64_t op_writes;            /* of that txn in the subtree, */
+    int64_t op_deletes;           /* and its deletes */
 };
 
 static int compare_sessions(const void *a, const void *b)
@@ -234,10 +235,14 @@ static void forget_missing(struct removal_finder *f, const struct txn_op *op)
 static void take_write(void *arg, const struct txn_op *op)
 {
     struct removal_finder *f = arg;
-    if (op->kind == TXN_OP_DELETE || !is_relevant(f, op)) {
+    if (!is_relevant(f, op)) {
         return;
     }
-    f->is_write = true;
+    if (op->kind == TXN_OP_DELETE) {
+        f->op_deletes++;
+        return;
+    }
+    f->op_writes++;
     if (op->kind == TXN_OP_CREATE) {
         f->is_root_back |= slice_eq_str(op->path, f->root);
         forget_missing(f, op);
@@ -284,7 +289,7 @@ void removal_finder_take_gap(struct removal_finder *f)
     f->new_session_count = 0;
 }
 
-/* A multi that also writes to the subtree, such as a rename, removes nothing. */
+/* A rename deletes as many znodes as it creates, and one more if it replaces its target. That is no removal. */
 void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
                          const struct txn *txn)
 {
@@ -295,13 +300,16 @@ void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
         f->new_sessions[f->new_session_count++ % NEW_SESSIONS_MAX] = txn->hdr.session_id;
     }
     f->tree = tree;
-    f->is_write = false;
+    f->op_writes = 0;
+    f->op_deletes = 0;
     txn_for_each_op(txn, take_write, f);
-    if (!f->is_write) {
+    if (f->op_writes > 0) {
+        f->write_count++;
+    }
+    if (f->op_writes == 0 || f->op_deletes > f->op_writes + 1) {
         txn_for_each_op(txn, take_delete, f);
         return;
     }
-    f->write_count++;
     struct series *s = find_series(f, txn->hdr.session_id);
     if (s) {
         s->has_own_write = true;

@@ -71,6 +71,21 @@ def test_the_recipe_undoes_a_partial_delete_and_keeps_newer_values(bench, new_se
     assert [client.get(path)[0] for path in ("/app/a/1", "/app/a/2", "/app/b")] == [b"old", b"old", b"new"]
 
 
+def test_a_multi_that_mostly_deletes_is_a_removal(bench, new_server):
+    server = new_server("zkserver").start()
+    client = server.client()
+    for name in "abcd":
+        client.create(f"/app/{name}", makepath=True)
+    for created, deleted in (("new", "abc"), ("renamed", "d")):
+        multi = client.transaction()
+        multi.create(f"/app/{created}")
+        for name in deleted:
+            multi.delete(f"/app/{name}")
+        multi.commit()
+    done = tool(bench, "export", "--before-delete", "/app", server.config)
+    assert "deleted=3" in done.stderr and '"/a"' in done.stdout and '"/new"' not in done.stdout
+
+
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
 def test_every_source_gives_the_same_export(bench, new_server, kind):
     """None of them has extendedTypesEnabled."""
