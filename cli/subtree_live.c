@@ -26,6 +26,7 @@ struct live_subtree {
     struct subtree base;
     struct client *client;
     bool may_be_missing;
+    bool has_missed; /* a znode was deleted after it had been listed */
     struct pending *first;
     struct pending *current; /* the record's; no longer in the list */
     size_t count;            /* of records so far */
@@ -207,6 +208,15 @@ static int take_first(struct live_subtree *l)
     return rc;
 }
 
+/* The records of a subtree that was deleted meanwhile are an arbitrary part of it. */
+static enum cli_status check_root(struct live_subtree *l)
+{
+    struct answer *a = client_exists(l->client, l->base.root, false);
+    int rc = client_wait(l->client, a, 0);
+    answer_free(a);
+    return rc == ZOK ? CLI_OK : subtree_job_refuse(l->base.job, rc, l->base.root);
+}
+
 /* The root must be readable; any other znode may have been deleted since it was listed. */
 static enum cli_status read_record(struct subtree *s)
 {
@@ -224,11 +234,16 @@ static enum cli_status read_record(struct subtree *s)
             s->record = &l->record;
         } else if (rc != ZNONODE || (is_root && !l->may_be_missing)) {
             return subtree_job_refuse(s->job, rc, l->current->path);
+        } else {
+            l->has_missed = true;
         }
         if (is_root && l->record.is_ephemeral) {
             subtree_warn(s, l->record.znode.path, "is ephemeral");
             return CLI_FAILED;
         }
+    }
+    if (!s->record && l->has_missed && !l->may_be_missing) {
+        return check_root(l);
     }
     return CLI_OK;
 }

@@ -120,6 +120,13 @@ def test_given_acl_does_not_publish_private_data(zkcli, zk, entry):
     assert (status, read_tree(zk, "/t")) == (FAILED, before) and "without a login could read" in err
 
 
+def test_export_fails_if_its_subtree_is_deleted_meanwhile(zkcli, zk, tap):
+    create_tree(zk, "/t", {path: ("", {OPEN}) for path in ("", "/a", "/b")})
+    tap.on_request = lambda asked: asked.path == "/t/a" and zk.delete("/t", recursive=True)
+    status, out, err = zkcli("export", "/t", hosts=tap.hosts)
+    assert status == FAILED and "Node does not exist: /t" in err and '"end"' not in out
+
+
 def test_system_path_is_refused_before_writing(zkcli, zk):
     tree = {path: ("", {OPEN}) for path in ("", "/a", "/zookeeper")}
     status, _, err = zkcli("import", "-overwrite", "-b", "1", "/", stdin=export_of(tree))

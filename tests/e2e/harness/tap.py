@@ -40,6 +40,7 @@ class Tap:
     def __init__(self, bench, target_port):
         self.bench, self.target_port = bench, target_port
         self.asked = []
+        self.on_request = lambda asked: None  # is called before the request is forwarded
         self.events_told = 0  # by the server, of what is watched
         self.round_trips = 0  # requests that were sent while no other was outstanding
         self._last_xid = None  # of the newest request, until its reply is forwarded
@@ -254,6 +255,7 @@ class Tap:
                     self._answer_unknown(client, frame)
                 path = None if op in _WITHOUT_PATH else rawzk.Cursor(frame[8:]).str()
                 if op != rawzk.PING:
+                    self.on_request(Asked(op, path))
                     self.asked.append(Asked(op, path))
                     self.round_trips += self._last_xid is None
                     self._last_xid = frame[:4]
