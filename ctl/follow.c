@@ -41,6 +41,7 @@ struct follower {
     struct report report;   /* about source; REPORT_PENDING and REPORT_HELD are not settled */
     struct content value;   /* what --render made of it */
     uint64_t loaded;        /* without --to: hash of what the command last accepted; 0: nothing */
+    bool is_file;           /* the source has been a file, so a directory is no version of it */
     bool is_due;            /* the source is to be tried again although it is settled */
     char *copy;             /* of a source that is a directory, while commands may read it */
     char *temporary;        /* without --to: the directory that contains it */
@@ -242,10 +243,15 @@ static int read_source(struct follower *f, bool *is_new)
     char version[REPORT_VERSION_BYTES] = "";
     monitor_begin(&f->monitor);
     int err = content_read_watched(&source, f->o->path, &f->monitor);
+    if (!err && !content_is_directory(&source)) {
+        f->is_file = true;
+    } else if (!err && f->is_file) {
+        err = -EISDIR;
+    }
     if (err) {
         f->empty_until_ms = 0;
         say_cannot("read", f->o->path, err);
-        if (files_is_permanent(err)) {
+        if (files_is_permanent(err) || err == -EISDIR) {
             content_free(&f->source);
             report_set(&f->report, REPORT_PENDING, "cannot read the source: %s", say_reason(err));
         }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/version.h"
@@ -293,6 +294,14 @@ static bool is_below(const char *path, const char *dir)
     return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
 }
 
+static bool is_same_directory(const char *a, const char *b)
+{
+    struct stat x;
+    struct stat y;
+    return strcmp(a, b) == 0 ||
+           (stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino);
+}
+
 /* Refuses what no retry would mend. A mount that is dead or offline is left to the command, which may wait for it. */
 static int check_paths(const struct verb *v, const struct ctl_options *o)
 {
@@ -300,7 +309,7 @@ static int check_paths(const struct verb *v, const struct ctl_options *o)
     if (o->group && is_below(o->group, o->path)) {
         fail_usage(v, "the group must not be inside the source, which each report would change");
     }
-    if (o->failed && strcmp(o->failed, o->path) == 0) {
+    if (o->failed && is_same_directory(o->failed, o->path)) {
         fail_usage(v, "--failed must not be the queue itself");
     }
     for (size_t i = 0; i < sizeof(mounted) / sizeof(mounted[0]); i++) {

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -140,6 +141,9 @@ static int claim(struct item *item)
     }
     if (!S_ISREG(opened.st_mode) || opened.st_size == 0) {
         return -ENOENT;
+    }
+    if (fgetxattr(item->fd, "user.zk.kind", NULL, 0) == (ssize_t)strlen("directory")) {
+        return -ENOENT; /* the queue's own data, which dir_data= shows as a file */
     }
     int err = signals_flock(item->fd, LOCK_EX, 0);
     if (err) {

@@ -212,3 +212,16 @@ def test_copy_is_no_more_readable_than_its_source(bench, ctl, new_mount):
     assert [mode(name) for name in ("d/public", "d/guarded", "d/link", "file", "rendered")] == [0o644, *[0o600] * 4]
     (mount / "d/public").chmod(0o600)
     wait_for("the chmod arrives", lambda: mode("d/public") == 0o600)
+
+
+def test_file_that_has_become_a_directory_is_not_applied(ctl, mount, zk):
+    mount.write("conf", b"one\n")
+    follower = ctl.start("follow", mount / "conf", "--", "sh", "-c", 'echo "[$(cat)]" >>reloads')
+    await_log(follower, "applied")
+    zk.create("/conf/child")
+    await_log(follower, "Is a directory")
+    zk.delete("/conf/child")
+    zk.set("/conf", b"two\n")
+    mount.sync()
+    os.setxattr(mount / "conf", "user.zk.kind", b"file")
+    ctl.await_lines("reloads", ["[one]", "[two]"])

@@ -79,3 +79,12 @@ def test_items_that_are_set_aside_stay_as_private_as_the_queue(ctl, new_mount):
     mount.write("q/job", b"secret")
     ctl.run("consume", mount / "q", "--until-empty", "--attempts", 1, "--failed", mount / "dead", "--", "false")
     assert (mount / "dead").stat().st_mode & 0o777 == 0o700 and mount.read("dead/job") == b"secret"
+
+
+def test_data_of_the_queue_itself_is_no_item(ctl, new_mount, zk):
+    zk.create("/q", b"own")
+    zk.create("/q/job", b"job")
+    queue = new_mount(options=["dir_data=_data"]) / "q"
+    assert ctl.run("consume", queue, "--failed", f"{queue}/.", "--", "cat").returncode == 2
+    assert ctl.run("consume", queue, "--until-empty", "--", "cat").stdout == "job"
+    assert zk.get("/q")[0] == b"own"
