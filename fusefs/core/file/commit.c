@@ -42,6 +42,7 @@ struct commit {
     size_t sent;           /* how much of its data is in this setData */
     commit_edit_fn edit;   /* makes the value; NULL: it is given */
     int64_t param;
+    bool truncates; /* it keeps nothing of the present value, unless the handle's buffer has that */
     bool is_announced;   /* watchers of the inode do not know */
     struct value *value; /* counted, nobody else's until it is there; NULL: null data */
     char *path;          /* owned */
@@ -50,13 +51,32 @@ struct commit {
 
 /* ---- the setData ------------------------------------------------------------------------------------------------------- */
 
+/* Returns another open of the file whose O_TRUNC is not stored, and came before what h has written; or NULL. The store of h
+ * carries that truncation out, which must not erase those bytes afterwards, as in `cmd /dev/stdout > f`. */
+static struct handle *find_earlier_truncation(const struct handle *h)
+{
+    if (h->writer.mode != WRITE_APPEND && !h->writer.any_version) {
+        return NULL; /* it has changed the old contents in place */
+    }
+    list_for_each (l, &open_files_of(h->inode)->active_writers) {
+        struct handle *other = list_entry(l, struct handle, writer_link);
+        if (other != h && other->writer.state == WRITE_DIRTY && writer_is_emptied(&other->writer) &&
+            !other->opener.is_written && !other->commit.in_flight &&
+            other->writer.used_ms <= h->writer.used_ms) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
 /* Makes the value of what the handle has, behind what is there if it is an append. */
 static int take_written(struct commit *c)
 {
     struct handle *h = c->handle;
     const struct value *base = h->writer.mode == WRITE_APPEND ? c->node->value : NULL;
     const struct value *replaced = base || h->writer.any_version ? base : h->value; /* NULL: any */
-    size_t at = base ? base->len : 0;
+    size_t at = base && !find_earlier_truncation(h) ? base->len : 0;
+    c->truncates = at == 0;
     if ((base || h->lock.guard) && at + h->writer.buffer.len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
     }
@@ -148,6 +168,11 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     /* The watch has told of it, or the server has forgotten that: docs/mount.md. */
     watch_state_step(&c->node->watch, WATCH_DATA_FIRED);
     if (c->handle) {
+        for (struct handle *other;
+             c->truncates && (other = find_earlier_truncation(c->handle)) != NULL;) {
+            writer_step(&other->writer, WRITE_ON_SENT);
+            dirty_note(&other->dirty);
+        }
         adopt_written(c->handle, c->sent);
     }
 }

@@ -226,9 +226,9 @@ bool handle_has_unread_stale(const struct inode *inode)
     return is_found;
 }
 
-static bool reads_present_version(const struct handle *h)
+static bool holds_elf(const struct handle *h)
 {
-    return h->value && h->value->mzxid == h->node->stat.mzxid;
+    return h->value && h->value->len >= SELFMAG && memcmp(h->value->bytes, ELFMAG, SELFMAG) == 0;
 }
 
 bool handle_is_running(const struct inode *inode)
@@ -237,8 +237,7 @@ bool handle_is_running(const struct inode *inode)
         inode->local.writing > 0) {
         return false;
     }
-    const struct handle *h = handle_find(inode, reads_present_version);
-    return h && h->value->len >= SELFMAG && memcmp(h->value->bytes, ELFMAG, SELFMAG) == 0;
+    return handle_find(inode, holds_elf) != NULL;
 }
 
 bool handle_is_polled(const struct handle *h)

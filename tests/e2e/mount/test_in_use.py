@@ -32,6 +32,8 @@ def test_mapped_program_is_never_changed_by_another_host(mount, zk, change):
     mount.sync()
     watcher = mount.watch(".")
     with open(mount / "program", "rb") as file, mmap.mmap(file.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapped:
+        os.utime(mount / "program")  # a version that the descriptor does not hold
+        mount.sync()
         multi = zk.transaction()
         multi.set_data("/program", new)
         if change == "rename":

@@ -103,3 +103,10 @@ def test_truncate_by_path_is_stored_beside_an_open_writer(mount, zk, length):
     with open(mount / "log", "ab"):
         os.truncate(mount / "log", length)
         assert zk.get("/log")[0] == b"one\n"[:length]
+
+
+@pytest.mark.parametrize("redirection", [">", ">>"])
+def test_earlier_o_trunc_does_not_erase_what_another_open_has_stored(bench, mount, zk, redirection):
+    zk.create("/f", b"old\n")
+    bench.sh(f"{{ echo new {redirection} /dev/stdout; }} > f", cwd=mount.path)
+    assert mount.read("f") == zk.get("/f")[0] == b"new\n"
