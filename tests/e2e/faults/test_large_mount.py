@@ -18,6 +18,10 @@ KILLS = int(os.environ.get("LARGE_KILLS", 100))
 READS = "get|exists|children|get_acl"
 
 
+def walk(bench):
+    assert int(bench.sh("find holder/tree | wc -l")) > ZNODES
+
+
 def server_of(mount, ensemble):
     def find():
         hosts = mount.session()["server"]
@@ -47,9 +51,9 @@ def test_lock_survives_member_kills(bench):
     ensemble = Ensemble(bench, ["zkserver"] * 3).start()
     create_large_tree(ensemble.leader(), "/tree", ZNODES)
     ensemble.wait_until_applied()
-    mount = Mount(bench, ensemble.hosts, "holder", ["session_timeout=30"]).start()
+    mount = Mount(bench, ensemble.hosts, "holder", ["session_timeout=30", "idle_time=0"]).start()
     rival = Mount(bench, ensemble.hosts, "rival", ["session_timeout=30"]).start()
-    assert int(bench.sh("find holder/tree | wc -l")) > ZNODES
+    walk(bench)
     mount.write("job", b"v")
     rival.shows("job")
     with open(mount / "job", "rb", buffering=0) as locked:
@@ -57,12 +61,18 @@ def test_lock_survives_member_kills(bench):
         waiter = bench.spawn(["flock", rival / "job", "true"], "waiter")
         session = mount.session_id()
         mount.sync()
-        reads = count_requests(mount, READS)
 
-        kills = turn = 0
+        kills = turn = rereads = unwatched = 0
         while kills < KILLS:
+            if count_requests(mount, "unwatch") > unwatched + ZNODES // 100:  # the kernel has dropped inodes
+                walk(bench)
+                mount.sync()
+                unwatched = count_requests(mount, "unwatch")
+            reads = count_requests(mount, READS)
             kills += kill_members(mount, ensemble, turn)
             ensemble.wait_until_serving().wait_until_applied()
+            mount.sync()
+            rereads += count_requests(mount, READS) - reads
             name = f"tree/g{turn * 37 % (ZNODES // 1000)}/d{turn % 20}/f{turn % 49}"
             with ensemble.leader().raw() as conn:
                 conn.ok(z.SET_DATA, z.set_body(f"/{name}", b"new"))
@@ -74,7 +84,7 @@ def test_lock_survives_member_kills(bench):
             assert waiter.is_running(), f"the lock was granted again after {kills} kills"
             turn += 1
 
-        assert count_requests(mount, READS) - reads < 50 * kills
+        assert rereads < 50 * kills
     assert waiter.wait() == 0
     assert mount.unmount() == rival.unmount() == 0
     ensemble.close()
