@@ -94,6 +94,7 @@ struct core {
     /* ZooKeeper requests that were issued, or deferred by a timer, and whose reply has not been handled. */
     size_t pending_requests;
     size_t pending_changes; /* the writes among them */
+    bool has_locks;         /* one is held or awaited, as of the start of this step */
 
     struct stats stats;
 

@@ -311,6 +311,7 @@ void mount_step(struct core *core, const struct mount_event *event, struct mount
     core->now = event->now;
     core->cache.wall_ms = event->now.wall_ms;
     core->session = event->state;
+    core->has_locks = !list_is_empty(&core->locks->all);
     if (event->identity) {
         core->identity = *event->identity;
     }

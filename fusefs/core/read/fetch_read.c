@@ -94,7 +94,8 @@ static void end_read(struct fetch_read *r)
 /* The disk cache has no ephemerals, and may be older than what is in memory. So it cannot tell that a known znode is gone. */
 static unsigned disk_cache_flags(const struct fetch_read *r)
 {
-    if (!r->batch) {
+    /* The copy may lack what the last holder of a lock wrote. Once the mount is offline, its locks are in doubt anyway. */
+    if (!r->batch || (r->core->has_locks && !r->core->session.is_cached)) {
         return 0;
     }
     const struct inode *dir = r->inode->parent;

@@ -43,8 +43,9 @@ static void read_after(struct core *core, struct inode *inode, enum refresh_trig
     const struct refresh_plan plan = refresh_plan_after_watch(inode, trigger, core->now.ms);
     bool reads_now = plan.value || plan.stat || (plan.children && plan.children_delay_ms == 0);
     bool may_become_dir = plan.children && inode->kind == INODE_FILE && inode->nlookup > 0;
-    enum background_priority priority =
-        background_is_urgent(inode) || may_become_dir ? BACKGROUND_URGENT : BACKGROUND_CHANGED;
+    bool may_be_closed = core->options->posix && inode->kind == INODE_DIR; /* by a chmod */
+    bool is_urgent = background_is_urgent(inode) || may_become_dir || may_be_closed;
+    enum background_priority priority = is_urgent ? BACKGROUND_URGENT : BACKGROUND_CHANGED;
     /* The root may have no znode, which refresh_plan_after_wait does not expect. */
     if (!reads_now || !inode->parent || background_has_room(core, priority)) {
         fetch_planned(core, inode, &plan, NULL);

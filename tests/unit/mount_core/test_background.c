@@ -2,6 +2,8 @@
 /* The window of background reads, their retries, and what does not wait for events. */
 #include "tests/unit/mount_calls.h"
 
+#include <sys/file.h>
+
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/read/background.h"
@@ -137,6 +139,7 @@ static void test_an_open_file_notices_other_bytes_under_the_same_zxid(void **sta
     restored.dataLength = 3;
     call((struct op){ .kind = OP_OPEN, .ino = files[0]->ino, .has_file = true });
     drain_notifier(); /* the open waits for the size */
+    assert_int_equal(reply, 0);
     const struct fuse_file_info fi = replied.file;
     call_on(OP_READ, files[0]->ino, fi, NULL);
     assert_int_equal(replied.number, 8);
@@ -207,6 +210,23 @@ static void test_a_lock_does_not_leave_a_new_name_absent(void **state)
     assert_true(core_find_path(core, "/d/done")->notify.stale & STALE_ABSENCE);
     answer_rc("stat /d/done", ZNONODE);
     pass_time();
+}
+
+static void test_a_mount_with_a_lock_does_not_fall_back_to_the_disk_cache(void **state)
+{
+    (void)state;
+    fetch_value(core, files[0], NULL, NULL);
+    assert_true(next_question()->flags & ZKC_CACHED);
+    answer_data("data /f0", &old, "old text");
+    call((struct op){ .kind = OP_OPEN, .ino = files[0]->ino, .has_file = true });
+    drain_notifier();
+    call((struct op){ .kind = OP_FLOCK, .file = replied.file, .flags = LOCK_EX });
+    watch_state_step(&files[1]->watch, WATCH_DATA_FIRED);
+    call((struct op){ .kind = OP_OPEN, .ino = files[1]->ino, .has_file = true });
+    const struct zk_request *read = list_entry(questions.prev, struct zk_request, link);
+    assert_string_equal(text_of(read), "data /f1");
+    assert_false(read->flags & ZKC_CACHED);
+    close_session();
 }
 
 static void test_every_refusal_is_retried_with_backoff(void **state)
@@ -294,6 +314,7 @@ int main(void)
         TEST(test_access_asks_whether_an_unwatched_file_exists),
         TEST(test_a_lock_waits_for_open_files_but_not_for_the_rest),
         TEST(test_a_lock_does_not_leave_a_new_name_absent),
+        TEST(test_a_mount_with_a_lock_does_not_fall_back_to_the_disk_cache),
         TEST(test_every_refusal_is_retried_with_backoff),
         TEST(test_a_refused_directory_is_armed_later),
         TEST(test_invalidations_and_grants_pass_a_busy_helper),
