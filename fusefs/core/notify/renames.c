@@ -63,16 +63,10 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
     return NULL;
 }
 
-/* Whether it is the new inode of a running program whose znode was set. */
-static bool is_set_in_place(const struct inode *inode)
-{
-    return inode->notify.is_replacement && inode->stat.mzxid != inode->stat.czxid;
-}
-
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
 {
     bool may_be_first = e->inode && !e->is_told && is_plain_file(e->inode) &&
-                        (e->change != CHANGE_CREATED || is_set_in_place(e->inode));
+                        (e->change != CHANGE_CREATED || e->inode->notify.is_replacement);
     bool may_come =
         may_be_first && core->refetch.name_reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
     return may_come && !renames_find_other(core, e) ? e->queued_ms + WAIT_MS : 0;
