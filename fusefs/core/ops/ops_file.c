@@ -149,6 +149,10 @@ static void on_loaded(void *arg, int rc)
 {
     struct load *l = arg;
     struct handle *h = l->handle;
+    bool has_null_data = h->node->kind == INODE_DIR && h->node->stat.dataLength == 0;
+    if (rc == ZOK && has_null_data && handle_moves_on(h, l->deferred->op.offset, h->core->now.ms)) {
+        handle_take_present(h);
+    }
     if (rc == ZOK && !h->value) {
         h->value = handle_first_value(h->node);
         bool has_none = !h->node->value && h->node->kind != INODE_DIR;
@@ -187,7 +191,8 @@ static bool must_load(const struct handle *h, off_t offset)
         return true;
     }
     const struct inode *node = h->node;
-    return !node->value && node->kind == INODE_FILE && h->core->session.is_connected &&
+    bool has_data = node->kind == INODE_FILE || node->kind == INODE_DIR;
+    return !node->value && has_data && h->core->session.is_connected &&
            handle_moves_on(h, offset, h->core->now.ms);
 }
 

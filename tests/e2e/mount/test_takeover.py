@@ -44,6 +44,18 @@ def errno_of(call, *args):
 # ---- what survives -------------------------------------------------------------------------------
 
 
+@pytest.mark.parametrize("new", [b"new", b"x" * 200_000, None], ids=["small", "large", "null"])
+def test_open_data_of_a_directory_gets_a_change_in_the_gap(mount, zk, new):
+    zk.create("/d", b"old")
+    zk.create("/d/child")
+    mount.sync()
+    with open(mount / "d/.zk/data", "rb", buffering=0) as data:
+        assert data.read() == b"old"
+        replace(mount, "kill", meanwhile=lambda: zk.set("/d", new))
+        mount.sync()
+        assert os.pread(data.fileno(), 300_000, 0) == (new or b"")
+
+
 @pytest.mark.threads
 @pytest.mark.old_kernel
 @pytest.mark.parametrize("how", HOW)
