@@ -101,8 +101,8 @@ bool zab_admit_leader(struct zab *z, struct slice leaderinfo)
     const struct identity leader = identity_parse(leaderinfo);
     const struct lineage lineage = lineage_parse(leaderinfo);
     enum identity_verdict verdict = judge(z, &leader, true);
-    if (is_compatible(verdict) && !MUTANT(I1) && !MUTANT(I5) &&
-        lineage_lacks(&lineage, leader.id, own_identity(z).id)) {
+    bool checks_lineage = is_compatible(verdict) && !MUTANT(I1);
+    if (checks_lineage && !MUTANT(I5) && lineage_lacks(&lineage, leader.id, own_identity(z).id)) {
         verdict = lineage.root_changes == 0 ? IDENTITY_PREVAIL : IDENTITY_CONFLICT;
     }
     if (is_compatible(verdict)) {
