@@ -19,6 +19,7 @@ static const char *const names[EXEMPTION_COUNT] = {
     [EXEMPT_UNLINKED] = "unlinked",
     [EXEMPT_LOCAL_CHANGE] = "local-change",
     [EXEMPT_REPLACED_TWICE] = "replaced-twice",
+    [EXEMPT_PADDED_IN_TAKEOVER] = "padded-in-takeover",
 };
 
 static _Atomic uint64_t *counts;

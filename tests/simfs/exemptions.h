@@ -25,6 +25,8 @@ enum exemption {
     EXEMPT_LOCAL_CHANGE,
     /* docs/internals/metadata.md, "Limits": the kernel repeats a call only once after ESTALE. */
     EXEMPT_REPLACED_TWICE,
+    /* docs/internals/mount.md, "The kernel's size": a new daemon's invalidation can pad a sendfile that is under way. */
+    EXEMPT_PADDED_IN_TAKEOVER,
     EXEMPTION_COUNT
 };
 

@@ -456,6 +456,16 @@ int file_read(struct view *v, int file)
     return rc;
 }
 
+/* Whether the bytes are the entry's value, followed by zeros. */
+static bool is_value_with_zeros(const struct entry *e, const char *bytes, int len)
+{
+    bool is = len > e->stat.dataLength && memcmp(bytes, e->data, (size_t)e->stat.dataLength) == 0;
+    for (int i = e->stat.dataLength; is && i < len; i++) {
+        is = bytes[i] == 0;
+    }
+    return is;
+}
+
 /* sendfile is not isolated. So it is judged only if the file was opened at the last version, and nothing changes it meanwhile. */
 void file_send(int file)
 {
@@ -467,6 +477,8 @@ void file_send(int file)
     size_t moments = e->count;
     bool has_arrived = timeline_now_us() - heard_us(e) > MOMENT_US;
     int changes = d->writes.done + d->removals.done;
+    const struct machine *machine = process_current()->machine;
+    int takeovers = machine->takeovers;
     int fd = call_open(e->path, O_RDONLY);
     if (fd < 0) {
         return;
@@ -481,6 +493,10 @@ void file_send(int file)
     bool is_quiet = moments == e->count && changes == d->writes.begun + d->removals.begun;
     if (has_arrived && is_last && is_quiet && len >= 0 &&
         (len != e->stat.dataLength || memcmp(sent, e->data, (size_t)len) != 0)) {
+        if (takeovers != machine->takeovers && is_value_with_zeros(e, sent, len)) {
+            exemption_use(EXEMPT_PADDED_IN_TAKEOVER);
+            return;
+        }
         timeline_fail("sendfile on machine %d gets %d bytes that are not the %d of %s",
                       machine_index(), len, e->stat.dataLength, e->path);
     }
