@@ -90,6 +90,13 @@ void times_attach(struct inode_table *t, struct inode *inode)
     if (st_ino_is_znode(inode->st_ino)) {
         return;
     }
+    /* A log follower that has read the file before it was stored would take a new number for a new file, and read it again. */
+    if (inode->st_ino && inode->local.read_early) {
+        need(inode)->st_ino = inode->st_ino;
+    }
+    if (inode->st_ino && inode->times && inode->times->st_ino == inode->st_ino) {
+        return;
+    }
     uint64_t znode = inode->st_ino = znode_of(t, inode);
     for (struct hlink *l = htable_first(&t->times, znode); l; l = hlink_next(l, znode)) {
         if (!inode->times && from_link(l)->znode == znode) {

@@ -56,7 +56,10 @@ def test_host_reads_the_new_file_that_it_is_writing(bench, mount, zk, flags):
             assert shutil.copyfile(mount / "f", bench.path("copy")).read_bytes() == expected
             assert bench.sh("stat -c %s f; cat f", cwd=mount.path) == f"{len(expected)}\n{expected.decode()}"
         assert not zk.exists("/f") or zk.get("/f")[0] == b""
+        number = os.fstat(file.fileno()).st_ino
     assert zk.get("/f")[0] == b"partpart"
+    mount.sync()
+    assert (mount / "f").stat().st_ino == number  # or a log follower reads the file again
 
 
 @pytest.mark.parametrize("flags", [os.O_TRUNC, os.O_EXCL, os.O_APPEND])
