@@ -27,6 +27,8 @@ REQUEST = "REQUEST type=N zxid=M sessionId=N cxid=N"
 # Ours say that they understand HANDOVER, and which members their zoo.cfg names.
 INFO = "LearnerInfo{serverid=N, protocolVersion=N, configVersion=N} understands=N members=N"
 OURS = {f"{kind} type=N zxid=N {INFO} authinfo=null" for kind in ("FOLLOWERINFO", "OBSERVERINFO")}
+OURS |= {text.replace(" authinfo", " origin=N authinfo") for text in OURS}
+OURS.add("SNAP type=N zxid=N shared=N authinfo=null")
 OURS.add("PING type=N zxid=N learners=[{id=N, synced=N}] authinfo=null")
 OURS.add("LEADERINFO type=N zxid=N protocolVersion=N database=S authinfo=null")
 NOT_CAPTURED = {
@@ -261,7 +263,8 @@ def learner_is_right(talk, learner, leader):
     assert role in ("OBSERVERINFO", "FOLLOWERINFO")
     assert kinds(learner[1:2]) == ["ACKEPOCH"][: len(learner) - 1]
     assert f"LearnerInfo{{serverid={talk.learner.sid}, protocolVersion=65536," in learner[0].text
-    assert (" understands=0x1 " in learner[0].text) == (talk.learner.kind == "zkserver")
+    understands = "0x5" if " origin=" in learner[0].text else "0x1"
+    assert (f" understands={understands} " in learner[0].text) == (talk.learner.kind == "zkserver")
     both_ours = talk.learner.kind == talk.leader.kind == "zkserver"
     assert (' database="#database=1,' in leader[0].text) == both_ours
     new_leader = of_kind(leader, "NEWLEADER")

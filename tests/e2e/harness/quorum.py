@@ -164,17 +164,27 @@ def _revalidate(cursor, by_leader):
     return session + (f" valid={int(cursor.bool())}" if by_leader else f" timeout={cursor.int()}")
 
 
+HAS_NO_ID = 4
+
+
 def _body(kind, cursor, by_leader):
     if kind in ("FOLLOWERINFO", "OBSERVERINFO"):
         info = f"LearnerInfo{{{_fields(cursor, LEARNER_INFO)}}}"
-        ours = cursor.at < len(cursor.data)  # Apache's leaders do not look at it
-        return info + (f" understands={cursor.int():#x} members={_hex(cursor.long())}" if ours else "")
+        if cursor.at == len(cursor.data):
+            return info
+        bits = cursor.int()  # Apache's leaders do not read these fields
+        info += f" understands={bits:#x} members={_hex(cursor.long())}"
+        return info + (f" origin={_hex(cursor.long())}" if bits & HAS_NO_ID else "")
+    if kind == "SNAP":  # only between two zkservers
+        return f"shared={_hex(cursor.long())}"
     if kind == "LEADERINFO":
         version = f"protocolVersion={cursor.int():#x}"
         ours = cursor.rest()  # only between two zkservers
         return version + (f" database={_str(ours.decode().strip())}" if ours else "")
     if kind == "ACKEPOCH":
-        return f"currentEpoch={cursor.int()}"
+        epoch = f"currentEpoch={cursor.int()}"
+        ours = cursor.at < len(cursor.data)  # only between two zkservers
+        return epoch + (f" trueEpoch={cursor.int()} trueZxid={_hex(cursor.long())}" if ours else "")
     if kind == "NEWLEADER":
         return f"config={_str(cursor.rest().decode())}"
     if kind == "PING":
