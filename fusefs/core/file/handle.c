@@ -124,8 +124,8 @@ void handle_release(struct handle *h)
     list_remove(&h->writer_link);
     h->inode->opens--;
     h->inode->open->writers -= h->is_writable;
-    if (h->is_writable) {
-        inode_note_size(h->inode, 0); /* the kernel may have applied its changes in any order */
+    if (h->is_writable && h->inode->open->writers == 0) {
+        inode_note_size(h->inode, 0); /* the kernel may have applied their changes in any order */
     }
     if (!inode_is_open(h->inode)) {
         h->inode->open->has_cached = h->inode->open->has_locked = false;
