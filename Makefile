@@ -68,7 +68,7 @@ MOUNT_LIBS   = $(shell $(PKG_CONFIG) --libs fuse3) -lsqlite3 $(BASE_LIBS)
 FUSE_CFLAGS  = $(shell $(PKG_CONFIG) --cflags fuse3)
 
 # ---- build --------------------------------------------------------------------------------------
-# Each source directory becomes an archive. docs/architecture.md describes them, and `make lint` checks their layering.
+# Each source directory becomes an archive. docs/dev/architecture.md describes them, and `make lint` checks their layering.
 dirs_in = $(sort $(patsubst %/,%,$(dir $(wildcard $(1:=/*.c) $(1:=/*/*.c) $(1:=/*/*/*.c)))))
 libs_of = $(1:%=$(B)/lib/%.a)
 objs_of = $(patsubst %.c,$(B)/obj/%.o,$(1))

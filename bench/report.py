@@ -279,7 +279,7 @@ def write_report(results, folder):
         "# Results of `make bench`\n",
         f"{about['processors']}, Linux {about['kernel']}, {about['date']}. The load"
         " generators run on the same machine. Every write is on disk before it is answered, Redis' too."
-        " docs/performance.md tells what the figures mean.\n",
+        " docs/reference/performance.md tells what the figures mean.\n",
     ]
     plots = {"server": results.get("server"), "ensembles": results.get("ensembles", {}).get("rows")}
     for part, title, describe in SECTIONS:

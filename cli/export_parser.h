@@ -2,7 +2,7 @@
 #ifndef CLI_EXPORT_PARSER_H
 #define CLI_EXPORT_PARSER_H
 
-/* Parses and checks an export (docs/internals/export.md), a line at a time. Pure. */
+/* Parses and checks an export (docs/dev/export.md), a line at a time. Pure. */
 #include "cli/export_acl.h"
 #include "cli/export_record.h"
 

@@ -3,7 +3,7 @@
 #define CLI_IMPORT_H
 
 /*
- * Makes a live subtree equal to a source (docs/internals/export.md). import_plan reads both to their ends and lists the
+ * Makes a live subtree equal to a source (docs/dev/export.md). import_plan reads both to their ends and lists the
  * writes; only then import_apply sends them. So a refusal writes nothing, and a second run plans what the first has left.
  */
 #include "cli/export_acl.h"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Benchmarks (docs/performance.md).
+# Benchmarks (docs/reference/performance.md).
 
 .PHONY: bench
 BENCH_PROGRAMS := $(foreach p,zkload zkfanout baresender zkchurn fsload rawload barecall passthrough,$(B)/bin/$(p))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Debian's static libzookeeper_mt, relinked for client/libzookeeper/ (docs/internals/libzookeeper.md).
+# Debian's static libzookeeper_mt, relinked for client/libzookeeper/ (docs/dev/libzookeeper.md).
 ZOOKEEPER_A = $$($(CC) -print-file-name=libzookeeper_mt.a)
 ZOOKEEPER_JUTE_O := libzkmt_la-zookeeper.jute.o
 
@@ -15,7 +15,7 @@ libzookeeper-version:
 	echo "cannot build with libzookeeper $${version:-older than 3.8}: zkfs uses private symbols of the library," \
 		"which are known to match only in $(LIBZOOKEEPER_VERSIONS)." >&2; \
 	[ -z "$$version" ] || echo "To build anyway: make LIBZOOKEEPER_VERSIONS=$$version;" \
-		"docs/internals/libzookeeper.md says what to check." >&2; \
+		"docs/dev/libzookeeper.md says what to check." >&2; \
 	exit 1
 $(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | libzookeeper-version
 

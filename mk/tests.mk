@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Tests, simulators and linters (docs/testing.md).
+# Tests, simulators and linters (docs/dev/testing.md).
 
 # ---- unit tests and fuzz regression -------------------------------------------------------------
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/unit/%,$(sort $(shell find tests/unit -name "*.c" 2>/dev/null)))

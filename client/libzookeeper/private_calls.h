@@ -3,7 +3,7 @@
 #define CLIENT_LIBZOOKEEPER_PRIVATE_CALLS_H
 
 /*
- * Wrappers for the functions of libzookeeper that its public headers do not declare (docs/internals/libzookeeper.md).
+ * Wrappers for the functions of libzookeeper that its public headers do not declare (docs/dev/libzookeeper.md).
  */
 #include <zookeeper/zookeeper.h>
 

@@ -3,7 +3,7 @@
 #define COMMON_PROTO_EXPORT_H
 
 /*
- * Writes a subtree as JSON Lines, in the format of docs/internals/export.md. Equal subtrees give equal bytes, whether they are
+ * Writes a subtree as JSON Lines, in the format of docs/dev/export.md. Equal subtrees give equal bytes, whether they are
  * read from a session or from a server's tree. Pure.
  *
  * An export is export_put_header, a record for each znode in the order of export_compare_paths, and export_put_end. That order

@@ -7,7 +7,7 @@
  *
  *      digest:zkfs1;mode=0640;uid=0;gid=33:-
  *
- * docs/internals/metadata.md defines the format. Pure.
+ * docs/dev/metadata.md defines the format. Pure.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-# The tree as files, on each node at /run/zkfs/tree, for pods that mount that folder: docs/containers.md.
+# The tree as files, on each node at /run/zkfs/tree, for pods that mount that folder: docs/guides/containers.md.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

@@ -1,4 +1,4 @@
-# An ensemble of three, each with a disk of its own: docs/containers.md.
+# An ensemble of three, each with a disk of its own: docs/guides/containers.md.
 apiVersion: v1
 kind: Service
 metadata:

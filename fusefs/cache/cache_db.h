@@ -3,7 +3,7 @@
 #define FUSEFS_CACHE_CACHE_DB_H
 
 /*
- * The disk cache's directory and its SQLite database; docs/internals/disk-cache.md has the format. Every call may block on the
+ * The disk cache's directory and its SQLite database; docs/dev/disk-cache.md has the format. Every call may block on the
  * disk. One thread at a time. Each *error is one line that the caller frees.
  */
 #include <stdbool.h>

@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CACHE_RECORD_H
 #define FUSEFS_CACHE_RECORD_H
 
-/* One znode of the disk cache, and its encoding (docs/internals/disk-cache.md). Pure. */
+/* One znode of the disk cache, and its encoding (docs/dev/disk-cache.md). Pure. */
 #include <stdbool.h>
 #include <stddef.h>
 

@@ -3,7 +3,7 @@
 #define FUSEFS_RUNTIME_JOURNAL_H
 
 /*
- * The memfd that holds the takeover state (docs/internals/takeover.md): a header, the workers' request buffers, and the log of
+ * The memfd that holds the takeover state (docs/dev/takeover.md): a header, the workers' request buffers, and the log of
  * records. A transaction is committed by one atomic store, so the process may be killed at any instruction. The caller holds the
  * mount's lock for transactions.
  */

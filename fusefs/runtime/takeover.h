@@ -3,7 +3,7 @@
 #define FUSEFS_RUNTIME_TAKEOVER_H
 
 /*
- * Keeps the journal current, and continues a predecessor's (docs/internals/takeover.md). Each step is one transaction, committed
+ * Keeps the journal current, and continues a predecessor's (docs/dev/takeover.md). Each step is one transaction, committed
  * before any of its actions is executed. A planned handover only waits for a quiet moment; it saves nothing that a crash would
  * not have left.
  */

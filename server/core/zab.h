@@ -4,7 +4,7 @@
 
 /*
  * START HERE for replication: election, discovery, synchronisation and broadcast as one pure
- * function, zab_step(event) -> actions (Zab DSN'11; docs/internals/zab.md). A server alone leads an ensemble
+ * function, zab_step(event) -> actions (Zab DSN'11; docs/dev/zab.md). A server alone leads an ensemble
  * of one and goes the same way, without the phases that need others.
  *
  *                 +-------------------- role lost: link down, deadline, disk ----------------+

@@ -4,7 +4,7 @@
 
 /*
  * Files that hold one decimal number: myid in dataDir; acceptedEpoch and currentEpoch in its
- * version-2 (docs/internals/on-disk.md). Written all or nothing (rule E3).
+ * version-2 (docs/dev/on-disk.md). Written all or nothing (rule E3).
  */
 #include <stdint.h>
 

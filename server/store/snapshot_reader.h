@@ -3,7 +3,7 @@
 #define SERVER_STORE_SNAPSHOT_READER_H
 
 /*
- * Reads and checks a snapshot file in one pass (docs/internals/on-disk.md, "Snapshot"). The content goes to a
+ * Reads and checks a snapshot file in one pass (docs/dev/on-disk.md, "Snapshot"). The content goes to a
  * sink as it is met; whether the checksum was right is known only at the end, so the sink's work is
  * thrown away when reading fails. The bytes of a file that a newer Apache wrote may go on behind
  * the sections known here; they are ignored, as Apache does.

@@ -3,7 +3,7 @@
 #define SERVER_STORE_SNAPSHOT_WRITER_H
 
 /*
- * Writes a snapshot file (docs/internals/on-disk.md, "Snapshot"). The payload comes in pieces: the sessions,
+ * Writes a snapshot file (docs/dev/on-disk.md, "Snapshot"). The payload comes in pieces: the sessions,
  * then what tree_image gives, up to and including the closing "/". This module adds the file header
  * in front and the seals behind.
  *

@@ -3,7 +3,7 @@
 #define SERVER_STORE_TXNLOG_H
 
 /*
- * The writing end of the transaction log (docs/internals/on-disk.md, "Transaction log"). Txns are collected
+ * The writing end of the transaction log (docs/dev/on-disk.md, "Transaction log"). Txns are collected
  * into a batch, and txnlog_commit() brings the batch to disk with one write and one fdatasync.
  *
  *      log.1                            log.2f (named after the first txn in it)
@@ -13,7 +13,7 @@
  * new one. Reading is txnlog_reader.h, cutting is txnlog_truncate.h. Not for sharing between
  * threads: in the server the log thread owns it.
  *
- * Rules (docs/internals/zab.md): L1 nothing is reported durable before fdatasync, and after one failed call
+ * Rules (docs/dev/zab.md): L1 nothing is reported durable before fdatasync, and after one failed call
  * the log refuses everything; L2 zxids strictly ascend; L3 a new file is durable under its name
  * before its first batch is.
  */

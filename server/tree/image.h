@@ -4,7 +4,7 @@
 
 /*
  * A point-in-time image of the tree, written while the tree goes on changing: the ACL map and the node
- * records of a snapshot (docs/internals/on-disk.md), exactly as they were at tree_image_begin().
+ * records of a snapshot (docs/dev/on-disk.md), exactly as they were at tree_image_begin().
  *
  * Each step writes some nodes in pre-order. A node that is about to change before its turn is written
  * first, with those of its ancestors that are still missing, so every parent precedes its children. New

@@ -559,7 +559,7 @@ class Run:
 
     def next_pass(self, reader, old, new):
         """Sees the new version, or for a moment the old one, or its size, still if another mount has written it; nothing
-        else, but for the one read in thousands that meets the change itself (docs/internals/mount.md)."""
+        else, but for the one read in thousands that meets the change itself (docs/dev/mount.md)."""
         deadline = time.monotonic() + PATIENCE_SECONDS
         while (found := self.read_again(reader)) != new:
             is_old = found in (old, new[: len(old)])

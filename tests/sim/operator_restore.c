@@ -52,7 +52,7 @@ static void read_backup(const struct operator* o, struct backup_tree *out)
 /* ---- zkserver restore ------------------------------------------------------------------------ */
 
 /* Disks may have been lost, exchanged or older since the backup: one member may not know how far the others were. So all are
- * given the epoch that the furthest of them names, as docs/operations.md says (--epoch). */
+ * given the epoch that the furthest of them names, as docs/guides/runbook.md says (--epoch). */
 static int64_t choose_epoch(const struct world *w, int64_t zxid)
 {
     int64_t largest = 0;

@@ -3,7 +3,7 @@
 #define TESTS_SIM_WORLD_H
 
 /*
- * START HERE for the simulator (docs/testing.md): a whole ensemble with its clients in one process and
+ * START HERE for the simulator (docs/dev/testing.md): a whole ensemble with its clients in one process and
  * one thread, on a clock that only moves from event to event. The servers run the product's core, tree and
  * store (node.h) over a fake network (net.h) and fake disks (tests/lib/fake_fs.h); users (user.h) talk to
  * them, faults (fault.h) happen, and the truth (truth.h) checks after every step and at the end. One seed

@@ -9,23 +9,23 @@
 #include <stdint.h>
 
 enum exemption {
-    /* docs/internals/mount.md, "The page cache". A cached read that overlaps an invalidation */
+    /* docs/dev/mount.md, "The page cache". A cached read that overlaps an invalidation */
     EXEMPT_SHORT_OR_PADDED, /* ends early, or is padded with zeros */
     EXEMPT_OLD_VERSION,     /* repeats the old version */
     EXEMPT_NEW_TAIL,        /* continues the old version with the end of the new one */
     /* The same section: several cached readers, or a local write, can mix two versions. */
     EXEMPT_SHARED_PAGES,
-    /* docs/semantics.md: the writer's host reads a new file as it is being written, */
+    /* docs/reference/guarantees.md: the writer's host reads a new file as it is being written, */
     EXEMPT_BEING_CREATED,
     EXEMPT_NEVER_STORED, /* and its open descriptors keep that if it cannot be stored */
-    /* docs/internals/mount.md, "Deleted while open": the descriptors of an unlinked file share its bytes, so a local
+    /* docs/dev/mount.md, "Deleted while open": the descriptors of an unlinked file share its bytes, so a local
      * writer disturbs its readers as on a local disk. */
     EXEMPT_UNLINKED,
-    /* docs/semantics.md: a mount shows its own changes at once, so a pass that overlaps one can see it before it is stored. */
+    /* docs/reference/guarantees.md: a mount shows its own changes at once, so a pass that overlaps one can see it before it is stored. */
     EXEMPT_LOCAL_CHANGE,
-    /* docs/internals/metadata.md, "Limits": the kernel repeats a call only once after ESTALE. */
+    /* docs/dev/metadata.md, "Limits": the kernel repeats a call only once after ESTALE. */
     EXEMPT_REPLACED_TWICE,
-    /* docs/internals/mount.md, "The kernel's size": a new daemon's invalidation can pad a sendfile that is under way. */
+    /* docs/dev/mount.md, "The kernel's size": a new daemon's invalidation can pad a sendfile that is under way. */
     EXEMPT_PADDED_IN_TAKEOVER,
     EXEMPTION_COUNT
 };

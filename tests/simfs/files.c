@@ -252,7 +252,7 @@ static bool has_pages(void)
 }
 
 /* The same for who has the file open since long: he may get the old version once more in the moment of a change, even if he has
- * had the new one (docs/internals/mount.md). */
+ * had the new one (docs/dev/mount.md). */
 static struct look look_again(const struct look *before)
 {
     struct view *v = before->view;
@@ -569,7 +569,7 @@ static struct refused {
 } refused[REFUSED_MAX];
 static int refused_count;
 
-/* Whether the error of a write says that it may have been carried out (docs/mount.md). Who is killed hears of none. */
+/* Whether the error of a write says that it may have been carried out (docs/reference/files.md). Who is killed hears of none. */
 static bool leaves_it_open(int rc)
 {
     return rc == -EIO || rc == -ETIMEDOUT || process_current()->is_killed;

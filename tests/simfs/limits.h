@@ -12,7 +12,7 @@
  *      4. The next read, which should find the end, returns the rest of the new version.
  *
  * Without the discarded reply, or without page_cache, the same steps must return the new version. The run also fails if the
- * limit is gone: then remove it from docs/internals/mount.md, with its exemption.
+ * limit is gone: then remove it from docs/dev/mount.md, with its exemption.
  */
 
 /* Runs on a fiber, instead of programs_run. */

@@ -4,7 +4,7 @@
 
 /*
  * The encoding of the takeover state: a log of records, each with a length, a type, an id and fields
- * (docs/internals/takeover.md). The same calls write and read a field, so one function describes a record in both directions.
+ * (docs/dev/takeover.md). The same calls write and read a field, so one function describes a record in both directions.
  * A field that is missing at the end reads as zero, and a reader ignores fields that it does not know.
  */
 #include <stdbool.h>

@@ -9,7 +9,7 @@
  * The kernel keeps one size and one set of pages per inode, and the daemon does not see cached reads. When a file changes under
  * cached readers, only its attributes are invalidated, so the kernel sends GETATTR before each of their reads. The reader's
  * offset, from /proc, then decides whether it continues in its version or starts over, which invalidates the pages. New readers
- * use direct I/O until no stale reader is left. docs/internals/mount.md lists the races that remain.
+ * use direct I/O until no stale reader is left. docs/dev/mount.md lists the races that remain.
  */
 #include <stdbool.h>
 #include <stdint.h>

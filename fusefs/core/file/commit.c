@@ -165,7 +165,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
         cache_learn_value(&core->cache, c->node, stat, v ? v->bytes : NULL, v ? (int)v->len : -1,
                           core->now.ms);
     }
-    /* The watch has told of it, or the server has forgotten that: docs/mount.md. */
+    /* The watch has told of it, or the server has forgotten that: docs/reference/files.md. */
     watch_state_step(&c->node->watch, WATCH_DATA_FIRED);
     if (c->handle) {
         for (struct handle *other;

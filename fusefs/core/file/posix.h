@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_FILE_POSIX_H
 #define FUSEFS_CORE_FILE_POSIX_H
 
-/* The rules of the option posix: which mode and owner a file shows, and which a new one gets. See docs/internals/metadata.md. */
+/* The rules of the option posix: which mode and owner a file shows, and which a new one gets. See docs/dev/metadata.md. */
 #include <stdbool.h>
 #include <sys/types.h>
 

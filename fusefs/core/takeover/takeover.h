@@ -3,7 +3,7 @@
 #define FUSEFS_CORE_TAKEOVER_TAKEOVER_H
 
 /*
- * What a successor needs in order to continue the mount (docs/internals/takeover.md). After each step the objects that it has
+ * What a successor needs in order to continue the mount (docs/dev/takeover.md). After each step the objects that it has
  * marked (dirty.h) are appended to a log, in which the last record of an object counts.
  *
  *      format.c    the fields of each record

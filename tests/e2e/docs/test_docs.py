@@ -11,22 +11,23 @@ from harness.terminal import CTRL_D, Terminal
 from harness.transcript import play, play_on
 
 TOUR = "README.md"
-SHELL = "docs/shell.md"
+SHELL = "docs/guides/zkcli.md"
 # Each with the host where `$ ` is typed.
 ENSEMBLE = {
-    "docs/ensemble.md": "admin",
+    "docs/guides/servers.md": "admin",
     "docs/try-it.md": "admin",
-    "docs/from-zkcli.md": "web1",
-    "docs/zkfsctl.md": "web1",
-    "docs/tls.md": "admin",
-    "docs/security.md": "admin",
+    "docs/guides/from-zkcli.md": "web1",
+    "docs/guides/recipes.md": "web1",
+    "docs/guides/tls.md": "admin",
+    "docs/guides/logins.md": "admin",
     "docs/man/zkfs.8": "app",
     "docs/man/zkserver.8": "app",
     "docs/man/zkcli.1": "app",
 }
 ALONE = {
-    "docs/monitoring.md": "zk",
-    "docs/operations.md": "zk",
+    "docs/guides/monitoring.md": "zk",
+    "docs/guides/undo.md": "zk",
+    "docs/guides/runbook.md": "zk",
     "docs/man/zkserver-tools.8": "zk",
 }
 
@@ -95,7 +96,7 @@ def test_every_command_is_run():
 
 
 def test_functions_are_where_the_architecture_says():
-    named = re.findall(r"`(\w+)`\s\(`([\w/]+\.c)`\)", (REPO / "docs/architecture.md").read_text())
+    named = re.findall(r"`(\w+)`\s\(`([\w/]+\.c)`\)", (REPO / "docs/dev/architecture.md").read_text())
     assert len(named) > 10
     for name, path in named:
         sources = [f for top in ("common", "client", "cli", "server", "fusefs", "mountd") for f in (REPO / top).rglob("*.c")]
@@ -110,7 +111,7 @@ def words_of(page):
 
 def test_each_guarantee_names_a_test():
     tests = "".join(file.read_text() for file in REPO.glob("tests/e2e/mount/test_*.py"))
-    page = (REPO / "docs/semantics.md").read_text()
+    page = (REPO / "docs/reference/guarantees.md").read_text()
     tables = re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)
     assert len(tables) == 7 and all("`test_" in row for table in tables for row in table.splitlines())
     assert [name for name in re.findall(r"`(test_\w+)`", page) if f"def {name}(" not in tests] == []

@@ -19,7 +19,7 @@ from harness.waiting import wait_for
 
 CAPTURES = sorted((REPO / "tests/data/zab").glob("*.jsonl"))
 
-# What the captures have no example of: from the tables of the protocol (docs/internals/zab.md).
+# What the captures have no example of: from the tables of the protocol (docs/dev/zab.md).
 TXN = "zxid=N TxnHeader{clientId=N, cxid=N, zxid=N, time=N, type=N}"
 DIGEST = "TxnDigest{version=N, treeDigest=N} authinfo=null"
 ACL = "[{perms=N, id={scheme=S, id=S}}]"

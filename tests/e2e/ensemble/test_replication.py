@@ -332,7 +332,7 @@ def test_S14_a_tree_that_differs_from_the_leaders_is_replaced(three, bench):
 
 def reseal_with(server, old, new):
     """The newest snapshot has the checksum of its new content, and no digest that would tell at the start
-    (docs/internals/on-disk.md)."""
+    (docs/dev/on-disk.md)."""
     files = (server.data / "version-2").glob("snapshot.*")
     newest = max(files, key=lambda f: int(f.suffix[1:], 16))
     content = bytearray(newest.read_bytes())

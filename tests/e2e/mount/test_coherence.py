@@ -245,7 +245,7 @@ def test_every_way_of_reading_sees_the_current_version(new_mount, zk, read):
         wait_for("the new value", lambda v=value: mount.read("f") == v)
         assert read(mount / "f") == value
         value += b"local"
-        mount.sync()  # an event that is raised during the write can reset the kernel's size: docs/semantics.md
+        mount.sync()  # an event that is raised during the write can reset the kernel's size: docs/reference/guarantees.md
         mount.write("f", value)
         assert read(mount / "f") == value
 
@@ -263,7 +263,7 @@ def test_truncation_is_seen_at_once_by_all(new_mount, zk):
 
 
 def value_of(number):
-    """All of one length: for others docs/mount.md names a window beside local writers."""
+    """All of one length: for others docs/reference/files.md names a window beside local writers."""
     return bytes([ord("a") + number % 20]) * 20_000
 
 
@@ -387,7 +387,7 @@ POLLERS = [
 
 
 def wait_for_invalidations(mount, setting):
-    """With page_cache, a read that overlaps an invalidation can repeat the old version: docs/internals/mount.md."""
+    """With page_cache, a read that overlaps an invalidation can repeat the old version: docs/dev/mount.md."""
     if setting == "page_cache" or IS_OLD_KERNEL:
         mount.sync()
 
@@ -549,7 +549,7 @@ def test_size_and_bytes_are_of_one_version_while_the_file_changes(new_mount, zk,
     writer = threading.Thread(target=change_all_the_time)
     writer.start()
     try:
-        # docs/internals/mount.md promises it of a file that has changed twice in 0.3 s, to who reads within 0.1 s of his
+        # docs/dev/mount.md promises it of a file that has changed twice in 0.3 s, to who reads within 0.1 s of his
         # open. A busy machine may hold up the writer or the reader for longer; such a round does not count.
         rounds, last, last_begin, changed_after = 0, ordered[0], 0, [0, 0]
         while rounds < 2000:

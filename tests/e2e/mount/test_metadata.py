@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""-o posix: modes, owners and symbolic links (docs/internals/metadata.md)."""
+"""-o posix: modes, owners and symbolic links (docs/dev/metadata.md)."""
 import errno
 import os
 import stat

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/posix/calls.py on a mount, on a local file system as its own test, and beside docs/posix.md."""
+"""tests/posix/calls.py on a mount, on a local file system as its own test, and beside docs/reference/limits.md."""
 import subprocess
 from pathlib import Path
 
@@ -31,9 +31,16 @@ def test_checks_are_right_on_a_local_file_system(bench):
     assert failures(result) == [] and result.returncode == 0, result.stderr
 
 
+def read_calls(page):
+    """The rows of the table whose first column is `call`."""
+    return page.split("\n| call |")[1].split("\n\n")[0].splitlines()[2:]
+
+
 def test_document_is_the_programs_output():
-    text = (PROJECT / "docs/posix.md").read_text()
-    rows = [line for line in text.splitlines() if line.startswith("| ")][1:]
-    assert rows == run("--markdown").stdout.splitlines()
+    text = (PROJECT / "docs/reference/limits.md").read_text()
+    rows = run("--markdown").stdout.splitlines()
+    same = [row for row in rows if row.endswith("| as POSIX | as POSIX |")]
+    assert read_calls((PROJECT / "docs/dev/posix-calls.md").read_text()) == same
+    assert read_calls(text) == [row for row in rows if row not in same]
     default, posix = (sum(row.split("|")[column] == " as POSIX " for row in rows) for column in (-3, -2))
     assert f"Of {len(rows)} cases, {default} are as POSIX by default, and {posix} with `-o posix`." in text

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every way to read gives the same bytes, with no stat before: see docs/semantics.md."""
+"""Every way to read gives the same bytes, with no stat before: see docs/reference/guarantees.md."""
 import errno
 import fcntl
 import os

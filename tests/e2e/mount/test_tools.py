@@ -97,7 +97,7 @@ def overwrite_and_read(mount, zk, count, write):
     readers = [threading.Thread(target=read) for _ in range(2)]
     pending = []
     for number in range(count):
-        if number == 100:  # the first changes can cut what the kernel has pages of: docs/internals/mount.md
+        if number == 100:  # the first changes can cut what the kernel has pages of: docs/dev/mount.md
             for reader in readers:
                 reader.start()
         if number > 100:

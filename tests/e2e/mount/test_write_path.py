@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Empty files, new files, renames of open files, and locks: see docs/semantics.md."""
+"""Empty files, new files, renames of open files, and locks: see docs/reference/guarantees.md."""
 import errno
 import fcntl
 import os

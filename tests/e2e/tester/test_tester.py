@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The random tester of the whole system (docs/testing.md), and the tests of the tester itself."""
+"""The random tester of the whole system (docs/dev/testing.md), and the tests of the tester itself."""
 import contextlib
 import json
 import os

@@ -35,7 +35,7 @@ class KnownFailure(NamedTuple):
 # Its argument is a setup and a name. The run then waits for the store, and compares again.
 SCRATCH = Excuse(
     "scratch-file-stored-later",
-    "mount.md",
+    "reference/files.md",
     "| in general | 0.5 s after close, 30 s after creation if still open, or at fsync |",
     lambda case: "scratch=off" not in case[0].options and case[1].endswith(".tmp"),
 )
@@ -62,7 +62,7 @@ def is_refused_mapping(finding, option):
 
 
 def was_being_changed(finding):
-    """At the open, as internals/mount.md defines it: within 0.3 s of a change, or beside a reader of an earlier version."""
+    """At the open, as dev/mount.md defines it: within 0.3 s of a change, or beside a reader of an earlier version."""
     age_s = finding.held.change_age_s if finding.held else finding.run.change_age_s
     host = (finding.held or finding).step.host
     return age_s < 0.3 or any(held.step.host == host and held is not finding.held for held in finding.run.held)
@@ -89,19 +89,19 @@ def is_being_read(finding):
 EXCUSES = [
     Excuse(
         "no-shared-mapping-with-direct_io",
-        "semantics.md",
+        "reference/guarantees.md",
         "| `-o direct_io` | before 6.6 otherwise | ENODEV |",
         lambda f: is_refused_mapping(f, "direct_io"),
     ),
     Excuse(
         "no-shared-mapping-during-a-change",
-        "semantics.md",
+        "reference/guarantees.md",
         "for reading, while the file is not being changed; otherwise ENODEV",
         lambda f: is_refused_mapping(f, "page_cache") and was_being_changed(f),
     ),
     Excuse(
         "remote-rename-is-a-change-in-place",
-        "internals/mount.md",
+        "dev/mount.md",
         "If another host deletes or renames the file, open descriptors read the last version that the mount fetched. If that is "
         "no longer cached, each keeps its own version. Writes fail with ESTALE. A remote rename over the file is a setData, "
         "which readers see as a change in place.",
@@ -109,31 +109,31 @@ EXCUSES = [
     ),
     Excuse(
         "directory-removed-remotely",
-        "internals/mount.md",
+        "dev/mount.md",
         "A request for a deleted znode gets ESTALE",
         lambda f: holds(f, "cwd") and is_displaced_remotely(f.held) and failed_with(f, errno.ESTALE),
     ),
     Excuse(
         "exclusive-create-is-empty-first",
-        "semantics.md",
+        "reference/guarantees.md",
         "**`cp` to a new name creates an empty file first**, as does every open with O_EXCL.",
         lambda f: polled_empty(f, creates_exclusively),
     ),
     Excuse(
         "new-file-is-empty-on-its-host",
-        "semantics.md",
+        "reference/guarantees.md",
         "The writer's host also reads a new file as it is being written",
         lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(
         "replacers-off",
-        "mount.md",
+        "reference/files.md",
         "delete a file and recreate it. For the programs in `replacers=` this is",
         lambda f: loses_its_acl(f, "replacer") and "replacers=off" in f.setup.options,
     ),
     Excuse(
         "copy-of-the-acl",
-        "mount.md",
+        "reference/files.md",
         "`rsync -aX`, `tar --xattrs` and `cp -a` restore ACLs",
         lambda f: loses_its_acl(f, "copies-acl") and not f.run.hosts.is_protected(f.step.g),
     ),

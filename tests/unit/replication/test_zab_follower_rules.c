@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One test per rule of replication (docs/internals/zab.md), named after it: a few steps, then the actions. The server under test is 1, a
+ * One test per rule of replication (docs/dev/zab.md), named after it: a few steps, then the actions. The server under test is 1, a
  * follower of 3. What it does as the leader is in test_zab_leader_rules.c, what it does with those who do not keep the rules in
  * test_zab_strangers.c. E3, S5 and S10 on the disk: test_rebuild.c; E5 among votes, E7: test_election.c, test_membership.c. The
- * rest is listed in docs/internals/zab.md.
+ * rest is listed in docs/dev/zab.md.
  */
 #include "server/core/leader_parts.h"
 #include "tests/unit/zab_world.h"

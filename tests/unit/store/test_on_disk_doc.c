@@ -12,7 +12,7 @@
 #include "tests/lib/log_fixture.h"
 
 /*
- * The hexdumps in docs/internals/on-disk.md are what the server really writes: one log and one snapshot of a
+ * The hexdumps in docs/dev/on-disk.md are what the server really writes: one log and one snapshot of a
  * session that creates /zkPro with the data MyData.
  */
 static const int64_t session_id = 0x1000012a8d50000;
@@ -23,7 +23,7 @@ static char *documented(const char *name)
 {
     struct buf doc = BUF_EMPTY;
     struct buf marker = BUF_EMPTY;
-    assert_int_equal(fs_read_file(&fsops_posix, "docs/internals/on-disk.md", 1 << 20, &doc), 0);
+    assert_int_equal(fs_read_file(&fsops_posix, "docs/dev/on-disk.md", 1 << 20, &doc), 0);
     char *text = buf_take_str(&doc);
     buf_printf(&marker, "<!-- hexdump: %s -->\n```text\n", name);
     char *marker_text = buf_take_str(&marker);

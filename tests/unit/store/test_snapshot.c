@@ -98,7 +98,7 @@ static void test_round_trip_larger_than_every_window(void **state)
     free(text);
 }
 
-/* The smallest snapshot byte by byte: the layout of docs/internals/on-disk.md. */
+/* The smallest snapshot byte by byte: the layout of docs/dev/on-disk.md. */
 /* One node more, whose ACL has so many bytes. */
 static void add_long_acl(struct data_tree *tree, size_t bytes)
 {

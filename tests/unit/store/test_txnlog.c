@@ -228,7 +228,7 @@ static void test_size_limit_starts_a_new_file(void **state)
     assert_int_equal(fixture_read_log(f, "/d", 0).count, 20);
 }
 
-/* A record byte by byte: the layout of docs/internals/on-disk.md. */
+/* A record byte by byte: the layout of docs/dev/on-disk.md. */
 static void test_record_layout(void **state)
 {
     struct fake_fs *f = *state;
