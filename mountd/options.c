@@ -15,8 +15,8 @@
 
 enum { TIME_MS_MAX = 24 * 3600 * 1000, POSITIONAL_MAX = 2 };
 
-/* Defaults of mount_timeout. With nofail it is just long enough for a healthy ensemble, so that a wrong chroot or identity is
- * still reported to the caller. */
+/* Defaults of mount_timeout. With keep_trying it is just long enough for a healthy ensemble, so that a wrong chroot or identity
+ * is still reported to the caller. */
 enum { MOUNT_TIMEOUT_UNSET = -1, MOUNT_TIMEOUT_MS = 30000, MOUNT_TIMEOUT_NOFAIL_MS = 1000 };
 enum { MOUNT_TIMEOUT_CACHE_MS = 5000 };
 
@@ -58,9 +58,10 @@ static const struct option_row command_rows[] = {
 
 static const struct option_row o_rows[] = {
     VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
-          "how long to wait for the ensemble before giving up\n(30; with cache_dir 5; with nofail 1);\n"
+          "how long to wait for the ensemble before giving up\n(30; with cache_dir 5; with keep_trying 1);\n"
           "0: mount without waiting"),
-    FLAG("nofail", nofail, "mount even if no server answers, and keep trying"),
+    FLAG("keep_trying", nofail, "mount even if no server answers, and keep trying"),
+    FLAG("nofail", nofail, "the same, but systemd and mount(8) remove it\nfrom a line of fstab"),
     UNFLAG("fail", nofail),
     FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed\n(off; on an automount point on)"),
     UNFLAG("no_auto_unmount", auto_unmount),
@@ -93,26 +94,36 @@ static bool is_mount_helper(const char *program)
     return strncmp(slash != NULL ? slash + 1 : program, "mount.", 6) == 0;
 }
 
-/* Copies the command line, without the switches that mount(8) adds to a helper's. */
-static void args_copy(struct mountd_options *o, int argc, char *argv[], struct fuse_args *args)
+/* Copies the command line, without the switches that mount(8) adds to a helper's. -n, -v and -w ask for nothing: zkfs writes no
+ * mtab, prints its warnings anyway, and gets rw as an option. */
+static int args_copy(struct mountd_options *o, int argc, char *argv[], struct fuse_args *args,
+                     char **error)
 {
     bool is_helper = argc > 0 && is_mount_helper(argv[0]);
     fuse_opt_add_arg(args, "zkfs");
     for (int i = 1; i < argc; i++) {
         const char *arg = argv[i];
-        if (is_helper && (strcmp(arg, "-t") == 0 || strcmp(arg, "-N") == 0)) {
+        if (is_helper && strncmp(arg, "-N", 2) == 0) {
+            *error =
+                xstrdup("-N: cannot mount in another namespace; run `nsenter --mount=NAMESPACE "
+                        "mount ...` instead");
+            return -EINVAL;
+        }
+        if (is_helper && strcmp(arg, "-t") == 0) {
             i++;
             continue;
         }
         if (is_helper && arg[0] == '-' && arg[1] != '\0' &&
             arg[1 + strspn(arg + 1, "sfnvw")] == '\0') {
             o->fake = o->fake || strchr(arg, 'f') != NULL;
+            o->fs.is_sloppy = o->fs.is_sloppy || strchr(arg, 's') != NULL;
             continue;
         }
         if (fuse_opt_add_arg(args, arg) != 0) {
             xalloc_fail();
         }
     }
+    return 0;
 }
 
 /* ---- positional arguments ------------------------------------------------------------------- */
@@ -244,8 +255,10 @@ int mountd_options_parse(struct mountd_options *o, int argc, char *argv[], char 
     *error = NULL;
     mountd_options_init(o);
     struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
-    args_copy(o, argc, argv, &args);
-    int err = parse(o, &args, error);
+    int err = args_copy(o, argc, argv, &args, error);
+    if (err == 0) {
+        err = parse(o, &args, error);
+    }
     fuse_opt_free_args(&args);
     return err;
 }

@@ -7,7 +7,7 @@
  *
  *      zkfs HOSTS[/chroot] MOUNTPOINT [-o OPTION[,OPTION...]] [-f] [-d]
  *      zkfs --embedded[=DIR] MOUNTPOINT [...]
- *      mount.zkfs HOSTS[/chroot] MOUNTPOINT [-sfnv] [-N NS] [-t TYPE] [-o ...]   for mount(8)
+ *      mount.zkfs HOSTS[/chroot] MOUNTPOINT [-sfnv] [-t TYPE] [-o ...]   for mount(8)
  *
  * -o options are split between the process (here) and the file system (fusefs/options/options.h).
  */
@@ -28,7 +28,7 @@ struct mountd_options {
     bool is_embedded;        /* start a private server */
     char *embedded_dir;      /* owned; its data; NULL: the default place */
     int mount_timeout_ms;    /* how long to wait for the ensemble before mounting; 0: not at all */
-    bool nofail;             /* mount even if that wait times out */
+    bool nofail;             /* keep_trying: mount even if that wait times out */
     bool auto_unmount;       /* unmount when the daemon is killed */
     bool has_auto_unmount;   /* that option or its negation was given */
     bool takeover;           /* replace a daemon that is running */

@@ -10,6 +10,7 @@
 #include "common/proto/acl_reader.h"
 #include "common/buf.h"
 #include "common/hosts.h"
+#include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/options/option_table.h"
@@ -161,9 +162,12 @@ static const struct option_row rows[] = {
     /* Flags of the mount itself, which libfuse passes on. */
     MOUNT("nosuid"), MOUNT("nodev"), MOUNT("noexec"), MOUNT("exec"), MOUNT("noatime"),
     MOUNT("atime"), MOUNT("nodiratime"), MOUNT("diratime"), MOUNT("sync"), MOUNT("async"),
-    MOUNT("dirsync"), MOUNT("relatime"), MOUNT("norelatime"), MOUNT("strictatime"),
+    MOUNT("dirsync"), MOUNT("norelatime"), MOUNT("strictatime"),
     MOUNT("nostrictatime"), MOUNT("context="), MOUNT("fscontext="), MOUNT("defcontext="),
     MOUNT("rootcontext="),
+
+    /* The kernel's default, which libfuse 3.14 does not know by name. */
+    IGNORED("relatime"),
 
     /* Words of fstab that speak to mount(8), systemd or nobody. A tree of plain files has no
      * use for suid and dev, which fusermount3 refuses to ordinary users. */
@@ -239,6 +243,18 @@ static void mount_option_add(struct fusefs_options *o, const char *option)
     }
 }
 
+/* Returns why a generic option of mount(8) is refused, even with -s; NULL for any other. */
+static const char *find_refusal(const char *option)
+{
+    if (strcmp(option, "nosymfollow") == 0) {
+        return "zkfs has symbolic links only with the option posix; leave that out instead";
+    }
+    if (strcmp(option, "lazytime") == 0) {
+        return "times are those of the znodes, and are not written back; leave it out";
+    }
+    return NULL;
+}
+
 /* What the table left over: mount flags for libfuse, x-options of other readers, and mistakes. */
 static int on_rest(void *arg, const char *text, int key, struct fuse_args *outargs)
 {
@@ -259,7 +275,14 @@ static int on_rest(void *arg, const char *text, int key, struct fuse_args *outar
             return 0;
         }
     }
-    if (*rest->error == NULL) {
+    const char *refusal = find_refusal(text);
+    if (!refusal && rest->o->is_sloppy) {
+        log_warn("options", "ignoring an unknown option because of -s: %s", text);
+        return 0;
+    }
+    if (*rest->error == NULL && refusal) {
+        *rest->error = xasprintf("unsupported option: %s: %s", text, refusal);
+    } else if (*rest->error == NULL) {
         *rest->error = xasprintf("unknown option: %s; see --help", text);
     }
     return -1;

@@ -54,6 +54,7 @@ struct fusefs_options {
     bool allow_other;       /* users other than the mounting one may enter */
     bool default_permissions; /* the kernel checks the mode bits */
     bool debug;               /* log each FUSE request */
+    bool is_sloppy;           /* mount -s: an unknown option is only a warning */
     int uid;                  /* owner shown; -1: the uid of the daemon */
     int gid;                  /* group shown; -1: the gid of the daemon */
     int umask;                /* bits taken from 0666 and 0777 */
@@ -93,8 +94,8 @@ void fusefs_options_fini(struct fusefs_options *o);
 int fusefs_options_set_hosts(struct fusefs_options *o, const char *hosts, char **error);
 
 /* Takes every -o option out of args, reads the auth file, and builds mount_options; the hosts
- * must be set before. What fstab lines carry for other readers (_netdev, nofail, x-systemd.*
- * ...) is ignored; an unknown option is an error. 0, or -errno with *error set as above. */
+ * must be set before. What fstab lines carry for other readers (_netdev, x-systemd.* ...) is
+ * ignored; an unknown option is an error, unless is_sloppy. 0, or -errno with *error set as above. */
 int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char **error);
 
 /* Appends the lines of --help that belong to -o. */

@@ -89,6 +89,11 @@ static void test_options_go_to_their_part(void **state)
     assert_int_equal(o.mount_timeout_ms, 1000);
     mountd_options_fini(&o);
 
+    accept(&o, "zkfs a /mnt -o keep_trying");
+    assert_true(o.nofail);
+    assert_int_equal(o.mount_timeout_ms, 1000);
+    mountd_options_fini(&o);
+
     accept(&o, "zkfs a /mnt -o nofail,fail");
     assert_false(o.nofail);
     assert_int_equal(o.mount_timeout_ms, 30000);
@@ -145,7 +150,7 @@ static void test_as_a_mount_helper(void **state)
 {
     (void)state;
     struct mountd_options o;
-    accept(&o, "/sbin/mount.zkfs a /mnt -sv -n -t fuse.zkfs -N /proc/7/ns/mnt -o rw,noatime");
+    accept(&o, "/sbin/mount.zkfs a /mnt -sv -n -t fuse.zkfs -o rw,noatime");
     assert_string_equal(o.mountpoint, "/mnt");
     assert_non_null(strstr(o.fs.mount_options, "noatime"));
     assert_false(o.fake);
@@ -157,6 +162,15 @@ static void test_as_a_mount_helper(void **state)
     assert_false(o.foreground);
     mountd_options_fini(&o);
 
+    accept(&o, "mount.zkfs a /mnt -s -o bogus,ro");
+    assert_true(o.fs.ro);
+    mountd_options_fini(&o);
+
+    refuse("mount.zkfs a /mnt -o bogus", "unknown option: bogus");
+    refuse("mount.zkfs a /mnt -s -o umask=9", "umask=9: expected");
+    refuse("mount.zkfs a /mnt -s -o nosymfollow", "unsupported option: nosymfollow");
+    refuse("mount.zkfs a /mnt -o lazytime", "unsupported option: lazytime");
+    refuse("mount.zkfs a /mnt -N /proc/7/ns/mnt", "-N: cannot mount in another namespace");
     refuse("mount.zkfs a /mnt -x", "unknown option: -x");
     refuse("zkfs a /mnt -s", "unknown option: -s");
 }
