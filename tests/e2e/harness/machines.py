@@ -13,6 +13,7 @@ from .namespaces import LET_GO_OF_MOUNTS
 # The little of /etc that programs want.
 KEPT = "alternatives fuse.conf group ld.so.cache nsswitch.conf ssl"
 USERS = "root:x:0:0::/root:/bin/bash\nzkserver:x:990:990::/var/lib/zkserver:/usr/sbin/nologin\n"
+USERS += "nobody:x:65534:65534::/:/usr/sbin/nologin\n"
 
 BOOT = f"""
 {LET_GO_OF_MOUNTS}

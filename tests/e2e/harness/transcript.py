@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Plays what a page shows of a terminal (pages.py). Numbers and dates may be others, `...` stands
-for any lines."""
+for any lines, or within a line for any text."""
 import contextlib
 import os
 import re
@@ -13,11 +13,12 @@ from .waiting import TIMEOUT, wait_for
 JOB_ENDED = re.compile(r"\[\d+\][-+ ]  ?[A-Z].*\n")  # the shell tells of it whenever it comes to it
 DATE_WORD = r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b"
 # What only reads is asked again until it shows the expected: people are slower than a shell.
-READS = ("cat ", "curl ", "printf srvr", "ls ", "zkserver status", "zkserver verify")
+READS = ("cat ", "curl ", "grep ", "printf srvr", "ls ", "zkserver status", "zkserver verify")
 
 
 def _pattern(line):
     text = re.sub(r"\d[\da-fx]*", r"[\\da-fx]+", re.escape(line.rstrip()))
+    text = text.replace(re.escape("..."), ".*")
     return re.compile(re.sub(DATE_WORD, r"\\w+", text) + r"\s*")
 
 
