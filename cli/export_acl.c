@@ -196,9 +196,11 @@ void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, stru
     struct metadata after = export_acl_find_metadata(new);
     struct metadata both = { .state = METADATA_VALID };
     if (before.state == METADATA_VALID && after.state == METADATA_VALID &&
-        before.uid == after.uid && before.gid == after.gid && before.is_link == after.is_link) {
+        before.uid == after.uid && before.gid == after.gid &&
+        metadata_has_same_type(&before, &after)) {
         both = before;
         both.mode &= after.mode;
+        both.implies_search = before.implies_search && after.implies_search;
     }
     char id[METADATA_TEXT_SIZE];
     metadata_format(&both, id);

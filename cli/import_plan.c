@@ -312,14 +312,14 @@ static bool has_metadata(struct vec acl)
     return export_acl_find_metadata(acl).state != METADATA_NONE;
 }
 
-/* With -acl, a finished znode keeps its permissions. It also keeps its mode if the source has none, unless it is a link. */
+/* With -acl, a finished znode keeps its permissions. It also keeps its mode if the source has none, unless it has a type. */
 static struct vec wanted_acl_of_existing(struct planner *p, const struct export_znode *source,
                                          struct vec old)
 {
     if (p->options->acl.count == 0 || p->top->mark != IMPORT_MARK_NONE) {
         return wanted_acl(p, source);
     }
-    if (!has_metadata(source->acl) && !export_acl_find_metadata(old).is_link) {
+    if (!has_metadata(source->acl) && export_acl_find_metadata(old).type == METADATA_PLAIN) {
         return old;
     }
     return combine(p, old, source->acl);

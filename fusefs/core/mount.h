@@ -106,7 +106,7 @@ struct op {
     off_t offset;
     /* The mode of a new file; FUSE_SET_ATTR_, RENAME_, XATTR_, LOCK_ or _OK bits; OP_SETLK: it may wait. */
     unsigned flags;
-    struct stat attr;             /* OP_SETATTR */
+    struct stat attr;             /* OP_SETATTR; OP_MKNOD: st_rdev */
     struct flock range;           /* OP_GETLK, OP_SETLK */
     struct fuse_pollhandle *poll; /* OP_POLL: the core takes ownership; may be NULL */
     uint64_t poll_id;             /* OP_POLL: the kernel's number for that */

@@ -72,7 +72,7 @@ static void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to
 
 static void on_mknod(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode, dev_t rdev)
 {
-    STEP(OP_MKNOD, NULL, .ino = dir, .name = name, .flags = mode);
+    STEP(OP_MKNOD, NULL, .ino = dir, .name = name, .flags = mode, .attr.st_rdev = rdev);
 }
 
 static void on_mkdir(fuse_req_t req, fuse_ino_t dir, const char *name, mode_t mode)

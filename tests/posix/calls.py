@@ -851,23 +851,32 @@ def _(d):
     os.link(make(d / "f"), d / "g")
 
 
-@refused("mkfifo", "EPERM", "a znode is data or a directory")
+@needs_posix("EPERM")
+@works("mkfifo", "what is written to it can be read on the same host")
 def _(d):
     os.mkfifo(d / "fifo")
+    with open(d / "fifo", "r+b", buffering=0) as fifo:
+        fifo.write(b"x")
+        assert fifo.read(1) == b"x" and (d / "fifo").is_fifo()
 
 
-@refused("mknod", "EPERM", "of a device")
+@needs_posix("EPERM")
+@works("mknod", "of a device, by root: stat shows its numbers")
 def _(d):
     os.mknod(d / "null", 0o666 | stat.S_IFCHR, os.makedev(1, 3))
+    assert (d / "null").is_char_device() and (d / "null").stat().st_rdev == os.makedev(1, 3)
 
 
-@refused("bind", "EPERM", "a socket")
+@needs_posix("EPERM")
+@works("bind", "a socket, to which programs of the same host connect")
 def _(d):
     here = os.open(".", os.O_RDONLY)
     os.chdir(d)  # a socket's path is short
     try:
-        with socket.socket(socket.AF_UNIX) as sock:
+        with socket.socket(socket.AF_UNIX) as sock, socket.socket(socket.AF_UNIX) as peer:
             sock.bind("s")
+            sock.listen()
+            peer.connect("s")
     finally:
         os.fchdir(here)
         os.close(here)

@@ -56,7 +56,7 @@ static void check_znode(const struct entry *e)
 
 void modes_begin(void)
 {
-    const struct metadata link = { .state = METADATA_VALID, .is_link = true, .mode = 0777 };
+    const struct metadata link = { .state = METADATA_VALID, .type = METADATA_LINK, .mode = 0777 };
     const char *const files[] = { shared_path, file_path, edited_path };
     char value[VALUE_BYTES + 1];
     ensemble_observe(check_znode);
@@ -329,12 +329,12 @@ static void check_name(void *arg, const char *name)
     struct fuse_attr attr = { 0 };
     int rc = call_stat(path, &attr);
     if (rc || (attr.mode & 07777) != m->mode || attr.uid != m->uid ||
-        S_ISLNK(attr.mode) != m->is_link) {
+        S_ISLNK(attr.mode) != (m->type == METADATA_LINK)) {
         timeline_fail("machine %d shows %s with mode %o and uid %u instead of %o and %u: %d",
                       machine_index(), path, attr.mode, attr.uid, m->mode, m->uid, rc);
     }
     char target[2 * VALUE_BYTES] = "";
-    if (m->is_link &&
+    if (m->type == METADATA_LINK &&
         (call_readlink(path, target, sizeof(target) - 1) < 0 || strcmp(target, e->data) != 0)) {
         timeline_fail("machine %d shows \"%s\" as the target of %s instead of \"%s\"",
                       machine_index(), target, path, e->data);

@@ -26,7 +26,7 @@ static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since
 
 bool replacers_may_apply(const struct core *core, const struct inode *inode)
 {
-    return inode && inode->kind == INODE_FILE && !inode_is_link(inode) && inode->stat_known &&
+    return inode && inode->kind == INODE_FILE && !inode_is_special(inode) && inode->stat_known &&
            !inode->dead && (stat_is_ephemeral(&inode->stat) || !handle_has_writer(inode, 0)) &&
            core->session.is_connected;
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include <fuse_lowlevel.h>
 
@@ -105,6 +106,9 @@ static void fill_znode(const struct core *core, const struct inode *inode, struc
     }
     if (inode_is_link(inode)) {
         out->st_mode = S_IFLNK | 0777;
+    } else if (inode_is_special(inode)) {
+        out->st_mode = posix_file_type(&shown) | shown.mode;
+        out->st_rdev = makedev(metadata_major(&shown), metadata_minor(&shown));
     } else if (core->compat->is_shown_read_only(inode)) {
         out->st_mode = S_IFREG | 0400;
     } else {

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
@@ -15,6 +16,16 @@
 
 static const struct metadata none = { .state = METADATA_NONE };
 
+static const mode_t file_types[METADATA_TYPE_COUNT] = {
+    [METADATA_PLAIN] = S_IFREG,   [METADATA_LINK] = S_IFLNK, [METADATA_FIFO] = S_IFIFO,
+    [METADATA_SOCKET] = S_IFSOCK, [METADATA_CHAR] = S_IFCHR, [METADATA_BLOCK] = S_IFBLK,
+};
+
+mode_t posix_file_type(const struct metadata *m)
+{
+    return file_types[m->type];
+}
+
 struct metadata posix_effective(const struct core *core, struct metadata stored, bool is_dir)
 {
     const struct fusefs_options *o = core->options;
@@ -24,9 +35,18 @@ struct metadata posix_effective(const struct core *core, struct metadata stored,
                                   .uid = (uint32_t)o->uid,
                                   .gid = (uint32_t)o->gid };
     }
-    if (stored.state != METADATA_VALID || (is_dir && stored.is_link)) {
-        return (struct metadata){ .state = METADATA_VALID, .is_link = stored.is_link && !is_dir };
+    if (is_dir && stored.type != METADATA_PLAIN) {
+        return (struct metadata){ .state = METADATA_VALID };
     }
+    if (stored.state != METADATA_VALID) {
+        return (struct metadata){ .state = METADATA_VALID,
+                                  .type = stored.type,
+                                  .device = stored.device };
+    }
+    if (is_dir && stored.implies_search) {
+        stored.mode |= (stored.mode & 0444) >> 2;
+    }
+    stored.implies_search = false;
     return stored;
 }
 
@@ -63,6 +83,16 @@ void posix_note_ignored(struct core *core, const char *path, const char *name, u
     free(whole);
 }
 
+static uint8_t type_of_new(const struct op *op)
+{
+    for (int type = 0; op->kind == OP_MKNOD && type < METADATA_TYPE_COUNT; type++) {
+        if (file_types[type] == (op->flags & S_IFMT)) {
+            return (uint8_t)type;
+        }
+    }
+    return op->kind == OP_SYMLINK ? METADATA_LINK : METADATA_PLAIN;
+}
+
 struct metadata posix_for_new(struct core *core, const struct op *op, const struct inode *dir)
 {
     if (!core->options->posix) {
@@ -73,11 +103,15 @@ struct metadata posix_for_new(struct core *core, const struct op *op, const stru
     bool inherits = parent.mode & S_ISGID;
     unsigned mode = op->kind == OP_SYMLINK ? 0777 : op->flags & 07777;
     mode |= inherits && op->kind == OP_MKDIR ? S_ISGID : 0;
-    return (struct metadata){ .state = METADATA_VALID,
-                              .is_link = op->kind == OP_SYMLINK,
-                              .mode = (uint16_t)mode,
-                              .uid = op->uid,
-                              .gid = inherits ? parent.gid : op->gid };
+    struct metadata m = { .state = METADATA_VALID,
+                          .type = type_of_new(op),
+                          .mode = (uint16_t)mode,
+                          .uid = op->uid,
+                          .gid = inherits ? parent.gid : op->gid };
+    if (metadata_is_device(&m)) {
+        m.device = major(op->attr.st_rdev) << METADATA_MINOR_BITS | minor(op->attr.st_rdev);
+    }
+    return m;
 }
 
 /* Whether the mode lets the caller open the file, whatever its supplementary groups. */

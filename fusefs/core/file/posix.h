@@ -21,6 +21,9 @@ struct metadata posix_effective(const struct core *core, struct metadata stored,
 /* Returns that of a znode or in-memory file. Without the option it is always the default. */
 struct metadata posix_shown(const struct core *core, const struct inode *inode);
 
+/* Returns the S_IFMT bits of a znode that is no directory. */
+mode_t posix_file_type(const struct metadata *m);
+
 /* Whether two files with this stored metadata look the same on this mount. */
 bool posix_is_equivalent(const struct core *core, struct metadata a, struct metadata b);
 

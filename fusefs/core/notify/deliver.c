@@ -32,11 +32,12 @@ static bool is_reported_as_move(const struct core *core, const struct fs_notific
     bool is_file = inode_is_znode(n->inode) && n->inode->kind != INODE_DIR;
     bool is_new = n->type == NOTIFICATION_CREATED || n->type == NOTIFICATION_DATA;
     bool is_always = core->options->announce == FUSEFS_ANNOUNCE_MOVED_TO;
-    /* Only a rename changes the target of a link. */
+    /* Only a rename changes the target of a link. The helper may lack the right to create a device node. */
+    bool is_node = inode_is_special(n->inode) && !inode_is_link(n->inode);
     bool is_renamed = n->type == NOTIFICATION_DATA
-                          ? renames_is_moved_in(n->inode) || inode_is_link(n->inode)
+                          ? renames_is_moved_in(n->inode) || inode_is_special(n->inode)
                           : n->inode->notify.is_replacement;
-    return is_file && is_new && (is_always || is_renamed);
+    return is_file && is_new && (is_always || is_renamed || is_node);
 }
 
 /* Fills in the notification's task. From here on a further change of its inode gets a notification of its own. */
@@ -183,7 +184,7 @@ static void raise_event(struct core *core, struct fs_notification *n)
         then(core, n, on_too_deep);
         return;
     }
-    if (n->task.is_move && n->type == NOTIFICATION_DATA && !inode_is_link(n->inode)) {
+    if (n->task.is_move && n->type == NOTIFICATION_DATA && !inode_is_special(n->inode)) {
         /* Who watches the file itself is to hear of its new bytes, and to go on. */
         action_add(core,
                    &(struct action){ .kind = ACTION_RAISE,

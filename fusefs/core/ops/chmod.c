@@ -48,7 +48,7 @@ static struct metadata changed(struct metadata m, const struct op *op, bool is_d
     if ((op->flags & (FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID)) && !is_dir) {
         m.mode &= (uint16_t) ~(S_ISUID | (m.mode & S_IXGRP ? S_ISGID : 0));
     }
-    if ((op->flags & FUSE_SET_ATTR_MODE) && !m.is_link) {
+    if ((op->flags & FUSE_SET_ATTR_MODE) && m.type != METADATA_LINK) {
         m.mode = op->attr.st_mode & 07777;
     }
     m.uid = op->flags & FUSE_SET_ATTR_UID ? op->attr.st_uid : m.uid;
@@ -195,6 +195,15 @@ static void on_stored(void *arg, int err)
     notify_mounts(c);
 }
 
+/* Another client's znode is shown as a file while it has no children, like a service without instances. Whoever changes only
+ * its owner, or the mode of an empty one, does not mean to take the x bits from the directory that it may become. */
+static bool may_be_parent(const struct metadata *stored, const struct op *op,
+                          const struct Stat *stat)
+{
+    bool is_foreign = stored->state == METADATA_NONE || stored->implies_search;
+    return is_foreign && (!(op->flags & FUSE_SET_ATTR_MODE) || stat->dataLength == 0);
+}
+
 static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *out)
 {
     struct chmod *c = arg;
@@ -204,7 +213,11 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
     bool is_dir = c->inode->kind == INODE_DIR;
     const struct metadata stored = acl_metadata(now->acl);
     c->wanted = changed(posix_effective(c->core, stored, is_dir), &c->deferred->op, is_dir);
-    c->wanted.is_link = !is_dir && c->inode->metadata.stored.is_link;
+    if (!is_dir) {
+        c->wanted.type = c->inode->metadata.stored.type;
+        c->wanted.device = c->inode->metadata.stored.device;
+        c->wanted.implies_search = may_be_parent(&stored, &c->deferred->op, now->stat);
+    }
     if (!c->has_changed && !metadata_is_equal(&stored, &c->wanted)) {
         c->has_changed = true;
         c->inode->metadata.unannounced++;

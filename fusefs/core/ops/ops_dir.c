@@ -54,20 +54,8 @@ static void make_file(struct request *r, const struct op *op, struct inode *dir,
     }
 }
 
-void ops_mknod(struct request *r, const struct op *op)
-{
-    if (!S_ISREG(op->flags)) {
-        reply_err(r, EPERM);
-        return;
-    }
-    struct inode *dir = begin_change(r, op, EEXIST);
-    if (dir) {
-        make_file(r, op, dir, true);
-    }
-}
-
-/* A link is never kept in memory, whatever its name. */
-void ops_symlink(struct request *r, const struct op *op)
+/* A special file is never kept in memory, whatever its name. */
+static void make_special(struct request *r, const struct op *op)
 {
     if (!r->core->options->posix) {
         reply_err(r, EPERM);
@@ -79,6 +67,23 @@ void ops_symlink(struct request *r, const struct op *op)
         reply_err(r, EPERM);
     } else if (dir) {
         make_node(r, op, dir, INODE_FILE, true);
+    }
+}
+
+void ops_symlink(struct request *r, const struct op *op)
+{
+    make_special(r, op);
+}
+
+void ops_mknod(struct request *r, const struct op *op)
+{
+    if (!S_ISREG(op->flags)) {
+        make_special(r, op);
+        return;
+    }
+    struct inode *dir = begin_change(r, op, EEXIST);
+    if (dir) {
+        make_file(r, op, dir, true);
     }
 }
 

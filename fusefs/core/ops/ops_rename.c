@@ -181,7 +181,7 @@ static bool is_denied(const struct inode *dir, int perm)
 static bool stays_in_memory(const struct rename *n)
 {
     bool is_name = memfile_is(n->to) || (!n->to_exists && scratch_is_name(n->r.core, n->to_name));
-    if (!is_name || n->is_dir || inode_is_link(n->from) || (n->flags & RENAME_EXCHANGE) ||
+    if (!is_name || n->is_dir || inode_is_special(n->from) || (n->flags & RENAME_EXCHANGE) ||
         n->to_was_hidden || is_denied(n->to_dir, ZOO_PERM_CREATE)) {
         return false;
     }

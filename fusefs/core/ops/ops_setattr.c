@@ -249,7 +249,7 @@ static int setattr_at_once(struct core *core, struct inode *inode, struct handle
     if (to_set & unstorable & FUSE_SET_ATTR_MODE) {
         posix_note_ignored(core, inode->path, NULL, op->attr.st_mode);
     }
-    if (inode_is_link(inode)) {
+    if (inode_is_special(inode)) {
         return set_times(core, inode, &op->attr, to_set); /* a setData would look like a rename */
     }
     if (memfile_is(inode)) {

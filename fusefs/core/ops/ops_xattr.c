@@ -308,7 +308,9 @@ void ops_listxattr(struct request *r, const struct op *op)
         return;
     }
     struct buf names = BUF_EMPTY;
-    for (int i = 0; bearer_of(inode) && !memfile_is(inode) && i < ATTRIBUTE_COUNT; i++) {
+    /* Linux lets nobody read the user.* attributes of a special file, and copies fail on one that lists any. */
+    bool has_attributes = bearer_of(inode) && !memfile_is(inode) && !inode_is_special(inode);
+    for (int i = 0; has_attributes && i < ATTRIBUTE_COUNT; i++) {
         buf_append_str(&names, prefix);
         buf_append(&names, attributes[i], strlen(attributes[i]) + 1);
     }

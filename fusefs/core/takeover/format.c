@@ -133,6 +133,20 @@ static void format_memfile(struct record *r, struct memfile *s)
     FIELD(s->made_ms);
 }
 
+/* is_link: all that a state without these fields says of the type. */
+static void format_type(struct record *r, struct metadata *m, bool is_link)
+{
+    FIELD(m->type);
+    FIELD(m->device);
+    FIELD(m->implies_search);
+    if (is_link) {
+        m->type = METADATA_LINK;
+    }
+    if (m->type >= METADATA_TYPE_COUNT) {
+        *m = (struct metadata){ .state = METADATA_INVALID };
+    }
+}
+
 void format_node(struct record *r, struct inode *inode)
 {
     FIELD(inode->st_ino);
@@ -150,7 +164,7 @@ void format_node(struct record *r, struct inode *inode)
     FIELD(inode->notify.poll_state);
     FIELD(inode->local.leaving_session_id);
     FIELD(inode->metadata.stored.state);
-    FIELD(inode->metadata.stored.is_link);
+    bool is_link = record_number(r, inode->metadata.stored.type == METADATA_LINK);
     FIELD(inode->metadata.stored.mode);
     FIELD(inode->metadata.stored.uid);
     FIELD(inode->metadata.stored.gid);
@@ -172,6 +186,7 @@ void format_node(struct record *r, struct inode *inode)
     if (inode->memfile) {
         FIELD(inode->memfile->write_error);
     }
+    format_type(r, &inode->metadata.stored, is_link);
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

@@ -142,6 +142,7 @@ static struct inode *replace(struct cache *c, struct inode *inode)
     struct inode *next = inode_add(&c->table, dir, inode->path, INODE_UNKNOWN);
     next->notify.announce = true;
     next->metadata = inode->metadata;
+    next->metadata.kernel = KERNEL_MODE_CURRENT; /* the kernel has no mode of it yet */
     return next;
 }
 
@@ -172,14 +173,18 @@ static bool changes_type(const struct inode *inode, const struct Stat *stat)
 {
     const struct inode_metadata *m = &inode->metadata;
     return inode->kind == INODE_FILE && is_acl_of(&m->next, stat) &&
-           m->next.metadata.is_link != m->stored.is_link;
+           !metadata_has_same_type(&m->next.metadata, &m->stored);
 }
 
 /* Applies the expected ACL if it belongs to the inode's Stat. Otherwise, metadata that is outdated becomes unknown. */
 static void apply_acl(struct inode *inode, bool is_outdated)
 {
     struct inode_metadata *m = &inode->metadata;
-    struct metadata now = { .is_link = inode_is_link(inode) };
+    struct metadata now = { .state = METADATA_UNKNOWN };
+    if (inode_is_special(inode)) {
+        now.type = m->stored.type;
+        now.device = m->stored.device;
+    }
     if (is_acl_of(&m->next, &inode->stat) || m->next.is_refused) {
         now = m->next.is_refused ? now : m->next.metadata;
         inode->perms = m->next.perms;

@@ -263,7 +263,13 @@ static inline bool inode_is_open(const struct inode *inode)
 /* A symbolic link is an INODE_FILE whose bytes are its target. */
 static inline bool inode_is_link(const struct inode *inode)
 {
-    return inode->kind == INODE_FILE && inode->metadata.stored.is_link;
+    return inode->kind == INODE_FILE && inode->metadata.stored.type == METADATA_LINK;
+}
+
+/* Whether it is a symbolic link, fifo, socket or device node. The kernel opens none of these through the mount. */
+static inline bool inode_is_special(const struct inode *inode)
+{
+    return inode->kind == INODE_FILE && inode->metadata.stored.type != METADATA_PLAIN;
 }
 
 /* Whether the kernel may still have the size or the pages of an older version. */
