@@ -23,9 +23,8 @@
  *      takeover/  saves and restores the state for a successor
  *
  * tests/lint-arrows reads this table, and the layer comments in struct core. Control passes upwards only through callbacks,
- * such as file/compat_hooks.h. The layers from file/ on are opaque in struct core. Open files and control
- * files are opaque in struct inode too, and allocated only for an inode that has any. A layer's state.h declares the small parts
- * that every inode or handle has.
+ * such as file/compat_hooks.h. The layers from read/ on are opaque in struct core. A layer's part of an inode or a handle is
+ * opaque below that layer, and is allocated only for those that need it.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -37,12 +36,6 @@
 #include "common/list.h"
 #include "client/base/ensemble.h"
 #include "fusefs/core/mount.h"
-#include "fusefs/core/read/background.h"
-#include "fusefs/core/read/readahead.h"
-#include "fusefs/core/read/recheck.h"
-#include "fusefs/core/read/refetch.h"
-#include "fusefs/core/read/tree_watch.h"
-#include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -51,18 +44,25 @@
 #include "client/security.h"
 
 struct ACL_vector;
+struct background;
 struct compat_hooks;
 struct create_run;
 struct deferred_creates;
 struct deferred_unlinks;
 struct eviction;
+struct handle;
 struct helper_view;
 struct invalidations;
 struct lock_table;
 struct lockers;
 struct notification_queue;
+struct readahead;
+struct recheck;
+struct refetch;
 struct renames;
 struct takeover;
+struct tree_watches;
+struct unwatch;
 struct writeback_timer;
 
 enum core_phase {
@@ -105,16 +105,17 @@ struct core {
     struct requests requests;
 
     /* read/ */
-    struct background background;
-    struct refetch refetch;
-    struct tree_watches tree_watches;
-    struct readahead readahead;
-    struct unwatch unwatch;
-    struct recheck recheck;
+    struct background *background;
+    struct refetch *refetch;
+    struct tree_watches *tree_watches;
+    struct readahead *readahead;
+    struct unwatch *unwatch;
+    struct recheck *recheck;
     uint64_t logged_metadata[64]; /* hashes of znodes whose invalid metadata was logged */
 
     /* file/ */
     const struct compat_hooks *compat;
+    void (*free_handle_parts)(struct handle *h); /* those of the layers above */
     struct htable files; /* struct handle by fh, until it is freed */
     uint64_t last_fh;    /* of files and directories */
     struct deferred_creates *creates;

@@ -13,6 +13,7 @@
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/compat/compat.h"
 #include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
@@ -32,7 +33,9 @@
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/background.h"
+#include "fusefs/core/read/inode_fetch.h"
 #include "fusefs/core/read/perms.h"
+#include "fusefs/core/read/readahead.h"
 #include "fusefs/core/read/recheck.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
@@ -47,10 +50,34 @@
 /* Values that are kept for readers; a value that is open is not counted. */
 #define VALUE_BYTES_MAX ((size_t)64 << 20)
 
+static void free_inode_parts(struct inode_table *t, struct inode *inode)
+{
+    struct core *core = list_entry(t, struct core, cache.table);
+    background_cancel(core, inode);
+    inode_fetch_free(inode);
+    readahead_free_part(inode);
+    free(inode->pages);
+    free(inode->last_reader);
+    free(inode->made);
+}
+
+static void free_handle_parts(struct handle *h)
+{
+    page_cache_free_part(h);
+    poll_free_part(h);
+    free(h->made);
+}
+
 struct core *mount_new(const struct mount_setup *setup)
 {
     struct core *core = xcalloc(1, sizeof(*core));
     const char *chroot = strchr(setup->options->hosts, '/');
+    core->background = xcalloc(1, sizeof(*core->background));
+    core->refetch = xcalloc(1, sizeof(*core->refetch));
+    core->tree_watches = xcalloc(1, sizeof(*core->tree_watches));
+    core->readahead = xcalloc(1, sizeof(*core->readahead));
+    core->unwatch = xcalloc(1, sizeof(*core->unwatch));
+    core->recheck = xcalloc(1, sizeof(*core->recheck));
     core->creates = xcalloc(1, sizeof(*core->creates));
     core->writeback = xcalloc(1, sizeof(*core->writeback));
     core->unlinks = xcalloc(1, sizeof(*core->unlinks));
@@ -76,14 +103,16 @@ struct core *mount_new(const struct mount_setup *setup)
     core->cache.dir_patterns = setup->options->dirs;
     core->cache.is_running = handle_is_running;
     core->cache.table.free_memfile = memfile_free;
+    core->cache.table.free_parts = free_inode_parts;
+    core->free_handle_parts = free_handle_parts;
     core->cache.table.root_hash = st_ino_walk(0, chroot ? chroot : "/");
 
     requests_init(&core->requests);
-    background_init(&core->background, setup->window ? setup->window : MOUNT_WINDOW);
-    refetch_init(&core->refetch);
-    tree_watches_init(&core->tree_watches);
-    readahead_init(&core->readahead);
-    unwatch_init(&core->unwatch);
+    background_init(core->background, setup->window ? setup->window : MOUNT_WINDOW);
+    refetch_init(core->refetch);
+    tree_watches_init(core->tree_watches);
+    readahead_init(core->readahead);
+    unwatch_init(core->unwatch);
     deferred_creates_init(core->creates);
     deferred_unlinks_init(core->unlinks);
     list_init(&core->appenders);
@@ -103,11 +132,17 @@ struct core *mount_new(const struct mount_setup *setup)
 void mount_free(struct core *core)
 {
     deferred_unlinks_fini(core->unlinks);
-    unwatch_fini(&core->unwatch);
+    unwatch_fini(core->unwatch);
     cache_fini(&core->cache);
     lockers_fini(core->lockers);
     htable_fini(&core->files);
     htable_fini(&core->dirs_by_fh);
+    free(core->background);
+    free(core->refetch);
+    free(core->tree_watches);
+    free(core->readahead);
+    free(core->unwatch);
+    free(core->recheck);
     free(core->creates);
     free(core->writeback);
     free(core->unlinks);

@@ -18,7 +18,9 @@
 
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
 
 enum { NO_REPLY = -1, THREAD = 4711 };

@@ -27,7 +27,7 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     struct taking_back *t = arg;
     struct inode *inode = t->inode;
     int err = errno_from_zk(result->rc);
-    inode->local.deleting--;
+    inode_need_local(inode)->deleting--;
     if (!err && !inode->dead) {
         if (inode->parent->dir.listing) {
             listing_remove(&inode->parent->dir.listing, inode_name(inode));
@@ -61,7 +61,7 @@ bool acl_first_may_apply(const struct core *core, const struct inode *inode,
 bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *acl, pid_t maker,
                    int64_t started_ms)
 {
-    if (started_ms < 0 || inode->parent->local.changed_ms < started_ms) {
+    if (started_ms < 0 || inode_local(inode->parent)->changed_ms < started_ms) {
         return false;
     }
     struct taking_back *t = request_keep(r, sizeof(*t), REQUEST_CHANGES);
@@ -69,7 +69,7 @@ bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *ac
         t->inode = inode_ref(inode);
         t->acl = acl_take(acl);
         t->maker = maker;
-        inode->local.deleting++;
+        inode_need_local(inode)->deleting++;
         zk_request_delete(t->r.core, inode->path, 0, &t->r, on_deleted, t);
     }
     return true;

@@ -268,7 +268,7 @@ static void on_refused(struct deferred_unlink *a, int rc)
     struct inode *dir = find_dir(a);
     if (dir && watch_is_armed(dir->watch) && !core_find_path(core, a->path)) {
         struct inode *inode = inode_add(&core->cache.table, dir, a->path, INODE_UNKNOWN);
-        inode->notify.announce = true;
+        inode->unreported.create = true;
         refetch_listed(core, inode);
     }
     end_unlink(a);

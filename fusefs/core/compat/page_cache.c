@@ -2,10 +2,12 @@
 #include "fusefs/core/compat/page_cache.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
@@ -25,14 +27,14 @@ enum { NS_PER_MS = 1000000 };
 
 bool page_cache_is_stale(const struct handle *h)
 {
-    return h->cached.is_cached && h->value && h->value->mzxid != h->node->stat.mzxid;
+    return h->cached && h->value && h->value->mzxid != h->node->stat.mzxid;
 }
 
 /* Whether the reader has read nothing yet. If the kernel had the pages, only the time indicates that. */
 static bool is_unread(const struct handle *h)
 {
-    bool has_read_none = h->cached.had_no_pages && h->inode->pages.reads == h->cached.page_reads;
-    int64_t age_us = h->core->now.us - h->cached.opened_us;
+    bool has_read_none = h->cached->had_no_pages && h->inode->pages->reads == h->cached->page_reads;
+    int64_t age_us = h->core->now.us - h->cached->opened_us;
     return !h->reader.pass.is_outdated && !h->reader.pass.has_read &&
            (age_us < JUST_OPENED_US || (has_read_none && age_us < (int64_t)PASS_OPEN_MS * 1000));
 }
@@ -40,7 +42,7 @@ static bool is_unread(const struct handle *h)
 static bool is_reading_on(const struct handle *h, int64_t now_ms)
 {
     return (h->reader.pass.has_read && !h->reader.pass.is_over) ||
-           now_ms - h->cached.paged_ms < PAGED_MS;
+           now_ms - h->cached->paged_ms < PAGED_MS;
 }
 
 bool page_cache_is_in_pass(const struct handle *h)
@@ -56,7 +58,7 @@ bool page_cache_keeps_size(const struct inode *inode)
     list_for_each (l, &open_files_of(inode)->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
         if (page_cache_is_stale(h) && is_reading_on(h, h->core->now.ms)) {
-            return !inode->pages.size_moved;
+            return !inode->pages->size_moved;
         }
     }
     return false;
@@ -65,8 +67,8 @@ bool page_cache_keeps_size(const struct inode *inode)
 /* Whether a cached reader may get pages of another version. They count as gone once the kernel reads new ones. */
 static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 {
-    bool may_have_pages = inode->pages.mzxid != 0 || inode->pages.invalidations > 0;
-    return may_have_pages && inode->pages.mzxid != mzxid && handle_find(inode, handle_is_cached);
+    bool may_have_pages = inode->pages->mzxid != 0 || inode->pages->invalidations > 0;
+    return may_have_pages && inode->pages->mzxid != mzxid && handle_find(inode, handle_is_cached);
 }
 
 bool page_cache_is_current(const struct inode *inode)
@@ -77,17 +79,30 @@ bool page_cache_is_current(const struct inode *inode)
 
 bool page_cache_may_revert(const struct handle *h)
 {
-    return h->cached.left && h->inode->pages.reads == h->cached.left_reads;
+    return h->cached && h->cached->left && h->inode->pages->reads == h->cached->left_reads;
 }
 
 static bool may_cache(const struct inode *inode, int64_t now_ms)
 {
-    bool is_calm = inode->pages.recently_changed_ms == 0 ||
-                   now_ms - inode->pages.recently_changed_ms > CALM_MS;
+    bool is_calm = inode->previous_change_ms == 0 || now_ms - inode->previous_change_ms > CALM_MS;
     return inode->kind == INODE_FILE && cache_is_watched(inode) &&
            !handle_has_writer(inode, now_ms - CALM_MS) && is_calm &&
            !handle_find(inode, page_cache_is_stale) && !handle_find(inode, page_cache_may_revert) &&
            !handle_find(inode, handle_is_polled) && !inode_has_stale_data(inode);
+}
+
+static struct inode_page_cache *need_pages(struct inode *inode)
+{
+    if (!inode->pages) {
+        inode->pages = xcalloc(1, sizeof(*inode->pages));
+    }
+    return inode->pages;
+}
+
+static void make_cached(struct handle *h)
+{
+    h->cached = xcalloc(1, sizeof(*h->cached));
+    h->inode->open->has_cached = true;
 }
 
 void page_cache_open(struct handle *h, struct fuse_file_info *fi)
@@ -96,17 +111,54 @@ void page_cache_open(struct handle *h, struct fuse_file_info *fi)
     if (!h->core->options->page_cache) {
         return;
     }
-    h->cached.is_cached = may_cache(inode, h->core->now.ms);
-    inode->open->has_cached = open_files_of(inode)->has_cached || h->cached.is_cached;
-    fi->direct_io = !h->cached.is_cached;
-    fi->keep_cache = inode->pages.mzxid == h->value->mzxid && inode->pages.invalidations == 0;
-    h->cached.paged_ms = h->core->now.ms;
-    h->cached.opened_us = h->core->now.us;
-    h->cached.had_no_pages = !fi->keep_cache;
-    h->cached.page_reads = inode->pages.reads;
-    inode->pages.mzxid = fi->keep_cache ? inode->pages.mzxid : 0;
-    inode->pages.invalidations = h->cached.is_cached ? 0 : inode->pages.invalidations;
-    inode->pages.size_moved = inode->pages.size_moved && !h->cached.is_cached;
+    bool is_cached = may_cache(inode, h->core->now.ms);
+    struct inode_page_cache *pages = need_pages(inode);
+    fi->direct_io = !is_cached;
+    fi->keep_cache = pages->mzxid == h->value->mzxid && pages->invalidations == 0;
+    if (!fi->keep_cache) {
+        pages->mzxid = 0;
+    }
+    if (is_cached) {
+        make_cached(h);
+        *h->cached = (struct handle_page_cache){ .opened_us = h->core->now.us,
+                                                 .page_reads = pages->reads,
+                                                 .had_no_pages = !fi->keep_cache,
+                                                 .paged_ms = h->core->now.ms };
+        pages->invalidations = 0;
+        pages->size_moved = false;
+    }
+}
+
+void page_cache_resume(struct handle *h)
+{
+    make_cached(h);
+    need_pages(h->inode)->mzxid = PAGES_UNSURE;
+}
+
+void page_cache_free_part(struct handle *h)
+{
+    if (h->cached) {
+        value_unref(h->cached->left);
+        free(h->cached);
+        h->cached = NULL;
+    }
+}
+
+void page_cache_forget(struct inode *inode)
+{
+    inode->pages->mzxid = 0;
+}
+
+void page_cache_note_write(struct inode *inode)
+{
+    if (inode->pages) {
+        inode->pages->size_moved = true;
+    }
+}
+
+void page_cache_note_new_pages(struct inode *inode)
+{
+    inode->pages->reads++;
 }
 
 int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct handle **out)
@@ -130,7 +182,7 @@ void page_cache_advance_readers(struct inode *inode)
     }
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (page_cache_is_stale(h) && (h->poll.is_polled || handle_is_continued(h))) {
+        if (page_cache_is_stale(h) && (handle_is_polled(h) || handle_is_continued(h))) {
             handle_advance(h);
         }
     }
@@ -140,29 +192,30 @@ void page_cache_advance_readers(struct inode *inode)
 void page_cache_note_read(struct handle *h, off_t offset)
 {
     struct inode *inode = h->inode;
-    bool has_none = inode->pages.mzxid == 0 && (offset == 0 || inode->pages.invalidations > 0);
+    bool has_none = inode->pages->mzxid == 0 && (offset == 0 || inode->pages->invalidations > 0);
     bool is_first = offset == 0 && !handle_find(inode, page_cache_is_stale);
-    h->cached.paged_ms = h->core->now.ms;
-    inode->pages.reads++;
-    if (inode->pages.mzxid != h->value->mzxid) {
-        inode->pages.mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
+    h->cached->paged_ms = h->core->now.ms;
+    h->cached->poll_reports = 0;
+    inode->pages->reads++;
+    if (inode->pages->mzxid != h->value->mzxid) {
+        inode->pages->mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
     }
 }
 
 bool page_cache_revert(struct handle *h, off_t offset)
 {
     bool has_missed = page_cache_may_revert(h);
-    if (!h->cached.left || (offset == 0 && has_missed)) {
+    if (!h->cached->left || (offset == 0 && has_missed)) {
         return false;
     }
     if (has_missed) {
         value_unref(h->value);
-        h->value = h->cached.left;
+        h->value = h->cached->left;
         h->reader.pass = (struct pass){ .has_read = true };
     } else {
-        value_unref(h->cached.left);
+        value_unref(h->cached->left);
     }
-    h->cached.left = NULL;
+    h->cached->left = NULL;
     return has_missed;
 }
 
@@ -171,7 +224,7 @@ void page_cache_before_entry(struct core *core, struct inode *inode)
     if (page_cache_keeps_size(inode)) {
         action_inval_attr(core, inode->ino);
     } else {
-        inode->pages.size_mzxid = inode->stat.mzxid;
+        inode->kernel.size_mzxid = inode->stat.mzxid;
     }
 }
 
@@ -179,7 +232,7 @@ void page_cache_before_entry(struct core *core, struct inode *inode)
 
 bool page_cache_needs_offset(const struct inode *inode, const struct handle *h)
 {
-    return handle_find(inode, handle_is_old) || (h && h->cached.left);
+    return handle_find(inode, handle_is_old) || (h && h->cached && h->cached->left);
 }
 
 /* Returns the handle that this thread's fstat may refer to: its own newest, or else a stale one. */
@@ -191,7 +244,9 @@ static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
         struct handle *h = list_entry(l, struct handle, link);
         if (thread_is_same(h->opener.thread, thread)) {
             own = h;
-            h->cached.paged_ms = 0; /* it is not within a read(2) */
+            if (h->cached) {
+                h->cached->paged_ms = 0; /* it is not within a read(2) */
+            }
         }
         old = handle_is_old(h) ? h : old;
     }
@@ -203,7 +258,7 @@ static bool keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
 {
     struct pass pass = h->reader.pass;
     pass.has_read = pass.has_read || offset > 0;
-    pass.is_outdated = pass.is_outdated || (h->cached.is_cached && !is_unread(h));
+    pass.is_outdated = pass.is_outdated || (h->cached && !is_unread(h));
     return handle_is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
 }
 
@@ -213,10 +268,10 @@ static void leave(struct handle *h)
     if (page_cache_may_revert(h)) {
         return;
     }
-    value_unref(h->cached.left);
-    bool must_read = h->inode->pages.mzxid != h->node->stat.mzxid;
-    h->cached.left = must_read && h->value ? value_ref(h->value) : NULL;
-    h->cached.left_reads = h->inode->pages.reads;
+    value_unref(h->cached->left);
+    bool must_read = h->inode->pages->mzxid != h->node->stat.mzxid;
+    h->cached->left = must_read && h->value ? value_ref(h->value) : NULL;
+    h->cached->left_reads = h->inode->pages->reads;
 }
 
 /* A stale reader is about to read at this offset. Returns true if it continues in its version; otherwise moves it on. */
@@ -247,14 +302,14 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
                                    bool *is_reverted)
 {
     off_t at = where->found < 0 ? 0 : where->found; /* an unknown reader starts over */
-    bool is_reading = h && h->cached.is_cached && !where->only_asks;
+    bool is_reading = h && h->cached && !where->only_asks;
     *is_reverted = is_reading && page_cache_revert(h, at);
     struct handle *own = h ? h : handle_find_changed(inode, where->thread);
     struct handle *subject = own || where->found < 0 ? own : find_for_fstat(inode, where->thread);
     if (!subject || !handle_is_old(subject)) {
         return own;
     }
-    bool has_new_size = inode->pages.size_mzxid == inode->stat.mzxid;
+    bool has_new_size = inode->kernel.size_mzxid == inode->stat.mzxid;
     if (is_reading && is_discarded && !has_new_size) {
         h->reader.pass = (struct pass){ .has_read = true };
         return h;
@@ -270,19 +325,19 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
 static long invalidating_nsec(struct inode *inode, int64_t wanted, long nsec)
 {
     bool is_in_doubt = may_have_other_pages(inode, wanted);
-    if (is_in_doubt && inode->pages.mzxid != 0) {
-        inode->pages.mzxid = 0;
-        inode->pages.invalidations++;
+    if (is_in_doubt && inode->pages->mzxid != 0) {
+        inode->pages->mzxid = 0;
+        inode->pages->invalidations++;
     } else if (!is_in_doubt && !handle_find(inode, handle_is_old)) {
-        inode->pages.invalidations = 0;
+        inode->pages->invalidations = 0;
     }
-    return nsec - nsec % NS_PER_MS + (nsec + inode->pages.invalidations) % NS_PER_MS;
+    return nsec - nsec % NS_PER_MS + (nsec + inode->pages->invalidations) % NS_PER_MS;
 }
 
 double page_cache_getattr(struct core *core, struct inode *inode, struct handle *h,
                           const struct proc_query *where, bool is_discarded, struct stat *out)
 {
-    if (h && h->cached.is_cached) {
+    if (h && h->cached) {
         handle_note_read(h); /* it is about to, from cached pages */
     }
     bool is_reverted;
@@ -291,13 +346,13 @@ double page_cache_getattr(struct core *core, struct inode *inode, struct handle 
     int64_t wanted = is_old ? seen_by->value->mzxid : inode->stat.mzxid;
     double timeout = is_old ? 0 : attr_timeout(core, inode);
     attr_fill(core, inode, seen_by, out);
-    if (h && h->cached.is_cached) {
+    if (h && h->cached) {
         out->st_mtim.tv_nsec = invalidating_nsec(inode, wanted, out->st_mtim.tv_nsec);
     }
     if (is_reverted || (!h && (is_old || page_cache_keeps_size(inode)))) {
         action_inval_attr(core, inode->ino);
     } else if (!is_discarded) {
-        inode->pages.size_mzxid = wanted;
+        inode->kernel.size_mzxid = wanted;
     }
     return timeout;
 }

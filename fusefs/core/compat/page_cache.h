@@ -21,6 +21,29 @@ struct handle;
 struct inode;
 struct proc_query;
 struct stat;
+struct value;
+
+/* The kernel's pages may be of several versions. */
+enum { PAGES_UNSURE = -1 };
+
+/* What the kernel has cached of a file, from its first open for reading on. */
+struct inode_page_cache {
+    int64_t mzxid;          /* version of the pages; 0: none, or PAGES_UNSURE */
+    bool size_moved;        /* a local write has changed the size under a reader */
+    unsigned reads;         /* READ requests for pages so far */
+    unsigned invalidations; /* of wrong pages; 0: all are of one version */
+};
+
+/* Of a cached reader. Its inode has the part above. */
+struct handle_page_cache {
+    int64_t opened_us;     /* monotonic */
+    unsigned page_reads;   /* the inode's count at the open */
+    bool had_no_pages;     /* of this version, at the open */
+    int64_t paged_ms;      /* monotonic time of the open, or of the last READ */
+    struct value *left;    /* counted; the previous version, until the kernel has read new pages */
+    unsigned left_reads;   /* the inode's count when the reader left that version */
+    unsigned poll_reports; /* of the last change, since the last READ; see notify/poll.h */
+};
 
 /* ---- predicates -------------------------------------------------------------------------------------------------------- */
 
@@ -43,6 +66,21 @@ bool page_cache_is_current(const struct inode *inode);
 
 /* Lets a new reader use the page cache if the option and the file allow it, and updates the flags of the reply. */
 void page_cache_open(struct handle *h, struct fuse_file_info *fi);
+
+/* Makes h a cached reader again after a takeover. */
+void page_cache_resume(struct handle *h);
+
+/* Frees h->cached, if there is one. */
+void page_cache_free_part(struct handle *h);
+
+/* Records that the kernel's pages are of no known version. The inode has a struct inode_page_cache. */
+void page_cache_forget(struct inode *inode);
+
+/* Records a local write, which may change the kernel's size. */
+void page_cache_note_write(struct inode *inode);
+
+/* Records that a cached reader gets pages of an in-memory file; see page_cache_revert. */
+void page_cache_note_new_pages(struct inode *inode);
 
 /* With this option O_TRUNC arrives as a SETATTR after the OPEN, because an atomic one would cut cached readers short. Sets *out
  * to the handle that this thread is truncating, or NULL. Returns ESTALE, on which the kernel repeats the open, if the caller

@@ -2,26 +2,38 @@
 #include "fusefs/core/compat/replacers.h"
 
 #include "client/base/ensemble.h"
+#include "common/xalloc.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
+/* The last open for reading. */
+struct inode_last_reader {
+    pid_t thread;
+    int64_t opened_ms;   /* monotonic */
+    int64_t previous_ms; /* of the last open by another thread; 0: none */
+};
+
 void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
 {
-    if (inode->last_reader.thread != thread) {
-        inode->last_reader.previous_ms = inode->last_reader.opened_ms;
+    if (!inode->last_reader) {
+        inode->last_reader = xcalloc(1, sizeof(*inode->last_reader));
     }
-    inode->last_reader.thread = thread;
-    inode->last_reader.opened_ms = now_ms;
+    if (inode->last_reader->thread != thread) {
+        inode->last_reader->previous_ms = inode->last_reader->opened_ms;
+    }
+    inode->last_reader->thread = thread;
+    inode->last_reader->opened_ms = now_ms;
 }
 
 /* Whether the thread may have opened the file for reading since that monotonic time. */
 static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms)
 {
-    return inode->last_reader.thread == thread ||
-           (inode->last_reader.previous_ms > 0 && inode->last_reader.previous_ms >= since_ms);
+    const struct inode_last_reader *last = inode->last_reader;
+    return last &&
+           (last->thread == thread || (last->previous_ms > 0 && last->previous_ms >= since_ms));
 }
 
 bool replacers_may_apply(const struct core *core, const struct inode *inode)

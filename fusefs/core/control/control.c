@@ -10,6 +10,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/stats.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"

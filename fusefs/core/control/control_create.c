@@ -53,7 +53,7 @@ struct gone {
 
 static void gone_free(struct gone *g)
 {
-    g->node->local.leaving_session_id = 0;
+    control_need_state(g->node)->leaving_session_id = 0;
     core_unref(g->core, g->node);
     free(g->path);
     free(g);
@@ -114,7 +114,7 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
         struct gone *g = xmalloc(sizeof(*g));
         *g = (struct gone){ core, inode_ref(node), xstrdup(node->path),
                             node->stat_known ? node->stat.czxid : 0, session_id };
-        node->local.leaving_session_id = session_id;
+        control_need_state(node)->leaving_session_id = session_id;
         gone_check(g);
     }
 }

@@ -48,7 +48,7 @@ static void reply_text(struct request *r, struct inode *inode, const struct hand
         (void)handle_truncate(h, 0);
     }
     poll_mark_seen(h);
-    inode->notify.poll_state = h->poll.seen;
+    inode->open->poll_state = h->reader.seen;
     fi.direct_io = 1;
     fi.noflush =
         !open_is_for_writing(&fi) && !is_lock; /* its close ends the process's fcntl locks */

@@ -203,10 +203,10 @@ static void made_read(struct request *r, struct handle *h, const struct op *op)
         reply_err(r, err);
         return;
     }
-    size_t left = h->value->len - h->made.cursor;
+    size_t left = h->value->len - h->made->cursor;
     size_t count = left < op->size ? left : op->size;
-    reply_bytes(r, h->value->bytes + h->made.cursor, count);
-    h->made.cursor = count > 0 ? h->made.cursor + count : 0; /* after its end it begins again */
+    reply_bytes(r, h->value->bytes + h->made->cursor, count);
+    h->made->cursor = count > 0 ? h->made->cursor + count : 0; /* after its end it begins again */
 }
 
 struct made_write {
@@ -263,7 +263,7 @@ static void write_set(struct made_write *w)
         control_service_restore(h->inode, on_restored, w);
     } else if (err) {
         write_end(w, err);
-    } else if (h->made.session_id != 0 && !core->session.is_connected) {
+    } else if (h->made->session_id != 0 && !core->session.is_connected) {
         /* A setData that waits for a connection might be sent in a new session, to a successor's znode. */
         zk_request_exists(core, h->node->path, 0, on_session_known, w);
     } else {
@@ -353,7 +353,7 @@ static void control_made_release(struct handle *h)
         create->is_closed = true; /* it is made, and let go, all the same */
         control_deferred_start(create, NULL, NULL);
     } else if (!h->writer.sticky_error) {
-        control_let_go(h->core, inode_ref(h->node), h->made.session_id);
+        control_let_go(h->core, inode_ref(h->node), h->made->session_id);
     }
 }
 
@@ -363,18 +363,34 @@ static void made_abandon(struct handle *h)
     control_made_release(h);
 }
 
+static bool made_is_expired(const struct handle *h)
+{
+    int64_t id = h->made->session_id;
+    return id != 0 && (id != h->core->session.id || id == h->core->expired_session_id);
+}
+
+struct handle_made *control_made_part(struct handle *h)
+{
+    if (!h->made) {
+        h->made = xcalloc(1, sizeof(*h->made));
+    }
+    return h->made;
+}
+
 static const struct handle_ops control_made_ops = { .read = made_read,
                                                     .write = made_write,
                                                     .flush = made_flush,
                                                     .release = control_made_release,
-                                                    .abandon = made_abandon };
+                                                    .abandon = made_abandon,
+                                                    .is_expired = made_is_expired };
 
 static struct handle *open_made(struct core *core, struct inode *made, struct fuse_file_info *fi)
 {
     struct handle *h = handle_new(core, made, inode_owner(made), fi->flags, 0);
     h->ops = &control_made_ops;
+    control_made_part(h);
     h->is_text = true;
-    h->poll.seen = made->notify.poll_state = 0; /* what it shows never changes */
+    h->reader.seen = made->open->poll_state = 0; /* what it shows never changes */
     fi->fh = h->fh;
     fi->direct_io = 1;
     fi->nonseekable = 1;
@@ -399,7 +415,7 @@ static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
     core_unref(h->core, h->node);
     h->node = take_node;
     dirty_note(&h->dirty);
-    h->made.session_id = session_id;
+    h->made->session_id = session_id;
     h->value = take_line;
 }
 
@@ -444,7 +460,7 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
     if (first && control_state(first->node)->holders > 0) {
         control_need_state(first->node)->holders++;
         h = open_made(r->core, made, &fi);
-        hold(h, inode_ref(first->node), first->made.session_id, value_ref(first->value));
+        hold(h, inode_ref(first->node), first->made->session_id, value_ref(first->value));
     }
     reply_with_handle(r, h, &fi);
 }

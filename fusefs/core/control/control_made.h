@@ -41,6 +41,15 @@ struct op;
 struct request;
 struct value;
 
+/* Of an open file that stands for the znode which it has created. */
+struct handle_made {
+    int64_t session_id; /* that owns its znode; 0: it is not ephemeral */
+    size_t cursor;      /* bytes of the name that have been read */
+};
+
+/* Returns h->made, which it allocates for a new handle of an INODE_CONTROL_MADE. */
+struct handle_made *control_made_part(struct handle *h);
+
 /* Carries out a CREATE in one of those directories (inode_is_maker), and answers the request. */
 void control_make(struct request *r, const struct op *op, struct inode *maker);
 

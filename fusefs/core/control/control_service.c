@@ -14,6 +14,7 @@
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
+#include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/notify/poll.h"
@@ -121,7 +122,7 @@ static void hold_instead(struct service *s, struct inode *node)
         struct handle *h = list_entry(l, struct handle, link);
         struct inode *lost = h->node;
         h->node = inode_ref(node);
-        h->made.session_id = node->stat.ephemeralOwner;
+        h->made->session_id = node->stat.ephemeralOwner;
         control_need_state(node)->holders++;
         control_let_go(s->core, lost, 0);
     }
@@ -211,7 +212,7 @@ static void check_session(struct service *s)
 {
     const struct handle *h = any_handle(s);
     s->refs++;
-    if (h && s->state == SERVICE_REGISTERED && has_ended(s->core, h->made.session_id)) {
+    if (h && s->state == SERVICE_REGISTERED && has_ended(s->core, h->made->session_id)) {
         note_loss(s, h->node);
     }
     if (any_handle(s) && s->state == SERVICE_LOST && can_create(s->core)) {

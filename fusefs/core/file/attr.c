@@ -149,7 +149,7 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
 double attr_timeout(const struct core *core, const struct inode *inode)
 {
     bool is_settled = cache_is_watched(inode) && open_files_of(inode)->writers == 0 &&
-                      !inode->local.closing && core->compat->are_pages_current(inode) &&
+                      !inode_local(inode)->closing && core->compat->are_pages_current(inode) &&
                       !handle_has_unread_stale(inode) &&
                       !(open_files_of(inode)->has_locked && handle_find(inode, handle_is_locked));
     bool is_complete =
@@ -159,7 +159,7 @@ double attr_timeout(const struct core *core, const struct inode *inode)
 
 bool attr_keeps_names(const struct inode *dir)
 {
-    return dir->notify.pending_deletes == 0;
+    return dir->dir.pending_deletes == 0;
 }
 
 /* A name stays valid as long as its directory's watch, or the node's own, would tell of its end. A
@@ -179,20 +179,20 @@ void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_e
     attr_fill(core, inode, NULL, &out->attr);
     out->attr_timeout = attr_timeout(core, inode);
     if (out->attr_timeout > 0) {
-        inode->pages.size_mzxid = inode->stat.mzxid;
+        inode->kernel.size_mzxid = inode->stat.mzxid;
     }
     out->entry_timeout = entry_timeout(inode);
     if (inode_is_text(inode)) {
         out->attr.st_size = ATTR_TEXT_SIZE; /* never shown, since the timeout is 0 */
     }
     if (inode->nlookup == 0) {
-        inode->kernel_size_min = UINT32_MAX;
+        inode->kernel.size_min = UINT32_MAX;
     }
     inode_note_size(inode, (size_t)out->attr.st_size);
     inode->nlookup++;
     dirty_note(&inode->dirty);
     posix_note_attributes_sent(inode);
-    inode->notify.was_shown = true;
+    inode->kernel.was_shown = true;
     inode->is_helpers = false;
     if (inode->memfile) {
         inode->memfile->shown_ms = core->now.ms;

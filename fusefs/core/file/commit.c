@@ -77,7 +77,7 @@ static int take_written(struct commit *c)
     const struct value *replaced = base || h->writer.any_version ? base : h->value; /* NULL: any */
     size_t at = base && !find_earlier_truncation(h) ? base->len : 0;
     c->truncates = at == 0;
-    if ((base || h->lock.guard) && at + h->writer.buffer.len > handle_limit(h)) {
+    if ((base || handle_guard(h)) && at + h->writer.buffer.len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
     }
     c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->writer.buffer.len;
@@ -115,13 +115,13 @@ static int prepare(struct commit *c)
     free(c->guard);
     c->path = xstrdup(node->path);
     c->write.path = c->path;
-    c->guard = c->handle && c->handle->lock.guard ? xstrdup(c->handle->lock.guard) : NULL;
+    c->guard = c->handle && handle_guard(c->handle) ? xstrdup(handle_guard(c->handle)) : NULL;
     c->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
                                                .version = c->write.change.version,
                                                .mzxid = node->stat_known ? node->stat.mzxid : 0,
                                                .bytes = c->value ? c->value->bytes : NULL,
                                                .len = c->value ? (int)c->value->len : -1 };
-    node->local.writing++;
+    inode_need_local(node)->writing++;
     if (node->kind == INODE_DIR && node->stat.cversion == 0 && c->value) {
         node->dir.is_pinned = true; /* a copy sets a directory's data before it creates children */
     }
@@ -153,11 +153,11 @@ static void learn_written(struct commit *c, const struct Stat *stat)
         v->mzxid = stat->mzxid;
         v->version = stat->version;
     }
-    c->node->local.is_superseded = c->node->dead;
+    inode_need_local(c->node)->is_superseded = c->node->dead;
     if (!c->is_announced) {
         /* Whoever has read it because of the close may have been too early. */
         if (c->requester && c->requester->is_given_up) {
-            c->node->local.read_early = true;
+            inode_need_local(c->node)->read_early = true;
         }
         cache_wrote(&core->cache, c->node, stat, v, core->now.ms);
         handle_outdate_readers(core, c->node);
@@ -195,7 +195,7 @@ static int learn_settled(struct commit *c, const struct zk_write_outcome *outcom
             writer_step(&c->handle->writer, WRITE_ON_REFUSED);
         }
     }
-    node->local.writing--;
+    inode_need_local(node)->writing--;
     if (rc == ZOK) {
         learn_written(c, reply->stat);
     } else if (rc == ZNOAUTH) {
@@ -205,7 +205,7 @@ static int learn_settled(struct commit *c, const struct zk_write_outcome *outcom
     if (!watch_has_data(node->watch)) {
         /* The watch told of somebody else's change. */
         if (rc != ZOK) {
-            node->local.changed_ms = 0;
+            inode_note_remote_write(node);
         }
         refetch_note_own(c->core, node, node);
     }
@@ -249,7 +249,8 @@ static void hand_on(struct handle *h)
 static void commit_end(struct commit *c, int rc)
 {
     struct handle *h = c->handle;
-    if (h && (memfile_is(h->node) || (h->node->notify.deleted_here && list_is_empty(&h->link)))) {
+    if (h &&
+        (memfile_is(h->node) || (inode_is_unlinked_here(h->node) && list_is_empty(&h->link)))) {
         rc = ZOK; /* deleted here meanwhile, it lives on with what was written: orphan.h */
     }
     if (h && rc != ZOK) {
@@ -510,7 +511,7 @@ void commit_log_lost(struct core *core, const struct inode *inode, int err)
 static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
-    h->node->local.closing--;
+    inode_need_local(h->node)->closing--;
     bool is_moot = rc == ZNONODE && writer_is_emptied(&h->writer); /* no bytes are lost */
     if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
@@ -520,7 +521,7 @@ static void on_released(void *arg, int rc)
 static void on_resumed(void *arg, int rc)
 {
     struct handle *h = arg;
-    h->node->local.closing--;
+    inode_need_local(h->node)->closing--;
     if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
         h->writer.sticky_error = EIO;
     }
@@ -549,8 +550,8 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
     if (c->sm.has_turn) {
         h->node->open->is_appending = true;
     }
-    h->node->local.writing++;
-    h->node->local.closing++;
+    inode_need_local(h->node)->writing++;
+    inode_need_local(h->node)->closing++;
     h->commit.in_flight = true;
     zk_write_on_reply(&c->write, &(struct zkc_result){ .rc = ZCONNECTIONLOSS });
 }
@@ -558,7 +559,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
 void commit_release(struct handle *h)
 {
     if (h->writer.state == WRITE_DIRTY && !h->writer.sticky_error) {
-        h->node->local.closing++;
+        inode_need_local(h->node)->closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }
 }

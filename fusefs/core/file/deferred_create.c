@@ -176,8 +176,9 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
         }
         refetch_note_own(core, inode, dir);
     }
-    if (inode->local.read_early && !inode->dead && !handle_find(inode, handle_has_unstored)) {
-        inode->local.read_early = false; /* a local reader may have got only a part */
+    if (inode_local(inode)->read_early && !inode->dead &&
+        !handle_find(inode, handle_has_unstored)) {
+        inode_need_local(inode)->read_early = false; /* a local reader may have got only a part */
         core->cache.on_change(core, CHANGE_DATA, inode);
     }
     free(name);

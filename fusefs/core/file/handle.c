@@ -14,11 +14,16 @@
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/read/refetch.h"
-#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
 /* For so long, a new file's creation time counts as the present. */
 enum { JUST_MS = 1000 };
+
+/* The conditions that a lock sets for I/O through the handle. */
+struct handle_lock {
+    char *guard; /* owned; may be NULL */
+    enum handle_lock_state state;
+};
 
 const struct open_files *open_files_of(const struct inode *inode)
 {
@@ -83,13 +88,13 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     } else if (h->is_writable && (flags & O_TRUNC)) {
         h->writer.any_version = true;
     }
-    h->poll.seen = node->stat.mzxid;
-    if (!inode_is_open(inode)) {
-        inode->notify.poll_state = h->poll.seen;
-    }
+    h->reader.seen = node->stat.mzxid;
     list_init(&h->commit.waiters);
     list_init(&h->writeback.link);
     open_files_ref(inode);
+    if (!inode_is_open(inode)) {
+        inode->open->poll_state = h->reader.seen;
+    }
     inode->opens++;
     list_push_back(&inode->open->handles, &h->link);
     inode->open->writers += h->is_writable;
@@ -178,15 +183,17 @@ void handle_unref(struct handle *h)
     }
     dirty_end(&h->core->cache.table.dirty, DIRTY_FILE, &h->dirty, h->fh);
     htable_remove(&h->core->files, &h->by_fh);
-    action_free_poll(h->core, h->poll.waiter);
+    h->core->free_handle_parts(h);
     h->core->cache.table.freed_bytes +=
         h->writer.buffer.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
     value_unref(h->value);
-    value_unref(h->cached.left);
     open_files_unref(h->inode);
     core_unref(h->core, h->node);
     core_unref(h->core, h->inode);
-    free(h->lock.guard);
+    if (h->lock) {
+        free(h->lock->guard);
+        free(h->lock);
+    }
     write_buffer_fini(&h->writer.buffer);
     free(h);
 }
@@ -237,7 +244,7 @@ static bool holds_elf(const struct handle *h)
 bool handle_is_running(const struct inode *inode)
 {
     if (inode->kind != INODE_FILE || open_files_of(inode)->writers > 0 ||
-        inode->local.writing > 0) {
+        inode_local(inode)->writing > 0) {
         return false;
     }
     return handle_find(inode, holds_elf) != NULL;
@@ -245,12 +252,48 @@ bool handle_is_running(const struct inode *inode)
 
 bool handle_is_polled(const struct handle *h)
 {
-    return h->poll.is_polled;
+    return h->poll != NULL;
+}
+
+static struct handle_lock *need_lock(struct handle *h)
+{
+    if (!h->lock) {
+        h->lock = xcalloc(1, sizeof(*h->lock));
+    }
+    h->inode->open->has_locked = true;
+    return h->lock;
+}
+
+const char *handle_guard(const struct handle *h)
+{
+    return h->lock ? h->lock->guard : NULL;
+}
+
+void handle_set_guard(struct handle *h, char *take_path)
+{
+    struct handle_lock *lock = need_lock(h);
+    free(lock->guard);
+    lock->guard = take_path;
+    if (!take_path) {
+        handle_set_lock_state(h, HANDLE_LOCK_VALID);
+    }
+}
+
+enum handle_lock_state handle_lock_state(const struct handle *h)
+{
+    return h->lock ? h->lock->state : HANDLE_LOCK_VALID;
+}
+
+void handle_set_lock_state(struct handle *h, enum handle_lock_state state)
+{
+    if (handle_lock_state(h) != HANDLE_LOCK_LOST) {
+        need_lock(h)->state = state;
+    }
 }
 
 bool handle_is_locked(const struct handle *h)
 {
-    return h->lock.guard || !handle_is_lock_in_order(h);
+    return handle_guard(h) || !handle_is_lock_in_order(h);
 }
 
 bool handle_is_deleted(const struct handle *h)
@@ -260,10 +303,7 @@ bool handle_is_deleted(const struct handle *h)
 
 bool handle_is_lost(const struct handle *h)
 {
-    const struct core *core = h->core;
-    bool is_expired = h->made.session_id != 0 && (h->made.session_id != core->session.id ||
-                                                  h->made.session_id == core->expired_session_id);
-    return is_expired || h->node->dead;
+    return h->node->dead || (h->ops && h->ops->is_expired && h->ops->is_expired(h));
 }
 
 void handle_reset(struct handle *h)

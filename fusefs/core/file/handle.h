@@ -13,15 +13,17 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "fusefs/core/base/dirty.h"
-#include "fusefs/core/compat/state.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle_read.h"
 #include "fusefs/core/file/handle_write.h"
 #include "fusefs/core/file/opener.h"
-#include "fusefs/core/notify/state.h"
 
 struct core;
 struct handle;
+struct handle_lock;
+struct handle_made;
+struct handle_page_cache;
+struct handle_poll;
 struct inode;
 struct op;
 struct request;
@@ -34,6 +36,7 @@ struct handle_ops {
     void (*flush)(struct request *r, struct handle *h); /* fsync too */
     void (*release)(struct handle *h);                  /* before handle_release */
     void (*abandon)(struct handle *h); /* instead, if the kernel never got the handle */
+    bool (*is_expired)(const struct handle *h); /* the session that owned its znode has ended */
 };
 
 /* The open files of one inode. */
@@ -46,6 +49,7 @@ struct open_files {
     bool has_cached;       /* one reads through the page cache */
     bool has_locked;       /* one has had a lock */
     int64_t settled_mzxid; /* none was an unread stale reader at this version */
+    int64_t poll_state;    /* the state that poll(2) reports, see notify/poll.h */
     bool is_appending;     /* an append is in flight, see commit_sm.h */
     struct list appends;   /* struct commit, queued after it */
 };
@@ -56,18 +60,10 @@ const struct open_files *open_files_of(const struct inode *inode);
 void open_files_ref(struct inode *inode);
 void open_files_unref(struct inode *inode);
 
-/* The conditions that a lock sets for I/O through the handle. */
-struct handle_lock {
-    char *guard;        /* owned; path of the lock's znode; NULL: none is held */
-    bool is_lost;       /* all I/O fails */
-    bool is_doubtful;   /* it may be lost; no I/O until that is known */
-    uint64_t last_seen; /* number of the last lock that its reads have taken into account */
-};
-
-/* Of a control file that stands for the znode which it has created. */
-struct handle_made {
-    int64_t session_id; /* that owns its znode; 0: it is not ephemeral */
-    size_t cursor;      /* bytes of the name that have been read */
+enum handle_lock_state {
+    HANDLE_LOCK_VALID,    /* or there is none */
+    HANDLE_LOCK_DOUBTFUL, /* it may be lost; no I/O until that is known */
+    HANDLE_LOCK_LOST,     /* all I/O fails, for good */
 };
 
 struct handle_writeback {
@@ -92,16 +88,18 @@ struct handle {
     struct value *value; /* counted; the version that is read or changed; NULL: not loaded yet */
     bool is_text;        /* value is generated text, not a version of a znode */
 
-    /* Parts that other modules own. */
+    /* The parts of this layer's other modules. */
     struct opener opener;
     struct handle_reader reader;
     struct handle_writer writer;
     struct handle_commit commit;
     struct handle_writeback writeback;
-    struct handle_page_cache cached;
-    struct handle_poll poll;
-    struct handle_lock lock;
-    struct handle_made made;
+
+    /* Opaque here, and NULL unless the handle needs them. */
+    struct handle_lock *lock;         /* a lock has been held through it */
+    struct handle_page_cache *cached; /* compat/page_cache.h; it reads through the page cache */
+    struct handle_poll *poll;         /* notify/poll.h; it has been polled */
+    struct handle_made *made;         /* control/control_made.h */
 };
 
 /* Returns the handle of a fuse_file_info.fh, marked as dirty; NULL for HANDLE_HELPER_FH. */
@@ -172,10 +170,19 @@ bool handle_is_just_made(const struct handle *h, int64_t now_ms);
 /* Whether a lock is held through it, or was lost. Attributes must not be cached then, so that each read can be refused. */
 bool handle_is_locked(const struct handle *h);
 
+/* Returns the path of the lock's znode, which each of its writes checks; NULL if no lock is held through it. */
+const char *handle_guard(const struct handle *h);
+/* Sets that path. NULL also ends a doubt. */
+void handle_set_guard(struct handle *h, char *take_path);
+
+enum handle_lock_state handle_lock_state(const struct handle *h);
+/* Has no effect once the lock is lost. */
+void handle_set_lock_state(struct handle *h, enum handle_lock_state state);
+
 /* Whether its lock, if any, is neither lost nor in doubt. */
 static inline bool handle_is_lock_in_order(const struct handle *h)
 {
-    return !h->lock.is_lost && !h->lock.is_doubtful;
+    return handle_lock_state(h) == HANDLE_LOCK_VALID;
 }
 
 /* Whether its size, from which lseek(SEEK_END) counts, differs from the stored one. That is so for a stale reader, and for a

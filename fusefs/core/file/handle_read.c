@@ -17,7 +17,7 @@
 
 bool handle_is_cached(const struct handle *h)
 {
-    return h->cached.is_cached;
+    return h->cached != NULL;
 }
 
 bool handle_is_stranded(const struct handle *h)
@@ -88,14 +88,14 @@ bool handle_start_over(struct handle *h)
         return false;
     }
     drop_committed(h);
-    if (!h->cached.is_cached) {
+    if (!h->cached) {
         h->reader.pass.is_over = true;
     }
     if (!can_move_on(h)) {
         return false;
     }
     handle_take_present(h);
-    return h->cached.is_cached;
+    return handle_is_cached(h);
 }
 
 void handle_outdate_readers(const struct core *core, struct inode *inode)
@@ -112,14 +112,14 @@ void handle_outdate_readers(const struct core *core, struct inode *inode)
  * wherever. */
 static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return h->cached.is_cached ? h->core->compat->is_in_cached_pass(h)
-                               : pass_goes_on(&h->reader.pass, (size_t)offset, now_ms);
+    return h->cached ? h->core->compat->is_in_cached_pass(h)
+                     : pass_goes_on(&h->reader.pass, (size_t)offset, now_ms);
 }
 
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return can_move_on(h) && ((!h->cached.is_cached && handle_is_continued(h)) || MUTANT(PASS) ||
-                              !goes_on(h, offset, now_ms));
+    return can_move_on(h) &&
+           ((!h->cached && handle_is_continued(h)) || MUTANT(PASS) || !goes_on(h, offset, now_ms));
 }
 
 void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
@@ -145,8 +145,8 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
         handle_reset(h);
     }
     if (memfile_is(h->inode) && !h->value) {
-        if (h->cached.is_cached) {
-            h->inode->pages.reads++; /* the kernel has new pages: see page_cache_revert */
+        if (h->cached) {
+            h->core->compat->note_new_pages(h->inode);
         }
         *len = handle_size(h);
         pass_note_read(&h->reader.pass, (size_t)offset, *len);
@@ -175,14 +175,13 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     h->reader.was_read = true;
     h->writer.any_version = false; /* a read-modify-write is conditional */
     h->is_fresh = false;
-    if (h->cached.is_cached) {
+    if (h->cached) {
         h->core->compat->note_cached_read(h, offset);
     } else {
         pass_note_read(&h->reader.pass, (size_t)offset, h->value->len);
     }
     if (!h->is_text) {
-        h->poll.seen = h->value->mzxid;
-        h->poll.reports = 0;
+        h->reader.seen = h->value->mzxid;
     }
     *len = h->value->len;
     return h->value->bytes;
@@ -191,13 +190,13 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
 void handle_note_read(const struct handle *h)
 {
     struct inode *inode = h->inode;
-    if (open_files_of(inode)->writers == 0 || inode->local.read_early) {
+    if (open_files_of(inode)->writers == 0 || inode_local(inode)->read_early) {
         return;
     }
     list_for_each (l, &open_files_of(inode)->active_writers) {
         const struct handle *other = list_entry(l, struct handle, writer_link);
         if (other != h && handle_has_unstored(other)) {
-            inode->local.read_early = true;
+            inode_need_local(inode)->read_early = true;
         }
     }
 }

@@ -24,6 +24,8 @@ struct handle_reader {
     struct pass pass;
     bool was_read;         /* the version has been read, so a write to it is conditional */
     bool has_filled_pages; /* for a mapping or sendfile */
+    int64_t seen;          /* the state that was last read or opened; see notify/poll.h */
+    uint64_t last_lock;    /* number of the last lock that its reads have taken into account */
 };
 
 /* Whether it reads through the page cache. */

@@ -104,7 +104,8 @@ size_t handle_limit(const struct handle *h)
 {
     const struct core *core = h->core;
     size_t limit = core_value_limit(core, h->node->path);
-    size_t used = h->lock.guard ? MULTI_OVERHEAD_BYTES + core_path_bytes(core, h->lock.guard) : 0;
+    size_t used =
+        handle_guard(h) ? MULTI_OVERHEAD_BYTES + core_path_bytes(core, handle_guard(h)) : 0;
     return limit > used ? limit - used : 0;
 }
 

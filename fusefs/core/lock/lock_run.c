@@ -29,16 +29,14 @@ static void mark_handle(struct core *core, struct handle *h)
     if (!h) {
         return;
     }
-    h->inode->open->has_locked = true;
-    free(h->lock.guard);
-    h->lock.guard = NULL;
     list_for_each (i, &core->locks->all) {
         const struct lock *l = list_entry(i, struct lock, link);
-        if (!h->lock.guard && l->handle == h && lock_sm_binds(&l->sm)) {
-            h->lock.guard = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
+        if (l->handle == h && lock_sm_binds(&l->sm)) {
+            handle_set_guard(h, name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]));
+            return;
         }
     }
-    h->lock.is_doubtful = h->lock.guard && h->lock.is_doubtful;
+    handle_set_guard(h, NULL);
 }
 
 static void lose(struct lock *l)
@@ -49,7 +47,7 @@ static void lose(struct lock *l)
                    "lost queue=%s pid=%d: its lock znode is gone; I/O on the descriptor fails with "
                    "EIO until the file is reopened",
                    l->queue, (int)l->pid);
-        l->handle->lock.is_lost = true;
+        handle_set_lock_state(l->handle, HANDLE_LOCK_LOST);
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     }
 }
@@ -195,7 +193,7 @@ static void on_granted(struct core *core, uint64_t id)
         if (old) {
             lock_take_plain(old, LOCK_ON_LEAVE);
         }
-        if (l->handle && l->handle->cached.is_cached) {
+        if (l->handle && l->handle->cached) {
             /* Each read under the lock is to ask: see handle_is_locked. */
             action_inval_attr(core, l->handle->inode->ino);
         }

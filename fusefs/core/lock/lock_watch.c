@@ -37,13 +37,13 @@ void lock_on_watch(struct core *core, const char *path)
     }
 }
 
-/* Until it is known whether the session lives, nobody is to believe that he holds a lock. Who has his since then hears of it
- * afterwards. */
+/* While the session may have expired, held locks are in doubt, and new grants are reported only once it is confirmed. */
 static void set_doubtful(struct lock *l, bool is_doubtful)
 {
     bool is_granted = lock_sm_is_granted(&l->sm);
-    if (is_granted && l->handle && l->handle->lock.is_doubtful != is_doubtful) {
-        l->handle->lock.is_doubtful = is_doubtful;
+    enum handle_lock_state state = is_doubtful ? HANDLE_LOCK_DOUBTFUL : HANDLE_LOCK_VALID;
+    if (is_granted && l->handle && handle_lock_state(l->handle) != state) {
+        handle_set_lock_state(l->handle, state);
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     } else if (!is_granted && l->sm.phase == LOCK_HELD && !is_doubtful) {
         lock_notify_owner(l);

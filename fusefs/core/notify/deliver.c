@@ -36,7 +36,7 @@ static bool is_reported_as_move(const struct core *core, const struct fs_notific
     bool is_node = inode_is_special(n->inode) && !inode_is_link(n->inode);
     bool is_renamed = n->type == NOTIFICATION_DATA
                           ? renames_is_moved_in(n->inode) || inode_is_special(n->inode)
-                          : n->inode->notify.is_replacement;
+                          : n->inode->is_replacement;
     return is_file && is_new && (is_always || is_renamed || is_node);
 }
 
@@ -45,13 +45,14 @@ static void take_task(struct core *core, struct fs_notification *n)
 {
     struct inode *inode = n->inode;
     struct task *t = &n->task;
-    if (n->type == NOTIFICATION_CREATED) {
-        inode->notify.create_skipped = inode->dead && !inode->notify.made_here;
+    if (n->type == NOTIFICATION_CREATED && inode->dead && inode->kernel.create == CREATE_BY_MOUNT) {
+        inode->kernel.create = CREATE_SKIPPED;
     }
     /* Who has seen it meanwhile has to hear of its end, and so does the kernel. */
-    bool is_end_known =
-        inode->notify.deleted_here || (inode->notify.create_skipped && !inode->notify.was_shown);
-    bool is_create_known = n->type == NOTIFICATION_CREATED && inode->notify.made_here;
+    bool is_end_known = inode_is_unlinked_here(inode) ||
+                        (inode->kernel.create == CREATE_SKIPPED && !inode->kernel.was_shown);
+    bool is_create_known =
+        n->type == NOTIFICATION_CREATED && inode->kernel.create == CREATE_BY_KERNEL;
     t->is_void = n->type == NOTIFICATION_DELETED ? is_end_known : inode->dead || is_create_known;
     t->parent_ino = inode->parent ? inode->parent->ino : 0;
     free(t->path);
@@ -211,7 +212,7 @@ static bool has_wrong_entry(const struct core *core, const struct fs_notificatio
 {
     switch (n->type) {
     case NOTIFICATION_CREATED:
-        return n->inode->notify.is_replacement;
+        return n->inode->is_replacement;
     case NOTIFICATION_DATA:
         /* Nothing is replaced for the kernel: it would end the watches of the file itself. */
         return n->task.is_move;

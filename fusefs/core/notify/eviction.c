@@ -10,6 +10,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -42,10 +43,10 @@ static bool release_some(struct core *core, struct eviction *i)
     for (size_t end = i->next + SLICE; i->next < i->old_count && i->next < end; i->next++) {
         struct inode *inode = i->held[i->next];
         bool stays = !i->is_full && !inode->dead && !refetch_is_busy(inode);
-        if (stays && inode->notify.eviction_holds == 1) {
+        if (stays && inode->eviction_holds == 1) {
             hold(i, inode);
         }
-        inode->notify.eviction_holds--;
+        inode->eviction_holds--;
         core_unref(core, inode);
     }
     if (i->next < i->old_count) {
@@ -72,7 +73,7 @@ static bool hold(struct eviction *i, struct inode *inode)
         i->cap = cap;
     }
     i->held[i->count++] = inode_ref(inode);
-    inode->notify.eviction_holds++;
+    inode->eviction_holds++;
     return true;
 }
 
@@ -84,7 +85,7 @@ static void hold_recent(struct core *core, struct eviction *i)
     size_t end = i->count + EVICTION_KNOWN_MAX;
     for (struct list *l = lru->prev; l != lru && i->count < end; l = l->prev) {
         struct inode *inode = list_entry(l, struct inode, lru);
-        bool stays = inode->notify.was_shown && !inode->dead && !refetch_is_busy(inode);
+        bool stays = inode->kernel.was_shown && !inode->dead && !refetch_is_busy(inode);
         if (stays && !hold(i, inode)) {
             break;
         }
@@ -101,7 +102,7 @@ static bool hold_some(struct core *core, struct eviction *i)
         struct inode *inode = list_entry(l, struct inode, all);
         bool is_used =
             inode->nlookup > 0 && inode_is_znode(inode) && !inode->dead && !refetch_is_busy(inode);
-        is_done = is_used && inode->notify.eviction_holds == 0 && !hold(i, inode);
+        is_done = is_used && inode->eviction_holds == 0 && !hold(i, inode);
     }
     struct inode *last =
         is_done || l == all ? NULL : inode_ref(list_entry(l->prev, struct inode, all));
@@ -135,10 +136,10 @@ void eviction_run(struct core *core)
         eviction_start(core); /* what is known is all that there is to read now */
     } else if (i->phase == EVICTION_RELEASING && release_some(core, i)) {
         i->phase = EVICTION_HOLDING;
-        if (core->cache.table.count <= EVICTION_KNOWN_MAX && !core->refetch.has_busy) {
+        if (core->cache.table.count <= EVICTION_KNOWN_MAX && !core->refetch->has_busy) {
             eviction_start(core);
         }
-        core->refetch.has_busy = false;
+        core->refetch->has_busy = false;
     } else if (i->phase == EVICTION_HOLDING && hold_some(core, i)) {
         core->notifications->is_helper_busy = true;
         action_add(core, &(struct action){

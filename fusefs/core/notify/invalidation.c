@@ -55,11 +55,11 @@ static unsigned cached_parts(const struct inode *inode)
 void invalidation_add(struct core *core, struct inode *inode, unsigned stale)
 {
     stale &= cached_parts(inode);
-    if (stale && !inode->notify.stale) {
+    if (stale && !inode->kernel.stale) {
         push(core, (struct invalidation){ .inode = inode_ref(inode) });
     }
     if (stale) {
-        inode->notify.stale |= (uint8_t)stale;
+        inode->kernel.stale |= (uint8_t)stale;
         dirty_note(&inode->dirty);
     }
 }
@@ -79,7 +79,7 @@ static void push_first(struct core *core, struct invalidation item)
 void invalidation_first(struct core *core, struct inode *inode, unsigned stale, invalidation_fn fn,
                         uint64_t id)
 {
-    inode->notify.stale |= (uint8_t)stale;
+    inode->kernel.stale |= (uint8_t)stale;
     push_first(core, (struct invalidation){ .fn = fn, .id = id });
     push_first(core, (struct invalidation){ .inode = inode_ref(inode) });
 }
@@ -93,7 +93,7 @@ static void invalidate_entry(struct core *core, const struct inode *inode)
     /* No event deletes a replaced file, so its own watchers get DELETE_SELF here. */
     action_add(
         core, &(struct action){
-                  .kind = inode->notify.is_replaced ? ACTION_DELETE_ENTRY : ACTION_INVAL_ENTRY,
+                  .kind = inode->end.is_replaced ? ACTION_DELETE_ENTRY : ACTION_INVAL_ENTRY,
                   .ino = inode->parent->ino,
                   .number = inode->ino,
                   .text = xstrdup(alias_show(inode_name(inode), core->options->name_max, alias)) });
@@ -101,7 +101,7 @@ static void invalidate_entry(struct core *core, const struct inode *inode)
 
 static bool is_attr_only(const struct invalidation *item)
 {
-    return item->inode && item->inode->notify.stale == STALE_ATTR &&
+    return item->inode && item->inode->kernel.stale == STALE_ATTR &&
            !handle_find(item->inode, handle_is_polled);
 }
 
@@ -125,9 +125,9 @@ static void invalidate_inode(struct core *core, struct inode *inode, unsigned st
 /* Adds the actions. From here on a further change queues the inode again. */
 static void begin(struct core *core, struct inode *inode)
 {
-    unsigned stale = inode->notify.stale & cached_parts(inode);
-    inode->notify.invalidating = inode->notify.stale;
-    inode->notify.stale = 0;
+    unsigned stale = inode->kernel.stale & cached_parts(inode);
+    inode->kernel.invalidating = inode->kernel.stale;
+    inode->kernel.stale = 0;
     if (core->phase != CORE_SERVING) {
         return;
     }
@@ -140,7 +140,7 @@ static void begin(struct core *core, struct inode *inode)
         kernel_size_raise(core, inode);
     }
     /* After a local delete the name may belong to a new directory, which would lose its path. */
-    if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode->notify.deleted_here) {
+    if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode_is_unlinked_here(inode)) {
         invalidate_entry(core, inode);
     }
 }
@@ -149,11 +149,13 @@ static void end(struct core *core, struct invalidation *item)
 {
     core->invalidations->count--;
     if (item->inode) {
-        if (item->inode->dead && (item->inode->notify.invalidating & STALE_ENTRY)) {
-            item->inode->notify.is_entry_dropped = true;
+        struct inode_kernel *kernel = &item->inode->kernel;
+        if (item->inode->dead && (kernel->invalidating & STALE_ENTRY) &&
+            kernel->entry == ENTRY_KEPT) {
+            kernel->entry = ENTRY_INVALIDATED;
         }
-        item->inode->notify.invalidating = 0;
-        if (!(item->inode->notify.stale & STALE_DATA)) {
+        kernel->invalidating = 0;
+        if (!(kernel->stale & STALE_DATA)) {
             poll_wake(core, item->inode);
         }
         core_unref(core, item->inode);

@@ -29,9 +29,9 @@ static bool shows_value(const struct inode *inode)
 
 bool kernel_size_is_unsafe(const struct core *core, struct inode *inode)
 {
-    bool is_short = (uint32_t)inode_owner(inode)->stat.dataLength > inode->kernel_size_min;
+    bool is_short = (uint32_t)inode_owner(inode)->stat.dataLength > inode->kernel.size_min;
     bool is_pending =
-        (inode->notify.stale | inode->notify.invalidating) & (STALE_DATA | STALE_SIZE);
+        (inode->kernel.stale | inode->kernel.invalidating) & (STALE_DATA | STALE_SIZE);
     return (is_short || is_pending) && core->phase == CORE_SERVING && shows_value(inode) &&
            !MUTANT(SIZE);
 }
@@ -39,7 +39,7 @@ bool kernel_size_is_unsafe(const struct core *core, struct inode *inode)
 void kernel_size_raise(struct core *core, struct inode *inode)
 {
     const struct value *value = inode_owner(inode)->value;
-    if (!value || value->len <= inode->kernel_size_min || !shows_value(inode)) {
+    if (!value || value->len <= inode->kernel.size_min || !shows_value(inode)) {
         return;
     }
     /* An old last page would be padded with zeros, and the stored byte must not outlive its version. */
@@ -50,12 +50,12 @@ void kernel_size_raise(struct core *core, struct inode *inode)
                                        .number = value->len - 1,
                                        .text = xmemdup(&value->bytes[value->len - 1], 1) });
     action_add(core, &drop_pages);
-    inode->kernel_size_min = (uint32_t)value->len;
+    inode->kernel.size_min = (uint32_t)value->len;
 }
 
 void kernel_size_note_write(struct inode *inode, size_t end)
 {
-    if (end > inode->kernel_size_min && end <= INT32_MAX) {
-        inode->kernel_size_min = (uint32_t)end;
+    if (end > inode->kernel.size_min && end <= INT32_MAX) {
+        inode->kernel.size_min = (uint32_t)end;
     }
 }

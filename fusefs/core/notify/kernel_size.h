@@ -9,7 +9,7 @@
  *      too small    FUSE_NOTIFY_STORE of the last byte raises it
  *      too large    the first short read lowers it, unless an invalidation overlaps that read; so a pending one is sent first
  *
- * inode.kernel_size_min is a lower bound. Every reply from which the kernel may take a size lowers it (inode_note_size). No such
+ * inode.kernel.size_min is a lower bound. Every reply from which the kernel may take a size lowers it (inode_note_size). No such
  * reply raises it, since the kernel may discard one. The last writer's release resets it.
  */
 #include <stdbool.h>

@@ -31,7 +31,7 @@ struct task {
 
 struct fs_notification {
     struct list link; /* in notification_queue.queue, until it is delivered */
-    struct fs_notification *next; /* in inode->notify.events */
+    struct fs_notification *next; /* in inode->events */
     enum notification_type type;
     struct inode *inode; /* referenced */
     struct inode *dir;   /* referenced; NOTIFICATION_DELETED: that it was deleted from; else NULL */

@@ -8,6 +8,7 @@
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/mutant.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
@@ -40,10 +41,8 @@ static struct fs_notification *push(struct core *core, enum notification_type ty
                                     struct inode *inode)
 {
     struct fs_notification *n = xmalloc(sizeof(*n));
-    *n = (struct fs_notification){ .next = inode->notify.events,
-                                   .type = type,
-                                   .inode = inode_ref(inode) };
-    inode->notify.events = n;
+    *n = (struct fs_notification){ .next = inode->events, .type = type, .inode = inode_ref(inode) };
+    inode->events = n;
     list_init(&n->end.link);
     list_push_back(&core->notifications->queue, &n->link);
     core->notifications->count++;
@@ -53,7 +52,7 @@ static struct fs_notification *push(struct core *core, enum notification_type ty
 /* Returns the inode's event of that type whose delivery has not begun, or NULL. It covers all further changes. */
 static struct fs_notification *find_waiting(const struct inode *inode, enum notification_type type)
 {
-    struct fs_notification *n = inode->notify.events;
+    struct fs_notification *n = inode->events;
     while (n && (n->type != type || n->task.path)) {
         n = n->next;
     }
@@ -64,16 +63,18 @@ static void push_created(struct core *core, struct inode *inode)
 {
     invalidation_add(core, inode, STALE_ABSENCE);
     invalidation_add(core, inode->parent, STALE_ATTR);
-    inode->notify.made_here = false;
+    if (inode->kernel.create == CREATE_BY_KERNEL) {
+        inode->kernel.create = CREATE_BY_MOUNT;
+    }
     renames_add(core, &push(core, NOTIFICATION_CREATED, inode)->end, inode, CHANGE_CREATED);
 }
 
 /* Drops the waiting events of a deleted inode, which would raise nothing. Returns whether no program knows that it existed. */
 static bool drop_waiting(struct core *core, struct inode *inode)
 {
-    bool is_unknown = find_waiting(inode, NOTIFICATION_CREATED) && !inode->notify.made_here &&
-                      !inode->notify.was_shown;
-    for (struct fs_notification *n = inode->notify.events, *next; n; n = next) {
+    bool is_unknown = find_waiting(inode, NOTIFICATION_CREATED) &&
+                      inode->kernel.create != CREATE_BY_KERNEL && !inode->kernel.was_shown;
+    for (struct fs_notification *n = inode->events, *next; n; n = next) {
         next = n->next;
         if (!n->task.path && n->type != NOTIFICATION_DELETED) {
             notification_finish(core, n);
@@ -88,12 +89,12 @@ static void push_deleted(struct core *core, struct inode *inode)
     invalidation_add(core, inode->parent, STALE_ATTR);
     /* A short queue keeps them, since a temporary file may be the source of a rename. */
     bool is_unknown = core->notifications->count > LONG_QUEUE && drop_waiting(core, inode);
-    if (is_unknown || inode->notify.is_replaced) {
+    if (is_unknown || inode->end.is_replaced) {
         return;
     }
     struct fs_notification *n = push(core, NOTIFICATION_DELETED, inode);
     n->dir = inode_ref(inode->parent);
-    n->dir->notify.pending_deletes++;
+    n->dir->dir.pending_deletes++;
     renames_add(core, &n->end, inode, CHANGE_DELETED);
 }
 
@@ -159,11 +160,12 @@ static void rewind_open_files(struct inode *inode)
             h->value->mzxid = 1;
             h->value->version = INT32_MAX;
         }
-        h->poll.seen = 0;
+        h->reader.seen = 0;
         dirty_note(&h->dirty);
     }
-    inode->notify.poll_state = inode->pages.size_mzxid = 0;
+    inode->kernel.size_mzxid = 0;
     if (inode->open) {
+        inode->open->poll_state = 0;
         inode->open->settled_mzxid = 0;
     }
 }
@@ -178,6 +180,10 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
     }
     if (change == CHANGE_REWOUND) {
         rewind_open_files(inode);
+        return;
+    }
+    if (change == CHANGE_FORGOTTEN) {
+        page_cache_forget(inode);
         return;
     }
     if (change == CHANGE_DROPPED) {
@@ -210,7 +216,7 @@ static bool is_announced(const struct inode *inode)
 {
     const struct listing *names = inode->parent->dir.listing;
     bool is_listed = !names || listing_has(names, inode_name(inode));
-    bool is_waiting = inode->kind == INODE_UNKNOWN || inode->notify.announce ||
+    bool is_waiting = inode->kind == INODE_UNKNOWN || inode->unreported.create ||
                       find_waiting(inode, NOTIFICATION_CREATED);
     return !inode_is_znode(inode) || (is_listed && !is_waiting);
 }
@@ -222,7 +228,7 @@ void notify_deleting(struct core *core, const struct inode *gone)
         return;
     }
     /* whatever watchers have heard of it, this event comes behind that */
-    now->notify.made_here = false;
+    now->kernel.create = CREATE_BY_MOUNT;
     if (is_announced(now)) {
         push_created(core, now);
     }
@@ -279,12 +285,12 @@ unsigned notify_undelivered(const struct inode *inode)
                                        [NOTIFICATION_DATA] = UNDELIVERED_DATA,
                                        [NOTIFICATION_ACL] = UNDELIVERED_ACL };
     unsigned bits = 0;
-    for (const struct fs_notification *n = inode->notify.events; n; n = n->next) {
+    for (const struct fs_notification *n = inode->events; n; n = n->next) {
         bits |= bit_of[n->type];
     }
     /* A successor invalidates all attributes, and the data of each event. */
     unsigned implied = STALE_ATTR | STALE_SIZE | (bits & UNDELIVERED_DATA ? STALE_DATA : 0);
-    if ((inode->notify.stale | inode->notify.invalidating) & ~implied) {
+    if ((inode->kernel.stale | inode->kernel.invalidating) & ~implied) {
         bits |= UNDELIVERED_INVALIDATION;
     }
     return bits;
@@ -302,7 +308,7 @@ static void resume_invalidation(struct core *core, struct inode *inode)
 
 void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
 {
-    if ((undelivered & UNDELIVERED_CREATE) && !inode->notify.made_here) {
+    if ((undelivered & UNDELIVERED_CREATE) && inode->kernel.create != CREATE_BY_KERNEL) {
         push_created(core, inode);
     }
     if (undelivered & UNDELIVERED_DATA) {
@@ -332,13 +338,13 @@ void notification_finish(struct core *core, struct fs_notification *n)
     list_remove(&n->link);
     list_remove(&n->end.link);
     core->notifications->count--;
-    struct fs_notification **at = &n->inode->notify.events;
+    struct fs_notification **at = &n->inode->events;
     while (*at != n) {
         at = &(*at)->next;
     }
     *at = n->next;
     if (n->dir) {
-        n->dir->notify.pending_deletes--;
+        n->dir->dir.pending_deletes--;
     }
     core_unref(core, n->dir);
     core_unref(core, n->inode);

@@ -13,9 +13,23 @@
  * has polled moves on to the new version, and while he has the file open, new readers read directly, so that
  * none of them keeps the pages of an old version for him to find.
  */
+#include <stdint.h>
+
 struct core;
+struct fuse_pollhandle;
 struct handle;
 struct inode;
+
+/* Of a handle that has been polled. */
+struct handle_poll {
+    struct fuse_pollhandle *waiter; /* owned; may be NULL */
+    uint64_t kernel_id;             /* of the last waiter, for a successor; 0: none */
+};
+
+/* Returns h->poll. The handle counts as polled from here on. */
+struct handle_poll *poll_need_part(struct handle *h);
+/* Frees h->poll, if there is one. */
+void poll_free_part(struct handle *h);
 
 /* Notes that h, a file of the control directory, has seen the state of this moment. */
 void poll_mark_seen(struct handle *h);

@@ -4,6 +4,7 @@
 #include "common/list.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -45,10 +46,10 @@ static bool is_rename(const struct rename_end *from, const struct rename_end *to
     }
     const struct inode *gone = from->inode;
     const struct inode *now = to->inode;
-    bool is_created = to->change == CHANGE_CREATED && !now->notify.is_replacement;
+    bool is_created = to->change == CHANGE_CREATED && !now->is_replacement;
     int64_t zxid = is_created ? now->stat.czxid : now->stat.mzxid;
-    return gone->notify.gone_zxid != 0 && gone->notify.gone_zxid == zxid && !now->dead &&
-           is_plain_file(gone) && is_plain_file(now) && has_same_bytes(gone, now);
+    return gone->end.zxid != 0 && gone->end.zxid == zxid && !now->dead && is_plain_file(gone) &&
+           is_plain_file(now) && has_same_bytes(gone, now);
 }
 
 struct rename_end *renames_find_other(const struct core *core, const struct rename_end *e)
@@ -66,9 +67,9 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
 {
     bool may_be_first = e->inode && !e->is_told && is_plain_file(e->inode) &&
-                        (e->change != CHANGE_CREATED || e->inode->notify.is_replacement);
+                        (e->change != CHANGE_CREATED || e->inode->is_replacement);
     bool may_come =
-        may_be_first && core->refetch.name_reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
+        may_be_first && core->refetch->name_reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
     return may_come && !renames_find_other(core, e) ? e->queued_ms + WAIT_MS : 0;
 }
 

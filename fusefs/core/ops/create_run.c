@@ -85,5 +85,5 @@ bool create_run_has_created(const struct core *core, pid_t thread, const struct 
     return is_in_run(core, thread) && run->ino == inode->ino && inode->kind == INODE_FILE &&
            run->locks == core->lockers->count && inode->stat_known &&
            inode->stat.mzxid == inode->stat.czxid && open_files_of(inode)->writers > 0 &&
-           !inode->local.closing;
+           !inode_local(inode)->closing;
 }

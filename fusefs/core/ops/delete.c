@@ -54,7 +54,7 @@ static void learn_deleted(struct gone *g)
         orphan_keep(core, inode, g->value);
         cache_removed(&core->cache, inode);
         core_unref(core, inode);
-        g->dir->local.changed_ms = core->now.ms;
+        inode_need_local(g->dir)->changed_ms = core->now.ms;
     }
     if (g->has_successor) {
         refetch_successor(core, g->dir, name_base(g->path));
@@ -69,10 +69,10 @@ static void gone_end(struct gone *g, int err)
         learn_deleted(g);
     }
     if (g->inode) {
-        g->inode->local.deleting--;
+        inode_need_local(g->inode)->deleting--;
         /* If the answer was lost, a read may have found it gone, and queued a notification. */
         if (is_own) {
-            g->inode->notify.deleted_here = true;
+            g->inode->kernel.entry = ENTRY_UNLINKED;
         }
         if (!is_own && !g->inode->dead && !watch_has_data(g->inode->watch)) {
             fetch_value(core, g->inode, NULL, NULL); /* its watch event was not of this delete */
@@ -206,7 +206,7 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
                                  .czxid = inode && inode->stat_known ? inode->stat.czxid : 0 };
     if (inode) {
         g->inode = inode_ref(inode);
-        inode->local.deleting++;
+        inode_need_local(inode)->deleting++;
     }
     if (inode && orphan_needs_value(inode)) {
         fetch_value(core, inode, on_gone_read, g);

@@ -121,8 +121,9 @@ static void on_known(void *arg, int rc)
         struct fuse_entry_param e;
         attr_fill_entry(core, node, &e);
         /* If it is as we would have made it, a read that came first has queued a notification of our own doing. */
-        node->notify.made_here =
+        bool is_ours =
             m->write.change.was_in_doubt && node->stat.version == 0 && node->stat.dataLength == 0;
+        node->kernel.create = is_ours ? CREATE_BY_KERNEL : CREATE_BY_MOUNT;
         if (m->opens) {
             open_made(m, node);
             e.attr_timeout = 0;

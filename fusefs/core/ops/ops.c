@@ -95,7 +95,7 @@ static void ops_access(struct request *r, const struct op *op)
     struct core *core = r->core;
     struct inode *inode = inode_find(&core->cache.table, op->ino);
     /* The kernel has found a deleted znode by an entry that is about to be invalidated. */
-    if (!inode || (inode->dead && (inode->notify.stale | inode->notify.invalidating))) {
+    if (!inode || (inode->dead && (inode->kernel.stale | inode->kernel.invalidating))) {
         reply_err(r, ESTALE);
         return;
     }
@@ -195,14 +195,14 @@ bool ops_serves_unlinked(struct inode *inode, pid_t thread)
         return false;
     }
     if (inode->kind == INODE_DIR) {
-        return inode->notify.deleted_here;
+        return inode_is_unlinked_here(inode);
     }
-    if (inode->kind != INODE_FILE || !inode->value || inode->local.is_superseded) {
+    if (inode->kind != INODE_FILE || !inode->value || inode_local(inode)->is_superseded) {
         return false;
     }
     /* The first request is always refused: a rename whose reply was lost can leave the kernel with a name that is never
      * invalidated. The kernel's retry drops such a name, and gets here again only through a bind mount. */
-    bool is_unlinked = inode->notify.deleted_here || inode->notify.is_entry_dropped;
+    bool is_unlinked = inode->kernel.entry != ENTRY_KEPT;
     bool is_served =
         inode->retrying != 0 && (is_unlinked || thread_is_same(thread, inode->retrying));
     inode->retrying = thread != 0 ? thread : -1;
@@ -224,7 +224,7 @@ bool ops_is_current(const struct core *core, const struct inode *inode)
     if (!inode_is_znode(inode)) {
         return true;
     }
-    if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode->local.closing) {
+    if (!inode->stat_known || inode->kind == INODE_UNKNOWN || inode_local(inode)->closing) {
         return false;
     }
     if (!core->session.is_connected) {
@@ -250,7 +250,7 @@ bool ops_matches_dirs(const struct core *core, const struct inode *dir, const ch
 
 bool ops_is_lock_uncertain(const struct handle *h)
 {
-    return h && h->lock.guard && h->core->session.is_uncertain;
+    return h && handle_guard(h) && h->core->session.is_uncertain;
 }
 
 void ops_give_back(struct core *core, uint64_t ino, uint64_t count)

@@ -112,7 +112,7 @@ void ops_unlink(struct request *r, const struct op *op)
     struct inode *dir = begin_change(r, op, EPERM);
     struct inode *inode = dir ? inode_find_child(t, dir, op->name) : NULL;
     if (inode && memfile_is(inode)) {
-        inode->notify.deleted_here = true;
+        inode->kernel.entry = ENTRY_UNLINKED;
         inode_kill(t, inode);
         inode_reap(t, inode);
         reply_err(r, 0);

@@ -75,7 +75,7 @@ static int copy_in(struct handle *h, const struct op *op)
     bool is_over = !err && h->writer.mode == WRITE_APPEND && h->writer.sticky_error == EFBIG &&
                    !h->inode->dead;
     h->writer.sticky_error = err > 0 ? err : is_over ? 0 : h->writer.sticky_error;
-    h->inode->pages.size_moved = true;
+    page_cache_note_write(h->inode);
     append_writeback_note(h);
     return err;
 }
@@ -187,7 +187,7 @@ static bool must_load(const struct handle *h, off_t offset)
     if (h->is_text || memfile_is(h->inode) || writer_is_whole(&h->writer)) {
         return false;
     }
-    if (!h->value || ops_is_lock_uncertain(h) || h->node->local.closing) {
+    if (!h->value || ops_is_lock_uncertain(h) || inode_local(h->node)->closing) {
         return true;
     }
     const struct inode *node = h->node;
@@ -201,17 +201,17 @@ bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
     const struct lockers *lockers = h->core->lockers;
     const struct pass *pass = &h->reader.pass;
     uint64_t last_lock = 0;
-    if (!h->cached.is_cached && (offset == 0 || !pass->has_read || pass->is_over)) {
+    if (!h->cached && (offset == 0 || !pass->has_read || pass->is_over)) {
         last_lock = lockers->count; /* outside a pass nothing can be mixed, so any lock counts */
-    } else if (thread != 0 || (!h->cached.is_cached && !pass_is_sequential(pass, (size_t)offset))) {
+    } else if (thread != 0 || (!h->cached && !pass_is_sequential(pass, (size_t)offset))) {
         /* The lock of an unknown caller may be another process's, and must not end a sequential pass. */
         last_lock = lockers_last(lockers, thread);
     }
-    if (last_lock <= h->lock.last_seen || h->is_text || writer_is_dirty(&h->writer) ||
+    if (last_lock <= h->reader.last_lock || h->is_text || writer_is_dirty(&h->writer) ||
         h->commit.in_flight || memfile_is(h->inode)) {
         return false;
     }
-    h->lock.last_seen = last_lock;
+    h->reader.last_lock = last_lock;
     h->reader.pass.is_over = h->reader.pass.is_outdated = true;
     return true;
 }
@@ -278,15 +278,15 @@ void ops_write(struct request *r, const struct op *op)
 void ops_poll(struct request *r, const struct op *op)
 {
     struct handle *h = handle_from_fh(r->core, op->file.fh);
-    if (op->poll) {
-        action_free_poll(r->core, h->poll.waiter);
-        h->poll.waiter = op->poll;
-        h->poll.kernel_id = op->poll_id;
-    }
-    if (!h->poll.is_polled && page_cache_is_stale(h)) {
+    if (!handle_is_polled(h) && page_cache_is_stale(h)) {
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
-    h->poll.is_polled = true;
+    struct handle_poll *poll = poll_need_part(h);
+    if (op->poll) {
+        action_free_poll(r->core, poll->waiter);
+        poll->waiter = op->poll;
+        poll->kernel_id = op->poll_id;
+    }
     unsigned events = POLLIN | POLLOUT | POLLRDNORM | POLLWRNORM | poll_report(h);
     reply_with(r, &(struct action){ .kind = ACTION_REPLY_POLL, .number = events });
 }

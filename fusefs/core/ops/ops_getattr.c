@@ -60,7 +60,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
     const struct proc_query nowhere = { .thread = r->thread, .found = PROC_QUERY_UNKNOWN };
     bool is_discarded = notify_count(core, inode->ino) != notifications;
     /* A read from cached pages reaches the daemon only as this request. */
-    if (h && h->cached.is_cached && !is_discarded && ops_end_pass_after_lock(h, r->thread, 0)) {
+    if (h && h->cached && !is_discarded && ops_end_pass_after_lock(h, r->thread, 0)) {
         handle_start_over(h);
     }
     struct stat attr;

@@ -94,7 +94,7 @@ void ops_helper_lookup(struct request *r, const struct op *op)
     bool is_last = false;
     struct inode *node = find_node(core, op);
     struct inode *inode = node ? node : helper_view_find(core, op->ino, op->name, &is_last);
-    if (!inode || (is_last && (core->view->creates || inode->notify.deleted_here))) {
+    if (!inode || (is_last && (core->view->creates || inode_is_unlinked_here(inode)))) {
         reply_err(r, ENOENT);
         return;
     }
@@ -122,9 +122,9 @@ void ops_helper_create(struct request *r, const struct op *op)
     struct core *core = r->core;
     struct inode *inode = core->view->creates ? find_last(core, op->ino, op->name) : NULL;
     if (inode && inode->dead) {
-        inode->notify.create_skipped = true; /* deleted since, and here that has had its event */
+        inode->kernel.create = CREATE_SKIPPED; /* deleted since, and here that has had its event */
     }
-    if (!inode || inode->dead || inode->notify.made_here) {
+    if (!inode || inode->dead || inode->kernel.create == CREATE_BY_KERNEL) {
         reply_err(r, EEXIST);
         return;
     }
@@ -154,7 +154,7 @@ void ops_helper_rename(struct request *r, const struct op *op)
     struct helper_view *view = r->core->view;
     struct inode *inode = find_last(r->core, op->new_dir, op->new_name);
     if (inode && view->creates && inode->dead) {
-        inode->notify.create_skipped = true; /* deleted since, and here that has had its event */
+        inode->kernel.create = CREATE_SKIPPED; /* deleted since, and here that has had its event */
         inode = NULL;
     }
     view->creates = view->creates && !inode;
@@ -198,7 +198,7 @@ void ops_helper_attr(struct request *r, const struct op *op)
     attr_fill(core, inode, is_set ? handle_find(inode, page_cache_is_stale) : NULL, &attr);
     const struct handle *leaving = is_set ? handle_find(inode, page_cache_may_revert) : NULL;
     if (leaving) {
-        attr.st_size = (off_t)leaving->cached.left->len;
+        attr.st_size = (off_t)leaving->cached->left->len;
         timeout = 0;
     }
     allow_helper(r, &attr, &timeout);

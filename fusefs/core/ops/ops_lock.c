@@ -26,9 +26,12 @@ static bool can_be_locked(const struct handle *h)
 
 static void acquire(struct request *r, const struct lock_spec *spec)
 {
-    int err = !can_be_locked(spec->handle) ? ENOLCK
-              : spec->handle->lock.is_lost ? EIO
-                                           : precheck_write(r->core);
+    int err = precheck_write(r->core);
+    if (!can_be_locked(spec->handle)) {
+        err = ENOLCK;
+    } else if (handle_lock_state(spec->handle) == HANDLE_LOCK_LOST) {
+        err = EIO;
+    }
     if (err) {
         reply_err(r, err);
     } else {

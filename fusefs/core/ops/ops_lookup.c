@@ -92,10 +92,10 @@ static void on_passer_seen(void *arg, const struct proc_query *p)
 {
     struct lookup *l = arg;
     struct inode *dir = l->child;
-    dir->fetch.arms_on_lookup = p->found && is_small(dir);
+    dir->dir.arms_on_lookup = p->found && is_small(dir);
     if (!p->found) {
         arm_child(l);
-    } else if (dir->fetch.arms_on_lookup && !dir->dir.listing) {
+    } else if (dir->dir.arms_on_lookup && !dir->dir.listing) {
         fetch_node(l->r.core, dir, on_fetched, l);
     } else {
         lookup_go_on(l);
@@ -112,11 +112,11 @@ static void prepare_child(struct lookup *l)
     int64_t passes = is_small(dir) ? 1 : dir->stat.numChildren / FETCH_NAMES_PER_PASS;
     bool is_summarized = dir_summary_is_recent(&dir->dir.summary, core->now.ms);
     if (readahead_is_walking(core, l->r.thread) ||
-        (dir->fetch.unarmed_lookups >= passes && !is_summarized)) {
+        (dir->dir.unarmed_lookups >= passes && !is_summarized)) {
         arm_child(l);
         return;
     }
-    dir->fetch.unarmed_lookups += !is_summarized;
+    dir->dir.unarmed_lookups += !is_summarized;
     const struct proc_query query = { .kind = PROC_QUERY_ONLY_READS, .thread = l->r.thread };
     action_proc_query(core, query, on_passer_seen, l);
 }
@@ -219,8 +219,8 @@ static void lookup_go_on(struct lookup *l)
     /* What is not listed is most likely absent; but the notification of a name that somebody has just made may be on its way. */
     l->was_read = true;
     (is_listed ? fetch_node : fetch_value)(core, hold_child(l, child), on_fetched, l);
-    if (dir->fetch.arms_on_lookup && is_connected) {
-        dir->fetch.arms_on_lookup = false;
+    if (dir->dir.arms_on_lookup && is_connected) {
+        dir->dir.arms_on_lookup = false;
         l->arms_dir = true;
         fetch_arm(core, dir, NULL, NULL);
     }

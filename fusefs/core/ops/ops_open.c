@@ -45,9 +45,9 @@ bool write_check_must_ask(const struct core *core, const struct inode *node, boo
 {
     /* What was just set here is watched again a little later. */
     bool is_there =
-        node->perms_known && (watch_has_data(node->watch) || node->local.changed_ms > 0);
+        node->perms_known && (watch_has_data(node->watch) || inode_local(node)->changed_ms > 0);
     /* The ACL is read again after a refused write. */
-    bool is_acl_stale = !list_is_empty(&node->fetch.perms_waiters);
+    bool is_acl_stale = fetch_is_reading_perms(node);
     return is_refused(node, ZOO_PERM_WRITE) ||
            (truncates && (is_acl_stale || !is_there || !core->session.is_connected));
 }
@@ -65,7 +65,7 @@ int ops_acl_errno(const struct core *core, const struct inode *node, int perm, i
 /* Whether the kept value can be served. */
 static bool has_current_value(const struct core *core, const struct inode *node)
 {
-    return node->value && !node->dead && !node->local.closing &&
+    return node->value && !node->dead && !inode_local(node)->closing &&
            (watch_has_data(node->watch) || !core->session.is_connected);
 }
 
@@ -75,7 +75,7 @@ static bool reads_last_bytes(const struct request *r, struct inode *node)
     if (!node || node->kind != INODE_FILE) {
         return false;
     }
-    bool is_replaced = node->notify.is_replaced && node->value && !node->local.is_superseded;
+    bool is_replaced = node->end.is_replaced && node->value && !inode_local(node)->is_superseded;
     return is_replaced || ops_serves_unlinked(node, r->thread);
 }
 
@@ -83,11 +83,11 @@ static bool reads_last_bytes(const struct request *r, struct inode *node)
 static struct handle *make_reader(struct request *r, struct inode *inode, struct fuse_file_info *fi)
 {
     struct inode *node = inode_owner(inode);
-    if (inode == node ? !node->value || node->local.is_superseded : node->dead) {
+    if (inode == node ? !node->value || inode_local(node)->is_superseded : node->dead) {
         return NULL;
     }
     struct handle *h = handle_new(r->core, inode, node, fi->flags, r->thread);
-    h->lock.last_seen = r->core->lockers->count;
+    h->reader.last_lock = r->core->lockers->count;
     if (inode == node) {
         handle_open_reader(h, fi);
     } else {

@@ -141,7 +141,7 @@ static void rename_apply(struct rename *n)
         }
         orphan_keep(core, n->to, n->to_value);
         if (!n->to->dead) {
-            n->to->notify.deleted_here = true;
+            n->to->kernel.entry = ENTRY_UNLINKED;
         }
         char *taken = n->has_successor ? xstrdup(inode_name(n->from)) : NULL;
         cache_renamed(&core->cache, n->from, n->to_dir, n->to_name);

@@ -22,7 +22,7 @@
 
 static bool is_current(const struct core *core, const struct inode *dir)
 {
-    return dir->stat_known && !dir->local.closing &&
+    return dir->stat_known && !inode_local(dir)->closing &&
            (watch_has_data(dir->watch) || !core->session.is_connected);
 }
 

@@ -16,6 +16,14 @@
 /* Inodes and jobs that one step takes from the queues, whether or not they still need a request. */
 enum { TURNS_MAX = 4096 };
 
+/* An inode that waits for room in the window. */
+struct due_read {
+    struct list link;
+    struct inode *inode;
+    enum background_priority priority; /* of its queue */
+    bool is_stale;                     /* it is there because of a new session */
+};
+
 struct background_job {
     struct list link;
     unsigned requests;
@@ -45,7 +53,7 @@ static bool is_scanning(const struct core *core)
 
 size_t background_count(const struct core *core)
 {
-    return core->cache.table.due_count + core->background.job_count + is_scanning(core);
+    return core->background->due_count + core->background->job_count + is_scanning(core);
 }
 
 /* ---- queueing ---------------------------------------------------------------------------------------------------------- */
@@ -64,12 +72,12 @@ static bool fits(const struct core *core, unsigned requests)
 {
     size_t in_flight = core->requests.background;
     return core->session.is_connected && core->phase == CORE_SERVING &&
-           (in_flight == 0 || in_flight + requests <= core->background.window);
+           (in_flight == 0 || in_flight + requests <= core->background->window);
 }
 
 bool background_has_room(const struct core *core, enum background_priority priority)
 {
-    return fits(core, 1) && first_queued(&core->background) > priority;
+    return fits(core, 1) && first_queued(core->background) > priority;
 }
 
 bool background_is_urgent(const struct inode *inode)
@@ -77,17 +85,40 @@ bool background_is_urgent(const struct inode *inode)
     return !inode->parent || inode->dir.has_negative_entries || inode_is_open(inode);
 }
 
-void background_defer(struct core *core, struct inode *inode, enum background_priority priority)
+/* Queues the inode, or raises its priority. */
+static struct due_read *defer(struct core *core, struct inode *inode,
+                              enum background_priority priority)
 {
-    struct inode_fetch *fetch = &inode->fetch;
-    bool is_queued = !list_is_empty(&fetch->due);
     zk_assert(!is_for_jobs(priority));
     core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
-    if (!is_queued || priority < fetch->priority) {
-        core->cache.table.due_count += !is_queued;
-        fetch->priority = (uint8_t)priority;
-        list_remove(&fetch->due);
-        list_push_back(&core->background.queues[priority], &fetch->due);
+    struct due_read *due = inode->due;
+    if (due && priority >= due->priority) {
+        return due;
+    }
+    if (due) {
+        list_remove(&due->link);
+    } else {
+        due = inode->due = xcalloc(1, sizeof(*due));
+        due->inode = inode;
+        core->background->due_count++;
+    }
+    due->priority = priority;
+    list_push_back(&core->background->queues[priority], &due->link);
+    return due;
+}
+
+void background_defer(struct core *core, struct inode *inode, enum background_priority priority)
+{
+    defer(core, inode, priority);
+}
+
+void background_cancel(struct core *core, struct inode *inode)
+{
+    if (inode->due) {
+        list_remove(&inode->due->link);
+        free(inode->due);
+        inode->due = NULL;
+        core->background->due_count--;
     }
 }
 
@@ -102,8 +133,8 @@ void background_submit(struct core *core, enum background_priority priority, uns
     }
     struct background_job *job = xmalloc(sizeof(*job));
     *job = (struct background_job){ .requests = requests, .fn = fn, .arg = arg };
-    list_push_back(&core->background.queues[priority], &job->link);
-    core->background.job_count++;
+    list_push_back(&core->background->queues[priority], &job->link);
+    core->background->job_count++;
 }
 
 /* ---- after a new session ----------------------------------------------------------------------------------------------- */
@@ -122,9 +153,8 @@ void background_scan_one(struct core *core, struct inode *inode)
         /* It has been read since. A predecessor's invalidation may have been lost, though. */
         core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     } else if (inode_is_needed(inode)) {
-        inode->fetch.is_stale = true;
-        background_defer(core, inode,
-                         background_is_urgent(inode) ? BACKGROUND_URGENT : BACKGROUND_STALE);
+        bool is_urgent = background_is_urgent(inode);
+        defer(core, inode, is_urgent ? BACKGROUND_URGENT : BACKGROUND_STALE)->is_stale = true;
     } else if (watch_own_of(inode->watch) == WATCH_NONE) {
         cache_forget(&core->cache, inode);
     }
@@ -132,7 +162,7 @@ void background_scan_one(struct core *core, struct inode *inode)
 
 void background_scan_some(struct core *core)
 {
-    for (unsigned i = 0; i < core->background.window && is_scanning(core); i++) {
+    for (unsigned i = 0; i < core->background->window && is_scanning(core); i++) {
         background_scan_one(core, inode_scan_next(&core->cache.table, SCAN_STALE));
     }
 }
@@ -141,13 +171,13 @@ void background_scan_some(struct core *core)
 
 static bool has_unsent_urgent(const struct core *core)
 {
-    return is_scanning(core) || !list_is_empty(&core->background.queues[BACKGROUND_URGENT]) ||
+    return is_scanning(core) || !list_is_empty(&core->background->queues[BACKGROUND_URGENT]) ||
            core->requests.awaited > 0;
 }
 
 void background_after_urgent(struct core *core, done_fn done, void *arg)
 {
-    struct background *b = &core->background;
+    struct background *b = core->background;
     bool must_wait = has_unsent_urgent(core) || b->has_sent_urgent || b->has_barrier;
     if (must_wait && core->phase == CORE_SERVING) {
         wait_queue_add(&b->waiters, done, arg);
@@ -159,7 +189,7 @@ void background_after_urgent(struct core *core, done_fn done, void *arg)
 static void on_barrier(void *arg, const struct zkc_result *result)
 {
     struct core *core = arg;
-    struct background *b = &core->background;
+    struct background *b = core->background;
     (void)result;
     b->has_barrier = false;
     if (core->requests.awaited > 0) { /* one of them was refused */
@@ -172,7 +202,7 @@ static void on_barrier(void *arg, const struct zkc_result *result)
 /* Replies come in order, so the reply to one more read shows that those before it have been handled. */
 static void send_barrier(struct core *core)
 {
-    struct background *b = &core->background;
+    struct background *b = core->background;
     if (!list_is_empty(&b->waiters) && !b->has_barrier && !has_unsent_urgent(core)) {
         b->has_barrier = true;
         b->has_sent_urgent = false;
@@ -184,21 +214,20 @@ static void send_barrier(struct core *core)
 
 void background_release_waiters(struct core *core)
 {
-    wait_queue_wake(&core->background.covered, ZKC_OFFLINE);
-    wait_queue_wake(&core->background.waiters, ZKC_OFFLINE);
+    wait_queue_wake(&core->background->covered, ZKC_OFFLINE);
+    wait_queue_wake(&core->background->waiters, ZKC_OFFLINE);
 }
 
 /* ---- taking turns ------------------------------------------------------------------------------------------------------ */
 
 static void read_inode(struct core *core, struct list *queue)
 {
-    struct inode *inode = inode_ref(list_entry(list_take_front(queue), struct inode, fetch.due));
-    const struct refresh_plan plan = inode->fetch.is_stale
-                                         ? refresh_plan_after_session(inode)
-                                         : refresh_plan_after_wait(inode, core->now.ms);
-    inode->fetch.is_stale = false;
-    core->cache.table.due_count--;
-    core->background.has_sent_urgent |= inode->fetch.priority == BACKGROUND_URGENT;
+    const struct due_read *due = list_entry(queue->next, struct due_read, link);
+    struct inode *inode = inode_ref(due->inode);
+    const struct refresh_plan plan = due->is_stale ? refresh_plan_after_session(inode)
+                                                   : refresh_plan_after_wait(inode, core->now.ms);
+    core->background->has_sent_urgent |= due->priority == BACKGROUND_URGENT;
+    background_cancel(core, inode);
     fetch_planned(core, inode, &plan, NULL);
     core_unref(core, inode);
 }
@@ -206,7 +235,7 @@ static void read_inode(struct core *core, struct list *queue)
 static void run_job(struct core *core, struct list *queue, bool is_due)
 {
     struct background_job *job = list_entry(list_take_front(queue), struct background_job, link);
-    core->background.job_count--;
+    core->background->job_count--;
     job->fn(job->arg, is_due);
     free(job);
 }
@@ -214,11 +243,11 @@ static void run_job(struct core *core, struct list *queue, bool is_due)
 /* False: nothing is queued, or it does not fit. */
 static bool take_turn(struct core *core)
 {
-    enum background_priority priority = first_queued(&core->background);
+    enum background_priority priority = first_queued(core->background);
     if (priority == BACKGROUND_PRIORITY_COUNT) {
         return false;
     }
-    struct list *queue = &core->background.queues[priority];
+    struct list *queue = &core->background->queues[priority];
     if (!is_for_jobs(priority) && fits(core, 1)) {
         read_inode(core, queue);
         return true;
@@ -253,7 +282,7 @@ void background_stop(struct core *core)
 {
     background_release_waiters(core);
     for (enum background_priority priority = 0; priority < BACKGROUND_PRIORITY_COUNT; priority++) {
-        struct list *queue = &core->background.queues[priority];
+        struct list *queue = &core->background->queues[priority];
         while (is_for_jobs(priority) && !list_is_empty(queue)) {
             run_job(core, queue, false);
         }

@@ -39,6 +39,7 @@ enum background_priority {
 struct background {
     unsigned window;
     struct list queues[BACKGROUND_PRIORITY_COUNT]; /* struct inode, or struct background_job */
+    size_t due_count; /* inodes in the queues */
     size_t job_count;
     /* For background_after_urgent. */
     bool has_sent_urgent; /* later than its watch event, since the last barrier read */
@@ -54,6 +55,8 @@ bool background_has_room(const struct core *core, enum background_priority prior
 
 /* Queues the inode, to read what refresh_plan_after_wait says then. It keeps the higher of two priorities. */
 void background_defer(struct core *core, struct inode *inode, enum background_priority priority);
+/* Takes the inode out of its queue, if it is in one. */
+void background_cancel(struct core *core, struct inode *inode);
 
 /* Calls fn, possibly at once, when the window has room for so many requests or is empty; with is_due false at shutdown. */
 void background_submit(struct core *core, enum background_priority priority, unsigned requests,

@@ -8,6 +8,7 @@
 #include "fusefs/core/base/backoff.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/inode_fetch.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/wait_queue.h"
@@ -66,18 +67,21 @@ static void shared_fetch_free(struct shared_fetch *f)
 static void on_perms_fetched(void *arg, int rc)
 {
     struct shared_fetch *f = arg;
-    wait_queue_wake(&f->inode->fetch.perms_waiters, rc);
+    inode_fetch_wake(f->inode, FETCH_PERMS, rc);
     shared_fetch_free(f);
 }
 
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
-    bool is_first = list_is_empty(&inode->fetch.perms_waiters);
-    wait_queue_add(&inode->fetch.perms_waiters, done, arg);
-    if (is_first) {
+    if (inode_fetch_wait(inode, FETCH_PERMS, done, arg)) {
         fetch_one(core, inode, fetch_request_perms, on_perms_fetched,
                   shared_fetch_new(core, inode));
     }
+}
+
+bool fetch_is_reading_perms(const struct inode *inode)
+{
+    return inode->fetch && !list_is_empty(&inode->fetch->waiters[FETCH_PERMS]);
 }
 
 void fetch_attributes(struct core *core, struct inode *inode, done_fn done, void *arg)
@@ -156,7 +160,7 @@ static void on_armed(void *arg, int rc)
         if (!fetch_is_answer(rc) && !dir->dead) {
             refetch_note_unarmed(core, dir);
         }
-        wait_queue_wake(&dir->fetch.arm_waiters, rc);
+        inode_fetch_wake(dir, FETCH_ARM, rc);
         if ((rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE) && core->session.is_connected) {
             refetch_on_connected(core); /* which has come before this answer */
         } else if (backoff_applies(rc) && core->session.is_connected) {
@@ -193,7 +197,7 @@ void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg)
         }
         return;
     }
-    wait_queue_add(&dir->fetch.arm_waiters, done, arg);
+    inode_fetch_wait(dir, FETCH_ARM, done, arg);
     if (watch_state_step(&dir->watch, WATCH_WANTED) == WATCH_READ_EACH) {
         start_arming(core, dir);
     }

@@ -10,6 +10,7 @@
  * The caller holds the inode until then. An answer may replace the inode, so the live one has to be looked up by its path
  * afterwards.
  */
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "fusefs/core/read/wait_queue.h"
@@ -31,6 +32,8 @@ void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg
 
 /* Reads the ACL only, for the mode bits. All who want it at a time share one request. */
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg);
+/* Whether that request is in flight. */
+bool fetch_is_reading_perms(const struct inode *inode);
 
 /* Takes in an answer of zk_request_get_acl about the inode's znode. */
 void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_result *result);

@@ -9,6 +9,7 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
@@ -75,7 +76,7 @@ struct fetch_read *fetch_read_new(struct core *core, struct inode *inode, struct
 static void end_read(struct fetch_read *r)
 {
     struct fetch_batch *batch = r->batch;
-    r->core->refetch.name_reads -= r->is_of_names;
+    r->core->refetch->name_reads -= r->is_of_names;
     struct inode *successor = r->successor ? inode_find(&r->core->cache.table, r->successor) : NULL;
     if (successor && successor->dead) { /* by this reply, perhaps with no reference left to drop */
         inode_reap(&r->core->cache.table, successor);
@@ -157,7 +158,7 @@ static void on_children_due(void *arg, bool is_due)
 
 void fetch_relist_now(struct core *core)
 {
-    list_for_each_safe (l, next, &core->refetch.relists) {
+    list_for_each_safe (l, next, &core->refetch->relists) {
         const struct fetch_read *delayed = list_entry(l, struct fetch_read, link);
         if (delayed->inode->dir.has_negative_entries) {
             struct fetch_read *r = fetch_read_new(core, delayed->inode, NULL);
@@ -177,7 +178,7 @@ static struct fetch_read *planned_read_new(struct core *core, struct inode *inod
     r->is_of_names = plan->is_of_names;
     r->wants_new_value = plan->value_if_changed;
     r->is_by_delta = plan->children_by_delta;
-    core->refetch.name_reads += r->is_of_names;
+    core->refetch->name_reads += r->is_of_names;
     return r;
 }
 
@@ -200,7 +201,7 @@ struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
     }
     if (plan->children && plan->children_delay_ms > 0) {
         struct fetch_read *r = planned_read_new(core, inode, plan, batch);
-        list_push_back(&core->refetch.relists, &r->link);
+        list_push_back(&core->refetch->relists, &r->link);
         zk_request_defer_read(core, plan->children_delay_ms, on_children_due, r);
     } else if (plan->children) {
         fetch_request_children(planned_read_new(core, inode, plan, batch));
@@ -229,7 +230,7 @@ static struct fetch_read *look_new(struct core *core, struct inode *inode,
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch)
 {
     bool wants_perms = !inode->perms_known;
-    if (wants_stat && wants_perms && inode->parent && inode->parent->tree_watch.is_requested) {
+    if (wants_stat && wants_perms && inode->parent && inode_has_tree_watch(inode->parent)) {
         /* An ACL comes with the Stat, and the directory's watch covers it. */
         struct fetch_read *r = look_new(core, inode, batch);
         zk_request_get_acl(core, r->path, read_flags(r), on_look, r);
@@ -517,7 +518,7 @@ static void learn_delta(struct fetch_read *r, const struct zkc_result *result)
     const struct refresh_plan plan = refresh_plan_relist(dir, core->now.ms);
     fetch_planned(core, dir, &plan, NULL);
     if (dir->dir.has_negative_entries) {
-        core->background.has_sent_urgent = true; /* a lock's last read may have left already */
+        core->background->has_sent_urgent = true; /* a lock's last read may have left already */
     }
 }
 

@@ -33,7 +33,7 @@ struct fetch_batch {
 };
 
 struct fetch_read {
-    struct list link; /* in core->refetch.relists, while it is delayed */
+    struct list link; /* in core->refetch->relists, while it is delayed */
     struct core *core;
     struct inode *inode;       /* referenced, so that the node is not forgotten meanwhile */
     char *path;                /* owned; what was asked for, whatever has become of the inode */

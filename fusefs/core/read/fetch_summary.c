@@ -7,6 +7,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/inode_fetch.h"
 #include "fusefs/core/read/wait_queue.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -76,7 +77,7 @@ static void end_summary(void *arg, int rc)
     if (s->names && rc == ZOK && !dir->dead && !watch_is_armed(dir->watch)) {
         dir_summary_set(&dir->dir.summary, s->names, s->subdirs, s->core->now.ms);
     }
-    wait_queue_wake(&dir->fetch.summary_waiters, rc);
+    inode_fetch_wake(dir, FETCH_SUMMARY, rc);
     listing_unref(s->names);
     core_unref(s->core, dir);
     free(s);
@@ -115,9 +116,7 @@ void fetch_summary(struct core *core, struct inode *dir, done_fn done, void *arg
         fetch_arm(core, dir, done, arg);
         return;
     }
-    bool is_first = list_is_empty(&dir->fetch.summary_waiters);
-    wait_queue_add(&dir->fetch.summary_waiters, done, arg);
-    if (!is_first) {
+    if (!inode_fetch_wait(dir, FETCH_SUMMARY, done, arg)) {
         return;
     }
     struct summary_read *s = xmalloc(sizeof(*s));

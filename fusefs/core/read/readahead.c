@@ -24,7 +24,7 @@ void readahead_init(struct readahead *r)
 
 static void end_run(struct readahead_stream *s)
 {
-    s->run = (struct readahead_run){ .id = ++s->core->readahead.last_run };
+    s->run = (struct readahead_run){ .id = ++s->core->readahead->last_run };
     s->end[0] = '\0';
     s->reads_values = false;
 }
@@ -32,7 +32,7 @@ static void end_run(struct readahead_stream *s)
 /* Returns the thread's stream, which replaces that of another thread with the same hash. */
 static struct readahead_stream *stream_of(struct core *core, pid_t thread)
 {
-    struct readahead_stream *s = &core->readahead.streams[(unsigned)thread % READAHEAD_STREAMS];
+    struct readahead_stream *s = &core->readahead->streams[(unsigned)thread % READAHEAD_STREAMS];
     bool is_new = !s->core || s->thread != thread;
     if (is_new) {
         s->core = core;
@@ -123,7 +123,7 @@ static size_t window_limit(const struct readahead_stream *s)
 {
     size_t left = READAHEAD_TOTAL_MAX;
     for (size_t i = 0; i < READAHEAD_STREAMS; i++) {
-        const struct readahead_stream *other = &s->core->readahead.streams[i];
+        const struct readahead_stream *other = &s->core->readahead->streams[i];
         if (other != s && s->used_ms - other->used_ms < READAHEAD_IDLE_MS) {
             left -= other->run.window < left ? other->run.window : left;
         }
@@ -202,7 +202,7 @@ static void note_access(struct readahead_stream *s, enum readahead_access access
         widen(s, &s->reads_values, true);
     } else if (inode && access == READAHEAD_LIST) {
         widen(s, &run->descends, true);
-        if (inode->readahead.run != run->id && inode->dir.listed_ms >= run->filled_ms) {
+        if (readahead_last_run(inode) != run->id && inode->dir.listed_ms >= run->filled_ms) {
             run->due = 0; /* it was read on demand, so its entries are not in the window */
         }
     }

@@ -69,7 +69,7 @@ struct readahead_stream {
 
 struct readahead {
     struct readahead_stream streams[READAHEAD_STREAMS]; /* hashed by thread id */
-    struct list pinned; /* struct inode, referenced; least recently needed first */
+    struct list pinned; /* struct inode_readahead; least recently needed first */
     size_t pinned_count;
     uint64_t last_run;
     bool has_timer;
@@ -96,5 +96,8 @@ bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *nam
 /* True: the inode's attributes, or its value, are being read ahead, and done is called with the result. */
 bool readahead_wait_for_attributes(struct inode *inode, done_fn done, void *arg);
 bool readahead_wait_for_value(struct inode *inode, done_fn done, void *arg);
+
+/* Frees inode->readahead, if there is one. */
+void readahead_free_part(struct inode *inode);
 
 #endif

@@ -21,22 +21,72 @@ enum {
     DEPTH_MAX = 32,        /* of the window below its position; each level takes one refill */
 };
 
-/* Bits of inode->readahead.requested. */
-enum part { PART_ATTRIBUTES = 1, PART_VALUE = 2, PART_SUMMARY = 4, PART_ARM = 8 };
+enum part { PART_NONE = 0, PART_ATTRIBUTES = 1, PART_VALUE = 2, PART_SUMMARY = 4, PART_ARM = 8 };
+
+/* Of an inode that is pinned, or has a part in flight. */
+struct inode_readahead {
+    struct list link; /* in readahead.pinned, with a reference */
+    struct inode *inode;
+    struct list waiters; /* wait queue of the part that is in flight */
+    int64_t pinned_ms;   /* monotonic */
+    uint64_t run;        /* id of the last run that has requested a part; 0: none */
+    unsigned requested;  /* the parts that it has requested, as bits */
+    enum part in_flight; /* the attributes, the value or none */
+};
+
+static struct inode_readahead *need_state(struct inode *inode)
+{
+    if (!inode->readahead) {
+        inode->readahead = xcalloc(1, sizeof(*inode->readahead));
+        inode->readahead->inode = inode;
+        list_init(&inode->readahead->link);
+        list_init(&inode->readahead->waiters);
+    }
+    return inode->readahead;
+}
+
+void readahead_free_part(struct inode *inode)
+{
+    if (inode->readahead) {
+        list_remove(&inode->readahead->link);
+        free(inode->readahead);
+        inode->readahead = NULL;
+    }
+}
+
+static enum part part_in_flight(const struct inode *inode)
+{
+    return inode->readahead ? inode->readahead->in_flight : PART_NONE;
+}
+
+static void free_if_unused(struct inode *inode)
+{
+    const struct inode_readahead *state = inode->readahead;
+    if (state && list_is_empty(&state->link) && state->in_flight == PART_NONE) {
+        readahead_free_part(inode);
+    }
+}
+
+uint64_t readahead_last_run(const struct inode *inode)
+{
+    return inode->readahead ? inode->readahead->run : 0;
+}
 
 /* ---- pinning ----------------------------------------------------------------------------------------------------------- */
 
-static struct inode *oldest_pinned(const struct readahead *r)
+static struct inode_readahead *oldest_pinned(const struct readahead *r)
 {
-    return list_entry(r->pinned.next, struct inode, readahead.link);
+    return list_entry(r->pinned.next, struct inode_readahead, link);
 }
 
 static void unpin_oldest(struct core *core)
 {
-    struct inode *inode = oldest_pinned(&core->readahead);
-    list_remove(&inode->readahead.link);
-    inode->readahead.run = 0;
-    core->readahead.pinned_count--;
+    struct inode_readahead *state = oldest_pinned(core->readahead);
+    struct inode *inode = state->inode;
+    list_remove(&state->link);
+    state->run = 0;
+    core->readahead->pinned_count--;
+    free_if_unused(inode);
     core_unref(core, inode);
 }
 
@@ -44,7 +94,7 @@ static bool has_run(const struct core *core)
 {
     bool found = false;
     for (size_t i = 0; i < READAHEAD_STREAMS; i++) {
-        const struct readahead_stream *s = &core->readahead.streams[i];
+        const struct readahead_stream *s = &core->readahead->streams[i];
         found = found || (s->run.hits > 0 && core->now.ms - s->used_ms < READAHEAD_IDLE_MS);
     }
     return found;
@@ -53,9 +103,9 @@ static bool has_run(const struct core *core)
 static void on_timer(void *arg, bool is_due)
 {
     struct core *core = arg;
-    struct readahead *r = &core->readahead;
+    struct readahead *r = core->readahead;
     int64_t age_ms = !is_due ? 0 : has_run(core) ? PINNED_MS_MAX : READAHEAD_IDLE_MS;
-    while (r->pinned_count > 0 && core->now.ms - oldest_pinned(r)->readahead.pinned_ms >= age_ms) {
+    while (r->pinned_count > 0 && core->now.ms - oldest_pinned(r)->pinned_ms >= age_ms) {
         unpin_oldest(core);
     }
     r->has_timer = r->pinned_count > 0;
@@ -66,14 +116,15 @@ static void on_timer(void *arg, bool is_due)
 
 static void pin(struct core *core, struct inode *inode)
 {
-    struct readahead *r = &core->readahead;
-    if (list_is_empty(&inode->readahead.link)) {
+    struct readahead *r = core->readahead;
+    struct inode_readahead *state = need_state(inode);
+    if (list_is_empty(&state->link)) {
         inode_ref(inode);
         r->pinned_count++;
     }
-    list_remove(&inode->readahead.link);
-    list_push_back(&r->pinned, &inode->readahead.link);
-    inode->readahead.pinned_ms = core->now.ms;
+    list_remove(&state->link);
+    list_push_back(&r->pinned, &state->link);
+    state->pinned_ms = core->now.ms;
     if (r->pinned_count > PINNED_MAX) {
         unpin_oldest(core);
     }
@@ -103,9 +154,10 @@ static void end_request(struct readahead_stream *s)
 static void on_read(void *arg, int rc)
 {
     struct read *r = arg;
-    if (r->inode->readahead.in_flight == r->part) {
-        r->inode->readahead.in_flight = 0;
-        wait_queue_wake(&r->inode->readahead.waiters, rc);
+    if (part_in_flight(r->inode) == r->part) {
+        r->inode->readahead->in_flight = PART_NONE;
+        wait_queue_wake(&r->inode->readahead->waiters, rc);
+        free_if_unused(r->inode);
     }
     core_unref(r->core, r->inode);
     if (r->stream) {
@@ -121,10 +173,10 @@ static void start_read(struct core *core, struct readahead_stream *s, struct ino
     *r = (struct read){ core, s, inode_ref(inode), part };
     pin(core, inode);
     if (part == PART_ATTRIBUTES) {
-        inode->readahead.in_flight = (uint8_t)part;
+        inode->readahead->in_flight = part;
         fetch_attributes(core, inode, on_read, r);
     } else if (part == PART_VALUE) {
-        inode->readahead.in_flight = (uint8_t)part;
+        inode->readahead->in_flight = part;
         fetch_value_ahead(core, inode, on_read, r);
     } else {
         if (part == PART_ARM && !inode->perms_known) {
@@ -137,9 +189,9 @@ static void start_read(struct core *core, struct readahead_stream *s, struct ino
 
 static bool wait_for(struct inode *inode, enum part part, done_fn done, void *arg)
 {
-    bool is_in_flight = inode->readahead.in_flight == part;
+    bool is_in_flight = part_in_flight(inode) == part;
     if (is_in_flight) {
-        wait_queue_add(&inode->readahead.waiters, done, arg);
+        wait_queue_add(&inode->readahead->waiters, done, arg);
     }
     return is_in_flight;
 }
@@ -152,7 +204,8 @@ bool readahead_wait_for_attributes(struct inode *inode, done_fn done, void *arg)
 bool readahead_wait_for_value(struct inode *inode, done_fn done, void *arg)
 {
     /* A local write may have been sent after the read. */
-    return !inode->local.closing && !inode->local.writing && wait_for(inode, PART_VALUE, done, arg);
+    return !inode_local(inode)->closing && !inode_local(inode)->writing &&
+           wait_for(inode, PART_VALUE, done, arg);
 }
 
 bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *name, done_fn done,
@@ -160,7 +213,7 @@ bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *nam
 {
     struct inode *inode = inode_get_child(&core->cache.table, dir, name, INODE_UNKNOWN);
     bool is_known = inode->stat_known && inode->kind != INODE_UNKNOWN && inode->perms_known;
-    if (!is_known && inode_is_znode(inode) && !inode->readahead.in_flight) {
+    if (!is_known && inode_is_znode(inode) && part_in_flight(inode) == PART_NONE) {
         start_read(core, NULL, inode, PART_ATTRIBUTES);
     }
     return wait_for(inode, PART_ATTRIBUTES, done, arg);
@@ -188,13 +241,13 @@ static bool take(struct fill *f, size_t bytes)
 /* Requests each part once in a run, whatever the reply. */
 static void request(struct fill *f, struct inode *inode, enum part part)
 {
-    struct inode_readahead *state = &inode->readahead;
+    struct inode_readahead *state = need_state(inode); /* which is in use, or pinned below */
     if (state->run != f->stream->run.id) {
         state->requested = 0;
     }
-    if (!(state->requested & part) && !state->in_flight) {
+    if (!(state->requested & part) && state->in_flight == PART_NONE) {
         state->run = f->stream->run.id;
-        state->requested |= (uint8_t)part;
+        state->requested |= part;
         f->stream->in_flight++;
         start_read(f->core, f->stream, inode, part);
     }

@@ -26,4 +26,7 @@ struct readahead_entry readahead_entry(const struct core *core, const struct ino
 /* Requests what is missing in the stream's window. */
 void readahead_fill(struct readahead_stream *s);
 
+/* Returns the id of the last run that has requested a part of the inode; 0: none, or it is not pinned any more. */
+uint64_t readahead_last_run(const struct inode *inode);
+
 #endif

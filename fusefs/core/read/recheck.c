@@ -40,7 +40,7 @@ static void on_look(void *arg, const struct zkc_result *result)
 /* Goes on behind the last one, and begins again at the end. */
 static void look_at_next(struct core *core)
 {
-    struct recheck *r = &core->recheck;
+    struct recheck *r = core->recheck;
     struct list *all = &core->cache.table.all;
     struct list *l = r->last ? &r->last->all : all;
     int looks = 0;

@@ -9,6 +9,7 @@
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/inode_fetch.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -57,22 +58,22 @@ static void read_after(struct core *core, struct inode *inode, enum refresh_trig
 static void count_event(struct core *core, struct inode *inode)
 {
     if (inode && inode->parent) {
-        inode->fetch.events += inode->fetch.events < REFETCH_BUSY_EVENTS;
-        core->refetch.has_busy = core->refetch.has_busy || refetch_is_busy(inode);
+        inode->idle_events += inode->idle_events < REFETCH_BUSY_EVENTS;
+        core->refetch->has_busy = core->refetch->has_busy || refetch_is_busy(inode);
     }
 }
 
 void refetch_note_used(struct inode *inode)
 {
-    inode->fetch.events = 0;
+    inode->idle_events = 0;
     if (inode->parent) {
-        inode->parent->fetch.events = 0;
+        inode->parent->idle_events = 0;
     }
 }
 
 bool refetch_is_busy(const struct inode *inode)
 {
-    return inode->fetch.events == REFETCH_BUSY_EVENTS;
+    return inode->idle_events == REFETCH_BUSY_EVENTS;
 }
 
 /* No inotify watch can be on a directory that was neither armed nor opened, and the kernel caches nothing of its listing. */
@@ -153,25 +154,29 @@ bool refetch_on_refused(struct core *core, const char *path)
 void refetch_note_own(struct core *core, struct inode *inode, struct inode *changed)
 {
     bool is_run = refresh_plan_note_own_change(changed, core->now.ms);
-    if (list_is_empty(&inode->fetch.unwatched)) {
-        list_push_back(is_run ? &core->refetch.later : &core->refetch.now, &inode->fetch.unwatched);
+    struct list *link = &inode_fetch_need(inode)->unwatched;
+    if (list_is_empty(link)) {
+        list_push_back(is_run ? &core->refetch->later : &core->refetch->now, link);
     }
 }
 
 void refetch_note_unread(struct core *core, struct inode *inode)
 {
     /* A file that was just renamed has no Stat to compare the next one with. */
-    inode->notify.has_changed =
-        inode->notify.has_changed || (inode->kind == INODE_FILE && !inode->stat_known);
-    if (list_is_empty(&inode->fetch.unwatched)) {
-        list_push_back(&core->refetch.now, &inode->fetch.unwatched);
+    if (inode->kind == INODE_FILE && !inode->stat_known) {
+        inode->unreported.data = true;
+    }
+    struct list *link = &inode_fetch_need(inode)->unwatched;
+    if (list_is_empty(link)) {
+        list_push_back(&core->refetch->now, link);
     }
 }
 
 static void watch_again(struct core *core, struct list *inodes)
 {
     for (struct list *l = list_pop_front(inodes); l; l = list_pop_front(inodes)) {
-        struct inode *inode = list_entry(l, struct inode, fetch.unwatched);
+        struct inode *inode = list_entry(l, struct inode_fetch, unwatched)->inode;
+        inode_fetch_trim(inode);
         const struct refresh_plan plan = refresh_plan_after_own_change(inode);
         fetch_planned(core, inode, &plan, NULL);
     }
@@ -179,8 +184,8 @@ static void watch_again(struct core *core, struct list *inodes)
 
 void refetch_own_now(struct core *core)
 {
-    watch_again(core, &core->refetch.now);
-    watch_again(core, &core->refetch.later);
+    watch_again(core, &core->refetch->now);
+    watch_again(core, &core->refetch->later);
     fetch_relist_now(core);
 }
 
@@ -188,14 +193,14 @@ static void on_own_pause(void *arg, bool is_due)
 {
     struct core *core = arg;
     if (is_due) {
-        core->refetch.is_timed = false;
-        watch_again(core, &core->refetch.later);
+        core->refetch->is_timed = false;
+        watch_again(core, &core->refetch->later);
     }
 }
 
 void refetch_own(struct core *core)
 {
-    struct refetch *r = &core->refetch;
+    struct refetch *r = core->refetch;
     if (core->session.is_connected) {
         watch_again(core, &r->now);
     }
@@ -209,9 +214,14 @@ void refetch_own(struct core *core)
 
 void refetch_note_unarmed(struct core *core, struct inode *dir)
 {
-    if (list_is_empty(&dir->fetch.to_arm)) {
-        list_push_back(&core->refetch.to_arm, &inode_ref(dir)->fetch.to_arm);
+    if (!refetch_is_to_arm(dir)) {
+        list_push_back(&core->refetch->to_arm, &inode_fetch_need(inode_ref(dir))->to_arm);
     }
+}
+
+bool refetch_is_to_arm(const struct inode *dir)
+{
+    return dir->fetch && !list_is_empty(&dir->fetch->to_arm);
 }
 
 /* What one directory counts in the window while it is being armed. */
@@ -222,17 +232,19 @@ static void on_armed(void *arg, int rc)
     struct core *core = arg;
     core->requests.background -= ARMING_REQUESTS;
     if (rc == ZOK) {
-        core->refetch.arming_pause_ms = 0;
+        core->refetch->arming_pause_ms = 0;
     }
 }
 
 static void arm_some(void *arg, bool is_due)
 {
     struct core *core = arg;
-    struct refetch *r = &core->refetch;
+    struct refetch *r = core->refetch;
     for (bool has_room = is_due; has_room && !list_is_empty(&r->arming);
          has_room = background_has_room(core, BACKGROUND_WATCHES)) {
-        struct inode *dir = list_entry(list_take_front(&r->arming), struct inode, fetch.to_arm);
+        struct inode *dir =
+            list_entry(list_take_front(&r->arming), struct inode_fetch, to_arm)->inode;
+        inode_fetch_trim(dir);
         core->requests.background += ARMING_REQUESTS;
         fetch_arm(core, dir, on_armed, core);
         core_unref(core, dir);
@@ -245,7 +257,7 @@ static void arm_some(void *arg, bool is_due)
 
 void refetch_on_connected(struct core *core)
 {
-    struct refetch *r = &core->refetch;
+    struct refetch *r = core->refetch;
     list_move_all(&r->to_arm, &r->arming);
     if (!r->has_arming_job && !list_is_empty(&r->arming)) {
         r->has_arming_job = true;
@@ -256,7 +268,7 @@ void refetch_on_connected(struct core *core)
 static void on_arming_pause(void *arg, bool is_due)
 {
     struct core *core = arg;
-    core->refetch.has_arming_timer = false;
+    core->refetch->has_arming_timer = false;
     if (is_due) {
         refetch_on_connected(core);
     }
@@ -264,7 +276,7 @@ static void on_arming_pause(void *arg, bool is_due)
 
 void refetch_arm_later(struct core *core)
 {
-    struct refetch *r = &core->refetch;
+    struct refetch *r = core->refetch;
     if (!r->has_arming_timer) {
         r->has_arming_timer = true;
         r->arming_pause_ms = backoff_next_ms(r->arming_pause_ms);

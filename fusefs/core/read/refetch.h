@@ -9,7 +9,7 @@
  * A change of our own uses up the watch that was on the node, and its answer says all that the watch could tell. So the node is
  * read once more only to be watched, and not while it is about to be changed again:
  *
- *      setData under way:  the watch fires, nothing is read (inode->local.writing)
+ *      setData under way:  the watch fires, nothing is read (inode_local(inode)->writing)
  *      answered:           refetch_note_own; the node is read at the end of the step
  *      again and again:    it is read when a pause is over, or by whoever looks at it before
  *
@@ -75,6 +75,8 @@ void refetch_note_own(struct core *core, struct inode *inode, struct inode *chan
 void refetch_note_unread(struct core *core, struct inode *inode);
 /* Notes that the directory could not be armed. Whoever has looked it up may be about to watch it. */
 void refetch_note_unarmed(struct core *core, struct inode *dir);
+/* Whether the directory waits for that. */
+bool refetch_is_to_arm(const struct inode *dir);
 
 /* Reads what the first two have noted, but for what waits for a pause. For the end of each step. */
 void refetch_own(struct core *core);

@@ -134,7 +134,7 @@ static void on_watched(void *arg, const struct zkc_result *result)
 {
     struct thinning *t = arg;
     if (result->rc == ZOK) {
-        t->is_watched = t->dir->tree_watch.is_requested = true;
+        t->is_watched = inode_need_tree_watch(t->dir)->is_requested = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
         rescan_start(t->core, t->dir);
     } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS ||
@@ -162,7 +162,7 @@ static bool find_names(struct thinning *t)
 
 static bool is_over(const struct thinning *t)
 {
-    bool was_ended = t->is_watched && !t->dir->tree_watch.is_requested;
+    bool was_ended = t->is_watched && !inode_has_tree_watch(t->dir);
     return t->dir->dead || t->round != t->core->tree_watch_round || was_ended;
 }
 
@@ -230,8 +230,8 @@ bool tree_watch_note_large(struct core *core, struct inode *dir)
     /* One that has had too many goes on without knowing each, however few are left. */
     bool is_large = least > 0 && dir->dir.listing &&
                     (dir->dir.listing->count >= (size_t)least || watch_has_too_many(dir->watch));
-    if (is_large && list_is_empty(&dir->tree_watch.link)) {
-        list_push_back(&core->tree_watches.dirs, &dir->tree_watch.link);
+    if (is_large && list_is_empty(&inode_need_tree_watch(dir)->link)) {
+        list_push_back(&core->tree_watches->dirs, &dir->dir.tree_watch->link);
     }
     return is_large;
 }
@@ -240,7 +240,7 @@ bool tree_watch_note_large(struct core *core, struct inode *dir)
 static bool wants_watch(struct core *core, struct inode *dir)
 {
     return tree_watch_note_large(core, dir) && !dir->dead && inode_is_znode(dir) &&
-           dir->dir.subdirs == 0 && dir->tree_watch.round != core->tree_watch_round &&
+           dir->dir.subdirs == 0 && dir->dir.tree_watch->round != core->tree_watch_round &&
            !core->session.is_cached;
 }
 
@@ -253,7 +253,7 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
     struct thinning *t = xcalloc(1, sizeof(*t));
     t->core = core;
     t->dir = inode_ref(dir);
-    t->round = dir->tree_watch.round = core->tree_watch_round;
+    t->round = dir->dir.tree_watch->round = core->tree_watch_round;
     return t;
 }
 
@@ -308,14 +308,14 @@ static void on_unwatched(void *arg, const struct zkc_result *result)
 
 void tree_watch_check(struct core *core, struct inode *dir)
 {
-    if (!dir->tree_watch.is_requested || dir->dir.subdirs == 0 || watch_has_too_many(dir->watch)) {
+    if (!inode_has_tree_watch(dir) || dir->dir.subdirs == 0 || watch_has_too_many(dir->watch)) {
         return;
     }
     struct unwatched *u = xmalloc(sizeof(*u));
     *u = (struct unwatched){ core, inode_ref(dir) };
     /* A watch that is left goes with the connection. */
     zk_request_unwatch_tree(core, dir->path, on_unwatched, u);
-    dir->tree_watch.is_requested = false;
+    inode_need_tree_watch(dir)->is_requested = false;
     watch_state_step(&dir->watch, WATCH_FORGOTTEN);
     list_for_each (l, &dir->children) {
         watch_state_step(&list_entry(l, struct inode, sibling)->watch, WATCH_ALL_FIRED);
@@ -325,11 +325,12 @@ void tree_watch_check(struct core *core, struct inode *dir)
 static void restore_some(void *arg, bool is_due)
 {
     struct core *core = arg;
-    struct tree_watches *all = &core->tree_watches;
+    struct tree_watches *all = core->tree_watches;
     for (bool has_room = is_due; has_room && !list_is_empty(&all->due);
          has_room = background_has_room(core, BACKGROUND_WATCHES)) {
-        struct inode *dir = list_entry(list_take_front(&all->due), struct inode, tree_watch.link);
-        list_push_back(&all->dirs, &dir->tree_watch.link);
+        struct inode *dir =
+            list_entry(list_take_front(&all->due), struct inode_tree_watch, link)->dir;
+        list_push_back(&all->dirs, &dir->dir.tree_watch->link);
         struct thinning *t = watch_is_armed(dir->watch) ? thinning_new(core, dir) : NULL;
         if (t) {
             t->is_again = true;
@@ -344,12 +345,12 @@ static void restore_some(void *arg, bool is_due)
 
 void tree_watch_on_connected(struct core *core)
 {
-    struct tree_watches *all = &core->tree_watches;
+    struct tree_watches *all = core->tree_watches;
     core->tree_watch_round++;
     list_move_all(&all->dirs, &all->due);
     list_for_each (l, &all->due) {
-        struct inode *dir = list_entry(l, struct inode, tree_watch.link);
-        if (dir->watch.below == WATCH_ARMED_MANY && dir->tree_watch.is_requested &&
+        struct inode *dir = list_entry(l, struct inode_tree_watch, link)->dir;
+        if (dir->watch.below == WATCH_ARMED_MANY && inode_has_tree_watch(dir) &&
             wants_watch(core, dir)) {
             rescan_note_gap(core, dir);
         }

@@ -39,8 +39,8 @@ void unwatch_fini(struct unwatch *u)
 void unwatch_new_session(struct core *core)
 {
     free_all(&core->cache.table.dropped);
-    free_all(&core->unwatch.rested);
-    core->unwatch.is_unsupported = core->unwatch.is_supported =
+    free_all(&core->unwatch->rested);
+    core->unwatch->is_unsupported = core->unwatch->is_supported =
         false; /* it may be another server */
 }
 
@@ -53,7 +53,7 @@ static void on_removed(void *arg, const struct zkc_result *result)
 {
     struct removal *r = arg;
     struct core *core = r->core;
-    struct unwatch *u = &core->unwatch;
+    struct unwatch *u = core->unwatch;
     struct dropped_watch *d = r->dropped;
     free(r);
     u->in_flight--;
@@ -80,7 +80,8 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
     struct lock_entry entry;
     if (inode || lock_name_parse(name_base(take->path), &entry)) {
         if (inode && take->tree) {
-            inode->tree_watch.is_requested = true; /* it has come back, and so the watch is its */
+            inode_need_tree_watch(inode)->is_requested =
+                true; /* it has come back, and so the watch is its */
         }
         if (inode && take->children && !watch_has_children(inode->watch)) {
             watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);
@@ -91,7 +92,7 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
     struct removal *r = xmalloc(sizeof(*r));
     *r = (struct removal){ core, take };
     bool has_own = take->data || take->children;
-    core->unwatch.in_flight++;
+    core->unwatch->in_flight++;
     if (take->tree) {
         zk_request_unwatch_tree(core, take->path, has_own ? NULL : on_removed, r);
     }
@@ -103,7 +104,7 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
 static void on_tick(void *arg, bool is_due)
 {
     struct core *core = arg;
-    struct unwatch *u = &core->unwatch;
+    struct unwatch *u = core->unwatch;
     if (!is_due) {
         return;
     }

@@ -8,7 +8,7 @@
 
 bool zxid_regression_is_checked(const struct core *core, const struct inode *inode)
 {
-    return inode->fetch.checked_session == core->cache.table.watches.session;
+    return inode->checked_session == core->cache.table.watches.session;
 }
 
 /* A tree that was built anew may use a number again, but not at the same time. */
@@ -18,7 +18,7 @@ void zxid_regression_check(struct core *core, struct inode *inode, const struct 
     if (!core->session.is_connected || zxid_regression_is_checked(core, inode)) {
         return;
     }
-    inode->fetch.checked_session = core->cache.table.watches.session;
+    inode->checked_session = core->cache.table.watches.session;
     if (!inode_is_znode(inode) || !inode->stat_known) {
         return;
     }

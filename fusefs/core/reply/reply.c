@@ -115,7 +115,7 @@ void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offs
         reply_err(r, ENOMEM);
         return;
     }
-    if (h->cached.is_cached && page_cache_revert(h, offset)) {
+    if (h->cached && page_cache_revert(h, offset)) {
         /* The kernel is to ask for the size again. */
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }

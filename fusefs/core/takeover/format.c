@@ -2,9 +2,12 @@
 #include "fusefs/core/takeover/format.h"
 
 #include "fusefs/core/base/record.h"
+#include "fusefs/core/compat/page_cache.h"
+#include "fusefs/core/control/control_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/notify/poll.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/times.h"
@@ -147,22 +150,39 @@ static void format_type(struct record *r, struct metadata *m, bool is_link)
     }
 }
 
-void format_node(struct record *r, struct inode *inode)
+/* The states are saved as flags. */
+static void format_kernel(struct record *r, struct inode_kernel *kernel)
+{
+    if (record_number(r, kernel->create == CREATE_SKIPPED)) {
+        kernel->create = CREATE_SKIPPED;
+    }
+    FIELD(kernel->was_shown);
+    if (record_number(r, kernel->create == CREATE_BY_KERNEL)) {
+        kernel->create = CREATE_BY_KERNEL;
+    }
+    if (record_number(r, kernel->entry == ENTRY_UNLINKED)) {
+        kernel->entry = ENTRY_UNLINKED;
+    }
+}
+
+void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
 {
     FIELD(inode->st_ino);
     FIELD(inode->nlookup);
     FIELD(inode->is_helpers);
     FIELD(inode->stat_known);
     FIELD(inode->dir.is_pinned);
-    FIELD(inode->local.read_early);
-    FIELD(inode->notify.announce);
-    FIELD(inode->notify.has_changed);
-    FIELD(inode->notify.create_skipped);
-    FIELD(inode->notify.was_shown);
-    FIELD(inode->notify.made_here);
-    FIELD(inode->notify.deleted_here);
-    FIELD(inode->notify.poll_state);
-    FIELD(inode->local.leaving_session_id);
+    if (record_number(r, inode_local(inode)->read_early)) {
+        inode_need_local(inode)->read_early = true;
+    }
+    FIELD(inode->unreported.create);
+    FIELD(inode->unreported.data);
+    format_kernel(r, &inode->kernel);
+    FIELD(*poll_state);
+    int64_t leaving_session_id = record_number(r, control_state(inode)->leaving_session_id);
+    if (leaving_session_id != 0) {
+        control_need_state(inode)->leaving_session_id = leaving_session_id;
+    }
     FIELD(inode->metadata.stored.state);
     bool is_link = record_number(r, inode->metadata.stored.type == METADATA_LINK);
     FIELD(inode->metadata.stored.mode);
@@ -182,7 +202,7 @@ void format_node(struct record *r, struct inode *inode)
     }
     /* Negated, since a state without this field does not rule them out. */
     inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
-    FIELD(inode->notify.is_replaced);
+    FIELD(inode->end.is_replaced);
     if (inode->memfile) {
         FIELD(inode->memfile->write_error);
     }
@@ -271,13 +291,21 @@ void format_file(struct record *r, struct handle *h)
     if (h->is_writable) {
         format_writer(r, h);
     }
-    FIELD(h->cached.is_cached);
-    FIELD(h->poll.kernel_id);
-    FIELD(h->poll.is_polled);
-    FIELD(h->poll.seen);
-    FIELD(h->lock.is_lost);
-    FIELD(h->made.session_id);
-    FIELD(h->made.cursor);
+    if (record_number(r, handle_is_cached(h)) && !r->log) {
+        page_cache_resume(h);
+    }
+    uint64_t poll_id = (uint64_t)record_number(r, h->poll ? (int64_t)h->poll->kernel_id : 0);
+    if (record_number(r, handle_is_polled(h))) {
+        poll_need_part(h)->kernel_id = poll_id;
+    }
+    FIELD(h->reader.seen);
+    if (record_number(r, handle_lock_state(h) == HANDLE_LOCK_LOST)) {
+        handle_set_lock_state(h, HANDLE_LOCK_LOST);
+    }
+    struct handle_made none = { 0 };
+    struct handle_made *made = h->inode->kind == INODE_CONTROL_MADE ? control_made_part(h) : &none;
+    FIELD(made->session_id);
+    FIELD(made->cursor);
     FIELD(h->opener.is_shared);
 }
 

@@ -84,8 +84,8 @@ struct saved_bytes {
 
 void format_mount(struct record *r, struct saved_mount *m);
 void format_node_head(struct record *r, struct node_head *head);
-/* inode->times and inode->memfile exist if the head says so, and the listing is restored. */
-void format_node(struct record *r, struct inode *inode);
+/* inode->times and inode->memfile exist if the head says so, and the listing is restored. poll_state is that of its open files. */
+void format_node(struct record *r, struct inode *inode, int64_t *poll_state);
 void format_file_head(struct record *r, struct file_head *head);
 void format_file(struct record *r, struct handle *h);
 void format_dir_head(struct record *r, struct dir_head *head);

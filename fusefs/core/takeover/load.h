@@ -22,6 +22,7 @@ struct saved_object {
     /* For restore.c. */
     struct value *value; /* counted; may be NULL */
     void *restored;
+    int64_t poll_state; /* of a node, until its open files are restored */
     bool is_visited;
 };
 

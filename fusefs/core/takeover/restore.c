@@ -21,6 +21,7 @@
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/notify/notify.h"
+#include "fusefs/core/notify/poll.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/background.h"
@@ -150,7 +151,7 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
-    format_node(&r, inode);
+    format_node(&r, inode, &o->poll_state);
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
     }
@@ -165,7 +166,9 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->dir.deletions.cversion = head.stat.cversion;
     if (head.arming >= SAVED_ARMED) {
         inode->watch.below = head.arming == SAVED_ARMED ? WATCH_ARMED : WATCH_ARMED_MANY;
-        inode->tree_watch.is_requested = head.arming == SAVED_ARMED_MANY; /* for rescan.h */
+    }
+    if (head.arming == SAVED_ARMED_MANY) {
+        inode_need_tree_watch(inode)->is_requested = true; /* for rescan.h */
     }
     expect(x, !r.is_damaged);
 }
@@ -189,11 +192,10 @@ static void build_file(struct restore *x, struct saved_object *o)
     if (!inode || !node) {
         return;
     }
-    int64_t poll_state = inode->notify.poll_state;
     uint64_t last_fh = begin_fh(core, r.id);
     struct handle *h = handle_new(core, inode, node, head.is_writable ? O_RDWR : O_RDONLY, 0);
     core->last_fh = last_fh;
-    inode->notify.poll_state = poll_state;
+    inode->open->poll_state = saved_state_find(&x->state, RECORD_NODE, head.inode)->poll_state;
     o->restored = h;
     format_file(&r, h);
     handle_note_writer(h);
@@ -208,13 +210,6 @@ static void build_file(struct restore *x, struct saved_object *o)
         expect(x, h->commit.sent.len <= h->writer.buffer.len || h->writer.mode != WRITE_APPEND);
     }
     value_unref(get_value(x, head.service_value));
-    if (h->lock.is_lost) {
-        inode->open->has_locked = true;
-    }
-    if (h->cached.is_cached) {
-        inode->open->has_cached = true;
-        inode->pages.mzxid = PAGES_UNSURE;
-    }
     control_resume_build(h, head.stage, head.is_released);
     expect(x, !r.is_damaged);
 }
@@ -289,10 +284,10 @@ static void resume_file(struct restore *x, struct saved_object *o)
     if (head.sent_value) {
         commit_resume(h, get_value(x, head.sent_value), head.sent_guard);
     }
-    if (h->poll.kernel_id) {
+    if (h->poll && h->poll->kernel_id) {
         /* The kernel polls again, which gives this process a poll handle. */
         action_add(x->core,
-                   &(struct action){ .kind = ACTION_WAKE_POLL, .number = h->poll.kernel_id });
+                   &(struct action){ .kind = ACTION_WAKE_POLL, .number = h->poll->kernel_id });
     }
     control_resume(h, head.stage, head.is_released);
     if (!head.is_released) {
@@ -358,14 +353,14 @@ static void resume_node(struct restore *x, struct saved_object *o)
         refetch_note_unarmed(core, inode);
     }
     chmod_resume(core, inode);
-    if (inode->local.leaving_session_id) {
-        control_gone(core, inode, inode->local.leaving_session_id);
+    if (control_state(inode)->leaving_session_id) {
+        control_gone(core, inode, control_state(inode)->leaving_session_id);
     }
-    if (inode->stat_known && inode->kind != INODE_UNKNOWN && inode->local.writing == 0) {
+    if (inode->stat_known && inode->kind != INODE_UNKNOWN && inode_local(inode)->writing == 0) {
         cache_write_settled(&core->cache, inode);
     }
     if (inode_is_znode(inode) && (!inode->stat_known || inode->kind == INODE_UNKNOWN)) {
-        bool is_awaited = inode->notify.announce || inode->notify.has_changed;
+        bool is_awaited = inode->unreported.create || inode->unreported.data;
         if (is_awaited || inode_is_needed(inode)) {
             refetch_listed(core, inode);
         }

@@ -17,6 +17,8 @@
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/dir_handle.h"
+#include "fusefs/core/read/background.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/takeover/format.h"
 #include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/listing.h"
@@ -80,7 +82,7 @@ static enum saved_arming arming_of(const struct inode *dir)
     if (watch_is_armed(dir->watch)) {
         return watch_has_too_many(dir->watch) ? SAVED_ARMED_MANY : SAVED_ARMED;
     }
-    bool is_wanted = watch_is_arming(dir->watch) || !list_is_empty(&dir->fetch.to_arm);
+    bool is_wanted = watch_is_arming(dir->watch) || refetch_is_to_arm(dir);
     return is_wanted ? SAVED_TO_ARM : SAVED_UNARMED;
 }
 
@@ -107,7 +109,7 @@ static void save_memfile(struct record_log *log, struct memfile *s, struct node_
 static bool is_placeholder(const struct inode *inode)
 {
     return inode->saved_round == 0 && inode->kind == INODE_UNKNOWN && !inode->stat_known &&
-           !inode->dead && !inode->notify.announce && !inode->notify.has_changed &&
+           !inode->dead && !inode->unreported.create && !inode->unreported.data &&
            list_is_empty(&inode->children) && watch_is_arming(inode->parent->watch);
 }
 
@@ -147,7 +149,8 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
     }
     struct record r = record_begin(log, RECORD_NODE, inode->ino);
     format_node_head(&r, &head);
-    format_node(&r, inode);
+    int64_t poll_state = open_files_of(inode)->poll_state;
+    format_node(&r, inode, &poll_state);
     record_end(&r);
     buf_fini(&acl);
 
@@ -292,7 +295,7 @@ void takeover_save(struct core *core, struct record_log *log, bool is_whole)
         takeover_begin_copy(core);
         dirty_set_clear_gone(dirty);
     }
-    mark_inodes(core, is_whole ? SIZE_MAX : core->background.window);
+    mark_inodes(core, is_whole ? SIZE_MAX : core->background->window);
     save_mount(core, log);
     list_for_each (l, &dirty->gone) {
         save_gone(core, log, list_entry(l, struct dirty_gone, link));

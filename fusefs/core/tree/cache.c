@@ -120,7 +120,7 @@ static void kill_and_report(struct cache *c, struct inode *top)
 {
     for (struct inode *i = first_below(top); i != top;) {
         bool is_last = i->sibling.next == &i->parent->children;
-        if (!i->dead && !i->notify.announce && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
+        if (!i->dead && !i->unreported.create && inode_is_znode(i) && i->kind != INODE_UNKNOWN) {
             report(c, CHANGE_DELETED, i);
         } else if (!i->dead && i->kind == INODE_MEMFILE) {
             report(c, CHANGE_DROPPED, i);
@@ -128,7 +128,7 @@ static void kill_and_report(struct cache *c, struct inode *top)
         i = is_last ? i->parent : first_below(list_entry(i->sibling.next, struct inode, sibling));
     }
     inode_kill(&c->table, top);
-    if (!top->notify.announce) {
+    if (!top->unreported.create) {
         report(c, CHANGE_DELETED, top);
     }
 }
@@ -140,7 +140,7 @@ static struct inode *replace(struct cache *c, struct inode *inode)
     zk_assert(dir);
     kill_and_report(c, inode);
     struct inode *next = inode_add(&c->table, dir, inode->path, INODE_UNKNOWN);
-    next->notify.announce = true;
+    next->unreported.create = true;
     next->metadata = inode->metadata;
     next->metadata.kernel = KERNEL_MODE_CURRENT; /* the kernel has no mode of it yet */
     return next;
@@ -207,10 +207,10 @@ static struct inode *replace_znode(struct cache *c, struct inode *inode, const s
 {
     bool is_move = c->has_metadata && inode->kind == INODE_FILE &&
                    cache_kind_of(c, inode->path, stat) == INODE_FILE;
-    inode->notify.is_replaced = is_move;
+    inode->end.is_replaced = is_move;
     inode->parent->dir.deletions.replaced += is_move;
     struct inode *next = replace(c, inode);
-    next->notify.is_replacement = next->notify.was_shown = is_move;
+    next->is_replacement = next->kernel.was_shown = is_move;
     inode_set_stat(&c->table, next, stat);
     next->stat_known = true;
     apply_acl(next, true);
@@ -221,10 +221,10 @@ static struct inode *replace_znode(struct cache *c, struct inode *inode, const s
 static struct inode *replace_running(struct cache *c, struct inode *inode, const struct Stat *stat)
 {
     bool has_same_acl = stat->aversion == inode->stat.aversion;
-    inode->notify.is_replaced = true;
+    inode->end.is_replaced = true;
     times_hold_number(&c->table, inode);
     struct inode *next = replace(c, inode);
-    next->notify.is_replacement = next->notify.was_shown = true;
+    next->is_replacement = next->kernel.was_shown = true;
     inode_set_stat(&c->table, next, stat);
     next->stat_known = true;
     next->perms = inode->perms;
@@ -235,9 +235,9 @@ static struct inode *replace_running(struct cache *c, struct inode *inode, const
 
 static void note_change(struct inode *inode, int64_t now_ms)
 {
-    inode->pages.recently_changed_ms = inode->changed_ms > inode->pages.recently_changed_ms
-                                           ? inode->changed_ms
-                                           : inode->pages.recently_changed_ms;
+    if (inode->changed_ms > inode->previous_change_ms) {
+        inode->previous_change_ms = inode->changed_ms;
+    }
     inode->changed_ms = now_ms;
 }
 
@@ -258,13 +258,13 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
     const struct Stat *now = &inode->stat;
     if (now->mzxid != old->mzxid) {
         note_change(inode, now_ms);
-        inode->local.changed_ms = 0;
+        inode_note_remote_write(inode);
         if (inode->value && inode->value->mzxid != now->mzxid) {
             drop_value(c, inode);
         }
         /* It may be our own write, whose answer was lost: cache_write_settled knows. An event needs the type, too. */
-        inode->notify.has_changed = inode->local.writing > 0 || inode->kind == INODE_UNKNOWN;
-        report(c, inode->notify.has_changed ? CHANGE_ATTR : CHANGE_DATA, inode);
+        inode->unreported.data = inode_local(inode)->writing > 0 || inode->kind == INODE_UNKNOWN;
+        report(c, inode->unreported.data ? CHANGE_ATTR : CHANGE_DATA, inode);
     }
     report_acl(c, inode, old);
     if (now->pzxid != old->pzxid) {
@@ -274,8 +274,8 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
 
 static void report_put_off_change(struct cache *c, struct inode *inode)
 {
-    if (inode->notify.has_changed) {
-        inode->notify.has_changed = false;
+    if (inode->unreported.data) {
+        inode->unreported.data = false;
         report(c, CHANGE_DATA, inode);
     }
 }
@@ -286,15 +286,15 @@ static void apply_first_stat(struct cache *c, struct inode *inode, const struct 
 {
     if (inode->nlookup > 0 && stat->dataLength != inode->stat.dataLength) {
         /* The kernel has another size, as of a file that could not be read. */
-        inode->pages.recently_changed_ms = now_ms;
+        inode->previous_change_ms = now_ms;
     }
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
     if (inode->parent && !lock_name_is_hidden(inode_name(inode))) {
         times_entry_read(inode->parent, stat->ctime);
     }
-    inode->notify.has_changed = inode->notify.has_changed || is_in_gap;
-    if (inode->kind != INODE_UNKNOWN && inode->local.writing == 0) {
+    inode->unreported.data = inode->unreported.data || is_in_gap;
+    if (inode->kind != INODE_UNKNOWN && inode_local(inode)->writing == 0) {
         report_put_off_change(c, inode);
     }
 }
@@ -324,7 +324,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     }
     struct Stat old = inode->stat;
     inode_set_stat(&c->table, inode, stat);
-    if (!inode->notify.announce) {
+    if (!inode->unreported.create) {
         report_differences(c, inode, &old, now_ms);
     } else if (inode->value && inode->value->mzxid != stat->mzxid) {
         drop_value(c, inode);
@@ -335,7 +335,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
 
 static void announce(struct cache *c, struct inode *inode)
 {
-    inode->notify.announce = false;
+    inode->unreported.create = false;
     report(c, CHANGE_CREATED, inode);
     if (MUTANT(TWICE)) {
         report(c, CHANGE_DATA, inode);
@@ -345,7 +345,7 @@ static void announce(struct cache *c, struct inode *inode)
 static void note_name_come(struct cache *c, struct inode *dir)
 {
     dir->dir.deletions.come++;
-    dir->local.changed_ms = 0;
+    inode_note_remote_write(dir);
     times_entries_changed(dir, c->wall_ms);
 }
 
@@ -359,7 +359,7 @@ static void set_first_kind(struct cache *c, struct inode *inode, enum inode_kind
     if (dir && dir->dir.listing && !lock_name_is_hidden(name) &&
         !listing_has(dir->dir.listing, name) && listing_add(&dir->dir.listing, name)) {
         note_name_come(c, dir);
-        inode->notify.announce = true;
+        inode->unreported.create = true;
     }
 }
 
@@ -391,8 +391,8 @@ static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode
     } else if (inode->parent && inode->parent->stat_known) {
         report(c, CHANGE_ATTR, inode->parent); /* one more link */
     }
-    if (inode->notify.announce) {
-        inode->notify.has_changed = false;
+    if (inode->unreported.create) {
+        inode->unreported.data = false;
         announce(c, inode);
     }
     report_put_off_change(c, inode);
@@ -481,7 +481,7 @@ void cache_learn_refused(struct cache *c, struct inode *inode)
     set_first_kind(c, inode, INODE_FILE);
     inode->perms = 0;
     inode->perms_known = true;
-    if (inode->notify.announce) {
+    if (inode->unreported.create) {
         announce(c, inode);
     }
 }
@@ -497,7 +497,7 @@ static void on_name_removed(void *arg, const char *name)
 {
     struct name_diff *diff = arg;
     times_entries_changed(diff->dir, diff->c->wall_ms);
-    diff->dir->local.changed_ms = 0;
+    inode_note_remote_write(diff->dir);
     /* There is none if it was one of too many to have been watched: then nobody knows any more what it was. */
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_FILE);
     if (!inode_is_znode(child)) {
@@ -517,7 +517,7 @@ static void on_name_added(void *arg, const char *name)
     if (!inode_is_znode(child)) {
         return; /* hides it */
     }
-    child->notify.announce = true;
+    child->unreported.create = true;
     if (child->kind != INODE_UNKNOWN) {
         announce(diff->c, child);
     } else {
@@ -620,7 +620,7 @@ void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
     }
     struct inode *child = inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
     if (inode_is_znode(child) && !child->stat_known) {
-        child->notify.has_changed = true;
+        child->unreported.data = true;
         report(c, CHANGE_LISTED, child);
     }
 }
@@ -671,10 +671,11 @@ void cache_wrote(struct cache *c, struct inode *inode, const struct Stat *stat, 
     report_acl(c, inode, &old); /* somebody else's, that no watch has told of */
     note_change(inode, now_ms);
     keep_value(c, inode, value ? value_ref(value) : NULL);
+    struct inode_local_writes *local = inode_need_local(inode);
     /* The kernel raised MODIFY when it was written: who read at once, and got the old data, is called again. */
-    report(c, inode->local.read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
-    inode->local.read_early = false;
-    inode->notify.has_changed = false;
+    report(c, local->read_early || MUTANT(OWN) ? CHANGE_DATA : CHANGE_ATTR, inode);
+    local->read_early = false;
+    inode->unreported.data = false;
 }
 
 void cache_write_settled(struct cache *c, struct inode *inode)
@@ -693,7 +694,7 @@ struct inode *cache_created(struct cache *c, struct inode *dir, const char *name
         inode = NULL;
     }
     inode = inode ? inode : inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
-    inode->notify.announce = false;
+    inode->unreported.create = false;
     inode_set_stat(&c->table, inode, stat);
     inode->stat_known = true;
     inode->perms_known = true;
@@ -718,7 +719,7 @@ struct inode *cache_made(struct cache *c, struct inode *dir, const char *name,
                          const struct Stat *stat, enum inode_kind kind)
 {
     const struct inode *known = inode_find_child(&c->table, dir, name);
-    bool was_announced = known && known->stat_known && !known->notify.announce &&
+    bool was_announced = known && known->stat_known && !known->unreported.create &&
                          known->kind != INODE_UNKNOWN && known->stat.czxid == stat->czxid;
     struct inode *inode = cache_created(c, dir, name, stat, kind);
     if (!was_announced) {
@@ -772,8 +773,10 @@ void cache_forget(struct cache *c, struct inode *inode)
     drop_value(c, inode);
     dirty_note(&inode->dirty);
     inode->stat_known = false;
-    inode->notify.announce = false;
-    inode->pages.mzxid = 0;
+    inode->unreported.create = false;
+    if (inode->pages) {
+        report(c, CHANGE_FORGOTTEN, inode);
+    }
     inode->perms_known = false;
     inode->metadata.next = (struct inode_next_acl){ 0 };
     watch_state_step(&inode->watch, WATCH_FORGOTTEN);

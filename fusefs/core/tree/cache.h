@@ -33,6 +33,7 @@ enum change {
     CHANGE_LISTED,  /* a new name; its inode has to be read */
     CHANGE_REWOUND, /* its data were undone by a restore; the Stat has been dated back */
     CHANGE_DROPPED, /* a file that is in memory only is about to end with its directory */
+    CHANGE_FORGOTTEN, /* the copy is dropped, and the kernel may have pages of it */
 };
 
 struct cache {

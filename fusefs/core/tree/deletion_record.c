@@ -17,14 +17,13 @@ void deletion_record_resolve(const struct inode_table *t, struct inode *dir,
     struct inode *gone = d->count == 1 ? inode_find(t, d->ino) : NULL;
     int64_t steps = (int64_t)stat->cversion - d->cversion - 2 * (int64_t)d->replaced;
     bool is_alone = steps == 1 && d->count == 1;
-    bool is_behind =
-        steps == 2 && d->count == 1 && d->come == 1 && gone && gone->notify.is_delete_late;
+    bool is_behind = steps == 2 && d->count == 1 && d->come == 1 && gone && gone->end.is_event_late;
     bool is_unseen = steps == 2 && d->count == 0 && d->come == 0;
     if (is_alone || is_behind || is_unseen) {
         d->zxid = stat->pzxid;
     }
     if (gone && (is_alone || is_behind)) {
-        gone->notify.gone_zxid = stat->pzxid;
+        gone->end.zxid = stat->pzxid;
     }
     d->count = d->come = d->replaced = 0;
     d->cversion = stat->cversion;

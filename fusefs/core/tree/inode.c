@@ -76,12 +76,19 @@ static void free_memfile(struct inode_table *t, struct inode *inode)
 static void destroy(struct inode_table *t, struct inode *inode)
 {
     free_memfile(t, inode);
+    if (t->free_parts) {
+        t->free_parts(t, inode);
+    }
+    if (inode->dir.tree_watch) {
+        list_remove(&inode->dir.tree_watch->link);
+        free(inode->dir.tree_watch);
+    }
     value_unref(inode->value);
     listing_unref(inode->dir.listing);
     watch_gap_free_all(&inode->dir.gaps);
     listing_delta_clear(&inode->dir.delta);
     dir_summary_clear(&inode->dir.summary);
-    free(inode->made);
+    free(inode->local);
     free(inode->times);
     free(inode->path);
     free(inode);
@@ -119,16 +126,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
     list_init(&inode->sibling);
     list_init(&inode->children);
     list_init(&inode->lru);
-    list_init(&inode->fetch.unwatched);
-    list_init(&inode->fetch.to_arm);
-    list_init(&inode->fetch.due);
-    list_init(&inode->tree_watch.link);
     list_init(&inode->dir.gaps);
-    list_init(&inode->fetch.arm_waiters);
-    list_init(&inode->fetch.perms_waiters);
-    list_init(&inode->fetch.summary_waiters);
-    list_init(&inode->readahead.link);
-    list_init(&inode->readahead.waiters);
     if (parent) {
         list_push_back(&parent->children, &inode->sibling);
     }
@@ -298,11 +296,13 @@ static void drop_watches(struct inode_table *t, char *take_path, bool data, bool
 static void set_path(struct inode_table *t, struct inode *inode, const char *path)
 {
     take_from_path_table(t, inode);
-    if (inode->tree_watch.is_requested) {
+    if (inode_has_tree_watch(inode)) {
         drop_watches(t, xstrdup(inode->path), false, false, true);
-        inode->tree_watch.is_requested = false;
     }
-    inode->tree_watch.round = 0;
+    if (inode->dir.tree_watch) {
+        inode->dir.tree_watch->is_requested = false;
+        inode->dir.tree_watch->round = 0;
+    }
     free(inode->path);
     inode->path = xstrdup(path);
     put_in_path_table(t, inode);
@@ -377,7 +377,7 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count)
 static bool is_held(const struct inode *inode)
 {
     bool is_only_copy = (inode->kind == INODE_MEMFILE || inode->dir.is_pinned) && !inode->dead;
-    bool is_due = !list_is_empty(&inode->fetch.due) && !inode->dead;
+    bool is_due = inode->due && !inode->dead;
     return inode->nlookup > 0 || inode->refs > 0 || is_only_copy || is_due;
 }
 
@@ -434,13 +434,9 @@ static void unlink_inode(struct inode_table *t, struct inode *inode)
             inode_scan_next(t, scan);
         }
     }
-    t->due_count -= !list_is_empty(&inode->fetch.due);
     list_remove(&inode->sibling);
     list_remove(&inode->all);
     list_remove(&inode->lru);
-    list_remove(&inode->fetch.unwatched);
-    list_remove(&inode->fetch.due);
-    list_remove(&inode->tree_watch.link);
     htable_remove(&t->by_ino, &inode->by_ino);
     t->count--;
 }
@@ -462,8 +458,8 @@ void inode_reap(struct inode_table *t, struct inode *inode)
         dirty_end(&t->dirty, DIRTY_INODE, &inode->dirty, inode->ino);
         unlink_inode(t, inode);
         t->value_bytes -= inode->value ? inode->value->len : 0;
-        if (has_data || has_children || inode->tree_watch.is_requested) {
-            drop_watches(t, inode->path, has_data, has_children, inode->tree_watch.is_requested);
+        if (has_data || has_children || inode_has_tree_watch(inode)) {
+            drop_watches(t, inode->path, has_data, has_children, inode_has_tree_watch(inode));
             inode->path = NULL;
         }
         destroy(t, inode);
@@ -477,6 +473,37 @@ void inode_reap_successor(struct inode_table *t, const struct inode *held)
     if (successor) {
         inode_reap(t, successor);
     }
+}
+
+const struct inode_local_writes *inode_local(const struct inode *inode)
+{
+    static const struct inode_local_writes none;
+    return inode->local ? inode->local : &none;
+}
+
+struct inode_local_writes *inode_need_local(struct inode *inode)
+{
+    if (!inode->local) {
+        inode->local = xcalloc(1, sizeof(*inode->local));
+    }
+    return inode->local;
+}
+
+void inode_note_remote_write(struct inode *inode)
+{
+    if (inode->local) {
+        inode->local->changed_ms = 0;
+    }
+}
+
+struct inode_tree_watch *inode_need_tree_watch(struct inode *dir)
+{
+    if (!dir->dir.tree_watch) {
+        dir->dir.tree_watch = xcalloc(1, sizeof(*dir->dir.tree_watch));
+        dir->dir.tree_watch->dir = dir;
+        list_init(&dir->dir.tree_watch->link);
+    }
+    return dir->dir.tree_watch;
 }
 
 bool inode_is_znode(const struct inode *inode)

@@ -27,13 +27,16 @@
 #include "common/list.h"
 #include "fusefs/core/base/dirty.h"
 #include "common/proto/metadata.h"
-#include "fusefs/core/compat/state.h"
-#include "fusefs/core/notify/state.h"
-#include "fusefs/core/read/state.h"
 #include "fusefs/core/tree/directory.h"
 #include "fusefs/core/tree/watch_state.h"
 
+struct due_read;
+struct fs_notification;
+struct inode_fetch;
+struct inode_last_reader;
 struct inode_made;
+struct inode_page_cache;
+struct inode_readahead;
 struct memfile;
 struct open_files;
 struct times;
@@ -93,6 +96,65 @@ struct inode_metadata {
     unsigned unannounced;    /* chmods that may be stored, and have not fired a watch yet */
 };
 
+/* The parts of the kernel's copy of an inode, see notify/invalidation.h. */
+enum {
+    STALE_ATTR = 1,
+    STALE_PAGES = 2,    /* and the attributes */
+    STALE_DATA = 4,     /* a new version: the same, but cached readers keep their pages */
+    STALE_ENTRY = 8,    /* its name, also if the inode is dead */
+    STALE_ABSENCE = 16, /* the negative entry that the kernel may have for its name */
+    STALE_SIZE = 32,    /* its size, which may be too small; see notify/kernel_size.h */
+};
+
+/* What has become of the kernel's directory entry. */
+enum kernel_entry {
+    ENTRY_KEPT,        /* the kernel may have one */
+    ENTRY_INVALIDATED, /* the inode is dead, and its name has been invalidated */
+    ENTRY_UNLINKED,    /* by a local call, for which the kernel itself has raised DELETE */
+};
+
+/* Who raises the inode's inotify CREATE. */
+enum create_event {
+    CREATE_BY_MOUNT,
+    CREATE_BY_KERNEL, /* it has done so, for a local call */
+    CREATE_SKIPPED,   /* nobody: the znode was deleted first */
+};
+
+/* The kernel's copy of an inode. */
+struct inode_kernel {
+    int64_t size_mzxid;   /* version of its size; see compat/page_cache.h */
+    uint32_t size_min;    /* its size is at least this; see notify/kernel_size.h */
+    uint8_t stale;        /* STALE_ bits whose invalidation is queued */
+    uint8_t invalidating; /* those that are being sent */
+    bool was_shown;       /* by a lookup or a listing */
+    enum kernel_entry entry;
+    enum create_event create;
+};
+
+/* Changes that the cache has seen, and reports later. */
+struct inode_unreported {
+    bool create; /* once the kind is known */
+    bool data;   /* once the Stat is known, or a local setData is resolved */
+};
+
+/* How the znode has ended; see deletion_record.h. */
+struct inode_end {
+    int64_t zxid;       /* the txn that deleted it; 0: unknown */
+    bool is_replaced;   /* by another file, which is reported as moved in */
+    bool is_event_late; /* its directory's watch fired before its own delete event */
+};
+
+/* This mount's own writes, whose watch events need no read. */
+struct inode_local_writes {
+    unsigned writing;   /* setData requests in flight */
+    unsigned closing;   /* stores in flight for files that are already closed */
+    unsigned deleting;  /* deletes in flight */
+    bool read_early;    /* the file was read while one was not yet stored */
+    bool is_superseded; /* one has reached the znode that replaced it */
+    /* Monotonic time of the last write to its data or entries; 0: another client has written since. */
+    int64_t changed_ms;
+};
+
 struct inode {
     /* Identity and lifetime. */
     struct hlink by_ino;
@@ -105,43 +167,47 @@ struct inode {
     uint64_t st_ino;      /* see st_ino.h; 0 until there is a znode */
     char *path;           /* owned; of the znode, or of the control file as shown */
     enum inode_kind kind;
-    bool dead;        /* the znode has been deleted, or belongs to another inode */
-    pid_t retrying;   /* of a dead file: the thread that got ESTALE last; -1: unknown; 0: none */
-    uint64_t nlookup; /* references that the kernel holds */
-    bool is_helpers;  /* all are due to the event helper, so no program watches it */
-    unsigned refs;    /* references of handles and pending operations */
-    unsigned saved_round; /* takeover.round of its last record */
-    unsigned opens;       /* open files that the kernel has not released */
+    pid_t retrying;      /* of a dead file: the thread that got ESTALE last; -1: unknown; 0: none */
+    uint64_t nlookup;    /* references that the kernel holds */
+    bool is_helpers;     /* all are due to the event helper, so no program watches it */
+    bool dead;           /* the znode has been deleted, or belongs to another inode */
+    bool is_replacement; /* of a file whose end.is_replaced is set */
+    unsigned refs;       /* references of handles and pending operations */
+    unsigned eviction_holds; /* those among them that delay its eviction */
+    unsigned opens;          /* open files that the kernel has not released */
+    unsigned idle_events;    /* of its watches or its entries', since its last use */
+    unsigned saved_round;    /* takeover.round of its last record */
     struct dirty_mark dirty;
+    struct inode_end end;
 
     /* The cached znode, see cache.h. */
     struct watch_state watch;
     struct Stat stat; /* zero until stat_known; set by inode_set_stat */
     bool stat_known;
     bool perms_known; /* perms are those of the ACL at stat.aversion */
-    unsigned perms;   /* ZOO_PERM_ bits that the ACL grants to this session */
+    struct inode_unreported unreported;
+    unsigned perms;           /* ZOO_PERM_ bits that the ACL grants to this session */
+    unsigned checked_session; /* watch_totals.session in which stat was checked for a regression */
     struct inode_metadata metadata;
-    struct value *value;     /* counted; the bytes of stat.mzxid; NULL: not cached */
-    struct list lru;         /* in inode_table.lru while value is cached */
-    struct times *times;     /* owned; NULL: the znode has them all. See times.h */
-    struct memfile *memfile; /* owned; INODE_MEMFILE only */
-    uint32_t kernel_size_min; /* the kernel's size is at least this, see notify/kernel_size.h */
-    int64_t changed_ms;       /* monotonic time of the last change of the data seen; 0: none */
-
-    /* Parts that other modules own. */
+    struct value *value; /* counted; the bytes of stat.mzxid; NULL: not cached */
+    struct list lru;     /* in inode_table.lru while value is cached */
+    struct times *times; /* owned; NULL: the znode has them all. See times.h */
+    int64_t changed_ms;  /* monotonic time of the last change of the data seen; 0: none */
+    int64_t previous_change_ms;       /* of the change before that one; 0: none */
+    struct inode_local_writes *local; /* owned; NULL until the first; see inode_local */
     struct inode_directory dir;
-    struct inode_fetch fetch;
-    struct inode_local_writes local;
-    struct inode_tree_watch tree_watch;
-    struct inode_readahead readahead;
+    struct inode_kernel kernel;
 
-    struct inode_page_cache pages;
-    struct inode_last_reader last_reader;
-    struct inode_notify notify;
-
-    /* Opaque here, and NULL for most inodes. */
-    struct open_files *open; /* file/handle.h; while a handle or a commit refers to the inode */
-    struct inode_made *made; /* owned, and without members to free; control/control_create.h */
+    /* The parts of higher layers. Each is NULL unless the inode needs it. */
+    struct inode_fetch *fetch;             /* read/inode_fetch.h */
+    struct due_read *due;                  /* read/background.c; keeps a live inode */
+    struct inode_readahead *readahead;     /* read/readahead_window.c */
+    struct memfile *memfile;               /* file/memfile.h; INODE_MEMFILE only */
+    struct open_files *open;               /* file/handle.h */
+    struct inode_page_cache *pages;        /* compat/page_cache.h */
+    struct inode_last_reader *last_reader; /* compat/replacers.c */
+    struct fs_notification *events;        /* notify/notification.h; newest first */
+    struct inode_made *made;               /* control/control_create.h */
 };
 
 /* Watches left at the server by a freed inode, or by a lookup of a missing znode. */
@@ -170,7 +236,6 @@ struct inode_table {
     uint64_t seed;
     uint64_t root_hash; /* st_ino_walk of what the mount shows as its root */
     size_t count;
-    size_t due_count; /* inodes whose fetch.due is linked */
     struct watch_totals watches;
     struct inode *scans[SCAN_COUNT]; /* the next inode of each; NULL: it is not running */
     struct inode *root;     /* always there, a directory */
@@ -180,6 +245,8 @@ struct inode_table {
     struct dirty_set dirty; /* of inodes, and of the objects that refer to them */
     /* Frees inode->memfile, which is not NULL, and sets it to NULL. */
     void (*free_memfile)(struct inode_table *t, struct inode *inode);
+    /* Frees the other parts of higher layers, before the inode; may be NULL. */
+    void (*free_parts)(struct inode_table *t, struct inode *inode);
 };
 
 void dropped_watch_free(struct dropped_watch *d);
@@ -247,11 +314,32 @@ bool inode_is_dir(const struct inode *inode);
 /* Whether it is a control file whose text is generated when it is read. */
 bool inode_is_text(const struct inode *inode);
 
+/* Returns the record of local writes, which is all zero if there were none. */
+const struct inode_local_writes *inode_local(const struct inode *inode);
+/* Returns it for a change. */
+struct inode_local_writes *inode_need_local(struct inode *inode);
+/* Records that another client has written the data or the entries. */
+void inode_note_remote_write(struct inode *inode);
+
+/* Returns the directory's tree watch state for a change. */
+struct inode_tree_watch *inode_need_tree_watch(struct inode *dir);
+
+static inline bool inode_has_tree_watch(const struct inode *dir)
+{
+    return dir->dir.tree_watch && dir->dir.tree_watch->is_requested;
+}
+
+/* Whether a call on this host has removed its name. */
+static inline bool inode_is_unlinked_here(const struct inode *inode)
+{
+    return inode->kernel.entry == ENTRY_UNLINKED;
+}
+
 /* Records that the kernel may take this for the file's size. */
 static inline void inode_note_size(struct inode *inode, size_t size)
 {
-    if (size < inode->kernel_size_min) {
-        inode->kernel_size_min = (uint32_t)size;
+    if (size < inode->kernel.size_min) {
+        inode->kernel.size_min = (uint32_t)size;
     }
 }
 
@@ -275,7 +363,7 @@ static inline bool inode_is_special(const struct inode *inode)
 /* Whether the kernel may still have the size or the pages of an older version. */
 static inline bool inode_has_stale_data(const struct inode *inode)
 {
-    return (inode->notify.stale | inode->notify.invalidating) & STALE_DATA;
+    return (inode->kernel.stale | inode->kernel.invalidating) & STALE_DATA;
 }
 
 static inline const char *inode_name(const struct inode *inode)

@@ -57,13 +57,14 @@ static struct refresh_plan refresh(const struct inode *inode)
 
 static bool is_own_run(const struct inode *changed, int64_t now_ms)
 {
-    return changed->local.changed_ms > 0 && now_ms - changed->local.changed_ms < REFRESH_RUN_MS;
+    return inode_local(changed)->changed_ms > 0 &&
+           now_ms - inode_local(changed)->changed_ms < REFRESH_RUN_MS;
 }
 
 bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms)
 {
     bool is_run = is_own_run(inode, now_ms);
-    inode->local.changed_ms = now_ms;
+    inode_need_local(inode)->changed_ms = now_ms;
     return is_run;
 }
 
@@ -71,7 +72,7 @@ bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms)
 struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
 {
     struct refresh_plan plan = nothing;
-    if (inode->local.writing > 0 || !inode_is_znode(inode) || !inode_is_needed(inode)) {
+    if (inode_local(inode)->writing > 0 || !inode_is_znode(inode) || !inode_is_needed(inode)) {
         return plan;
     }
     if (!watch_has_data(inode->watch)) {
@@ -107,8 +108,8 @@ static int relist_delay(const struct inode *dir, int64_t now_ms)
 /* The change is our own; should it be otherwise, who writes or deletes looks again. */
 static bool is_own(const struct inode *inode, enum refresh_trigger trigger)
 {
-    return (trigger == REFRESH_DATA_SET && inode->local.writing > 0) ||
-           (trigger == REFRESH_DELETED && inode->local.deleting > 0);
+    return (trigger == REFRESH_DATA_SET && inode_local(inode)->writing > 0) ||
+           (trigger == REFRESH_DELETED && inode_local(inode)->deleting > 0);
 }
 
 struct refresh_plan refresh_plan_relist(const struct inode *dir, int64_t now_ms)
@@ -130,8 +131,8 @@ struct refresh_plan refresh_plan_after_watch(struct inode *inode, enum refresh_t
                                                      [REFRESH_CREATED] = WATCH_ALL_FIRED };
     enum watch_action action = watch_state_step(&inode->watch, events[trigger]);
     if (trigger != REFRESH_CHILDREN_CHANGED) {
-        inode->notify.is_delete_late = trigger == REFRESH_DELETED && inode->parent &&
-                                       !watch_has_children(inode->parent->watch);
+        inode->end.is_event_late = trigger == REFRESH_DELETED && inode->parent &&
+                                   !watch_has_children(inode->parent->watch);
     }
     bool is_missed = (MUTANT(NAMES) && action == WATCH_READ_CHILDREN) ||
                      (MUTANT(WATCH) && trigger == REFRESH_DATA_SET);
@@ -158,7 +159,8 @@ struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct St
     const struct Stat *known = &inode->stat;
     bool is_watched = watch_has_data(inode->watch);
     struct refresh_plan plan = nothing;
-    if (inode->dead || inode->local.writing > 0 || inode->local.deleting > 0 || MUTANT(LOOK)) {
+    if (inode->dead || inode_local(inode)->writing > 0 || inode_local(inode)->deleting > 0 ||
+        MUTANT(LOOK)) {
         return plan;
     }
     bool is_missed = now ? !is_watched || now->czxid != known->czxid ||
@@ -218,7 +220,7 @@ struct refresh_plan refresh_plan_after_session(const struct inode *inode)
     }
     plan.value = needs_value(inode);
     plan.stat = plan.value_if_changed = !plan.value;
-    bool may_be_covered = inode->parent && inode->parent->tree_watch.is_requested;
+    bool may_be_covered = inode->parent && inode_has_tree_watch(inode->parent);
     plan.leads_on = !inode->stat_known || (inode->kind == INODE_FILE && may_be_covered);
     plan.children = plan.children && !plan.leads_on;
     return plan;

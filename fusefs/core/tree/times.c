@@ -91,7 +91,7 @@ void times_attach(struct inode_table *t, struct inode *inode)
         return;
     }
     /* A log follower that has read the file before it was stored would take a new number for a new file, and read it again. */
-    if (inode->st_ino && inode->local.read_early) {
+    if (inode->st_ino && inode_local(inode)->read_early) {
         need(inode)->st_ino = inode->st_ino;
     }
     if (inode->st_ino && inode->times && inode->times->st_ino == inode->st_ino) {

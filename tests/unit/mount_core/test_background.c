@@ -19,7 +19,7 @@ static int grants;
 static int begin(void **state)
 {
     world_begin(state);
-    core->background.window = WINDOW;
+    core->background->window = WINDOW;
     for (int i = 0; i < FILES; i++) {
         char name[16];
         snprintf(name, sizeof(name), "f%d", i);
@@ -105,7 +105,7 @@ static void test_a_file_is_read_on_demand_before_the_scan_reaches_it(void **stat
     (void)state;
     struct inode *last = files[FILES - 1];
     begin_session();
-    assert_true(list_is_empty(&last->fetch.due));
+    assert_null(last->due);
     call((struct op){ .kind = OP_OPEN, .ino = last->ino, .has_file = true });
     assert_int_equal(reply, NO_REPLY);
     answer_last("data /f99",
@@ -207,7 +207,7 @@ static void test_a_lock_does_not_leave_a_new_name_absent(void **state)
     refetch_own_now(core);
     stat.pzxid = 6;
     answer_names("names /d", &stat, "done");
-    assert_true(core_find_path(core, "/d/done")->notify.stale & STALE_ABSENCE);
+    assert_true(core_find_path(core, "/d/done")->kernel.stale & STALE_ABSENCE);
     answer_rc("stat /d/done", ZNONODE);
     pass_time();
 }

@@ -596,7 +596,7 @@ static void test_no_event_while_the_type_is_unknown(void **state)
     s.aversion = 1;
     cache_learn_stat(&cache, empty, &s, 0);
     expect("ATTR /d/e;");
-    assert_true(empty->notify.has_changed);
+    assert_true(empty->unreported.data);
 }
 
 int main(void)

@@ -44,13 +44,13 @@ static void test_which_txn_deleted_a_name(void **state)
         for (unsigned n = 0; n < c->gone; n++) {
             deletion_record_note(file);
         }
-        file->notify.is_delete_late = c->is_told_late;
+        file->end.is_event_late = c->is_told_late;
         stat.cversion += c->steps;
         stat.pzxid = ZXID;
         dir->dir.deletions.come = c->come;
         deletion_record_resolve(&t, dir, &stat);
         if ((dir->dir.deletions.zxid == ZXID) != c->is_dated ||
-            (file->notify.gone_zxid == ZXID) != (c->is_dated && c->gone == 1)) {
+            (file->end.zxid == ZXID) != (c->is_dated && c->gone == 1)) {
             fail_msg("%s", c->what);
         }
         inode_table_fini(&t);

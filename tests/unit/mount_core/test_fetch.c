@@ -94,7 +94,7 @@ static void test_what_cannot_be_read_any_more_is_let_go(void **state)
     fetch_value(core, dir, NULL, NULL);
     answer_rc("data /a", ZOPERATIONTIMEOUT);
     close_session();
-    assert_true(list_is_empty(&dir->fetch.unwatched));
+    assert_null(dir->fetch);
 }
 
 /* As of every change in a directory that was listed once, for as long as its parent is watched. */

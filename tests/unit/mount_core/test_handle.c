@@ -130,7 +130,7 @@ static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
 {
     (void)state;
     struct fuse_file_info fi;
-    file->notify.invalidating = STALE_DATA;
+    file->kernel.invalidating = STALE_DATA;
     struct handle *h = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io);
     handle_release(h);
@@ -148,7 +148,7 @@ static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **
     assert_true(continues_at(h, 1));
     assert_true(page_cache_keeps_size(file));
     assert_ptr_equal(handle_find(file, page_cache_is_stale), h);
-    file->pages.size_moved = true; /* by a write in this kernel */
+    file->pages->size_moved = true; /* by a write in this kernel */
     assert_false(page_cache_keeps_size(file));
     handle_release(h);
 }
@@ -229,7 +229,7 @@ static void test_overtaken_cached_reader_ends_its_pass_first(void **state)
 /* It was opened a second earlier. */
 static void grow_old(struct handle *h)
 {
-    h->cached.opened_us -= 1000000;
+    h->cached->opened_us -= 1000000;
 }
 
 /* The size of the last version is known, and its bytes are not. */
@@ -315,7 +315,7 @@ static void test_cached_reader_who_has_read_nothing_gets_what_he_opened(void **s
     assert_reads(first, 0, "abc");
     grow_old(first);
     assert_false(continues_at(first, 0)); /* he starts over */
-    second->cached.opened_us -= 1000;     /* from those pages he may have read without a word */
+    second->cached->opened_us -= 1000;    /* from those pages he may have read without a word */
     assert_false(continues_at(second, 0));
     handle_release(first);
     handle_release(second);

@@ -93,7 +93,7 @@ static void test_the_close_of_a_child_reports_a_lost_lock(void **state)
     (void)state;
     const struct fuse_file_info fi = open_file(O_WRONLY | O_TRUNC);
     call_as_child(OP_WRITE, fi, "new");
-    handle_from_fh(core, fi.fh)->lock.is_lost = true;
+    handle_set_lock_state(handle_from_fh(core, fi.fh), HANDLE_LOCK_LOST);
     call_as_child(OP_FLUSH, fi, NULL);
     assert_int_equal(reply, EIO);
 }

@@ -87,9 +87,9 @@ static void test_file_changes(void **state)
     file->stat.dataLength = REFRESH_EAGER_BYTES + 1;
     assert_string_equal(after_watch(file, REFRESH_DATA_SET), "stat ");
     assert_string_equal(after_watch(file, REFRESH_DELETED), "data "); /* or it is back already */
-    file->local.writing = 1;
+    inode_need_local(file)->writing = 1;
     assert_string_equal(after_watch(file, REFRESH_DATA_SET), "");
-    file->local.writing = 0;
+    inode_need_local(file)->writing = 0;
     file->nlookup = 0;
     assert_string_equal(after_watch(file, REFRESH_DATA_SET), "");
 }
@@ -115,9 +115,9 @@ static void test_what_no_watch_has_told_of(void **state)
     assert_string_equal(after_look(file, WATCH_BOTH, NULL), "data ");  /* it may have gone */
     assert_string_equal(after_look(file, WATCH_NONE, &same), "data "); /* it may be read again */
     assert_string_equal(after_look(file, WATCH_NONE, NULL), "");
-    file->local.writing = 1;
+    inode_need_local(file)->writing = 1;
     assert_string_equal(after_look(file, WATCH_BOTH, &set), "");
-    file->local.writing = 0;
+    inode_need_local(file)->writing = 0;
     assert_string_equal(after_look(dir, WATCH_BOTH, &listed), "names ");
     assert_string_equal(after_look(dir, WATCH_DATA, &listed), ""); /* nobody keeps them */
     assert_string_equal(after_look(dir, WATCH_BOTH, &same), "");
@@ -177,7 +177,7 @@ static void test_own_change(void **state)
     assert_string_equal(reads_of(refresh_plan_after_own_change(file)), "");
     watch_state_step(&file->watch, WATCH_DATA_FIRED);
     assert_string_equal(reads_of(refresh_plan_after_own_change(file)), "data ");
-    file->local.writing = 1; /* its answer comes first */
+    inode_need_local(file)->writing = 1; /* its answer comes first */
     assert_string_equal(reads_of(refresh_plan_after_own_change(file)), "");
 }
 

@@ -2,6 +2,7 @@
 #include "tests/unit/mount_world.h"
 
 #include "fusefs/core/read/tree_watch.h"
+#include "fusefs/core/read/unwatch.h"
 
 static const struct Stat stat_now = { .czxid = 5, .mzxid = 5, .pzxid = 5, .dataLength = 2 };
 
@@ -87,7 +88,7 @@ static void test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_remove
     (void)state;
     struct inode *root = core->cache.table.root;
     inode_add(&core->cache.table, root, "/d", INODE_DIR)->nlookup = 1;
-    root->tree_watch.is_requested = true;
+    inode_need_tree_watch(root)->is_requested = true;
     struct inode *file = look_again();
     tree_watch_check(core, root);
     answer_data("data /f", &stat_now, "ab");
