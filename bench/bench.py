@@ -5,10 +5,11 @@ plain pass-through file system and the raw client, and three of ours beside thre
 one machine. Absolute numbers mean little, the ratio in one run does: rounds alternate between the servers, so
 that a busy moment hits all.
 
-    bench.py [--out FOLDER] [PART ...]      parts: server crowds capacity metrics mounts walks trips fleet
-                                            sizing follow secured ensembles; all without one
+    bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds capacity metrics mounts walks trips fleet
+                                                    sizing follow secured ensembles; all without one
 
-Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept."""
+Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
+The machine must be idle before and after each part, or that part is not saved."""
 import argparse
 import json
 import os
@@ -24,6 +25,7 @@ from crowds import bench_crowds
 from ensembles import bench_ensembles
 from fleet import bench_fleet
 from follow import bench_follow
+from idle import require_idle
 from loads import JVM, Redis, bench_servers
 from metrics import bench_metrics
 from mounts import bench_mounts
@@ -102,6 +104,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.partition("\n\n")[0])
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: all")
     parser.add_argument("--out", type=Path, default=REPO / "build" / "bench", metavar="FOLDER")
+    parser.add_argument("--busy", action="store_true", help="measure on a busy machine too, and say so in the results")
     options = parser.parse_args()
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"no such part: {', '.join(unknown)}")
@@ -110,11 +113,16 @@ def main():
     results = json.loads(saved.read_text()) if saved.exists() else {}
     results["machine"] = machine()  # before anything is written here, which would make the commit a dirty one
     complaints = []
+    if not options.busy:
+        require_idle()
     for part in options.parts or PARTS:
         with scratch_bench(complaints) as bench:
             # Through JSON, as a later run will find it.
             results[part] = json.loads(json.dumps(PARTS[part](bench)))
-        results.setdefault("commits", {})[part] = results["machine"]["commit"]
+        if not options.busy:
+            require_idle()
+        remark = ", on a machine that may have been busy" if options.busy else ""
+        results.setdefault("commits", {})[part] = results["machine"]["commit"] + remark
         saved.write_text(json.dumps(results, indent=1) + "\n")
     write_report(results, options.out)
     print((options.out / "RESULTS.md").read_text())

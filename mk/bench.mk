@@ -4,11 +4,11 @@
 
 .PHONY: bench
 BENCH_PROGRAMS := $(foreach p,zkload zkfanout baresender zkchurn fsload rawload barecall passthrough,$(B)/bin/$(p))
-# What is published comes from `make bench OUT=bench` on a machine that does nothing else.
+# The published figures come from `make bench OUT=bench`.
 OUT ?= build/bench
-bench: all $(BENCH_PROGRAMS) ## measure server and mount beside Apache's server; PARTS='server mounts' a selection
+bench: all $(BENCH_PROGRAMS) ## measure server and mount beside Apache's server; PARTS='server mounts' selects, BUSY=1 accepts a busy machine
 	@scripts/deps run test bench
-	+@/usr/bin/python3 bench/bench.py --out '$(OUT)' $(PARTS)
+	+@/usr/bin/python3 bench/bench.py --out '$(OUT)' $(if $(BUSY),--busy) $(PARTS)
 
 .PHONY: bench-compare
 bench-compare: all $(BENCH_PROGRAMS) ## measure this build beside the one in BEFORE=folder/build/bin; PARTS='mounts lists' a selection, ROUNDS=9
