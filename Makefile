@@ -137,28 +137,24 @@ build/version.h: always
 	@scripts/version --header >$@.$$$$ && { cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@; }
 
 # ---- install ------------------------------------------------------------------------------------
-.PHONY: deps install uninstall deb
+.PHONY: deps install uninstall deb dist dist-bin
 deps: ## install the missing Debian packages for building, running and testing
 	@scripts/deps build run test
 
-# mount.zkfs lets `mount -t zkfs` work where mount(8) looks for it, which is in /usr/sbin: PREFIX=/usr.
-DEST  := $(DESTDIR)$(PREFIX)
-# docs/man/zkfs.8 -> share/man/man8/zkfs.8
-PAGES := $(foreach p,$(wildcard docs/man/*.?),$(DEST)/share/man/man$(subst .,,$(suffix $(p)))/$(notdir $(p)))
-# bash finds a completion by the program's name.
-COMPLETIONS := $(patsubst %,$(DEST)/share/bash-completion/%,$(wildcard completions/*))
-install: all ## install programs, manual pages and bash completions; DESTDIR= PREFIX=/usr/local
-	install -d $(DEST)/bin $(DEST)/sbin
-	install -t $(DEST)/bin $(PROGRAMS)
-	ln -sf ../bin/zkfs $(DEST)/sbin/mount.zkfs
-	for page in $(PAGES); do install -D -m 644 docs/man/$${page##*/} $$page; done
-	for file in $(COMPLETIONS); do install -D -m 644 completions/$${file##*/} $$file; done
+install: all ## install programs, manual and units; DESTDIR= PREFIX=/usr/local
+	$(Q)tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && scripts/stage $(B)/bin "$$tree" && \
+		DESTDIR='$(DESTDIR)' "$$tree/install" '$(PREFIX)'
 
-# Standard directories stay.
-uninstall: ## remove what install has put there
-	rm -f $(PROGRAMS:$(B)/%=$(DEST)/%) $(DEST)/sbin/mount.zkfs $(PAGES) $(COMPLETIONS)
-	-@rmdir --ignore-fail-on-non-empty $(sort $(dir $(PAGES) $(COMPLETIONS))) \
-		$(DEST)/share/bash-completion 2>/dev/null
+uninstall: ## remove what install has put there; data and a changed configuration stay
+	$(Q)DESTDIR='$(DESTDIR)' scripts/install --uninstall '$(PREFIX)'
+
+dist: ## make the source tarball in build/dist
+	$(Q)scripts/make-dist
+
+dist-bin: ## make the binary tarball for glibc 2.34 in build/dist; needs micromamba
+	@scripts/deps build run packages
+	@IS_INNER=yes $(MAKE) --no-print-directory all
+	$(Q)scripts/make-dist-bin
 
 deb: ## install what is missing, build, make the Debian packages zkserver, zkfs and zkcli in build/deb
 	@scripts/deps build packages

@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/install_path.h"
 #include "common/version.h"
 #include "cli/cli.h"
 #include "cli/interrupt.h"
@@ -21,8 +22,12 @@ static const char usage[] =
     "Without a command, commands are read from standard input; -e exits\n"
     "at the first one that fails. `zkcli help` lists them.\n";
 
-static const char more[] = "`man zkcli` has examples. The documentation is in "
-                           "/usr/share/doc/zkcli, and in docs/ of the sources.\n";
+static void print_help(void)
+{
+    char *docs = install_path_of_docs("zkcli");
+    printf("%s`man zkcli` has examples. The documentation is in %s.\n", usage, docs);
+    free(docs);
+}
 
 struct options {
     const char *hosts;
@@ -121,7 +126,7 @@ static enum cli_status run(struct cli *cli, const struct options *o, char **comm
 static bool print_about(const char *option)
 {
     if (strcmp(option, "--help") == 0 || strcmp(option, "-h") == 0) {
-        printf("%s%s", usage, more);
+        print_help();
         return true;
     }
     if (strcmp(option, "--version") == 0) {

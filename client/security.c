@@ -5,14 +5,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <sys/prctl.h>
 
 #include "common/clock.h"
 #include "common/xalloc.h"
 #include "client/ticket.h"
 
-/* Where Debian keeps the authorities that browsers believe, too. */
-static char system_ca[] = "/etc/ssl/certs/ca-certificates.crt";
+/* Returns the system's CA bundle: Debian's path, unless only Red Hat's exists. */
+static char *system_ca(void)
+{
+    static char debian[] = "/etc/ssl/certs/ca-certificates.crt";
+    static char red_hat[] = "/etc/pki/tls/certs/ca-bundle.crt";
+    return access(debian, F_OK) != 0 && access(red_hat, F_OK) == 0 ? red_hat : debian;
+}
 
 /* ---- the texts ------------------------------------------------------------------------------- */
 
@@ -91,7 +97,7 @@ struct tls_context *security_load_tls(const struct security *s, char **error)
     struct tls_options tls = s->files;
     tls.is_client = true;
     if (!tls.trust_store.location) {
-        tls.trust_store = (struct tls_store_options){ .location = system_ca };
+        tls.trust_store = (struct tls_store_options){ .location = system_ca() };
     }
     complete_store(&tls.key_store, s->password_file);
     complete_store(&tls.trust_store, s->password_file);

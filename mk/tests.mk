@@ -167,10 +167,13 @@ lint: lint-arrows ## include arrows, purity of the core, clang-tidy, gcc's analy
 	@tests/lint
 
 # ---- packages -----------------------------------------------------------------------------------
-.PHONY: check-packages check-arm64
+.PHONY: check-packages check-dist check-arm64
 check-packages: $(if $(DEBIAN),,deb) ## install, use and remove the packages in a fresh Debian system; DEBIAN=trixie makes them there, OVER=v0.1.0 installs them over that release
 	@scripts/deps packages
 	$(Q)tests/packages/run $(if $(OVER),--over $(OVER)) $(DEBIAN)
+
+check-dist: deb dist dist-bin ## build, package and install the source tarball as an ordinary user; use the binary tarball on glibc 2.34
+	$(Q)tests/packages/dist
 
 check-arm64: ## build for arm64 in a fresh Debian system, and run the unit tests there by qemu
 	@scripts/deps packages

@@ -481,6 +481,10 @@ static void on_ready(void *arg)
             log_warn(MODULE, "cannot write pid file %s: %s", m->options->pid_file, strerror(-err));
         }
     }
+    if (m->options->is_embedded && m->daemon->report_fd >= 0) {
+        /* In the foreground the log says so. */
+        fprintf(stderr, "zkfs: the embedded server listens on %s\n", m->options->fs.hosts);
+    }
     daemonise_report(m->daemon, EXIT_OK);
     log_set_level(m->options->log_level);
     log_info(MODULE, "%s mounted on %s%s", m->options->fs.hosts, m->mountpoint,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/install_path.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/options/option_table.h"
@@ -277,10 +278,12 @@ void mountd_options_help(void)
     buf_append_str(&text, "\n-o options (defaults in parentheses):\n");
     option_table_help(o_rows, &text);
     fusefs_options_help(&text);
-    buf_append_str(&text,
-                   "\nUnmount with `fusermount3 -u MOUNTPOINT` or umount(8).\n"
-                   "`man zkfs` has examples. The documentation is in /usr/share/doc/zkfs, and in\n"
-                   "docs/ of the sources.\n");
+    char *docs = install_path_of_docs("zkfs");
+    buf_printf(&text,
+               "\nUnmount with `fusermount3 -u MOUNTPOINT` or umount(8).\n"
+               "`man zkfs` has examples. The documentation is in\n%s.\n",
+               docs);
+    free(docs);
     fwrite(text.data, 1, text.len, stdout);
     buf_fini(&text);
 }

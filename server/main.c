@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/install_path.h"
 #include "common/log.h"
 #include "common/version.h"
 #include "common/xalloc.h"
@@ -117,10 +118,13 @@ static char *complete_help(int key, const char *text, void *input)
     for (int i = 0; i < COMMAND_COUNT; i++) {
         buf_printf(&help, "  %-17s %s\n", commands[i].name, commands[i].help);
     }
-    buf_append_str(&help,
-                   "\nversion and the commands listed after it have their own --help.\n"
-                   "`man zkserver` has examples, `man zoo.cfg` the configuration. The "
-                   "documentation is in /usr/share/doc/zkserver, and in docs/ of the sources.");
+    char *docs = install_path_of_docs("zkserver");
+    buf_printf(&help,
+               "\nversion and the commands listed after it have their own --help.\n"
+               "`man zkserver` has examples, `man zoo.cfg` the configuration. The "
+               "documentation is in %s.",
+               docs);
+    free(docs);
     return buf_take_str(&help);
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/install_path.h"
 #include "common/xalloc.h"
 
 static void wipe_and_free(void *p)
@@ -71,5 +72,8 @@ int sasl_library_start(void)
     };
     sasl_set_mutex(new_mutex, lock_mutex, unlock_mutex, free_mutex);
     sasl_set_alloc(malloc, calloc, wipe_and_realloc, wipe_and_free);
-    return sasl_client_init(callbacks);
+    char *modules = install_path_of_modules((const void *)sasl_client_init);
+    int rc = modules != NULL ? sasl_set_path(SASL_PATH_TYPE_PLUGIN, modules) : SASL_OK;
+    free(modules);
+    return rc == SASL_OK ? sasl_client_init(callbacks) : rc;
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/byte_order_mark.h"
+#include "common/install_path.h"
 #include "common/security/pem_text.h"
 #include "common/xalloc.h"
 
@@ -154,10 +155,20 @@ static STACK_OF(X509) * find_trusted_entries(const PKCS12 *p12, const char *pass
 }
 
 /* Java's keytool encrypted certificates with RC2 until version 16, which OpenSSL keeps in a module of its own. */
+static OSSL_PROVIDER *load_legacy_provider(void)
+{
+    char *modules = install_path_of_modules((const void *)OSSL_PROVIDER_try_load);
+    char *name = modules != NULL ? xasprintf("%s/legacy.so", modules) : xstrdup("legacy");
+    OSSL_PROVIDER *legacy = OSSL_PROVIDER_try_load(NULL, name, 1);
+    free(name);
+    free(modules);
+    return legacy;
+}
+
 static bool read_pkcs12(const struct input *in, PKCS12 *p12)
 {
     struct tls_file *f = in->out;
-    OSSL_PROVIDER *legacy = OSSL_PROVIDER_try_load(NULL, "legacy", 1);
+    OSSL_PROVIDER *legacy = load_legacy_provider();
     X509 *own = NULL;
     STACK_OF(X509) *others = NULL;
     bool ok = PKCS12_parse(p12, in->password, &f->key, &own, &others);

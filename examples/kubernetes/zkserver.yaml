@@ -59,7 +59,7 @@ spec:
             matchLabels: {app: zkserver}
       containers:
         - name: zkserver
-          image: zkserver:0.1.0
+          image: zkserver:0.2.0
           env:
             # Each pod takes the line with its own number, zk-0 the first.
             - name: ZOO_SERVERS

@@ -26,6 +26,13 @@ says() {
 
 gone() { ! test -e "$1"; }
 
+# All that a package could leave, but for what dpkg, ldconfig and systemd note for themselves.
+files() {
+    find / -xdev \( -path /story -o -path /tmp -o -path /var/tmp \) -prune -o -print |
+        grep -vE '^/var/(lib/(dpkg|systemd)|log|cache)/|^/etc/(ld.so.cache|(passwd|group|shadow|gshadow|subuid|subgid)-?)$' |
+        sort
+}
+
 zkcli() { command zkcli -server 127.0.0.1:2181 "$@"; }
 
 total() {

@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """make install and make uninstall: what they put where, and that nothing of it stays."""
 import os
-import itertools
 import re
 import shutil
 import stat
 import subprocess
+import sys
 
 import pytest
 
 from harness.bench import BIN, REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.namespaces import AS_NOBODY
 from harness.ports import free_port
+from harness.waiting import wait_for
 
 INSTALLS = pytest.mark.no_sanitizer("make install installs the release build")
 
@@ -45,8 +46,54 @@ def test_uninstall_leaves_what_was_there_before(bench):
     assert installed["usr/local/share/bash-completion/completions/zkserver"] == "-rw-r--r--"
     assert (root / "usr/local/sbin/mount.zkfs").resolve() == root / "usr/local/bin/zkfs"
     assert bench.run([root / "usr/local/bin/zkserver", "version"]).stdout.startswith("zkserver ")
+    assert "ExecStart=/usr/local/bin/zkfs " in (root / "usr/local/lib/systemd/system/zkfs@.service").read_text()
+    assert installed["etc/zkfs"] == "drwxr-xr-x"
+    assert os.readlink(root / "sbin/mount.zkfs") == "/usr/local/bin/zkfs"
+    for program in ("zkserver", "zkfs", "zkcli"):
+        assert f"{root}/usr/local/share/doc/zkfs." in bench.run([root / "usr/local/bin" / program, "--help"]).stdout
     make("uninstall", f"DESTDIR={root}")
     assert content(root) == before
+
+
+@INSTALLS
+def test_install_keeps_the_configuration_and_drops_outdated_files(bench):
+    root, tree = bench.path("a root"), bench.path("tree")
+    tree.mkdir()
+    bench.run([REPO / "scripts/stage", "build/rel/bin", tree])
+    bench.run(["rm", "-r", tree / "share/doc/zkfs/docs"])  # for speed
+    (tree / "share/doc/zkfs/outdated.md").write_text("")
+    bench.run([tree / "install"], env={"DESTDIR": str(root)})
+    assert (root / "usr/local/share/doc/zkfs/outdated.md").exists()
+    (root / "etc/zkserver/zoo.cfg").write_text("dataDir=/srv\n")
+    (tree / "share/doc/zkfs/outdated.md").unlink()
+    bench.run([tree / "install"], env={"DESTDIR": str(root)})
+    assert not (root / "usr/local/share/doc/zkfs/outdated.md").exists()
+    bench.run([tree / "install", "--uninstall"], env={"DESTDIR": str(root)})
+    assert sorted(content(root)) == ["etc", "etc/zkserver", "etc/zkserver/zoo.cfg"]
+    assert (root / "etc/zkserver/zoo.cfg").read_text() == "dataDir=/srv\n"
+
+
+def test_embedded_server_says_where_it_listens(bench):
+    point = bench.path("mnt")
+    point.mkdir()
+    said = bench.run([ZKFS, f"--embedded={bench.path('data')}", point]).stderr
+    try:
+        address = re.fullmatch(r"zkfs: the embedded server listens on (\S+)\n", said)[1]
+        (point / "f").write_text("hello")
+        assert bench.run([ZKCLI, "-server", address, "get", "/f"]).stdout == "hello\n"
+    finally:
+        bench.run(["umount", point])
+        wait_for("the daemon and its server have ended", lambda: not bench.tagged_pids())
+
+
+def test_benchmarks_refuse_a_busy_machine(bench):
+    spinner = subprocess.Popen(["sh", "-c", "while :; do :; done"])
+    try:
+        done = bench.run([sys.executable, "-c", "import idle; idle.require_idle(1)"], env={"PYTHONPATH": str(REPO / "bench")}, check=False)
+    finally:
+        spinner.kill()
+        spinner.wait()
+    assert done.returncode == 1 and "the machine is busy" in done.stderr
 
 
 FROM_A_CLONE = """
@@ -67,12 +114,12 @@ FROM_A_CLONE = """
     umount mnt
     zkserver stop
     make -s -C clone uninstall PREFIX=$HOME/opt
-    find opt -not -type d
+    test ! -e opt
 """
 
 
 @INSTALLS
-def test_an_ordinary_user_installs_a_clone_for_himself(bench):
+def test_an_ordinary_user_installs_a_clone_in_the_home_directory(bench):
     """What is built here already is not built again: its sources are older, whenever they were checked out."""
     home = bench.path("home")
     home.mkdir()
@@ -89,7 +136,7 @@ def test_an_ordinary_user_installs_a_clone_for_himself(bench):
     script = f"cd {home}\n" + FROM_A_CLONE.format(port=free_port())
     done = bench.run([*AS_NOBODY, bench.path("fuse"), script])
     assert "mnt/greeting MODIFY \nchanged" in done.stdout
-    assert done.stdout.endswith("STOPPED\n"), "and no file is left"
+    assert done.stdout.endswith("STOPPED\n")
 
 
 def test_a_build_says_which_package_is_missing(bench):
@@ -152,36 +199,35 @@ def test_bash_completes_znodes_of_the_server_that_is_named(bench, new_server, au
 
 
 def test_each_version_installs_over_those_before_it(bench):
-    """Builds between releases, too, and of sources that came without history or tags, whoever has built what before."""
+    """A release has its number in every kind of copy, with no tag. Builds between releases sort by their time."""
     tree = bench.path("tree")
     (tree / "scripts").mkdir(parents=True)
     script = shutil.copy(REPO / "scripts/version", tree / "scripts")
     shutil.copy(REPO / ".gitattributes", tree)
-    seen = [[bench.run([script]).stdout.strip()]]  # unpacked, and not made by git
-    assert re.fullmatch(r"\d+\.\d+\.\d+", seen[0][0])
+    seen = ["0.1.0", "0.1.0+20261224063800.g2f5bdcf", bench.run([script]).stdout.strip()]
     git = f"git -C {tree} -c user.name=a -c user.email=a@example.org"
     bench.sh(f"{git} init -q && {git} add -A")
-    for minute, tag in enumerate((None, None, "v9.0.0", None, None, "v9.1.0", None)):
-        if tag:
-            bench.sh(f"sed -i 's/^release=[0-9.]*/release={tag[1:]}/' {script}")
+    for minute, release in enumerate(("9.0.0", None, None, "9.1.0", None)):
+        edit = f"s/^release=[0-9.]*/release={release}/; s/^state=.*/state=release/" if release else "s/^state=.*/state=development/"
+        bench.sh(f"sed -i '{edit}' {script}")
         bench.sh(f"{git} commit -q -a --allow-empty -m change", env={"GIT_COMMITTER_DATE": f"2027-01-01T09:{minute:02}"})
-        if tag:
-            bench.sh(f"{git} tag {tag}")
-        for copy, how in (
-            ("whole", "clone -q {tree} {to}"),
-            ("shallow", "clone -q --depth 1 file://{tree} {to}"),
-            ("untagged", "clone -q --no-tags {tree} {to}"),
-            ("archive", "-C {tree} archive --prefix={to}/ HEAD | tar -C / -x"),
-        ):
-            to = bench.path(f"{copy}{minute}")
-            bench.sh("git " + how.format(tree=tree, to=to))
-        built = [bench.run([bench.path(f"{copy}{minute}") / "scripts/version"]).stdout.strip()
-                 for copy in ("whole", "shallow", "archive", "untagged")]
-        assert built[0] == built[1] == built[2] and (tag is None or built[0] == tag[1:])
-        seen.append(built)
+        copies = [
+            "git clone -q {tree} {to}",
+            "git clone -q --depth 1 file://{tree} {to}",
+            "git clone -q {tree} {to} && chown -R 65534 {to}",  # as under sudo
+            "git -C {tree} archive --prefix={to}/ HEAD | tar -C / -x",
+        ]
+        if release:
+            copies.append("cp -r {tree} {to} && rm -rf {to}/.git")
+        versions = set()
+        for number, command in enumerate(copies):
+            to = bench.path(f"copy{minute}-{number}")
+            bench.sh(command.format(tree=tree, to=to))
+            versions.add(bench.run([to / "scripts/version"]).stdout.strip())
+        assert len(versions) == 1 and (release is None or versions == {release})
+        seen += versions
     for older, newer in zip(seen, seen[1:]):
-        for one, other in itertools.product(older, newer):
-            bench.run(["dpkg", "--compare-versions", one, "lt", other])
+        bench.run(["dpkg", "--compare-versions", older, "lt", newer])
 
 
 def test_programs_tell_the_version(bench):
