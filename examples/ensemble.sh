@@ -1,18 +1,18 @@
 # shellcheck shell=sh
-# What the examples with three servers share, on top of setup.sh; each run.sh reads it in:
+# Shared by the examples with three servers, on top of setup.sh. Each run.sh sources it:
 # . "$(dirname "$0")/../ensemble.sh"
 #
 # BIN   as in setup.sh
-# PORT  the first of nine ports in a row (21810)
+# PORT  the first of nine consecutive ports (21810)
 #
-# Gives zoo.cfg and data directory of three servers in $dir/1, $dir/2 and $dir/3. None is started yet. start, stop and mode
-# take the number of one; those that still run at the end are stopped. mount_as knows all three.
+# Creates the zoo.cfg and data directory of three servers in $dir/1, $dir/2 and $dir/3, and starts none. start, stop and mode
+# take a server's number. Running servers are stopped at exit. mount_as connects to all three.
 PORT=${PORT:-21810}
 ZK=127.0.0.1:$PORT,127.0.0.1:$((PORT + 1)),127.0.0.1:$((PORT + 2))
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
 
-# All three know the same members; only dataDir and clientPort are each server's own.
+# The three files differ only in dataDir and clientPort.
 for n in 1 2 3; do
     mkdir -p "$dir/$n/data"
     echo "$n" >"$dir/$n/data/myid"
@@ -38,7 +38,7 @@ stop() {
     zkserver stop "$dir/$1/zoo.cfg" >/dev/null 2>&1
 }
 
-# Leader, follower, or nothing while the server looks for a leader or is down.
+# Prints leader or follower, or nothing if the server is down or has no leader.
 mode() {
     zkserver status "$dir/$1/zoo.cfg" 2>/dev/null | sed -n 's/^Mode: //p'
 }

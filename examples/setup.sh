@@ -1,12 +1,12 @@
 # shellcheck shell=sh
-# What the examples share; each run.sh reads it in: . "$(dirname "$0")/../setup.sh"
+# Shared by the examples. Each run.sh sources it: . "$(dirname "$0")/../setup.sh"
 #
-# BIN   where the programs are (build/bin, or else what is installed)
-# ZK    a ZooKeeper to use, host:port; without it a zkserver is started here, and stopped at the end
-# PORT  where that one listens (21810)
+# BIN   the directory of the programs (build/bin, or else PATH)
+# ZK    an ensemble to use, host:port. Without it, a local zkserver is started, and stopped at exit
+# PORT  that server's port (21810)
 #
-# Gives $dir, a directory that is removed at the end, and mount_as NAME [ARGUMENT...], which mounts the tree at $dir/NAME.
-# Each mount is a session of its own, as on a host of its own. Nothing is left behind.
+# Defines $dir, a directory that is removed at exit, and mount_as NAME [ARGUMENT...], which mounts the tree at $dir/NAME.
+# Each mount has its own session, and so stands for one host.
 set -eu
 PATH=$(realpath -m "${BIN:-$(dirname "$0")/../../build/bin}"):$PATH:/usr/sbin
 PORT=${PORT:-21810}
@@ -60,7 +60,7 @@ mount_as() {
     zkfs "$ZK" "$point" "$@"
 }
 
-# Runs a command, and what it starts, in the background until the end of the example.
+# Runs a command in the background, in a process group that is killed at exit.
 background() {
     setsid "$@" &
     jobs="$jobs $!"
@@ -71,7 +71,7 @@ await() {
     tries=1200
     until "$@"; do
         tries=$((tries - 1))
-        [ "$tries" -gt 0 ] || { echo "waited in vain for: $*" >&2; exit 1; }
+        [ "$tries" -gt 0 ] || { echo "timed out waiting for: $*" >&2; exit 1; }
         sleep 0.1
     done
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Three hosts run nginx on one configuration file. A fourth changes it, and then publishes several files at once.
-# PORT and the three behind it are used.
+# Uses PORT and the next three ports.
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
 here=$(cd "$(dirname "$0")" && pwd)
@@ -51,7 +51,7 @@ echo '$ corrected'
 sed -i 's/500 "second/200 "third/' "$conf"
 outcome
 
-# Writes a version into a directory of its own, then renames a link to it over "current".
+# Writes a version into a new directory, then renames a link to it over "current".
 publish() (
     cd "$dir/admin/configuration"
     mkdir "$1"

@@ -1,4 +1,4 @@
-# The tree as files, on each node at /run/zkfs/tree, for pods that mount that folder: docs/guides/containers.md.
+# The tree as files, on each node at /run/zkfs/tree, for pods that mount that directory: docs/guides/containers.md.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -34,7 +34,7 @@ spec:
             timeoutSeconds: 3
           resources:
             requests: {cpu: 50m, memory: 128Mi}
-          # Only so the node, and the other pods, see what is mounted here.
+          # Bidirectional propagation, which shows the mount to the node and other pods, needs this.
           securityContext: {privileged: true, runAsUser: 0}
           volumeMounts:
             - {name: trees, mountPath: /run/zkfs, mountPropagation: Bidirectional}
@@ -42,7 +42,7 @@ spec:
         - name: trees
           hostPath: {path: /run/zkfs, type: DirectoryOrCreate}
 ---
-# One that reads it.
+# A pod that reads the tree.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,4 +1,4 @@
-# An ensemble of three, each with a disk of its own: docs/guides/containers.md.
+# An ensemble of three, each with its own volume: docs/guides/containers.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -8,7 +8,7 @@ spec:
   ports:
     - {name: client, port: 2181}
 ---
-# The members' names. They need each other before they are ready.
+# DNS names for the members, which must reach each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -37,7 +37,7 @@ metadata:
 spec:
   serviceName: zk-members
   replicas: 3
-  # None is ready before a majority runs. Updates still go one by one.
+  # No pod is ready before a majority runs. Updates are still rolling.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: zkserver}
@@ -61,7 +61,7 @@ spec:
         - name: zkserver
           image: zkserver:0.2.0
           env:
-            # Each pod takes the line with its own number, zk-0 the first.
+            # A pod's ordinal selects its line: zk-0 is server.1.
             - name: ZOO_SERVERS
               value: >-
                 server.1=zk-0.zk-members:2888:3888;2181

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Two producers and four consumers, each on a host of its own. One order cannot be handled, and is set aside.
+# Two producers and four consumers, each with its own mount. One order cannot be handled, and is set aside.
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
 

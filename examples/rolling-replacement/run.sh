@@ -1,11 +1,11 @@
 #!/bin/sh
-# Three servers of Apache's become three of ours, one at a time, and back, under a mount that is in use.
-# BIN, PORT: ../ensemble.sh. CLASSPATH: Apache's jars. Leaves nothing behind.
+# Replaces three Apache servers by zkserver, one at a time, and rolls back, under a mount that is in use.
+# See ../ensemble.sh for BIN and PORT. CLASSPATH names Apache's jars.
 # shellcheck source=examples/ensemble.sh
 . "$(dirname "$0")/../ensemble.sh"
 CLASSPATH=${CLASSPATH:-/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar}
 
-# On a host of its own this is what the service manager does: systemctl start, systemctl stop.
+# On real hosts, these two are systemctl start and systemctl stop.
 start() {
     echo "$2" >"$dir/$1/kind"
     if [ "$2" = zkserver ]; then
@@ -27,14 +27,14 @@ stop() {
     fi
 }
 
-# Status 2 is no answer: on a busy machine a server can have lost its leader for a moment.
+# Fails on status 2, an incomplete comparison: on a busy machine a server can briefly lose its leader.
 compare() {
     status=0
     zkserver verify "127.0.0.1:$((PORT + $1 - 1))" "127.0.0.1:$((PORT + $2 - 1))" >"$dir/verified" || status=$?
     [ "$status" -ne 2 ]
 }
 
-# Says which two are equal, or how they differ.
+# Prints the two servers' numbers if their trees are equal, and otherwise the differences.
 verify() {
     await compare "$1" "$2"
     if [ "$status" -eq 0 ]; then
@@ -44,14 +44,14 @@ verify() {
     fi
 }
 
-# Never the next one before this one serves: two of three must be up all the time.
+# Waits until the new server serves, so that two of the three are always up.
 replace() {
     stop "$1"
     start "$1" "$2"
     await serve 3
 }
 
-# The followers first: there is one election, when the leader goes.
+# Followers first, so that there is only one election.
 replace_all() {
     for n in 1 2 3; do
         [ "$(mode $n)" = leader ] && leader=$n
@@ -70,20 +70,20 @@ session() {
     grep '^session' "$dir/mnt/.zk/session"
 }
 
-echo '$ three servers of Apache'"'"'s'
+echo '$ three Apache servers'
 for n in 1 2 3; do
     start $n apache
 done
 await serve 3
 
-echo '$ a mount in use: a service is registered, somebody waits for a change, somebody counts'
+echo '$ a mount in use: a service, a watcher and a counter'
 mount_as mnt
 mount_as elsewhere
 mkdir "$dir/mnt/app"
 echo old >"$dir/mnt/app/value"
 background sleep 600 9>"$dir/mnt/app/.zk/ephemeral/service-1"
 background inotifywait -q -m -e close_write "$dir/mnt/app/value" >"$dir/events" 2>&1
-# What echo says is written is acknowledged by a majority. The trap lets it finish what it writes when it is ended.
+# The file acknowledged has the last count that was written. The trap lets a write finish before the loop exits.
 # shellcheck disable=SC2016
 background env -C "$dir" sh -c 'trap exit TERM; while :; do
     count=$((${count:-0} + 1))
@@ -93,10 +93,10 @@ done'
 counter=$!
 begun=$(session)
 
-echo '$ one after the other becomes zkserver'
+echo '$ rolling replacement by zkserver'
 replace_all zkserver
 
-echo '$ and back'
+echo '$ rollback to Apache'
 replace_all apache
 
 echo '$ nothing was lost: no write, no session, no ephemeral, no watch'

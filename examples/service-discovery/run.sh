@@ -1,6 +1,6 @@
 #!/bin/sh
 # Instances of a web service come and go on several hosts; a load balancer on another follows.
-# PORT and the four behind it are used.
+# Uses PORT and the next four ports.
 # shellcheck source=examples/setup.sh
 . "$(dirname "$0")/../setup.sh"
 here=$(dirname "$0")
@@ -19,7 +19,7 @@ instance() {
         python3 -m http.server --bind 127.0.0.1 --directory "$dir/$1.www" "$2" >/dev/null 2>&1
 }
 
-# Who answers six requests.
+# Prints the instances that answer six requests.
 answers() {
     for _ in 1 2 3 4 5 6; do
         curl -s --max-time 5 "http://$front/" || true

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Three servers on this machine, a mount that knows all three, and the leader killed under it.
-# BIN, PORT: ../ensemble.sh. Leaves nothing behind.
+# Starts three servers on this machine, mounts them, and kills the leader.
+# See ../ensemble.sh for BIN and PORT.
 # shellcheck source=examples/ensemble.sh
 . "$(dirname "$0")/../ensemble.sh"
 
-# Waits until so many of them serve; then says what they are.
+# Waits until $1 servers serve, and prints their roles.
 await_modes() {
     await serve "$1"
     modes | sort | uniq -c | sed 's/^ *//'

@@ -8,15 +8,15 @@ from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.machines import Machines
 from harness.pages import ELSEWHERE, PAGES, is_played, read_blocks, set_up_ensemble
 from harness.terminal import CTRL_D, Terminal
-from harness.transcript import play, play_on
+from harness.transcript import play_on
 
 TOUR = "README.md"
+TUTORIAL = "docs/tutorial.md"
 SHELL = "docs/guides/zkcli.md"
 # Each with the host where `$ ` is typed.
 ENSEMBLE = {
     "docs/guides/servers.md": "admin",
     "docs/try-it.md": "admin",
-    "docs/guides/from-zkcli.md": "web1",
     "docs/guides/recipes.md": "web1",
     "docs/guides/tls.md": "admin",
     "docs/guides/logins.md": "admin",
@@ -32,8 +32,14 @@ ALONE = {
 }
 
 
-def test_the_tour_of_the_readme(bench, server, mount):
-    play(bench, TOUR, [("build/bin/zkcli", f"{ZKCLI} -server {server.hosts}")])
+def test_the_tour_of_the_readme(bench, new_network):
+    """On a host that has only the programs in its PATH, as after each way to install."""
+    play_on(bench, Machines(bench, new_network(["host"]), ["host"], []), {TOUR: "host"})
+
+
+def test_the_tutorial(bench, new_network):
+    names = ["web1", "web2"]
+    play_on(bench, Machines(bench, new_network(names), names, []), {TUTORIAL: "web1"})
 
 
 def test_the_shell(bench, new_server):
@@ -78,6 +84,22 @@ def test_configurations_to_begin_with(bench):
         assert bench.run([ZKSERVER, "check-config", file]).stdout == f"{file}: can be used\n"
 
 
+def test_pages_name_this_release():
+    """In the names of tarballs and images."""
+    release = re.search(r"^release=(\S+)", (REPO / "scripts/version").read_text(), re.M)[1]
+    files = [*(REPO / page for page in PAGES), *REPO.glob("examples/kubernetes/*.yaml")]
+    named = {found for file in files for found in re.findall(r"\bzk(?:fs|server)[-:](\d+\.\d+\.\d+)", file.read_text())}
+    assert named == {release}
+    assert f"This is version {release}," in (REPO / TOUR).read_text()
+    assert f"\n## {release}\n" in (REPO / "CHANGELOG.md").read_text()
+
+
+def test_there_is_one_fstab_line():
+    lines = [line for page in PAGES for _, text in read_blocks(page) for line in re.findall(r"^\S+\s+/\S+\s+(?:fuse\.)?zkfs\s.*", text, re.M)]
+    assert len({tuple(line.split()) for line in lines}) == 1, lines
+    assert ",acl=" in lines[0]
+
+
 def test_help_names_the_page_to_read_next(bench):
     for program in (ZKFS, ZKSERVER, ZKCLI):
         page = next(REPO.glob(f"docs/man/{program.name}.[18]"))
@@ -92,7 +114,7 @@ def test_every_command_is_run():
         for kind, text in read_blocks(page):
             assert kind, f"{page}: what is this?\n{text}"
             if is_played(page, kind, text):
-                assert page in {TOUR, *ENSEMBLE, *ALONE}, f"{page}: nobody runs\n{text}"
+                assert page in {TOUR, TUTORIAL, *ENSEMBLE, *ALONE}, f"{page}: nobody runs\n{text}"
 
 
 def test_functions_are_where_the_architecture_says():

@@ -45,3 +45,9 @@ def test_all_are_run():
     """Each folder with a run.sh is one of the above, or has a test of its own."""
     found = {path.parent.name for path in (REPO / "examples").glob("*/run.sh")}
     assert found == {*ON_ANY_SERVER, *ON_SEVERAL_SERVERS}
+
+
+def test_the_index_has_every_directory():
+    index = (REPO / "examples/README.md").read_text()
+    folders = [path.name for path in (REPO / "examples").iterdir() if path.is_dir()]
+    assert [name for name in folders if f"| [{name}](" not in index] == []
