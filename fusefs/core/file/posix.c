@@ -139,7 +139,7 @@ bool posix_must_retry_open(const struct request *r, struct inode *inode, int fla
     if (m->kernel == KERNEL_MODE_CURRENT || surely_allows(r, inode, flags)) {
         return false;
     }
-    if (m->kernel == KERNEL_MODE_STALE || is_invalidated_again) {
+    if (m->kernel == KERNEL_MODE_STALE || m->kernel == KERNEL_MODE_SET || is_invalidated_again) {
         /* An invalidation adds 2, and the count is odd while one is in progress. */
         m->invalidated_at = count + count % 2 + 2;
         m->kernel = KERNEL_MODE_INVALIDATED;
@@ -153,6 +153,26 @@ void posix_note_attributes_sent(struct inode *inode)
     if (inode->metadata.kernel == KERNEL_MODE_INVALIDATED) {
         inode->metadata.kernel = KERNEL_MODE_SENT;
     }
+}
+
+void posix_note_attributes_set(struct inode *inode)
+{
+    if (inode->metadata.kernel == KERNEL_MODE_STALE) {
+        inode->metadata.kernel = KERNEL_MODE_SET;
+    }
+}
+
+/* The kernel always applies the reply to a SETATTR, and holds the inode's lock until it has. A rename needs that lock. */
+void posix_note_rename(struct inode *source)
+{
+    if (source && source->metadata.kernel == KERNEL_MODE_SET) {
+        source->metadata.kernel = KERNEL_MODE_CURRENT;
+    }
+}
+
+unsigned posix_privilege_bits(unsigned mode)
+{
+    return mode & (mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID);
 }
 
 int posix_print_acl(const struct core *core, const struct ACL_vector *acl, struct buf *out)

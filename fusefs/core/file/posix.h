@@ -38,6 +38,13 @@ void posix_note_ignored(struct core *core, const char *path, const char *name, u
 bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count);
 /* Notes that a reply to the kernel has the inode's attributes. */
 void posix_note_attributes_sent(struct inode *inode);
+/* Notes that the reply to a SETATTR has them. */
+void posix_note_attributes_set(struct inode *inode);
+/* Notes that a RENAME of this inode, which may be NULL, has just arrived. */
+void posix_note_rename(struct inode *source);
+
+/* Returns the set-uid and set-gid bits that a chown or an unprivileged write clears from a file of this mode. */
+unsigned posix_privilege_bits(unsigned mode);
 
 /* Like acl_print. With the option it omits the metadata, which only chmod and chown change. */
 int posix_print_acl(const struct core *core, const struct ACL_vector *acl, struct buf *out);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * chmod and chown with the option posix.
+ * chmod and chown with the option posix, and the chmod by which a write clears the set-uid and set-gid bits.
  *
  *      [store unwritten bytes] --> getACL, setACL --> fire a watch --> restart the SETATTR for its other attributes
  *
@@ -9,6 +9,7 @@
  * returns, and that write is repeated until there is one.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -27,6 +28,7 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/times.h"
@@ -39,14 +41,15 @@ struct chmod {
     struct deferred_op *deferred; /* owned; NULL: the request has been answered */
     struct inode *inode;          /* referenced */
     struct metadata wanted;       /* as of the last getACL */
-    bool has_changed;             /* a setACL was sent */
+    bool is_for_write; /* it clears the privilege bits, and the request's own change is to follow */
+    bool has_changed;  /* a setACL was sent */
     int tries;
 };
 
 static struct metadata changed(struct metadata m, const struct op *op, bool is_dir)
 {
     if ((op->flags & (FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID)) && !is_dir) {
-        m.mode &= (uint16_t) ~(S_ISUID | (m.mode & S_IXGRP ? S_ISGID : 0));
+        m.mode &= (uint16_t)~posix_privilege_bits(m.mode);
     }
     if ((op->flags & FUSE_SET_ATTR_MODE) && m.type != METADATA_LINK) {
         m.mode = op->attr.st_mode & 07777;
@@ -66,7 +69,12 @@ static void end_request(struct chmod *c, int err)
     if (err) {
         reply_err(&deferred->r, err);
     }
-    deferred->op.flags &= ~(unsigned)OPS_SET_METADATA;
+    if (c->is_for_write) {
+        deferred->results.has_cleared_privileges = true;
+        action_inval_attr(c->core, c->inode->ino);
+    } else {
+        deferred->op.flags &= ~(unsigned)OPS_SET_METADATA;
+    }
     deferred_op_resume(deferred);
 }
 
@@ -135,6 +143,7 @@ static void on_value(void *arg, int rc)
         on_notified(c, rc);
         return;
     }
+    times_span_write(c->inode, c->inode->stat.dataLength);
     commit_value(c->core, c->inode, v ? v->bytes : NULL, v ? (int)v->len : -1,
                  c->inode->stat.version, NULL, on_notified, c);
 }
@@ -190,7 +199,7 @@ static void on_stored(void *arg, int err)
         if (!c->inode->perms_known) {
             c->inode->metadata.stored = c->wanted; /* it could not be read back */
         }
-        c->deferred->r.is_done = true;
+        c->deferred->r.is_done = !c->is_for_write;
     }
     notify_mounts(c);
 }
@@ -212,8 +221,16 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
     }
     bool is_dir = c->inode->kind == INODE_DIR;
     const struct metadata stored = acl_metadata(now->acl);
-    c->wanted = changed(posix_effective(c->core, stored, is_dir), &c->deferred->op, is_dir);
-    if (!is_dir) {
+    if (c->is_for_write && !posix_privilege_bits(stored.mode)) {
+        return -acl_combine(now->acl, now->acl, out); /* somebody else has cleared them */
+    }
+    c->wanted = posix_effective(c->core, stored, is_dir);
+    if (c->is_for_write) {
+        c->wanted.mode &= (uint16_t)~posix_privilege_bits(stored.mode);
+    } else {
+        c->wanted = changed(c->wanted, &c->deferred->op, is_dir);
+    }
+    if (!is_dir && !c->is_for_write) {
         c->wanted.type = c->inode->metadata.stored.type;
         c->wanted.device = c->inode->metadata.stored.device;
         c->wanted.implies_search = may_be_parent(&stored, &c->deferred->op, now->stat);
@@ -285,6 +302,52 @@ bool chmod_defers(struct request *r, const struct op *op, struct inode *inode)
         struct chmod *c = xmalloc(sizeof(*c));
         *c = (struct chmod){ .core = core, .deferred = deferred, .inode = inode_ref(inode) };
         store_bytes_first(c);
+    }
+    return true;
+}
+
+/* ---- before a write ------------------------------------------------------------------------------------------------------ */
+
+static bool changes_bytes(const struct op *op)
+{
+    switch (op->kind) {
+    case OP_WRITE:
+        return !op->is_begun;
+    case OP_OPEN:
+        return op->file.flags & O_TRUNC;
+    case OP_SETATTR:
+        return op->flags & FUSE_SET_ATTR_SIZE;
+    default:
+        return false;
+    }
+}
+
+/* The setACL has no requester: a successor would take it for a sign that the write itself has begun. */
+bool chmod_defers_write(struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    if (!core->options->posix || op->uid == 0 || op->is_helper || !changes_bytes(op) ||
+        (r->results && r->results->has_cleared_privileges) || precheck_write(core)) {
+        return false;
+    }
+    struct inode *inode = inode_find(&core->cache.table, op->ino);
+    unsigned bits = inode ? posix_privilege_bits(inode->metadata.stored.mode) : 0;
+    if (!bits || inode->dead || inode_is_control(inode)) {
+        return false;
+    }
+    if (memfile_is(inode)) {
+        inode->metadata.stored.mode &= (uint16_t)~bits;
+        dirty_note(&inode->dirty);
+        action_inval_attr(core, inode->ino);
+        return false;
+    }
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_READS);
+    if (deferred) {
+        struct chmod *c = xmalloc(sizeof(*c));
+        *c = (struct chmod){
+            .core = core, .deferred = deferred, .inode = inode_ref(inode), .is_for_write = true
+        };
+        commit_acl_edit(core, inode, edit_acl, NULL, on_stored, c);
     }
     return true;
 }

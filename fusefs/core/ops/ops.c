@@ -15,6 +15,7 @@
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/orphan.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/create_barrier.h"
 #include "fusefs/core/ops/resolve_alias.h"
@@ -167,7 +168,12 @@ void ops_count(struct core *core, const struct op *op)
 static void dispatch(struct request *r, const struct op *op)
 {
     op_fn *of_helper = op->is_helper ? table[op->kind].of_helper : NULL;
-    if (!create_barrier_defers(r, op)) {
+    if (op->kind == OP_RENAME) {
+        const struct inode_table *t = &r->core->cache.table;
+        const struct inode *dir = inode_find(t, op->ino);
+        posix_note_rename(dir ? inode_find_child(t, dir, op->name) : NULL);
+    }
+    if (!create_barrier_defers(r, op) && !chmod_defers_write(r, op)) {
         (of_helper ? of_helper : table[op->kind].of_user)(r, op);
     }
 }

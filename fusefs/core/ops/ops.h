@@ -59,6 +59,9 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
 enum { OPS_SET_METADATA = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID };
 /* chmod.c: applies those bits. True: the request has been answered, or is restarted without them later. */
 bool chmod_defers(struct request *r, const struct op *op, struct inode *inode);
+/* Clears the set-uid and set-gid bits if op changes the file's bytes for a user other than root. True: the request has been
+ * answered, or is restarted later. */
+bool chmod_defers_write(struct request *r, const struct op *op);
 /* Fires the watch for the chmods that a predecessor has left unannounced, if any. */
 void chmod_resume(struct core *core, struct inode *inode);
 

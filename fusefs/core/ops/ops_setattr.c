@@ -65,6 +65,7 @@ static void reply_set(struct request *r, int err, struct inode *inode, const str
     const struct handle *seen_by = handle_find(inode, page_cache_is_stale);
     seen_by = seen_by ? seen_by : h ? h : handle_find_changed(inode, r->thread);
     attr_fill(r->core, inode, seen_by, &attr);
+    posix_note_attributes_set(inode);
     reply_with_attr(r, inode, ATTR_FOR_SETATTR, &attr, attr_timeout(r->core, inode));
 }
 
@@ -90,6 +91,11 @@ static bool must_tell(const struct core *core, const struct inode *inode, const 
     return llabs(ms - core->now.wall_ms) <= PRESENT_MS && llabs(ms - inode->stat.mtime) > TOLD_MS;
 }
 
+static bool has_unstored_truncation(const struct handle *h)
+{
+    return writer_is_dirty(&h->writer) && writer_is_emptied(&h->writer);
+}
+
 /* Shows the times that were given from now on; 0 or an errno. */
 static int set_times(struct core *core, struct inode *inode, const struct stat *attr,
                      unsigned to_set)
@@ -101,6 +107,9 @@ static int set_times(struct core *core, struct inode *inode, const struct stat *
     }
     bool is_kept = times_set(&core->cache.table, inode, has_atime ? &attr->st_atim : NULL,
                              has_mtime ? &attr->st_mtim : NULL, core->now.wall_ms);
+    if (is_kept && handle_find(inode, has_unstored_truncation)) {
+        times_span_write(inode, 0);
+    }
     return is_kept ? 0 : ENOSPC;
 }
 

@@ -85,6 +85,7 @@ enum kernel_mode {
     KERNEL_MODE_STALE,       /* the stored one has changed */
     KERNEL_MODE_INVALIDATED, /* an open has failed with ESTALE */
     KERNEL_MODE_SENT,        /* and a reply has had the attributes since */
+    KERNEL_MODE_SET,         /* stale, but the reply to a SETATTR has had them */
 };
 
 /* With the option posix; see cache.h. */

@@ -75,10 +75,24 @@ static void release_number(struct inode_table *t, struct times *own)
     }
 }
 
+static void end_span(struct times *own, const struct Stat *stat)
+{
+    if (stat->mzxid == own->set_mzxid) {
+        return;
+    }
+    own->spans_write = false;
+    if (stat->version == own->next_version && stat->dataLength == own->next_len) {
+        own->set_mzxid = stat->mzxid;
+    }
+}
+
 void times_attach(struct inode_table *t, struct inode *inode)
 {
     if (inode->times && inode->times->set_mzxid == SET_FOR_NEXT) {
         inode->times->set_mzxid = inode->stat.mzxid;
+    }
+    if (inode->times && inode->times->spans_write) {
+        end_span(inode->times, &inode->stat);
     }
     if (inode->dead && inode->st_ino) {
         return; /* who has it open still knows it by that number */
@@ -244,6 +258,18 @@ bool times_set(const struct inode_table *t, struct inode *inode, const struct ti
     own->set_mzxid = inode->stat_known ? inode->stat.mzxid : SET_FOR_NEXT;
     times_attr_changed(inode, now_ms);
     return true;
+}
+
+void times_span_write(struct inode *inode, int32_t len)
+{
+    if (!inode->stat_known) {
+        return;
+    }
+    struct times *own = set_shown(inode);
+    own->set_mzxid = inode->stat.mzxid;
+    own->spans_write = true;
+    own->next_len = len;
+    own->next_version = (int32_t)((uint32_t)inode->stat.version + 1);
 }
 
 void times_show(const struct inode *inode, struct stat *out)

@@ -43,6 +43,9 @@ struct times {
     int64_t set_mzxid;     /* -1: the one that is learned next */
     struct timespec mtime; /* whole: programs look whether they find what they have set */
     struct timespec atime;
+    bool spans_write;      /* they are shown in the next version too, if that has this length: */
+    int32_t next_len;
+    int32_t next_version;
 };
 
 /* Gives an inode that has a Stat its number, and the times that were kept for its znode. */
@@ -73,6 +76,9 @@ void times_keep_shown(struct inode *inode, int64_t now_ms);
 /* Shows these times until the next change; NULL leaves a time as it is. False: too many are kept already. */
 bool times_set(const struct inode_table *t, struct inode *inode, const struct timespec *atime,
                const struct timespec *mtime, int64_t now_ms);
+/* Keeps the shown times through the znode's next setData, which is to store len bytes and changes nothing that a program has
+ * not changed before now. */
+void times_span_write(struct inode *inode, int32_t len);
 bool times_is_set(const struct inode *inode);
 /* Fills the three times of a znode. */
 void times_show(const struct inode *inode, struct stat *out);

@@ -2,6 +2,7 @@
 /* After a chmod on another host, no open succeeds that the kernel may have checked against the old mode. */
 #include "tests/unit/mount_calls.h"
 
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/tree/cache.h"
 
 enum { OWNER = 1000, OTHER = 1001, GROUP = 50 };
@@ -99,6 +100,26 @@ static void test_attributes_of_the_previous_mode_do_not_count(void **state)
     assert_int_equal(open_as(OTHER), ESTALE);
 }
 
+/* Between the two, the kernel may not have applied the reply yet. */
+static void test_rename_after_a_setattr_needs_no_retry(void **state)
+{
+    (void)state;
+    struct inode *inode = inode_find(&core->cache.table, file);
+    posix_note_rename(inode);
+    assert_int_equal(inode->metadata.kernel, KERNEL_MODE_STALE);
+    call((struct op){ .kind = OP_SETATTR, .ino = file });
+    assert_int_equal(open_as(OTHER), ESTALE);
+
+    chmod_remotely(0660);
+    call((struct op){ .kind = OP_SETATTR, .ino = file });
+    call((struct op){ .kind = OP_RENAME,
+                      .ino = FUSE_ROOT_ID,
+                      .name = "f",
+                      .new_dir = FUSE_ROOT_ID,
+                      .new_name = "\n" });
+    assert_int_equal(open_as(OTHER), 0);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up_modes, world_end)
@@ -108,6 +129,7 @@ int main(void)
         TEST(test_concurrent_retries_both_succeed),
         TEST(test_discarded_attributes_do_not_count),
         TEST(test_attributes_of_the_previous_mode_do_not_count),
+        TEST(test_rename_after_a_setattr_needs_no_retry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
