@@ -80,7 +80,7 @@ def request_figures(server: Server, ops: str, shapes: list[Any], title: str = "{
 def server_figures(build: Build) -> Figures:
     server = build.server()
     for watchers in crowds.WATCHERS:
-        yield f"{watchers} watchers told, us", run("zkfanout", server.port, watchers, crowds.CHANGES)["p50_us"]
+        yield f"{watchers} watchers notified, us", run("zkfanout", server.port, watchers, crowds.CHANGES)["p50_us"]
     yield "a session, us", 1e6 / run("zkchurn", server.port, crowds.CLIENTS, crowds.SECONDS)["per_second"]
     yield from request_figures(server, "get exists children set mix create", SHAPES)
 

@@ -89,7 +89,7 @@ def two_servers_table(title, rows):
 def crowds_text(crowds):
     rows = [
         (
-            f"{count} watchers told, ms; {us['bare'] / 1000:.1f} by a server that only sends",
+            f"{count} watchers notified, ms; {us['bare'] / 1000:.1f} by a server that only sends",
             us["zkserver"] / 1000,
             us["apache"] / 1000,
             "{:.1f}",
@@ -106,11 +106,11 @@ def capacity_text(capacity):
         ("resident bytes a znode, after creating them", "bytes_per_znode", "{:.0f}"),
         ("resident bytes a znode, after a start", "started_bytes_per_znode", "{:.0f}"),
         ("start after kill -9, ms", "start_ms", "{:.0f}"),
-        ("set while one snapshot after the other is written, a second", "sets_per_second", "{:,.0f}"),
+        ("sets a second during continuous snapshots", "sets_per_second", "{:,.0f}"),
         ("the same, p50 us", "set_p50_us", "{:.0f}"),
         ("the same, p99 us", "set_p99_us", "{:.0f}"),
         ("snapshots written meanwhile", "snapshots", "{:d}"),
-        ("processor time while idle, %", "idle_cpu_percent", "{:.2f}"),
+        ("CPU time while idle, %", "idle_cpu_percent", "{:.2f}"),
     ]
     ours, theirs = capacity["zkserver"], capacity["apache"]
     title = f"{ours['znodes']:,} and {theirs['znodes']:,} znodes of 100 bytes"
@@ -128,8 +128,8 @@ def metrics_text(metrics):
         line(f"a {op}, instructions", figures, figures["without"])
         for op, figures in metrics["instructions"].items()
     ]
-    rows.append(line("a second without requests, us of processor time", metrics["idle_us"], 1e6))
-    return table(["what is taken by", "without metrics", "asked once a second", "cost"], rows)
+    rows.append(line("a second without requests, us of CPU time", metrics["idle_us"], 1e6))
+    return table(["cost of", "without metrics", "asked once a second", "cost"], rows)
 
 
 def mounts_text(mounts):
@@ -189,18 +189,18 @@ def fleet_text(fleet):
     figures = [
         ("memory of the server, kB", "server_kb", None, "{:.1f}"),
         ("a file is changed: bytes", "set", "bytes", "{:,.0f}"),
-        ("... the server's processor, us", "set", "server_us", "{:,.0f}"),
-        ("... the daemon's processor, us", "set", "mount_us", "{:,.0f}"),
+        ("... the server's CPU time, us", "set", "server_us", "{:,.0f}"),
+        ("... the daemon's CPU time, us", "set", "mount_us", "{:,.0f}"),
         ("... its event helper's, us", "set", "helper_us", "{:,.0f}"),
-        ("... until the last watcher has heard, ms", "set", "all_told_ms", "{:,.1f}"),
+        ("... until the last watcher is notified, ms", "set", "all_told_ms", "{:,.1f}"),
         ("a file is created: bytes", "create", "bytes", "{:,.0f}"),
-        ("... the server's processor, us", "create", "server_us", "{:,.0f}"),
-        ("... the daemon's processor, us", "create", "mount_us", "{:,.0f}"),
+        ("... the server's CPU time, us", "create", "server_us", "{:,.0f}"),
+        ("... the daemon's CPU time, us", "create", "mount_us", "{:,.0f}"),
         ("... its event helper's, us", "create", "helper_us", "{:,.0f}"),
-        ("... until the last watcher has heard, ms", "create", "all_told_ms", "{:,.1f}"),
-        ("the server is killed and started: until all are back, ms", "return", "ms", "{:,.0f}"),
+        ("... until the last watcher is notified, ms", "create", "all_told_ms", "{:,.1f}"),
+        ("the server is killed and started: until all have reconnected, ms", "return", "ms", "{:,.0f}"),
         ("... bytes", "return", "bytes", "{:,.0f}"),
-        ("... the server's processor, us", "return", "server_us", "{:,.0f}"),
+        ("... the server's CPU time, us", "return", "server_us", "{:,.0f}"),
     ]
     ours, theirs = fleet["zkserver"], fleet["apache"]
 
@@ -252,7 +252,7 @@ def ensembles_text(result):
         [
             rates_table(result["rows"]),
             table(["kill -9 of the leader to the next write", "median / worst, ms"], rows),
-            f"A follower with {large['znodes']:,} znodes is back {large['restart_ms']:.0f} ms after kill -9.\n",
+            f"A follower with {large['znodes']:,} znodes serves again {large['restart_ms']:.0f} ms after kill -9.\n",
         ]
     )
 
@@ -279,7 +279,7 @@ def write_report(results, folder):
         "# Results of `make bench`\n",
         f"{about['processors']}, Linux {about['kernel']}, {about['date']}. The load"
         " generators run on the same machine. Every write is on disk before it is answered, Redis' too."
-        " docs/reference/performance.md tells what the figures mean.\n",
+        " docs/reference/performance.md explains the figures.\n",
     ]
     plots = {"server": results.get("server"), "ensembles": results.get("ensembles", {}).get("rows")}
     for part, title, describe in SECTIONS:

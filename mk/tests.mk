@@ -74,14 +74,14 @@ sim-check: $(B)/bin/sim sim-checkers
 sim: $(B)/bin/sim ## simulate ensembles: SEEDS=1000 runs from seed FIRST=1 on; V=1 shows every step
 	@$< $(if $(filter 1,$(V)),-v) $(if $(STORY),-s $(STORY)) -j $(JOBS) $(FIRST) $(SEEDS)
 
-sim-builds: $(B)/bin/sim ## the simulator takes the same steps under the address sanitizer
+sim-builds: $(B)/bin/sim ## check that the simulator takes the same steps under ASan
 	@IS_INNER=yes $(MAKE) --no-print-directory VARIANT=asan build/asan/bin/sim
 	@tests/sim/compare-builds $(B)/bin/sim build/asan/bin/sim
 
 MUTANTS ?= D1 D3 D4 D5 E1 E2 E3 E5 E6 E8 H2 H3 R1 S1 S2 S3 S4 S5 S6 S8 S10 S11 S12 S13 L6 W1 W2 W3 W4 W5 W6 W8 W11 F1 F2 F8 I1 I5 I6 SYNC
 MOUNT_MUTANTS ?= ATTR BORN CHILD COUNTED CREATED DOUBT EVENT FAILED GONE GRANTED LOCKED LOOK LOST MOVED NAMES NEWS \
 	OWN PASS PID RENEW SESSION SIGNAL SIZE TREE TURN TWICE UNWATCH VERSION WATCH
-sim-mutants: ## plant each of the bugs MUTANTS="E1 E2 ..." and MOUNT_MUTANTS="LOST ..." in a build of its own: the simulators must find it
+sim-mutants: ## check that the simulators find each deliberate bug; MUTANTS="E1 E2 ..." and MOUNT_MUTANTS="LOST ..." select
 	@IS_INNER=yes $(MAKE) --no-print-directory VARIANT=mutants build/mutants/bin/sim build/mutants/bin/simfs
 	@tests/sim/run-mutants build/mutants/bin $(MUTANTS) -- $(MOUNT_MUTANTS)
 
@@ -140,7 +140,7 @@ $(B)/bin/zkworker: LIBS = -lzookeeper_mt
 $(B)/bin/zkfs-faults: $(B)/obj/mountd/main.o $(B)/obj/tests/lib/alloc_fault.o $(B)/obj/tests/e2e/pauses.o $(MOUNT_A)
 $(B)/bin/zkfs-faults: LIBS = -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,--wrap=writev $(MOUNT_LIBS)
 
-test: ## install what is missing, build, run the tests that a person waits for
+test: ## install what is missing, build, run the quick tests; about ten minutes on two cores
 	@scripts/deps build run test
 	+@tests/run-all test $(STEPS)
 
@@ -154,7 +154,7 @@ check-release: ## upgrades, the full Apache matrix, other clients, packages, mut
 
 SOAK_MINUTES ?= 60
 YEAR_STEPS ?= 26
-soak: all $(B)/bin/zkworker ## all that operators do, under clients; then SOAK_MINUTES=60 in which nothing may grow
+soak: all $(B)/bin/zkworker ## random operator actions under checking clients, then a leak check of SOAK_MINUTES=60
 	+@/usr/bin/python3 tests/soak/year.py --steps $(YEAR_STEPS)
 	+@/usr/bin/python3 tests/soak/soak.py --minutes $(SOAK_MINUTES)
 
@@ -163,7 +163,7 @@ soak: all $(B)/bin/zkworker ## all that operators do, under clients; then SOAK_M
 lint-arrows: all
 	@tests/lint-arrows $(B)/obj $(call libs_of,$(PURE_DIRS))
 
-lint: lint-arrows ## include arrows, purity of the core, clang-tidy, gcc's analyzer, cppcheck, shellcheck
+lint: lint-arrows ## layering of includes, purity of the core, clang-tidy, gcc's analyzer, cppcheck, shellcheck
 	@tests/lint
 
 # ---- packages -----------------------------------------------------------------------------------

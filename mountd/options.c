@@ -61,10 +61,10 @@ static const struct option_row o_rows[] = {
     VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
           "how long to wait for the ensemble before giving up\n(30; with cache_dir 5; with keep_trying 1);\n"
           "0: mount without waiting"),
-    FLAG("keep_trying", nofail, "mount even if no server answers, and keep trying"),
-    FLAG("nofail", nofail, "the same, but systemd and mount(8) remove it\nfrom a line of fstab"),
+    FLAG("keep_trying", nofail, "mount even if no server answers, and keep trying;\nfail turns it off"),
+    FLAG("nofail", nofail, "the same, but systemd and mount.fuse3 remove it\nfrom a line of fstab"),
     UNFLAG("fail", nofail),
-    FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed\n(off; on an automount point on)"),
+    FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed\n(only on an automount point);\nno_auto_unmount turns it off"),
     UNFLAG("no_auto_unmount", auto_unmount),
     FLAG("auto_unmount", has_auto_unmount, NULL), FLAG("no_auto_unmount", has_auto_unmount, NULL),
     FLAG("takeover", takeover, "replace the running daemon of MOUNTPOINT"),

@@ -55,7 +55,7 @@ static const struct command {
     int (*tool)(int argc, char **argv);
     const char *help;
 } commands[] = {
-    { "start", control_start, NULL, "start in the background and wait until it serves" },
+    { "start", control_start, NULL, "start in the background and wait until it listens" },
     { "start-foreground", NULL, NULL, "run the server in the foreground; log to standard error" },
     { "stop", control_stop, NULL, "stop the background server" },
     { "restart", control_restart, NULL, "stop, then start" },

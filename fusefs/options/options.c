@@ -70,10 +70,11 @@ static const struct option_row rows[] = {
     FLAG("follow_members", follow_members,
          "if none of HOSTS answers, try the members that\n/zookeeper/config names (on)"),
     UNFLAG("no_follow_members", follow_members, "use HOSTS only, as for a proxy or observers"),
-    VALUE("uid=", OPTION_INT, uid, 0, INT_MAX, "UID", "owner of every file (the mounting user)"),
-    VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "group of every file (the mounting user's)"),
+    VALUE("uid=", OPTION_INT, uid, 0, INT_MAX, "UID",
+          "owner of files without a stored one; see posix\n(the mounting user)"),
+    VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "their group (the mounting user's)"),
     VALUE("umask=", OPTION_OCTAL, umask, 0, 0777, "MODE",
-          "permission bits to clear from 0666 and 0777 (022)"),
+          "permission bits to clear from 0666 and 0777, in\nfiles without a stored mode (022)"),
     VALUE("max_data=", OPTION_INT, max_data, 1024, 1 << 30, "BYTES",
           "jute.maxbuffer of the ensemble (1048575); a larger\nwrite fails with EFBIG"),
     VALUE("name_max=", OPTION_INT, name_max, 255, 1024, "BYTES",
@@ -96,8 +97,9 @@ static const struct option_row rows[] = {
 "znodes, for changes that trigger no watch, such\n"
 "as a new ACL (60); 0: never"),
     VALUE("scratch=", OPTION_STRING, scratch, 0, 0, "PATTERN[:PATTERN ...]",
-          "names of files that are kept in memory until they are\n"
-          "renamed, or off (those of common editors and tools)"),
+          "names of files that stay in memory while in use,\n"
+          "and are stored when renamed or left over; or off\n"
+          "(those of common editors and tools)"),
     VALUE("scratch_max=", OPTION_INT, scratch_max, 0, INT_MAX, "BYTES",
           "memory limit for scratch files (67108864); a write\n"
 "beyond it fails with ENOSPC"),
@@ -122,12 +124,12 @@ static const struct option_row rows[] = {
     FLAG("tls", security.has_tls, "connect with TLS; the ports in HOSTS must be the\n"
 "servers' secureClientPort"),
     VALUE("tls_ca=", OPTION_STRING, security.files.trust_store.location, 0, 0, "FILE",
-          "trusted CA certificates, PEM or PKCS12 (the\n"
-"system's)"),
+          "trusted CA certificates: PEM, DER, PKCS7 or\n"
+          "PKCS12 (the system's)"),
     VALUE("tls_cert=", OPTION_STRING, security.files.key_store.location, 0, 0, "FILE",
-          "client certificate and private key, PEM or PKCS12"),
+          "client certificate and private key: PEM, DER\nor PKCS12"),
     VALUE("tls_key=", OPTION_STRING, security.files.key_store.key_location, 0, 0, "FILE",
-          "the private key, PEM, if tls_cert has none"),
+          "the private key, if tls_cert has none"),
     VALUE("tls_password_file=", OPTION_STRING, security.password_file, 0, 0, "FILE",
           "the password of these files"),
     FLAG("tls_any_name", security.any_name, "skip host name verification"),
@@ -145,15 +147,15 @@ static const struct option_row rows[] = {
     VALUE("acl=", OPTION_LINES, acl, 0, 0, "SCHEME:ID:PERMS",
           "an ACL entry for new znodes; may be repeated\n"
 "(world:anyone:cdrwa); auth::cdrwa stands for the\n"
-          "identities of auth_file"),
+          "mount's own identities"),
     FLAG("direct_io", direct_io, "use direct I/O on every kernel, and refuse shared\n"
 "mappings"),
     FLAG("page_cache", page_cache, "read unchanged files through the page cache: faster, but\n"
          "not atomic during a change (default before Linux 6.6)"),
     FLAG("posix", posix, "store modes, owners and symbolic links in the ensemble;\n"
          "implies default_permissions"),
-    FLAG("strict", strict, "refuse chmod, chown and explicit times (EPERM), which\n"
-         "cannot be stored"),
+    FLAG("strict", strict, "refuse what is not stored (EPERM): explicit times\n"
+         "and, without posix, chmod and chown"),
     FLAG("allow_other", allow_other, "let other users access the mount, subject to the\n"
 "mode bits; implies default_permissions"),
     FLAG("default_permissions", default_permissions, "let the kernel check the mode bits"),

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from harness.admin import AdminPort
-from harness.bench import REPO, ZKCLI, ZKSERVER
+from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 
 
 def read_sources(*patterns):
@@ -50,13 +50,14 @@ def test_every_metric_of_a_server(new_server):
     assert in_sources == documented_metrics("Servers")
 
 
-def test_every_mount_option():
-    """From the option tables, since --help omits synonyms."""
+def test_every_mount_option(bench):
+    """From the option tables. --help omits those that mount(8) defines."""
     sources = read_sources("mountd/options.c", "fusefs/options/*.c", "client/**/*options.c")
     options = set(re.findall(r'(?:\b[A-Z]+\(|\{ )"([a-z_]+)(?:=[^"]*)?",', sources))
     assert {"acl", "auto_unmount", "cache_dir", "posix", "tls_ca"} <= options
     manual = read_manual("zkfs.8")
     assert [option for option in sorted(options) if not re.search(rf"^\.(?:It Cm|Cm|Ql) .*\b{option}\b", manual, re.M)] == []
+    assert options - set(re.findall(r"\w+", bench.run([ZKFS, "--help"]).stdout)) == {"remount", "rw"}
 
 
 def options_in(usage):
