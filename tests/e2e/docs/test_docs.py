@@ -131,12 +131,16 @@ def words_of(page):
     return re.findall(r"`([^`\n]+)`", re.sub(r"^```.*?^```", "", (REPO / page).read_text(), flags=re.M | re.S))
 
 
-def test_each_guarantee_names_a_test():
+def test_each_guarantee_has_a_test():
+    """If this fails after an edit of the page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
     tests = "".join(file.read_text() for file in REPO.glob("tests/e2e/mount/test_*.py"))
     page = (REPO / "docs/reference/guarantees.md").read_text()
-    tables = re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)
-    assert len(tables) == 7 and all("`test_" in row for table in tables for row in table.splitlines())
-    assert [name for name in re.findall(r"`(test_\w+)`", page) if f"def {name}(" not in tests] == []
+    rows = "".join(re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)).splitlines()
+    entries = re.findall(r"^([^#\s].*)\n((?: +test_\w+\n)+)", (REPO / "tests/e2e/mount/guarantees.txt").read_text(), re.M)
+    assert len(rows) > 30
+    assert [row for row in rows if sum(row.startswith(f"| {words}") for words, _ in entries) != 1] == []
+    assert [words for words, _ in entries if sum(row.startswith(f"| {words}") for row in rows) != 1] == []
+    assert [name for _, names in entries for name in names.split() if f"def {name}(" not in tests] == []
 
 
 def test_files_of_this_project_are_there():
