@@ -160,26 +160,16 @@ static int start_threads(struct fusefs *fs, const struct fusefs_setup *setup)
 
 static int start_helper(struct fusefs *fs)
 {
-    int err = fs->stop_fd < 0 ? -errno : event_helper_start(&fs->helper);
+    int err = fs->stop_fd < 0 ? -errno : 0;
+    if (err == 0 && !fs->helper) {
+        err = event_helper_start(&fs->helper);
+    }
     if (err) {
         log_error("fusefs", "cannot start the event helper: %s", strerror(-err));
     } else {
         takeover_set_helper(fs, event_helper_pid(fs->helper));
     }
     return err;
-}
-
-static struct zkc_options zkc_options_of(const struct fusefs_options *o)
-{
-    return (struct zkc_options){ .hosts = o->hosts,
-                                 .session_timeout_ms = o->session_timeout_ms,
-                                 .timeout_ms = o->timeout_ms,
-                                 .ro_ok = o->ro_ok,
-                                 .follows_members = o->follow_members,
-                                 .max_data = o->max_data,
-                                 .auth_file = o->auth_file,
-                                 .acl = o->acl,
-                                 .security = o->security };
 }
 
 static int new_disk_cache(struct fusefs *fs)
@@ -194,6 +184,16 @@ static int new_disk_cache(struct fusefs *fs)
                                                             .security = &o->security });
 }
 
+int fusefs_start_helper(struct event_helper **out)
+{
+    return event_helper_start(out);
+}
+
+void fusefs_stop_helper(struct event_helper *take)
+{
+    event_helper_stop(take);
+}
+
 int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *setup,
                struct fusefs **out)
 {
@@ -206,10 +206,12 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
     list_init(&fs->zk_requests);
     worker_pool_init(&fs->pool);
     sem_init(&fs->receiving, 0, 1);
-    fs->zkc_options = zkc_options_of(&fs->options);
+    fs->zkc_options = connect_options_of(&fs->options);
     fs->zkc = zkc_new(&fs->zkc_options, &callbacks);
     fs->on_unmount = setup->on_unmount;
-    fs->unmount_arg = setup->arg;
+    fs->on_failure = setup->on_failure;
+    fs->callback_arg = setup->arg;
+    fs->helper = setup->helper;
     int err = takeover_init(fs, setup);
     fs->core = new_core(fs, setup->window);
 
@@ -218,6 +220,7 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
     err = err ? err : new_disk_cache(fs);
     err = err ? err : start_threads(fs, setup);
     if (err) {
+        takeover_note_failure(fs, err);
         fusefs_free(fs);
         return err;
     }
@@ -266,7 +269,9 @@ static void wait_ready(struct ready *ready)
     struct fusefs *fs = ready->fs;
     struct mount_event mounted = { .kind = MOUNT_ON_MOUNTED };
     runtime_step(fs, &mounted);
-    if ((mounted.state.is_connected || mounted.state.is_cached) && show_root(fs->mountpoint) != 0) {
+    /* The kernel has the root of an inherited mount, and a successor that waits in it for itself could not be killed. */
+    bool has_tree = mounted.state.is_connected || mounted.state.is_cached;
+    if (has_tree && !fs->takeover.is_inherited && show_root(fs->mountpoint) != 0) {
         if (!atomic_load(&fs->stopping)) {
             log_error("fusefs", "cannot access the new mount at %s: %s", fs->mountpoint,
                       strerror(errno));
@@ -280,10 +285,10 @@ static void wait_ready(struct ready *ready)
         log_warn("fusefs", "no inotify events: the event helper cannot reach the mount at %s: %s",
                  fs->mountpoint, strerror(-err));
     }
-    notifier_release(fs);
     if (ready->on_ready) {
         ready->on_ready(ready->arg);
     }
+    notifier_release(fs); /* a notifier can outlast a crash, which only an armed guard handles */
 }
 
 static void wait_until_settled(struct fusefs *fs)
@@ -341,7 +346,7 @@ static void unmount(struct fusefs *fs)
         close(null_fd);
     }
     if (fs->on_unmount) {
-        fs->on_unmount(fs->unmount_arg, !atomic_load(&fs->is_detached));
+        fs->on_unmount(fs->callback_arg, !atomic_load(&fs->is_detached));
     }
     fuse_session_unmount(fs->se);
 }
@@ -378,6 +383,7 @@ int fusefs_serve(struct fusefs *fs, void (*on_ready)(void *arg), void *arg)
     }
     int err = start_ready_thread(&ready);
     if (err) {
+        takeover_note_failure(fs, -err);
         wind_down(fs);
         unmount(fs);
         return -err;

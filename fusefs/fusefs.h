@@ -20,6 +20,7 @@
  */
 #include <stdbool.h>
 
+struct event_helper;
 struct fusefs;
 struct fusefs_options;
 
@@ -30,15 +31,37 @@ struct fusefs_setup {
     int device_fd;
     int state_fd;
     const char *mountpoint;
+    const char *settings; /* the options as `name=value` lines, see fusefs_read_settings; may be NULL */
+    struct event_helper *helper; /* from fusefs_start_helper, which fusefs_new takes; NULL: it starts one */
     unsigned window; /* background requests in flight, for the simulator; 0: the default */
     /* Called when serving has ended, so that other processes close /dev/fuse. is_mounted: the kernel has not ended the mount.
      * One that was taken over is left dead for this function to remove. May be NULL. */
     void (*on_unmount)(void *arg, bool is_mounted);
+    /* Called if a mount that was taken over cannot be served. If it returns, the session is closed and the mount ends. May be NULL. */
+    void (*on_failure)(void *arg, int err);
     void *arg;
 };
 
+/* ---- before a takeover: none of these affects the mount or its daemon ---- */
+
 /* Returns why a mount with this state cannot be taken over, for the caller to free; NULL if it can. */
 char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble);
+/* The same for what only a running daemon is spared: an unfit cache_dir, and options that conflict with held locks or stored modes.
+ * Its time grows with the state. */
+char *fusefs_check_change(int state_fd, const struct fusefs_options *options);
+/* The same for the flags of a remount, which may change ro and noexec only. Unless is_complete, a flag that is not given stays. */
+char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, bool is_complete);
+/* Returns the daemon's fusefs_setup.settings, for the caller to free; NULL if it has saved none. */
+char *fusefs_read_settings(int state_fd);
+/* As fusefs_connect, in a temporary session that may use the members which the daemon has learned. stop_fd ends the wait when it
+ * is readable. *trouble is as from fusefs_describe_trouble. */
+int fusefs_try_connection(const struct fusefs_options *options, int state_fd, int timeout_ms,
+                          int stop_fd, char **trouble);
+/* Forks the event helper ahead of fusefs_new. 0 or -errno. */
+int fusefs_start_helper(struct event_helper **out);
+void fusefs_stop_helper(struct event_helper *take);
+
+/* ---- the mount ---- */
 
 /* Takes a copy of what it needs of the options. Starts the event helper and the ZooKeeper client; does
  * not wait for the connection. 0 or -errno. */

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -80,11 +81,18 @@ void daemonise_fini(struct daemonise *d)
     d->journal_fd = -1;
 }
 
-int daemonise_take_signal(struct daemonise *d)
+int daemonise_take_signal_from(struct daemonise *d, bool *is_passed_on)
 {
     struct signalfd_siginfo info;
     ssize_t got = read(d->signal_fd, &info, sizeof(info));
+    *is_passed_on = got == sizeof(info) && d->first != 0 && (pid_t)info.ssi_pid == d->first;
     return got == sizeof(info) ? (int)info.ssi_signo : 0;
+}
+
+int daemonise_take_signal(struct daemonise *d)
+{
+    bool is_passed_on;
+    return daemonise_take_signal_from(d, &is_passed_on);
 }
 
 /* ---- the first process ---------------------------------------------------------------------- */
@@ -202,6 +210,7 @@ int daemonise_start(struct daemonise *d)
         return err;
     }
     fflush(NULL);
+    pid_t first = getpid();
     pid_t pid = fork();
     if (pid < 0) {
         err = -errno;
@@ -214,6 +223,7 @@ int daemonise_start(struct daemonise *d)
         close(p.output[1]);
         await_report(d, &p, pid);
     }
+    d->first = first;
     d->report_fd = p.report[1];
     close(p.report[0]);
     err = leave_caller(d, &p);
@@ -223,12 +233,31 @@ int daemonise_start(struct daemonise *d)
 
 /* ---- ready ---------------------------------------------------------------------------------- */
 
+static int open_log(const char *path)
+{
+    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
+}
+
+int daemonise_check_log(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) == 0 && S_ISFIFO(st.st_mode)) {
+        return 0; /* its reader would take a close for the end */
+    }
+    int fd = open_log(path);
+    if (fd < 0) {
+        return -errno;
+    }
+    close(fd);
+    return 0;
+}
+
 /* From here on nobody reads the pipe that stderr has been. */
 static void stderr_to_log(const struct daemonise *d)
 {
     int fd = d->journal_fd;
     if (d->log_file != NULL) {
-        fd = open(d->log_file, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
+        fd = open_log(d->log_file);
         if (fd < 0) {
             log_warn(MODULE, "cannot open log file %s: %s; using syslog", d->log_file,
                      strerror(errno));
@@ -293,6 +322,19 @@ int pid_file_write(const char *path)
     }
 out:
     free(draft);
+    return err;
+}
+
+int pid_file_check(const char *path)
+{
+    struct stat st;
+    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
+        return -EISDIR;
+    }
+    char *trial = xasprintf("%s.trial-%d", path, (int)getpid());
+    int err = pid_file_write(trial);
+    pid_file_remove(trial);
+    free(trial);
     return err;
 }
 

@@ -19,6 +19,7 @@
  * With -f there is one process and the same calls do nothing but tell systemd (sd_notify).
  */
 #include <stdbool.h>
+#include <sys/types.h>
 
 /* Exit codes of mount(8). */
 enum {
@@ -33,6 +34,7 @@ struct daemonise {
     int report_fd;        /* of the daemon; -1: foreground, or reported already */
     int signal_fd;        /* readable when SIGTERM, SIGINT or SIGHUP has arrived */
     int journal_fd;       /* the caller's stderr if that is the journal, else -1 */
+    pid_t first;          /* the first process; 0: this one */
     bool has_told;        /* the service manager that the mount is ready; the end is no news to it */
     const char *log_file; /* borrowed; NULL: the journal if there is one, or syslog */
 };
@@ -55,9 +57,17 @@ int daemonise_start(struct daemonise *d);
 /* Takes a signal that has arrived: its number, or 0 if there is none. */
 int daemonise_take_signal(struct daemonise *d);
 
+/* The same, and whether the first process has passed it on: then it was meant for the command, not for the mount. */
+int daemonise_take_signal_from(struct daemonise *d, bool *is_passed_on);
+
 /* Tells the first process how it went, once; later calls do nothing. With EXIT_OK the daemon
  * logs elsewhere from here on. Any thread. */
 void daemonise_report(struct daemonise *d, int exit_code);
+
+/* Whether pid_file_write could write it, without changing it. 0 or -errno. */
+int pid_file_check(const char *path);
+/* Whether the log file can be opened; it is created. 0 or -errno. */
+int daemonise_check_log(const char *path);
 
 /* Writes this process's id. 0 or -errno. */
 int pid_file_write(const char *path);

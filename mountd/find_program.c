@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/buf.h"
 #include "common/xalloc.h"
 
 static const char default_path[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -49,4 +50,26 @@ char *find_program(const char *name)
         path += len + (path[len] == ':' ? 1 : 0);
     }
     return NULL;
+}
+
+void find_program_exclude(const char *mountpoint)
+{
+    const char *path = getenv("PATH");
+    if (path == NULL) {
+        return;
+    }
+    struct buf kept = BUF_EMPTY;
+    size_t prefix_len = strlen(mountpoint);
+    while (*path != '\0') {
+        size_t len = strcspn(path, ":");
+        bool is_below = len >= prefix_len && strncmp(path, mountpoint, prefix_len) == 0 &&
+                        (len == prefix_len || path[prefix_len] == '/');
+        if (!is_below) {
+            buf_printf(&kept, "%s%.*s", buf_readable(&kept) > 0 ? ":" : "", (int)len, path);
+        }
+        path += len + (path[len] == ':' ? 1 : 0);
+    }
+    char *text = buf_take_str(&kept);
+    setenv("PATH", *text != '\0' ? text : default_path, 1);
+    free(text);
 }

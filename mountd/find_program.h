@@ -6,4 +6,7 @@
  * usually points (mount(8) runs its helpers with none). Owned by the caller; NULL: nowhere. */
 char *find_program(const char *name);
 
+/* Removes the folders at and below an absolute path from PATH, without touching them: a mount may have no daemon to answer. */
+void find_program_exclude(const char *mountpoint);
+
 #endif

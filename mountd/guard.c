@@ -21,6 +21,7 @@
 
 #include "common/clock.h"
 #include "common/helper_process.h"
+#include "common/log.h"
 #include "common/systemd_notify.h"
 #include "common/xalloc.h"
 #include "mountd/find_program.h"
@@ -37,7 +38,7 @@ struct identity {
     uint32_t dev_minor;
 };
 
-/* The packet that arms the guard. The daemon's only other one is the byte LEAVING. */
+/* The packet that arms the guard. The daemon's others are the byte LEAVING, and an int for guard_set_deadline. */
 struct order {
     struct identity mount;
     int timeout_ms;
@@ -51,11 +52,16 @@ enum { LEAVING = 'L' };
 /* LEAVE_MS: a daemon that has not left by then is killed, which a successor copes with. LINGER_MS: see on_main_thread_end. */
 enum { LEAVE_MS = 15000, LINGER_MS = 1000 };
 
+/* A guard that cannot start must not be replaced in a loop. */
+enum { REPLACEMENTS_MAX = 10, REPLACEMENTS_WINDOW_MS = 1000 };
+
 struct guard {
     pid_t pid; /* 0: it has been stopped */
     int socket_fd;
-    bool is_holding;
-    char *fusermount; /* owned; NULL: not there */
+    struct order order;    /* for a replacement, as the next; path is empty until it is armed */
+    struct holder_fds fds; /* owned; without a connection */
+    int64_t replaced_ms;   /* monotonic */
+    int replacements;      /* since then */
 };
 
 /* Asks the kernel only: a dead daemon does not answer. False if path is no longer there. */
@@ -93,17 +99,21 @@ static const char *enter_parent(char *path)
     return is_there && slash[1] != '\0' ? slash + 1 : NULL;
 }
 
-static void take_away(struct order *order, const char *fusermount)
+static void take_away(struct order *order)
 {
     struct identity now;
     const char *name = enter_parent(order->path);
     if (name == NULL || !identify(name, &now) || !is_same(&now, &order->mount)) {
         return; /* unmounted, or something else is mounted over it */
     }
-    if (umount2(name, MNT_DETACH | UMOUNT_NOFOLLOW) == 0 || fusermount == NULL) {
+    if (umount2(name, MNT_DETACH | UMOUNT_NOFOLLOW) == 0) {
         return;
     }
-    execl(fusermount, fusermount, "-u", "-z", "-q", "--", order->path, (char *)NULL);
+    char *fusermount = find_program("fusermount3");
+    if (fusermount != NULL) {
+        execl(fusermount, fusermount, "-u", "-z", "-q", "--", order->path, (char *)NULL);
+    }
+    free(fusermount);
 }
 
 /* Fails all calls although a thread of the dead daemon still has /dev/fuse open. */
@@ -134,7 +144,6 @@ struct watch {
     bool is_taken;  /* by the successor that is connected */
     int64_t due_ms; /* monotonic, see on_due; INT64_MAX: never */
     bool is_dying;
-    const char *fusermount;
 };
 
 _Noreturn static void finish(struct watch *w, bool unmounts)
@@ -145,7 +154,7 @@ _Noreturn static void finish(struct watch *w, bool unmounts)
     }
     holder_close(&w->fds);
     if (unmounts) {
-        take_away(&w->order, w->fusermount);
+        take_away(&w->order);
     }
     _exit(0);
 }
@@ -173,7 +182,14 @@ static void on_daemon(struct watch *w)
         note_vacant(w);
     } else if (len == 1) {
         w->is_planned = true;
+    } else if (len == sizeof(int)) {
+        int timeout_ms;
+        memcpy(&timeout_ms, &next, sizeof(timeout_ms));
+        w->due_ms = timeout_ms < 0 ? INT64_MAX : clock_now_ms() + timeout_ms;
     } else {
+        if (!w->is_dying) {
+            w->due_ms = INT64_MAX;
+        }
         w->order = next;
         w->fds = fds;
         if (fds.fd[HOLDER_CONNECTION] >= 0) {
@@ -285,9 +301,9 @@ static void await_event(struct watch *w)
     };
     bool is_timed = w->due_ms != INT64_MAX && !(w->is_vacant && w->is_taken);
     int64_t left_ms = is_timed ? w->due_ms - clock_now_ms() : -1;
-    if (is_timed && left_ms <= 0) {
+    if (is_timed && left_ms <= 0 && poll(fds, 1, 0) == 0) {
         on_due(w);
-    } else if (poll(fds, 4, (int)left_ms) <= 0) {
+    } else if (poll(fds, 4, is_timed && left_ms < 0 ? 0 : (int)left_ms) <= 0) {
         return;
     } else if (fds[0].revents != 0) {
         on_daemon(w);
@@ -301,10 +317,9 @@ static void await_event(struct watch *w)
     }
 }
 
-_Noreturn static void child_main(int socket_fd, pid_t daemon, const char *fusermount)
+_Noreturn static void watch_daemon(pid_t daemon)
 {
     sigset_t set;
-    helper_process_isolate("zkfs-guard", socket_fd);
     sigemptyset(&set);
     sigaddset(&set, SIGRTMIN);
     sigprocmask(SIG_BLOCK, &set, NULL);
@@ -313,62 +328,154 @@ _Noreturn static void child_main(int socket_fd, pid_t daemon, const char *fuserm
                        .daemon = daemon,
                        .daemon_fd = HELPER_PROCESS_FD,
                        .signal_fd = signalfd(-1, &set, SFD_CLOEXEC),
-                       .due_ms = INT64_MAX,
-                       .fusermount = fusermount };
+                       .due_ms = INT64_MAX };
     for (;;) {
         await_event(&w);
     }
 }
 
+void guard_main(void)
+{
+    prctl(PR_SET_NAME, GUARD_PROGRAM);
+    prctl(PR_SET_DUMPABLE, 0); /* the state has the session's password */
+    watch_daemon(getppid());
+}
+
 /* ---- the daemon's side ---------------------------------------------------------------------- */
 
-int guard_start(struct guard **out)
+/* 0 or -errno. */
+static int spawn(struct guard *g, bool is_replacement)
 {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         return -errno;
     }
-    char *fusermount = find_program("fusermount3");
     pid_t daemon = getpid();
     pid_t pid = fork();
     if (pid == 0) {
-        child_main(pair[1], daemon, fusermount);
+        helper_process_isolate(GUARD_PROGRAM, pair[1]);
+        if (is_replacement && fcntl(HELPER_PROCESS_FD, F_SETFD, 0) == 0) {
+            execl("/proc/self/exe", GUARD_PROGRAM, (char *)NULL);
+        }
+        watch_daemon(daemon);
     }
     int err = pid < 0 ? -errno : 0;
     close(pair[1]);
     if (err != 0) {
         close(pair[0]);
-        free(fusermount);
         return err;
     }
+    if (is_replacement) {
+        close(g->socket_fd);
+    }
+    g->pid = pid;
+    g->socket_fd = pair[0];
+    return 0;
+}
+
+int guard_start(struct guard **out)
+{
     struct guard *g = xcalloc(1, sizeof(*g));
-    *g = (struct guard){ .pid = pid, .socket_fd = pair[0], .fusermount = fusermount };
+    g->fds = HOLDER_NO_FDS;
+    int err = spawn(g, false);
+    if (err != 0) {
+        free(g);
+        return err;
+    }
     *out = g;
+    return 0;
+}
+
+void guard_set_deadline(struct guard *g, int timeout_ms)
+{
+    holder_send(g->socket_fd, &timeout_ms, sizeof(timeout_ms), NULL);
+}
+
+static bool is_holding(const struct guard *g)
+{
+    return g->fds.fd[HOLDER_LISTENER] >= 0;
+}
+
+/* 0 or -errno. A guard that has just ended is no error: its replacement gets the order. */
+static int send_order(struct guard *g, int connection)
+{
+    struct holder_fds fds = g->fds;
+    fds.fd[HOLDER_CONNECTION] = connection;
+    size_t bytes = offsetof(struct order, path) + strlen(g->order.path);
+    if (holder_send(g->socket_fd, &g->order, bytes, is_holding(g) ? &fds : NULL)) {
+        return 0;
+    }
+    return errno == EPIPE || errno == ECONNRESET ? 0 : -errno;
+}
+
+static int keep_fds(struct guard *g, const struct holder_fds *fds)
+{
+    for (int i = 0; fds->fd[HOLDER_LISTENER] >= 0 && i <= HOLDER_LISTENER; i++) {
+        g->fds.fd[i] = fcntl(fds->fd[i], F_DUPFD_CLOEXEC, 0);
+        if (g->fds.fd[i] < 0) {
+            return -errno;
+        }
+    }
     return 0;
 }
 
 int guard_arm(struct guard *g, const struct guard_orders *orders)
 {
-    struct order order;
+    struct order *order = &g->order;
     size_t len = strlen(orders->mountpoint);
-    memset(&order, 0, sizeof(order));
-    if (len + 1 >= sizeof(order.path)) {
-        return -ENAMETOOLONG;
+    int err = len + 1 >= sizeof(order->path) ? -ENAMETOOLONG : 0;
+    if (err == 0) {
+        memcpy(order->path, orders->mountpoint, len + 1);
+        order->timeout_ms = orders->timeout_ms;
+        order->auto_unmount = orders->auto_unmount;
+        order->is_main_process = orders->is_main_process;
+        err = identify(order->path, &order->mount) ? keep_fds(g, &orders->fds) : -ENOENT;
     }
-    memcpy(order.path, orders->mountpoint, len);
-    order.timeout_ms = orders->timeout_ms;
-    order.auto_unmount = orders->auto_unmount;
-    order.is_main_process = orders->is_main_process;
-    if (!identify(order.path, &order.mount)) {
-        return -ENOENT;
+    if (err == 0) {
+        err = send_order(g, orders->fds.fd[HOLDER_CONNECTION]);
     }
-    bool holds = orders->fds.fd[HOLDER_LISTENER] >= 0;
-    size_t bytes = offsetof(struct order, path) + len;
-    if (!holder_send(g->socket_fd, &order, bytes, holds ? &orders->fds : NULL)) {
-        return -errno;
+    if (err != 0) {
+        order->path[0] = '\0';
+        holder_close(&g->fds);
+        guard_set_deadline(g, -1);
     }
-    g->is_holding = holds;
-    return 0;
+    return err;
+}
+
+static bool may_replace(struct guard *g)
+{
+    int64_t now_ms = clock_now_ms();
+    if (now_ms - g->replaced_ms >= REPLACEMENTS_WINDOW_MS) {
+        g->replaced_ms = now_ms;
+        g->replacements = 0;
+    }
+    return ++g->replacements <= REPLACEMENTS_MAX;
+}
+
+bool guard_replace(struct guard *g)
+{
+    pid_t ended = g->pid;
+    if (ended == 0) {
+        return false;
+    }
+    kill(ended, SIGKILL);
+    waitpid(ended, NULL, 0);
+    g->pid = 0;
+    int err = may_replace(g) ? spawn(g, true) : -EAGAIN;
+    if (err == 0 && g->order.path[0] != '\0') {
+        err = send_order(g, -1);
+    }
+    if (err != 0) {
+        log_error(
+            "guard",
+            "the guard was killed and cannot be replaced: %s; the mount ends with this daemon",
+            strerror(-err));
+        guard_stop(g);
+        return false;
+    }
+    log_warn("guard", "the guard was killed; started another old_pid=%d pid=%d", (int)ended,
+             (int)g->pid);
+    return true;
 }
 
 int guard_fd(const struct guard *g)
@@ -384,7 +491,7 @@ bool guard_take_request(struct guard *g)
 bool guard_note_leaving(struct guard *g)
 {
     const char leaving = LEAVING;
-    return g->is_holding && holder_send(g->socket_fd, &leaving, 1, NULL);
+    return is_holding(g) && holder_send(g->socket_fd, &leaving, 1, NULL);
 }
 
 void guard_stop(struct guard *g)
@@ -394,6 +501,9 @@ void guard_stop(struct guard *g)
         waitpid(g->pid, NULL, 0);
         g->pid = 0;
     }
+    if (g != NULL) {
+        holder_close(&g->fds);
+    }
 }
 
 void guard_free(struct guard *g)
@@ -401,7 +511,6 @@ void guard_free(struct guard *g)
     if (g != NULL) {
         guard_stop(g);
         close(g->socket_fd);
-        free(g->fusermount);
         free(g);
     }
 }

@@ -28,6 +28,13 @@ struct guard_orders {
 /* Forks the process; from the main thread, before there are others. 0 or -errno. */
 int guard_start(struct guard **out);
 
+/* The program of a replacement, which is started under this name so that it holds no copy of a large daemon's memory. */
+#define GUARD_PROGRAM "zkfs-guard"
+_Noreturn void guard_main(void);
+
+/* Has the guard kill the daemon unless this is called again, or guard_arm, within that time. -1: never. */
+void guard_set_deadline(struct guard *g, int timeout_ms);
+
 /* From now on the guard acts if the daemon ends. 0 or -errno. */
 int guard_arm(struct guard *g, const struct guard_orders *orders);
 
@@ -35,6 +42,9 @@ int guard_arm(struct guard *g, const struct guard_orders *orders);
 int guard_fd(const struct guard *g);
 /* Reads that: true if it is a successor. */
 bool guard_take_request(struct guard *g);
+/* Starts another guard with the same orders, after the end of the last one, and logs both. From a thread that lives as long as
+ * the mount. False if there is none, also after guard_stop. */
+bool guard_replace(struct guard *g);
 /* Announces that the daemon is about to exit for a successor. False if the guard will not keep the mount. */
 bool guard_note_leaving(struct guard *g);
 

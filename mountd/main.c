@@ -15,6 +15,8 @@
 #include "common/version.h"
 #include "common/xalloc.h"
 #include "mountd/daemonise.h"
+#include "mountd/find_program.h"
+#include "mountd/guard.h"
 #include "mountd/mount.h"
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
@@ -77,13 +79,10 @@ static char *find_mountpoint(const struct mountd_options *o, char **error)
     return mountpoint;
 }
 
-static int run(struct mountd_options *o)
+static int run(struct mountd_options *o, char *const argv[])
 {
     log_set_level(o->log_level);
     char *error = NULL;
-    if (o->is_remount) {
-        return remount(o, &error) == 0 ? EXIT_OK : complain(EXIT_MOUNT_FAILED, error);
-    }
     make_absolute(&o->embedded_dir);
     make_absolute(&o->fs.security.files.trust_store.location); /* these are read again later, too */
     make_absolute(&o->fs.security.files.key_store.location);
@@ -95,6 +94,9 @@ static int run(struct mountd_options *o)
     make_absolute(&o->fs.cache_dir);
     make_absolute(&o->pid_file);
     make_absolute(&o->log_file);
+    if (o->is_remount) {
+        return remount(o, argv, &error) == 0 ? EXIT_OK : complain(EXIT_MOUNT_FAILED, error);
+    }
     if (security_begin(&o->fs.security, &error) != 0) {
         return complain(EXIT_USAGE, error);
     }
@@ -102,6 +104,7 @@ static int run(struct mountd_options *o)
     if (mountpoint == NULL) {
         return complain(EXIT_MOUNT_FAILED, error);
     }
+    find_program_exclude(mountpoint);
     /* autofs starts a new daemon only once the mount is gone, and never shows the bare directory. */
     if (!o->has_auto_unmount) {
         o->auto_unmount = mountpoint_is_automount(mountpoint, NULL);
@@ -129,6 +132,9 @@ int main(int argc, char *argv[])
     struct mountd_options o;
     char *error;
     int exit_code = EXIT_OK;
+    if (argc == 1 && strcmp(argv[0], GUARD_PROGRAM) == 0) {
+        guard_main();
+    }
     log_find_journal();
     if (mountd_options_parse(&o, argc, argv, &error) != 0) {
         exit_code = complain(EXIT_USAGE, error);
@@ -139,7 +145,7 @@ int main(int argc, char *argv[])
     } else if (o.print_config) {
         mountd_options_print(&o);
     } else {
-        exit_code = run(&o);
+        exit_code = run(&o, argv);
     }
     mountd_options_fini(&o);
     return exit_code;

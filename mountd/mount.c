@@ -15,7 +15,6 @@
 
 #include "common/assert.h"
 #include "common/clock.h"
-#include "common/hosts.h"
 #include "common/log.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
@@ -25,6 +24,7 @@
 #include "mountd/guard.h"
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
+#include "mountd/remount.h"
 #include "mountd/successor.h"
 
 #define MODULE "mount"
@@ -32,13 +32,19 @@
 /* The embedded server is started again after a second, and ever later if it keeps ending. */
 enum { RESPAWN_DELAY_MS = 1000, RESPAWN_DELAY_MS_MAX = 60000 };
 
+/* What a successor's steps may take beyond takeover_timeout. A state is restored at 50 MB/s or more. */
+enum { EMBEDDED_START_MS = 65000, RESTORE_BYTES_PER_MS = 2000 };
+
 struct mount {
     struct mountd_options *options; /* borrowed */
     const char *mountpoint;         /* borrowed */
     struct daemonise *daemon;       /* borrowed */
     struct embedded *embedded;      /* owned, by the watcher once that runs; NULL: none */
     struct guard *guard;            /* owned; by lock once the watcher runs */
-    char *ensemble;                 /* owned; see fusefs_setup */
+    struct event_helper *helper;    /* owned, until fs takes it */
+    char *ensemble;                 /* owned, as the next; see fusefs_setup */
+    char *settings;
+    struct successor successor;
     bool is_inherited;              /* the mount was taken over */
     struct holder_fds inherited;    /* by lock; until the guard is armed */
     struct fusefs *fs;              /* owned; set before the watcher starts */
@@ -136,24 +142,35 @@ static void try_to_leave(struct mount *m)
     _exit(EXIT_OK);
 }
 
-/* Returns whether the guard still runs. */
+/* Returns whether there is still a guard. */
 static bool on_guard(struct mount *m)
 {
-    bool is_asked = guard_take_request(m->guard);
-    if (is_asked) {
+    if (guard_take_request(m->guard)) {
         try_to_leave(m);
+        return true;
     }
-    return is_asked;
+    pthread_mutex_lock(&m->lock);
+    bool has_guard = guard_replace(m->guard);
+    pthread_mutex_unlock(&m->lock);
+    return has_guard;
 }
 
 static void on_signal(struct mount *m)
 {
-    int signal_number = daemonise_take_signal(m->daemon);
+    bool is_passed_on;
+    bool is_starting = current(m) == MOUNT_MOUNT;
+    int signal_number = daemonise_take_signal_from(m->daemon, &is_passed_on);
     if (signal_number == 0) {
         return;
     }
     if (signal_number == SIGUSR2) {
         try_to_leave(m);
+    }
+    /* It was meant to stop the takeover, not the mount, and only this process can still serve that. */
+    if (m->is_inherited && (is_starting || is_passed_on)) {
+        log_warn(MODULE, "%s ignored: the previous daemon has left, so the takeover continues",
+                 strsignal(signal_number));
+        return;
     }
     log_info(MODULE, "%s, unmounting %s", strsignal(signal_number), m->mountpoint);
     pthread_mutex_lock(&m->lock);
@@ -221,10 +238,10 @@ static void *watcher_main(void *arg)
             respawn_server(m, &r);
         } else if (n > 0 && fds[0].revents != 0) {
             break;
+        } else if (n > 0 && fds[3].revents != 0) {
+            has_guard = on_guard(m); /* first, because SIGUSR2 needs a guard */
         } else if (n > 0 && fds[1].revents != 0) {
             on_signal(m);
-        } else if (n > 0 && fds[3].revents != 0) {
-            has_guard = on_guard(m);
         } else if (n > 0) {
             on_server_end(m, &r);
         }
@@ -272,7 +289,8 @@ static int start_server(struct mount *m)
     if (dir == NULL) {
         error = xstrdup("no home directory to keep data in; give one with --embedded=DIR");
     } else {
-        err = embedded_start(dir, &m->options->ports, m->daemon->signal_fd, &m->embedded, &error);
+        int signal_fd = m->is_inherited ? -1 : m->daemon->signal_fd;
+        err = embedded_start(dir, &m->options->ports, signal_fd, &m->embedded, &error);
     }
     if (err == 0) {
         err = fusefs_options_set_hosts(&m->options->fs, embedded_address(m->embedded), &error);
@@ -289,33 +307,11 @@ static int start_server(struct mount *m)
 
 static void log_connect_error(struct mount *m, int err)
 {
-    const char *hosts = m->options->fs.hosts;
     char *trouble = fusefs_describe_trouble(m->fs);
-    switch (err) {
-    case -ETIMEDOUT:
-        log_error(
-            MODULE,
-            "no server of %s answered within %d ms%s%s%s; is the address right, and does a server "
-            "run there?",
-            hosts, m->options->mount_timeout_ms, *trouble ? " (" : "", trouble,
-            *trouble ? ")" : "");
-        break;
-    case -ENOENT:
-        log_error(MODULE,
-                  "%s: the path does not exist in the ensemble; create it with `zkcli -server %.*s "
-                  "create %s`",
-                  hosts, (int)(hosts_chroot(hosts) - hosts), hosts, hosts_chroot(hosts));
-        break;
-    case -EACCES:
-        log_error(MODULE,
-                  "%s: the ensemble refuses this identity; auth_file= is missing, or has a scheme "
-                  "that no server knows, or wrong credentials",
-                  hosts);
-        break;
-    default:
-        log_error(MODULE, "cannot connect to %s: %s", hosts, strerror(-err));
-        break;
-    }
+    char *text = successor_describe_connect_error(m->options->fs.hosts, err,
+                                                  m->options->mount_timeout_ms, trouble);
+    log_error(MODULE, "%s", text);
+    free(text);
     free(trouble);
 }
 
@@ -340,34 +336,94 @@ static void on_unmount(void *arg, bool is_mounted)
     }
 }
 
+/* A successor that fails exits as if it had crashed. The session stays open, and a guard keeps the mount for the next one. */
+_Noreturn static void abandon_takeover(void *arg, int err)
+{
+    const struct mount *m = arg;
+    log_error(MODULE,
+              "cannot serve %s after its daemon has left: %s; calls wait for another daemon "
+              "until takeover_timeout",
+              m->mountpoint, strerror(-err));
+    daemonise_report(m->daemon, EXIT_MOUNT_FAILED);
+    _exit(EXIT_MOUNT_FAILED);
+}
+
 static int start_file_system(struct mount *m)
 {
     int device_fd = fcntl(m->inherited.fd[HOLDER_DEVICE], F_DUPFD_CLOEXEC, 0);
     int state_fd = fcntl(m->inherited.fd[HOLDER_STATE], F_DUPFD_CLOEXEC, 0);
-    if (m->is_inherited && (device_fd < 0 || state_fd < 0)) {
-        return -errno;
+    struct stat state;
+    if (m->is_inherited) {
+        if (device_fd < 0 || state_fd < 0 || fstat(state_fd, &state) != 0) {
+            return -errno;
+        }
+        successor_begin_step(&m->successor, "restore the state",
+                             (int)(state.st_blocks * 512 / RESTORE_BYTES_PER_MS));
     }
     const struct fusefs_setup setup = { .ensemble = m->ensemble,
                                         .device_fd = device_fd,
                                         .state_fd = state_fd,
                                         .mountpoint = m->mountpoint,
+                                        .settings = m->settings,
+                                        .helper = m->helper,
                                         .on_unmount = on_unmount,
+                                        .on_failure = abandon_takeover,
                                         .arg = m };
+    m->helper = NULL;
     int err = fusefs_new(&m->options->fs, &setup, &m->fs);
     if (err == 0 && m->is_inherited) {
+        successor_begin_step(&m->successor, "resume the session",
+                             m->options->fs.session_timeout_ms);
         enter(m, MOUNT_MOUNT);
+        /* Those so far, which the watcher might take only when the mount is ready. */
+        while (poll(&(struct pollfd){ .fd = m->daemon->signal_fd, .events = POLLIN }, 1, 0) > 0) {
+            on_signal(m);
+        }
     }
     return err;
 }
 
-/* Everything that forks comes first, while there is one thread. */
-static int prepare(struct mount *m)
+static void fail_to_start(struct mount *m, int err)
 {
-    int err = m->options->is_embedded ? start_server(m) : 0;
-    if (err != 0) {
-        return err;
+    if (m->is_inherited) {
+        abandon_takeover(m, err);
     }
-    err = guard_start(&m->guard);
+    log_error(MODULE, "cannot start the file system for %s: %s", m->mountpoint, strerror(-err));
+    fail(m, EXIT_SYSTEM);
+}
+
+/* Forks the helper processes, while there is one thread and before a running daemon is asked to leave. Then takes the mount over,
+ * if there is one. */
+static bool inherit(struct mount *m)
+{
+    int err = guard_start(&m->guard);
+    if (err == 0) {
+        err = fusefs_start_helper(&m->helper);
+    }
+    if (err != 0) {
+        fail_to_start(m, err);
+        return false;
+    }
+    m->successor = (struct successor){ m->options, m->mountpoint, m->ensemble, m->guard,
+                                       m->daemon->signal_fd };
+    err = successor_inherit(&m->successor, &m->inherited);
+    if (err != 0) {
+        fail(m, err == -EINTR ? EXIT_INTERRUPTED : EXIT_MOUNT_FAILED);
+    }
+    m->is_inherited = m->inherited.fd[HOLDER_DEVICE] >= 0;
+    return err == 0;
+}
+
+static bool start(struct mount *m)
+{
+    if (m->is_inherited && m->options->is_embedded) {
+        successor_begin_step(&m->successor, "start the server", EMBEDDED_START_MS);
+    }
+    int err = m->options->is_embedded ? start_server(m) : 0;
+    if (err != 0 && !m->is_inherited) {
+        fail(m, EXIT_MOUNT_FAILED);
+        return false;
+    }
     if (err == 0) {
         err = start_file_system(m);
     }
@@ -375,27 +431,19 @@ static int prepare(struct mount *m)
         err = watcher_start(m);
     }
     if (err != 0) {
-        log_error(MODULE, "cannot start the file system for %s: %s", m->mountpoint, strerror(-err));
+        fail_to_start(m, err);
     }
-    return err;
+    return err == 0;
 }
 
 static void step_wait(struct mount *m)
 {
     m->ensemble = successor_name_ensemble(m->options);
-    if (!successor_inherit(m->options, m->mountpoint, m->ensemble, &m->inherited)) {
-        fail(m, EXIT_MOUNT_FAILED);
+    m->settings = remount_print_settings(m->options);
+    if (!inherit(m) || !start(m) || m->is_inherited) {
         return;
     }
-    m->is_inherited = m->inherited.fd[HOLDER_DEVICE] >= 0;
-    int err = prepare(m);
-    if (err != 0) {
-        fail(m, m->embedded == NULL && m->options->is_embedded ? EXIT_MOUNT_FAILED : EXIT_SYSTEM);
-        return;
-    }
-    if (m->is_inherited) {
-        return;
-    }
+    int err = 0;
     if (m->options->mount_timeout_ms > 0) {
         err = fusefs_connect(m->fs, m->options->mount_timeout_ms);
     }
@@ -458,6 +506,8 @@ static void arm_guard(struct mount *m)
                  strerror(err != 0 ? -err : -listener));
         successor_release(&m->inherited);
     } else if (m->state == MOUNT_MOUNT) {
+        /* The new guard says it too, so that either process may be killed now. */
+        holder_say(m->inherited.fd[HOLDER_CONNECTION], HOLDER_RELEASE);
         holder_close(&m->inherited);
     }
     pthread_mutex_unlock(&m->lock);
@@ -507,6 +557,10 @@ static int clear_dead_mounts(const struct mount *m)
 static int mount_anew(struct mount *m)
 {
     int err = clear_dead_mounts(m);
+    if (err == 0 && mountpoint_is_zkfs(m->mountpoint, NULL)) {
+        log_error(MODULE, "%s: already mounted; another daemon was faster", m->mountpoint);
+        err = -EBUSY;
+    }
     if (err == 0) {
         err = fusefs_mount(m->fs, m->mountpoint);
     }
@@ -549,9 +603,11 @@ static void step_unmount(struct mount *m)
     watcher_stop(m); /* and the server: last, closing the session needs it */
     embedded_stop(m->embedded);
     m->embedded = NULL;
+    fusefs_stop_helper(m->helper);
     guard_free(m->guard);
     holder_close(&m->inherited);
     free(m->ensemble);
+    free(m->settings);
     if (m->options->pid_file != NULL) {
         pid_file_remove(m->options->pid_file);
     }

@@ -3,15 +3,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/buf.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "fusefs/fusefs.h"
+#include "mountd/holder.h"
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
 
@@ -56,7 +60,181 @@ static int change(const struct fusefs_options *o, const char *mountpoint)
     return is_refused ? -errno : err;
 }
 
-int remount(const struct mountd_options *o, char **error)
+/* ---- the other options ------------------------------------------------------------------------ */
+
+/* Options that matter only at the start, such as mount_timeout, are left out. */
+char *remount_print_settings(const struct mountd_options *o)
+{
+    static const char *const levels[] = { "error", "warn", "info", "debug", "trace" };
+    struct buf text = BUF_EMPTY;
+    fusefs_options_print(&o->fs, &text);
+    buf_printf(&text, "embedded=%s\n", o->embedded_dir != NULL ? o->embedded_dir : "");
+    buf_printf(&text, "embedded_port=%d\n", o->ports.client);
+    buf_printf(&text, "embedded_admin_port=%d\n", o->ports.admin);
+    buf_printf(&text, "auto_unmount=%s\n",
+               o->has_auto_unmount && o->auto_unmount ? "true" : "false");
+    buf_printf(&text, "takeover_timeout=%dms\n", o->takeover_timeout_ms);
+    buf_printf(&text, "pid_file=%s\n", o->pid_file != NULL ? o->pid_file : "");
+    buf_printf(&text, "log_file=%s\n", o->log_file != NULL ? o->log_file : "");
+    buf_printf(&text, "log_level=%s\n", levels[o->log_level]);
+    return buf_take_str(&text);
+}
+
+/* Whether an argument has the option, with a value or negated. */
+static bool is_given(char *const argv[], const char *name)
+{
+    size_t len = strlen(name);
+    for (; *argv != NULL; argv++) {
+        const char *at = *argv + (strncmp(*argv, "-o", 2) == 0 ? 2 : 0);
+        for (; *at != '\0'; at += *at == ',') {
+            at += strncmp(at, "no_", 3) == 0 ? 3 : 0;
+            if (strncmp(at, name, len) == 0 && strchr("=,", at[len]) != NULL) {
+                return true;
+            }
+            at += strcspn(at, ",");
+        }
+    }
+    return false;
+}
+
+/* Returns the entry's options for the caller to free, or NULL if the table has none for the mount point. */
+static char *find_in_table(const char *table, const char *mountpoint)
+{
+    FILE *file = setmntent(table, "re");
+    char *options = NULL;
+    for (const struct mntent *e; file != NULL && (e = getmntent(file)) != NULL;) {
+        size_t len = strlen(mountpoint);
+        if (strncmp(e->mnt_dir, mountpoint, len) == 0 &&
+            e->mnt_dir[len + strspn(e->mnt_dir + len, "/")] == '\0') {
+            free(options);
+            options = xstrdup(e->mnt_opts);
+        }
+    }
+    if (file != NULL) {
+        endmntent(file);
+    }
+    return options;
+}
+
+/* Returns the value in `name=value` lines for the caller to free, or NULL. */
+static char *find_value(const char *settings, const char *name)
+{
+    size_t len = strlen(name);
+    for (const char *at = settings; *at != '\0'; at += *at == '\n') {
+        size_t line_len = strcspn(at, "\n");
+        if (strncmp(at, name, len) == 0 && at[len] == '=') {
+            return xstrndup(at + len + 1, line_len - len - 1);
+        }
+        at += line_len;
+    }
+    return NULL;
+}
+
+struct comparison {
+    char *const *argv;
+    bool
+        is_from_table; /* mount(8) has passed what the kernel shows, which are few options and the first source */
+    bool is_complete; /* an option that is not given is to have its default */
+    char *running;    /* the daemon's settings; NULL: unknown */
+    char *defaults;
+};
+
+/* Returns why the option would not have this value after the remount, or NULL. */
+static char *compare_option(const struct comparison *c, const char *name, const char *wanted)
+{
+    bool is_hosts = strcmp(name, "hosts") == 0;
+    bool counts = is_hosts ? !c->is_from_table : c->is_complete || is_given(c->argv, name);
+    if (!counts || has_word("ro,allow_other,default_permissions", name)) { /* see compare_flags */
+        return NULL;
+    }
+    char *obstacle = NULL;
+    char *now = c->running != NULL ? find_value(c->running, name) : NULL;
+    char *fallback = find_value(c->defaults, name);
+    if (now != NULL && strcmp(now, wanted) != 0) {
+        obstacle = xasprintf("%s=%s cannot change to %s=%s", name, now, name, wanted);
+    } else if (now == NULL && !is_hosts && (fallback == NULL || strcmp(fallback, wanted) != 0)) {
+        obstacle = xasprintf("its daemon does not tell whether it has %s=%s", name, wanted);
+    }
+    free(fallback);
+    free(now);
+    return obstacle;
+}
+
+static char *compare_options(const struct comparison *c, const struct mountd_options *o)
+{
+    char *wanted = remount_print_settings(o);
+    char *obstacle = NULL;
+    char *rest = NULL;
+    for (char *line = strtok_r(wanted, "\n", &rest); line != NULL && obstacle == NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        char *value = strchr(line, '=');
+        if (value != NULL) {
+            *value = '\0';
+            obstacle = compare_option(c, line, value + 1);
+        }
+    }
+    free(wanted);
+    return obstacle;
+}
+
+static char *print_defaults(void)
+{
+    struct mountd_options o;
+    char *error = NULL;
+    char *argv[] = { (char[]){ "zkfs" }, (char[]){ "localhost" }, (char[]){ "/" }, NULL };
+    mountd_options_parse(&o, 3, argv, &error);
+    char *settings = remount_print_settings(&o);
+    mountd_options_fini(&o);
+    free(error);
+    return settings;
+}
+
+/* The mount table is consulted too, because the guard of another user's mount gives no state. */
+static char *compare_flags(const struct comparison *c, const struct mountd_options *o,
+                           const char *mountpoint, int state_fd)
+{
+    char *shown = find_in_table("/proc/self/mounts", mountpoint);
+    bool adds_users = o->fs.allow_other && shown != NULL && !has_word(shown, "allow_other");
+    free(shown);
+    if (adds_users) {
+        return xstrdup("allow_other cannot be added");
+    }
+    return state_fd >= 0 ? fusefs_check_remount(state_fd, &o->fs, c->is_complete) : NULL;
+}
+
+/* Returns a change that a remount cannot make, for the caller to free, or NULL. */
+static char *find_other_change(const struct mountd_options *o, char *const argv[],
+                               const char *mountpoint)
+{
+    struct holder_fds fds;
+    holder_connect(mountpoint, &fds);
+    int state_fd = fds.fd[HOLDER_STATE];
+    char *in_fstab = find_in_table(_PATH_MNTTAB, mountpoint);
+    struct comparison c = { .argv = argv,
+                            .is_from_table = is_given(argv, "user_id"),
+                            .running = state_fd >= 0 ? fusefs_read_settings(state_fd) : NULL,
+                            .defaults = print_defaults() };
+    c.is_complete = in_fstab != NULL && !c.is_from_table;
+    char *obstacle = compare_flags(&c, o, mountpoint, state_fd);
+    if (obstacle != NULL) {
+        char *flags = obstacle;
+        obstacle = xasprintf("%s; unmount it, and mount it again", flags);
+        free(flags);
+    } else if ((obstacle = compare_options(&c, o)) != NULL) {
+        char *option = obstacle;
+        obstacle = xasprintf("%s; a remount changes only ro, rw, exec and noexec, so mount with "
+                             "`-o takeover` instead",
+                             option);
+        free(option);
+    }
+    holder_close(&fds);
+    free(c.defaults);
+    free(c.running);
+    free(in_fstab);
+    return obstacle;
+}
+
+int remount(const struct mountd_options *o, char *const argv[], char **error)
 {
     char *mountpoint = realpath(o->mountpoint, NULL);
     int err = mountpoint == NULL ? -errno : 0;
@@ -64,7 +242,12 @@ int remount(const struct mountd_options *o, char **error)
         *error = xasprintf("%s: nothing to remount, no zkfs is mounted here", o->mountpoint);
         err = -EINVAL;
     } else if (err == 0) {
-        err = change(&o->fs, mountpoint);
+        char *obstacle = find_other_change(o, argv, mountpoint);
+        if (obstacle != NULL) {
+            *error = xasprintf("%s: cannot be remounted: %s", o->mountpoint, obstacle);
+        }
+        err = obstacle != NULL ? -EINVAL : change(&o->fs, mountpoint);
+        free(obstacle);
     }
     if (err == -EBUSY) {
         *error = xasprintf("%s: busy, files are open for writing; see `fuser -vm %s`",

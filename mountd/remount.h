@@ -4,12 +4,14 @@
 
 /*
  * `mount -o remount,ro` and its like: mount(8) calls us with the words of fstab or of the mount table, and `remount` among
- * them. Of a mount that is there, ro, rw, exec and noexec can be changed. Everything else stays as it is until the next
- * mount, also where fstab says something new by now.
+ * them. Of a mount that is there, ro, rw, exec and noexec can be changed. Any other change fails, and changes nothing.
  */
 struct mountd_options;
 
-/* 0, or -errno with *error set, which the caller frees. */
-int remount(const struct mountd_options *o, char **error);
+/* Returns the options as `name=value` lines, which a daemon saves for a remount to compare. The caller frees them. */
+char *remount_print_settings(const struct mountd_options *o);
+
+/* argv is the command line that o was parsed from. 0, or -errno with *error set, which the caller frees. */
+int remount(const struct mountd_options *o, char *const argv[], char **error);
 
 #endif

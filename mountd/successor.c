@@ -1,18 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "mountd/successor.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "common/clock.h"
+#include "common/hosts.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/fusefs.h"
+#include "mountd/daemonise.h"
 #include "mountd/embedded.h"
+#include "mountd/find_program.h"
+#include "mountd/guard.h"
 #include "mountd/holder.h"
+#include "mountd/mountpoint.h"
 #include "mountd/options.h"
 
 #define MODULE "takeover"
 
-enum { RELEASE_MS = 5000 };
+enum {
+    RELEASE_MS = 5000,
+    STEP_MS_MIN =
+        3000, /* a shorter takeover_timeout would kill healthy successors on a busy host */
+    TRIAL_MS_MIN = 10000, /* mount_timeout may be too short to get past one dead server */
+    VACANCY_MS = 30000,   /* the other guard kills a daemon that has not left after 15 s */
+    VACANCY_CHECK_MS = 200,
+};
 
 char *successor_name_ensemble(const struct mountd_options *o)
 {
@@ -35,30 +54,220 @@ void successor_release(struct holder_fds *fds)
     holder_close(fds);
 }
 
-bool successor_inherit(const struct mountd_options *o, const char *mountpoint, const char *ensemble,
-                       struct holder_fds *out)
+char *successor_describe_connect_error(const char *hosts, int err, int timeout_ms,
+                                       const char *trouble)
 {
-    enum holder_message found = holder_connect(mountpoint, out);
-    if (found == HOLDER_NONE) {
-        return true;
+    switch (err) {
+    case -ETIMEDOUT:
+        return xasprintf("no server of %s answered within %d ms%s%s%s; is the address right, and "
+                         "does a server run there?",
+                         hosts, timeout_ms, *trouble ? " (" : "", trouble, *trouble ? ")" : "");
+    case -ENOENT:
+        return xasprintf("%s: the path does not exist in the ensemble; create it with `zkcli "
+                         "-server %.*s create %s`",
+                         hosts, (int)(hosts_chroot(hosts) - hosts), hosts, hosts_chroot(hosts));
+    case -EACCES:
+        return xasprintf("%s: the ensemble refuses this identity; auth_file= is missing, or has a "
+                         "scheme that no server knows, or wrong credentials",
+                         hosts);
+    default:
+        return xasprintf("cannot connect to %s: %s", hosts, strerror(-err));
     }
-    char *obstacle = found == HOLDER_SERVED && !o->takeover
-                         ? xstrdup("another daemon was faster")
-                         : fusefs_check_state(out->fd[HOLDER_STATE], &o->fs, ensemble);
-    int connection = out->fd[HOLDER_CONNECTION];
-    bool is_refused = obstacle != NULL && found == HOLDER_SERVED;
-    if (is_refused) {
-        log_error(MODULE, "cannot take over %s: %s; its daemon keeps serving", mountpoint,
-                  obstacle);
-        holder_close(out);
+}
+
+/* ---- while the daemon serves: each check returns an obstacle, or NULL ------------------------- */
+
+static bool is_on_mount(const struct successor *s, int dir_fd, const char *path)
+{
+    struct statx mount;
+    struct statx file;
+    const int flags = AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT | AT_EMPTY_PATH;
+    return statx(AT_FDCWD, s->mountpoint, flags, 0, &mount) == 0 &&
+           statx(dir_fd, path, flags, 0, &file) == 0 && file.stx_dev_major == mount.stx_dev_major &&
+           file.stx_dev_minor == mount.stx_dev_minor;
+}
+
+/* Nobody would answer the successor's own calls on the mount. */
+static char *check_independence(const struct successor *s)
+{
+    const struct mountd_options *o = s->options;
+    const struct security *security = &o->fs.security;
+    const char *const paths[] = { o->pid_file,
+                                  o->log_file,
+                                  o->fs.auth_file,
+                                  security->jaas,
+                                  security->keytab,
+                                  security->password_file,
+                                  security->files.trust_store.location,
+                                  security->files.key_store.location,
+                                  security->files.key_store.key_location };
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        if (paths[i] != NULL &&
+            (mountpoint_covers(s->mountpoint, paths[i]) || is_on_mount(s, AT_FDCWD, paths[i]))) {
+            return xasprintf("%s must be outside the mount", paths[i]);
+        }
+    }
+    if (is_on_mount(s, AT_FDCWD, "/proc/self/exe")) {
+        return xstrdup("the program zkfs must be outside the mount");
+    }
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (is_on_mount(s, fd, "")) {
+            return xstrdup("standard input, output and error must be outside the mount");
+        }
+    }
+    return NULL;
+}
+
+static char *check_files(const struct successor *s)
+{
+    const struct mountd_options *o = s->options;
+    int err = o->pid_file != NULL ? pid_file_check(o->pid_file) : 0;
+    if (err != 0) {
+        return xasprintf("pid_file=%s: %s", o->pid_file, strerror(-err));
+    }
+    err = o->log_file != NULL && !o->foreground ? daemonise_check_log(o->log_file) : 0;
+    if (err != 0) {
+        return xasprintf("log_file=%s: %s", o->log_file, strerror(-err));
+    }
+    return NULL;
+}
+
+/* An outage is an obstacle too: the successor could not resume the session, nor read the cached values again. */
+static char *check_ensemble(const struct successor *s, int state_fd)
+{
+    const struct mountd_options *o = s->options;
+    if (o->is_embedded) {
+        char *server = find_program("zkserver");
+        bool is_found = server != NULL;
+        free(server);
+        return is_found ? NULL : xstrdup("zkserver was found neither beside zkfs nor in PATH");
+    }
+    int timeout_ms =
+        o->fs.session_timeout_ms < TRIAL_MS_MIN ? o->fs.session_timeout_ms : TRIAL_MS_MIN;
+    if (o->mount_timeout_ms > timeout_ms) {
+        timeout_ms = o->mount_timeout_ms;
+    }
+    char *trouble = NULL;
+    char *obstacle = NULL;
+    int err = fusefs_try_connection(&o->fs, state_fd, timeout_ms, s->signal_fd, &trouble);
+    if (err == -ETIMEDOUT) {
+        obstacle = xasprintf("no server of %s answered within %d ms%s%s%s", o->fs.hosts, timeout_ms,
+                             *trouble ? " (" : "", trouble, *trouble ? ")" : "");
+    } else if (err != 0) {
+        obstacle = successor_describe_connect_error(o->fs.hosts, err, timeout_ms, trouble);
+    }
+    free(trouble);
+    return obstacle;
+}
+
+static char *check_host(const struct successor *s, int state_fd)
+{
+    log_debug(MODULE, "step: check the options and files");
+    char *obstacle = fusefs_check_state(state_fd, &s->options->fs, s->ensemble);
+    if (obstacle == NULL) {
+        obstacle = check_independence(s);
+    }
+    if (obstacle == NULL) {
+        obstacle = check_files(s);
+    }
+    if (obstacle == NULL) {
+        log_debug(MODULE, "step: try a connection");
+        obstacle = check_ensemble(s, state_fd);
+    }
+    return obstacle;
+}
+
+/* The guard talks to one successor at a time, so the slow checks run without a connection to it. *found and *fds are renewed. */
+static char *check_running(const struct successor *s, enum holder_message *found,
+                           struct holder_fds *fds)
+{
+    if (!s->options->takeover) {
+        return xstrdup("another daemon was faster");
+    }
+    int state_fd = fds->fd[HOLDER_STATE];
+    fds->fd[HOLDER_STATE] = -1;
+    holder_close(fds);
+    char *obstacle = check_host(s, state_fd);
+    close(state_fd);
+    if (obstacle != NULL) {
+        return obstacle;
+    }
+    log_debug(MODULE, "step: check the state");
+    *found = holder_connect(s->mountpoint, fds);
+    if (*found == HOLDER_NONE) {
+        return xstrdup("it was unmounted meanwhile, or its guard does not answer");
+    }
+    obstacle = fusefs_check_state(fds->fd[HOLDER_STATE], &s->options->fs, s->ensemble);
+    return obstacle != NULL ? obstacle
+                            : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
+}
+
+/* ---- the commit ------------------------------------------------------------------------------- */
+
+static void extend_deadline(const struct successor *s, int extra_ms)
+{
+    int timeout_ms = s->options->takeover_timeout_ms;
+    guard_set_deadline(s->guard, (timeout_ms > STEP_MS_MIN ? timeout_ms : STEP_MS_MIN) + extra_ms);
+}
+
+void successor_begin_step(const struct successor *s, const char *name, int extra_ms)
+{
+    extend_deadline(s, extra_ms);
+    log_debug(MODULE, "step: %s", name);
+}
+
+/* False if the guard has hung up, or does not answer. */
+static bool take(const struct successor *s, int connection)
+{
+    int64_t deadline_ms = clock_now_ms() + VACANCY_MS;
+    struct pollfd answer = { .fd = connection, .events = POLLIN };
+    extend_deadline(s, 0);
+    if (!holder_say(connection, HOLDER_TAKE)) {
+        return false;
+    }
+    successor_begin_step(s, "wait until the daemon has left", 0);
+    while (poll(&answer, 1, VACANCY_CHECK_MS) <= 0 && clock_now_ms() < deadline_ms) {
+        extend_deadline(s, 0);
+    }
+    return holder_hear(connection, 0) == HOLDER_VACANT;
+}
+
+static int refuse(const struct successor *s, enum holder_message found, const char *obstacle,
+                  struct holder_fds *fds)
+{
+    log_error(MODULE, "cannot take over %s: %s%s", s->mountpoint, obstacle,
+              found == HOLDER_SERVED ? "; its daemon keeps serving" : "");
+    holder_close(fds);
+    return -EBUSY;
+}
+
+int successor_inherit(const struct successor *s, struct holder_fds *out)
+{
+    enum holder_message found = holder_connect(s->mountpoint, out);
+    if (found == HOLDER_NONE) {
+        return 0;
+    }
+    bool was_served = found == HOLDER_SERVED;
+    char *obstacle = was_served
+                         ? check_running(s, &found, out)
+                         : fusefs_check_state(out->fd[HOLDER_STATE], &s->options->fs, s->ensemble);
+    int err = 0;
+    if (poll(&(struct pollfd){ .fd = s->signal_fd, .events = POLLIN }, 1, 0) > 0) {
+        refuse(s, found, "interrupted", out);
+        err = -EINTR;
+    } else if (obstacle != NULL && was_served) {
+        err = refuse(s, found, obstacle, out);
     } else if (obstacle != NULL) {
         log_warn(MODULE, "cannot take over %s: %s; mounting anew, so its open files fail",
-                 mountpoint, obstacle);
+                 s->mountpoint, obstacle);
         successor_release(out);
-    } else if (!holder_say(connection, HOLDER_TAKE) ||
-               holder_hear(connection, -1) != HOLDER_VACANT) {
-        holder_close(out); /* the mount has ended meanwhile */
+    } else if (!take(s, out->fd[HOLDER_CONNECTION])) {
+        guard_set_deadline(s->guard, -1);
+        if (was_served) {
+            err = refuse(s, HOLDER_NONE, "its guard has ended, or does not answer", out);
+        }
+        holder_close(out); /* otherwise the guard's deadline has just passed */
     }
     free(obstacle);
-    return !is_refused;
+    return err;
 }

@@ -2,19 +2,38 @@
 #ifndef MOUNTD_SUCCESSOR_H
 #define MOUNTD_SUCCESSOR_H
 
-/* The successor's side of a takeover: decides whether a mount is continued, and gets it from its guard (holder.h). */
+/*
+ * The successor's side of a takeover: decides whether a mount is continued, and gets it from its guard (holder.h). A running
+ * daemon is asked to leave only when every check has passed.
+ */
 #include <stdbool.h>
 
+struct guard;
 struct holder_fds;
 struct mountd_options;
+
+struct successor {
+    const struct mountd_options *options;
+    const char *mountpoint; /* absolute */
+    const char *ensemble;   /* see successor_name_ensemble */
+    struct guard *guard;    /* this process's own, not armed yet */
+    int signal_fd;          /* readable when the user interrupts */
+};
 
 /* Returns what identifies the mounted tree from one daemon to the next. The caller frees it. */
 char *successor_name_ensemble(const struct mountd_options *o);
 
 /* Takes the mount if it can be continued, once its daemon has left. Otherwise *out has no descriptors, and the mount is made
- * anew. False, and logged: a daemon keeps serving it. */
-bool successor_inherit(const struct mountd_options *o, const char *mountpoint, const char *ensemble,
-                       struct holder_fds *out);
+ * anew. 0; or -EINTR or -EBUSY, which are logged, and nothing has changed. */
+int successor_inherit(const struct successor *s, struct holder_fds *out);
+
+/* Begins a step after the daemon has left. The guard kills this process unless it begins the next one, or serves, within
+ * takeover_timeout and extra_ms. */
+void successor_begin_step(const struct successor *s, const char *name, int extra_ms);
+
+/* Explains an error of fusefs_connect or fusefs_try_connection. The caller frees the text. */
+char *successor_describe_connect_error(const char *hosts, int err, int timeout_ms,
+                                       const char *trouble);
 
 /* Closes the descriptors, and waits until the guard has closed its own. */
 void successor_release(struct holder_fds *fds);

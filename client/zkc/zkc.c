@@ -93,6 +93,13 @@ void zkc_drain(struct zkc *z, int timeout_ms)
     pthread_mutex_unlock(&z->lock);
 }
 
+void zkc_keep_session(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    z->keeps_session = true;
+    pthread_mutex_unlock(&z->lock);
+}
+
 void zkc_stop(struct zkc *z)
 {
     pthread_mutex_lock(&z->lock);

@@ -92,6 +92,8 @@ void zkc_get_session(struct zkc *z, clientid_t *out);
 int zkc_start(struct zkc *z);
 /* Waits until every call has been answered, at most that long, and not at all without a connection. */
 void zkc_drain(struct zkc *z, int timeout_ms);
+/* Has zkc_stop only disconnect, so that the session can be resumed. */
+void zkc_keep_session(struct zkc *z);
 /* Closes the session. Every call still open is answered with ZCLOSING before this returns, and no
  * callback is made after it. */
 void zkc_stop(struct zkc *z);

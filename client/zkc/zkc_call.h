@@ -77,6 +77,7 @@ struct zkc {
     atomic_int timeout_ms;      /* changed by lock; negotiated */
     bool reopen;                /* by lock: the session is beyond repair */
     bool resumes_session;       /* by lock: the next handle continues client_id */
+    bool keeps_session;         /* by lock: closing the handle does not end it */
     bool has_no_watches;        /* by lock: the next connection restores none */
     bool needs_sync;            /* by lock: before the next call */
     int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */

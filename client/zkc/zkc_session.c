@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "common/assert.h"
 #include "common/clock.h"
@@ -234,8 +235,12 @@ void zkc_session_close(struct zkc *z)
     z->zh = NULL;
     z->connected = false;
     z->closing = true;
+    bool keeps_session = z->keeps_session;
     pthread_mutex_unlock(&z->lock);
     zkc_io_stop(z);
+    if (zh && keeps_session && zkc_dial_is_up(zh)) {
+        shutdown(z->io.socket, SHUT_RDWR); /* the library always sends closeSession */
+    }
     if (zh) {
         zookeeper_close(zh); /* with the last callbacks */
     }

@@ -304,6 +304,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         break;
     case MOUNT_ON_LEAVE:
         deferred_unlink_flush(core, "/", on_unlinks_done, NULL);
+        takeover_leave(core);
         break;
     case MOUNT_ON_DETACHED:
         ops_store_closed(core);
@@ -381,6 +382,11 @@ size_t mount_inode_count(const struct core *core)
 bool mount_is_changing(const struct core *core)
 {
     return core->pending_changes > 0 || !list_is_empty(&core->unlinks->waiters);
+}
+
+bool mount_is_withdrawing(const struct core *core)
+{
+    return takeover_is_withdrawing(core);
 }
 
 bool mount_has_lease(const struct core *core, int64_t now_ms)

@@ -392,8 +392,15 @@ bool mount_is_copying(const struct core *core);
 /* Returns the number of inodes, each of which has a record in such a copy. */
 size_t mount_inode_count(const struct core *core);
 
+/* Returns why a mount that has saved this log cannot continue with these options, for the caller to free; NULL if it can. had_posix:
+ * it is known to have that option. */
+char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
+                          bool had_posix);
+
 /* Whether a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);
+/* After MOUNT_ON_LEAVE: whether a change that may be unsent has no reply yet. If that is ZKC_WITHDRAWN, its request gets EINTR. */
+bool mount_is_withdrawing(const struct core *core);
 
 /* Whether the holder of a lock may still rely on its user.zk.lease. Closing the session would release the lock early. */
 bool mount_has_lease(const struct core *core, int64_t now_ms);

@@ -68,16 +68,16 @@ static int probe_errno(struct probe *p)
 /* A refused identity leaves the probe without an answer. */
 enum { AUTH_CHECK_MS = 100 };
 
-static int probe_wait(struct fusefs *fs, struct probe *p, int timeout_ms)
+static int probe_wait(struct zkc *zkc, int stop_fd, struct probe *p, int timeout_ms)
 {
     struct pollfd fds[] = { { .fd = p->done_fd, .events = POLLIN },
-                            { .fd = fs->stop_fd, .events = POLLIN } };
+                            { .fd = stop_fd, .events = POLLIN } };
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
     for (;;) {
         int64_t left_ms = deadline_ms - clock_now_ms();
         int slice_ms = left_ms < AUTH_CHECK_MS ? (int)left_ms : AUTH_CHECK_MS;
         int n = poll(fds, 2, slice_ms > 0 ? slice_ms : 0);
-        if (n == 0 && zkc_is_auth_refused(fs->zkc)) {
+        if (n == 0 && zkc_is_auth_refused(zkc)) {
             return -EACCES;
         }
         if (n == 0 && left_ms <= AUTH_CHECK_MS) {
@@ -89,7 +89,7 @@ static int probe_wait(struct fusefs *fs, struct probe *p, int timeout_ms)
     }
 }
 
-static int probe_root(struct fusefs *fs, int timeout_ms)
+static int probe_root(struct zkc *zkc, int stop_fd, int timeout_ms)
 {
     struct probe *p = xcalloc(1, sizeof(*p));
     pthread_mutex_init(&p->lock, NULL);
@@ -101,19 +101,19 @@ static int probe_root(struct fusefs *fs, int timeout_ms)
         free(p);
         return err;
     }
-    zkc_exists(fs->zkc, "/", ZKC_PATIENT, on_root, p);
-    int err = probe_wait(fs, p, timeout_ms);
+    zkc_exists(zkc, "/", ZKC_PATIENT, on_root, p);
+    int err = probe_wait(zkc, stop_fd, p, timeout_ms);
     probe_unref(p);
     return err;
 }
 
 enum { THROTTLED_PAUSE_MS = 100 };
 
-int fusefs_connect(struct fusefs *fs, int timeout_ms)
+int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms)
 {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
-    struct pollfd stop = { .fd = fs->stop_fd, .events = POLLIN };
-    int err = probe_root(fs, timeout_ms);
+    struct pollfd stop = { .fd = stop_fd, .events = POLLIN };
+    int err = probe_root(zkc, stop_fd, timeout_ms);
     while (err == -EAGAIN) {
         if (poll(&stop, 1, THROTTLED_PAUSE_MS) > 0) {
             return -EINTR;
@@ -122,9 +122,27 @@ int fusefs_connect(struct fusefs *fs, int timeout_ms)
         if (left_ms <= 0) {
             return -ETIMEDOUT;
         }
-        err = probe_root(fs, (int)left_ms);
+        err = probe_root(zkc, stop_fd, (int)left_ms);
     }
     return err;
+}
+
+struct zkc_options connect_options_of(const struct fusefs_options *o)
+{
+    return (struct zkc_options){ .hosts = o->hosts,
+                                 .session_timeout_ms = o->session_timeout_ms,
+                                 .timeout_ms = o->timeout_ms,
+                                 .ro_ok = o->ro_ok,
+                                 .follows_members = o->follow_members,
+                                 .max_data = o->max_data,
+                                 .auth_file = o->auth_file,
+                                 .acl = o->acl,
+                                 .security = o->security };
+}
+
+int fusefs_connect(struct fusefs *fs, int timeout_ms)
+{
+    return connect_await_root(fs->zkc, fs->stop_fd, timeout_ms);
 }
 
 bool fusefs_use_disk_cache(struct fusefs *fs)

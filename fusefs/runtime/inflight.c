@@ -117,6 +117,14 @@ void inflight_defer(struct inflight *f, struct record_log *log, const struct fus
     save_request(log, add(f, header, header->len));
 }
 
+void inflight_take_back(struct inflight *f, struct record_log *log, fuse_req_t req)
+{
+    struct inflight_request *q = find(f, req);
+    f->begun -= q->is_begun;
+    q->is_begun = false;
+    save_request(log, q);
+}
+
 static bool is_answered(const struct op *op, const struct mount_actions *actions)
 {
     for (size_t i = 0; i < actions->count; i++) {
@@ -212,9 +220,11 @@ static void load_request(struct inflight *f, struct htable *loaded, const void *
 
 static void load_record(struct inflight *f, struct htable *loaded, struct record *r, int fd)
 {
-    struct inflight_request *q = r->type > RECORD_REQUEST ? find_loaded(loaded, r->id) : NULL;
+    struct inflight_request *q = r->type >= RECORD_REQUEST ? find_loaded(loaded, r->id) : NULL;
     size_t len = 0;
-    if (r->type == RECORD_REQUEST) {
+    if (q && r->type == RECORD_REQUEST) {
+        q->is_begun = false;
+    } else if (r->type == RECORD_REQUEST) {
         const void *bytes = record_bytes(r, NULL, &len);
         load_request(f, loaded, bytes, len);
     } else if (q && r->type == RECORD_BEGUN) {

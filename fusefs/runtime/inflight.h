@@ -8,7 +8,7 @@
  *
  *      the daemon ended                 the journal has                  the successor
  *      before the request's step        its bytes, in a slot             runs it
- *      while the core kept it           RECORD_REQUEST                   runs it; as op.is_begun after RECORD_BEGUN
+ *      while the core kept it           RECORD_REQUEST                   runs it; as op.is_begun if RECORD_BEGUN came last
  *      after the step of its reply      RECORD_REPLY                     sends that reply, which the kernel takes only once
  *
  * A reply that has changed nothing is not saved. The successor asks the kernel whether it still waits, and runs the request again.
@@ -63,6 +63,8 @@ void inflight_save_step(struct inflight *f, struct record_log *log, const struct
 /* Saves a request for the successor, without a step. */
 void inflight_defer(struct inflight *f, struct record_log *log,
                     const struct fuse_in_header *header);
+/* Saves that a request of the core has had no effect after all, and gets no reply from this daemon. */
+void inflight_take_back(struct inflight *f, struct record_log *log, fuse_req_t req);
 
 /* Sends the replies that a predecessor has left, and keeps its other requests in the kernel's order. fd is /dev/fuse. */
 void inflight_load(struct inflight *f, struct journal *j, int fd);

@@ -134,6 +134,62 @@ int journal_read_header(int fd, struct journal_header *out)
     return is_known ? 0 : -EPROTO;
 }
 
+/* Whether the file has these bytes at that offset of the log. */
+static bool has_bytes(int fd, size_t offset, const uint8_t *bytes, size_t len)
+{
+    uint8_t part[UNIT_BYTES];
+    for (size_t at = 0; at < len; at += sizeof(part)) {
+        size_t count = len - at < sizeof(part) ? len - at : sizeof(part);
+        if (pread(fd, part, count, (off_t)(LOG_OFFSET + offset + at)) != (ssize_t)count ||
+            memcmp(part, bytes + at, count) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Only a compaction overwrites records. It may return to the same start, so the bytes are compared as well as the range. */
+static int read_log_once(int fd, const struct journal_header *header, struct buf *out)
+{
+    uint64_t range = atomic_load(&header->range);
+    size_t start = range >> 32;
+    size_t end = range & UINT32_MAX;
+    if (start >= end) {
+        return -ENODATA;
+    }
+    if (!buf_try_reserve(out, end - start)) {
+        return -ENOMEM;
+    }
+    for (size_t at = start; at < end;) {
+        ssize_t got = pread(fd, out->data + (at - start), end - at, (off_t)(LOG_OFFSET + at));
+        if (got <= 0) {
+            return -EAGAIN;
+        }
+        at += (size_t)got;
+    }
+    uint64_t later = atomic_load(&header->range);
+    if (later >> 32 != start || later < range || !has_bytes(fd, start, out->data, end - start)) {
+        return -EAGAIN;
+    }
+    out->len = end - start;
+    return 0;
+}
+
+int journal_read_log(int fd, struct buf *out)
+{
+    enum { TRIES = 100 };
+    struct journal_header *header = map(fd, 0, UNIT_BYTES);
+    if (!header) {
+        return -errno;
+    }
+    int err = -EAGAIN;
+    for (int i = 0; i < TRIES && err == -EAGAIN; i++) {
+        err = read_log_once(fd, header, out);
+    }
+    munmap(header, UNIT_BYTES);
+    return err;
+}
+
 void *journal_slot(const struct journal *j, int slot)
 {
     return (char *)j->header + UNIT_BYTES + (size_t)slot * SLOT_BYTES;

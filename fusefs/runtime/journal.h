@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/buf.h"
 #include "fusefs/core/base/record.h"
 
 enum { JOURNAL_SLOTS = 4, JOURNAL_HELPERS = 8 };
@@ -49,6 +50,8 @@ void journal_close(struct journal *j);
 
 /* Copies the header of a journal. 0, -EPROTO if it has another format, or -errno. */
 int journal_read_header(int fd, struct journal_header *out);
+/* Copies the committed records into an empty buffer, while their daemon may be appending and compacting. 0 or -errno. */
+int journal_read_log(int fd, struct buf *out);
 
 /* Returns one of the request buffers, of SESSION_REQUEST_BYTES_MAX. */
 void *journal_slot(const struct journal *j, int slot);

@@ -35,6 +35,7 @@ struct disk_cache;
 struct disk_cache_options;
 struct event_helper;
 struct report;
+struct side_session;
 struct zkc;
 
 enum { NOTIFIER_THREADS = 2 };
@@ -82,7 +83,8 @@ struct fusefs {
 
     struct takeover_io takeover;
     void (*on_unmount)(void *arg, bool is_mounted); /* see fusefs_setup */
-    void *unmount_arg;
+    void (*on_failure)(void *arg, int err);
+    void *callback_arg;
 
     int stop_fd;             /* eventfd, readable when serving is to end */
     atomic_bool is_detached; /* the kernel has closed the connection */
@@ -105,6 +107,17 @@ struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
 int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *options);
 /* ensemble.c: sends all ZooKeeper requests that wait, unless another thread is doing that. */
 void ensemble_send(struct fusefs *fs);
+
+/* connect.c: returns the session's part of the options, which it borrows. */
+struct zkc_options connect_options_of(const struct fusefs_options *o);
+/* connect.c: fusefs_connect for any session. */
+int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms);
+
+/* side_session.c: resumes the inherited session on a connection that sends only pings, because the core can take no event while it
+ * is restored. NULL if the state is small. */
+struct side_session *side_session_keep_alive(struct fusefs *fs);
+/* side_session.c: disconnects, and leaves the session open. NULL is fine. */
+void side_session_leave(struct side_session *take);
 
 /* notifier.c: starts the threads; 0 or -errno. */
 int notifier_start(struct fusefs *fs);

@@ -142,6 +142,8 @@ static int serve_with_workers(struct server *s, int stop_fd, void (*wind_down)(v
     }
     if (count > 0) {
         wait_for_end(s, stop_fd);
+    } else {
+        takeover_note_failure(s->fs, -EAGAIN);
     }
     wind_down(arg);
     for (int i = 0; i < count; i++) {
@@ -158,6 +160,7 @@ int serve_requests(struct fusefs *fs, int stop_fd, void (*wind_down)(void *arg),
     struct server s = { .fs = fs, .left_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) };
     if (s.left_fd < 0) {
         int err = -errno;
+        takeover_note_failure(fs, err);
         wind_down(arg);
         return err;
     }

@@ -12,6 +12,7 @@
 #include "common/log.h"
 #include "common/process.h"
 #include "common/xalloc.h"
+#include "client/base/errno_map.h"
 #include "fusefs/fusefs.h"
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/session_io.h"
@@ -31,6 +32,7 @@ int takeover_init(struct fusefs *fs, const struct fusefs_setup *setup)
     inflight_init(&t->inflight);
     t->is_inherited = setup->state_fd >= 0;
     t->is_saving = !t->is_inherited;
+    t->settings = setup->settings ? xstrdup(setup->settings) : NULL;
     int err =
         t->is_inherited ? journal_open(&t->journal, setup->state_fd) : journal_create(&t->journal);
     if (err) {
@@ -50,7 +52,15 @@ void takeover_fini(struct fusefs *fs)
 {
     inflight_fini(&fs->takeover.inflight);
     journal_close(&fs->takeover.journal);
-    free(fs->takeover.members);
+    free(fs->takeover.session.members);
+    free(fs->takeover.settings);
+}
+
+void takeover_note_failure(struct fusefs *fs, int err)
+{
+    if (fs->takeover.is_inherited && fs->on_failure) {
+        fs->on_failure(fs->callback_arg, err);
+    }
 }
 
 void takeover_set_helper(struct fusefs *fs, pid_t pid)
@@ -64,7 +74,7 @@ void takeover_set_helper(struct fusefs *fs, pid_t pid)
 
 /* ---- saving ------------------------------------------------------------------------------------------------------------ */
 
-static void set_members(struct takeover_io *t, const char *members)
+static void set_members(struct saved_session *t, const char *members)
 {
     free(t->members);
     t->members = members ? xstrdup(members) : NULL;
@@ -81,9 +91,9 @@ static void format_anchor(struct record *r, struct zkc_anchor *anchor)
     }
 }
 
-static void format_session(struct record *r, struct takeover_io *t)
+static void format_session(struct record *r, struct saved_session *t)
 {
-    clientid_t *session = &t->session;
+    clientid_t *session = &t->id;
     size_t len = sizeof(session->passwd);
     RECORD_FIELD(r, session->client_id);
     const void *password = record_bytes(r, session->passwd, &len);
@@ -103,30 +113,69 @@ static void format_session(struct record *r, struct takeover_io *t)
     }
 }
 
+void takeover_read_session(const uint8_t *log, size_t len, struct saved_session *out)
+{
+    struct record r;
+    for (const uint8_t *at = log; record_next(&at, log + len, &r);) {
+        if (r.type == RECORD_SESSION) {
+            format_session(&r, out);
+        }
+    }
+}
+
+static void save_session(struct takeover_io *t)
+{
+    struct record r = record_begin(&t->journal.log, RECORD_SESSION, 0);
+    format_session(&r, &t->session);
+    record_end(&r);
+}
+
+static void save_settings(struct takeover_io *t)
+{
+    struct record r = record_begin(&t->journal.log, RECORD_SETTINGS, 0);
+    record_text(&r, t->settings);
+    record_end(&r);
+}
+
 void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned)
 {
     struct takeover_io *t = &fs->takeover;
     struct journal *j = &t->journal;
     pthread_mutex_lock(&fs->lock);
-    set_members(t, learned->members);
-    t->anchors = learned->anchors;
+    set_members(&t->session, learned->members);
+    t->session.anchors = learned->anchors;
     if (t->is_saving && j->fd >= 0) {
-        struct record r = record_begin(&j->log, RECORD_SESSION, 0);
-        format_session(&r, t);
-        record_end(&r);
+        save_session(t);
         journal_commit(j, false, clock_now_ms());
     }
     pthread_mutex_unlock(&fs->lock);
 }
 
+/* The first reply of a withdrawal's step is the EINTR of its request. The successor runs that again instead. */
+static void leave_withdrawn(struct takeover_io *t, struct mount_actions *actions)
+{
+    for (size_t i = 0; i < actions->count; i++) {
+        struct action *m = &actions->all[i];
+        if (!m->req) {
+            continue;
+        }
+        if (m->kind == ACTION_REPLY_ERR && m->number == EINTR) {
+            inflight_take_back(&t->inflight, &t->journal.log, m->req);
+            m->kind = ACTION_NOTHING;
+            m->req = NULL;
+        }
+        return;
+    }
+}
+
 void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
-                        const struct mount_actions *actions)
+                        struct mount_actions *actions)
 {
     struct takeover_io *t = &fs->takeover;
     struct journal *j = &t->journal;
     bool is_new_session = ev->kind == MOUNT_ON_SESSION && ev->session == ZKC_NEW_SESSION;
     if (is_new_session) {
-        zkc_get_session(fs->zkc, &t->session);
+        zkc_get_session(fs->zkc, &t->session.id);
         t->has_connected = true;
         pthread_cond_broadcast(&fs->settled_wake);
     }
@@ -150,12 +199,15 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
     }
     mount_save(fs->core, &j->log, is_whole);
     if (is_whole || begins_copy || is_new_session) {
-        struct record r = record_begin(&j->log, RECORD_SESSION, 0);
-        format_session(&r, t);
-        record_end(&r);
+        save_session(t);
     }
     if (is_whole || begins_copy) {
+        save_settings(t);
         inflight_save_all(&t->inflight, &j->log);
+    }
+    if (atomic_load(&t->is_leaving) && ev->kind == MOUNT_ON_REPLY &&
+        ev->result->rc == ZKC_WITHDRAWN) {
+        leave_withdrawn(t, actions);
     }
     inflight_save_step(&t->inflight, &j->log, ev->kind == MOUNT_ON_OP ? ev->op : NULL, actions);
     journal_commit(j, is_whole, ev->now.ms);
@@ -257,17 +309,14 @@ int takeover_load(struct fusefs *fs)
     struct takeover_io *t = &fs->takeover;
     struct journal *j = &t->journal;
     struct mount_saved saved = { j->log.bytes + j->start, j->log.len - j->start, false };
-    struct record r;
-    for (const uint8_t *at = saved.log; record_next(&at, saved.log + saved.len, &r);) {
-        if (r.type == RECORD_SESSION) {
-            format_session(&r, t);
-        }
-    }
-    zkc_resume(fs->zkc, &t->session);
-    zkc_resume_learned(fs->zkc, &(struct zkc_learned){ t->members, t->anchors });
+    takeover_read_session(saved.log, saved.len, &t->session);
+    zkc_resume(fs->zkc, &t->session.id);
+    zkc_resume_learned(fs->zkc, &(struct zkc_learned){ t->session.members, t->session.anchors });
+    struct side_session *keeper = side_session_keep_alive(fs);
     repeat_init(fs);
     inflight_load(&t->inflight, j, fuse_session_fd(fs->se));
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_RESTORE, .saved = &saved });
+    side_session_leave(keeper);
     if (!saved.is_restored) {
         log_error("takeover", "cannot restore the mount's state: it is damaged");
     }
@@ -337,6 +386,11 @@ static bool has_changes(struct fusefs *fs)
     return state.is_connected && (fs->takeover.inflight.begun > 0 || mount_is_changing(fs->core));
 }
 
+static bool has_unsettled_changes(struct fusefs *fs)
+{
+    return has_changes(fs) || mount_is_withdrawing(fs->core);
+}
+
 static bool is_notifying(struct fusefs *fs)
 {
     return fs->notifying > 0;
@@ -363,7 +417,7 @@ void fusefs_leave(struct fusefs *fs)
 
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_LEAVE });
     pthread_mutex_lock(&fs->lock);
-    wait_while(fs, has_changes);
+    wait_while(fs, has_unsettled_changes);
 }
 
 int fusefs_state_fd(const struct fusefs *fs)

@@ -23,13 +23,19 @@ struct mount_actions;
 struct mount_event;
 struct op;
 
+/* The fields of RECORD_SESSION. */
+struct saved_session {
+    clientid_t id;
+    char *members; /* owned; with anchors, a struct zkc_learned */
+    struct zkc_anchors anchors;
+};
+
 /* By the mount's lock, but for the atomics. */
 struct takeover_io {
     struct journal journal;
     struct inflight inflight;
-    clientid_t session;
-    char *members; /* owned; with anchors, a struct zkc_learned */
-    struct zkc_anchors anchors;
+    struct saved_session session;
+    char *settings; /* owned; see fusefs_setup */
     bool is_inherited;
     bool is_saving;           /* false until a predecessor's state is restored */
     bool has_connected;       /* in this process */
@@ -48,6 +54,12 @@ int takeover_load(struct fusefs *fs);
 /* Waits for the session, at most for its timeout, and runs the predecessor's requests. Before the workers start. */
 void takeover_replay(struct fusefs *fs);
 
+/* Reports that the mount cannot be served, before anything is given up. */
+void takeover_note_failure(struct fusefs *fs, int err);
+
+/* Reads the last session of a log into *out, which starts as all 0. */
+void takeover_read_session(const uint8_t *log, size_t len, struct saved_session *out);
+
 /* Makes pid the event helper, or none with 0. */
 void takeover_set_helper(struct fusefs *fs, pid_t pid);
 
@@ -55,9 +67,9 @@ void takeover_set_helper(struct fusefs *fs, pid_t pid);
 void takeover_dispatch(struct fusefs *fs, struct fuse_buf *buf, int slot);
 /* Fills in what libfuse does not pass on of the request that this thread dispatches. */
 void takeover_describe(struct op *op);
-/* Commits a step; with the lock. */
+/* Commits a step, and drops a reply that is left to the successor; with the lock. */
 void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
-                        const struct mount_actions *actions);
+                        struct mount_actions *actions);
 /* Commits what the session has learned about its ensemble; without the lock. */
 void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned);
 /* Reports that a reply of a step has been written. */

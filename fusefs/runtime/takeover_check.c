@@ -5,11 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "common/buf.h"
 #include "common/hosts.h"
 #include "common/xalloc.h"
+#include "fusefs/cache/cache_db.h"
+#include "fusefs/core/mount.h"
 #include "fusefs/fusefs.h"
 #include "fusefs/options/options.h"
 #include "fusefs/runtime/journal.h"
@@ -21,6 +24,16 @@ static uint64_t find_pid_namespace(void)
     return stat("/proc/self/ns/pid", &st) == 0 ? st.st_ino : 0;
 }
 
+/* Returns the length of the first word in a list with commas. */
+static size_t word_len(const char *at)
+{
+    size_t len = 0;
+    while (at[len] && at[len] != ',') {
+        len += at[len] == '\\' && at[len + 1] ? 2 : 1;
+    }
+    return len;
+}
+
 /* The options that the kernel got at the mount or in FUSE_INIT, but for the source's name. */
 static void print_fixed_options(const struct fusefs_options *o, char *out, size_t size)
 {
@@ -28,10 +41,7 @@ static void print_fixed_options(const struct fusefs_options *o, char *out, size_
     buf_printf(&text, "%s%s%s", o->ro ? "ro" : "rw", o->page_cache ? ",page_cache" : "",
                o->direct_io ? ",direct_io" : "");
     for (const char *at = o->mount_options; at && *at;) {
-        size_t len = 0;
-        while (at[len] && at[len] != ',') {
-            len += at[len] == '\\' && at[len + 1] ? 2 : 1;
-        }
+        size_t len = word_len(at);
         if (strncmp(at, "fsname=", 7) != 0 && strncmp(at, "subtype=", 8) != 0) {
             buf_printf(&text, ",%.*s", (int)len, at);
         }
@@ -47,6 +57,63 @@ void takeover_check_describe(struct journal_header *header, const struct fusefs_
     header->pid_namespace = find_pid_namespace();
     print_fixed_options(options, header->fixed_options, sizeof(header->fixed_options));
     snprintf(header->ensemble, sizeof(header->ensemble), "%s", ensemble);
+}
+
+/* Returns the position of the word's last occurrence, or -1. */
+static ptrdiff_t find_word(const char *list, const char *word, size_t len)
+{
+    ptrdiff_t found = -1;
+    for (const char *at = list; *at; at += *at == ',') {
+        if (word_len(at) == len && strncmp(at, word, len) == 0) {
+            found = at - list;
+        }
+        at += word_len(at);
+    }
+    return found;
+}
+
+/* Whether the word is in effect, and is not what the kernel does anyway. Of two opposites the later one counts. */
+static bool has_effect(const char *list, const char *word, size_t len)
+{
+    static const char defaults[] =
+        "rw,nosuid,nodev,exec,atime,diratime,async,relatime,norelatime,nostrictatime";
+    static const char *const opposites[][2] = { { "noexec", "exec" },
+                                                { "noatime", "atime" },
+                                                { "nodiratime", "diratime" },
+                                                { "sync", "async" },
+                                                { "strictatime", "nostrictatime" } };
+    ptrdiff_t at = find_word(list, word, len);
+    for (size_t i = 0; i < sizeof(opposites) / sizeof(opposites[0]); i++) {
+        if (find_word(opposites[i][0], word, len) == 0 &&
+            find_word(list, opposites[i][1], strlen(opposites[i][1])) > at) {
+            return false;
+        }
+    }
+    return at >= 0 && find_word(defaults, word, len) < 0;
+}
+
+/* Whether b has all that is in effect in a, but for the words of ignored. */
+static bool has_all(const char *a, const char *b, const char *ignored)
+{
+    for (const char *at = a; *at; at += *at == ',') {
+        size_t len = word_len(at);
+        if (has_effect(a, at, len) && !has_effect(b, at, len) && find_word(ignored, at, len) < 0) {
+            return false;
+        }
+        at += len;
+    }
+    return true;
+}
+
+static bool is_equivalent(const char *a, const char *b, const char *ignored)
+{
+    return has_all(a, b, ignored) && has_all(b, a, ignored);
+}
+
+static char *describe_change(const struct journal_header *theirs, const struct journal_header *ours)
+{
+    return xasprintf("its options %s cannot change to %s", theirs->fixed_options,
+                     ours->fixed_options);
 }
 
 static bool has_server(const char *hosts, const char *server, size_t server_len)
@@ -84,9 +151,8 @@ static char *find_obstacle(const struct journal_header *theirs, const struct jou
     if (!is_same_tree(theirs->ensemble, ours->ensemble)) {
         return xasprintf("it shows %s; keep the path and at least one server", theirs->ensemble);
     }
-    if (strcmp(theirs->fixed_options, ours->fixed_options) != 0) {
-        return xasprintf("its options %s cannot change to %s", theirs->fixed_options,
-                         ours->fixed_options);
+    if (!is_equivalent(theirs->fixed_options, ours->fixed_options, "")) {
+        return describe_change(theirs, ours);
     }
     return NULL;
 }
@@ -102,5 +168,89 @@ char *fusefs_check_state(int state_fd, const struct fusefs_options *options, con
                      : err ? xasprintf("cannot read its state: %s", strerror(-err))
                            : find_obstacle(&headers[0], &headers[1]);
     free(headers);
+    return obstacle;
+}
+
+char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, bool is_complete)
+{
+    struct journal_header *headers = xcalloc(2, sizeof(*headers));
+    char *obstacle = NULL;
+    takeover_check_describe(&headers[1], options, "");
+    if (journal_read_header(state_fd, &headers[0]) == 0) {
+        /* The given flags follow the present ones, as the kernel would apply them. */
+        char *flags = xasprintf("%s,%s", is_complete ? "rw" : headers[0].fixed_options,
+                                headers[1].fixed_options);
+        if (!is_equivalent(headers[0].fixed_options, flags, "ro,noexec")) {
+            obstacle = describe_change(&headers[0], &headers[1]);
+        }
+        free(flags);
+    }
+    free(headers);
+    return obstacle;
+}
+
+/* ---- the log of a running daemon --------------------------------------------------------------------------------------- */
+
+/* The text points into the log. */
+static const char *find_settings(const struct buf *log)
+{
+    const char *settings = NULL;
+    struct record r;
+    for (const uint8_t *at = log->data; record_next(&at, log->data + log->len, &r);) {
+        if (r.type == RECORD_SETTINGS) {
+            settings = record_text(&r, NULL);
+        }
+    }
+    return settings;
+}
+
+char *fusefs_read_settings(int state_fd)
+{
+    struct buf log = BUF_EMPTY;
+    const char *settings = journal_read_log(state_fd, &log) == 0 ? find_settings(&log) : NULL;
+    char *copy = settings ? xstrdup(settings) : NULL;
+    buf_fini(&log);
+    return copy;
+}
+
+/* As at a first mount, a full or failing disk is no obstacle. */
+static char *check_cache_dir(const char *dir)
+{
+    char *error = NULL;
+    int err = cache_db_check_dir(dir, &error);
+    if (err == -EPERM || err == -EACCES || err == -ENOENT || err == -ENOTDIR) {
+        return error;
+    }
+    free(error);
+    return NULL;
+}
+
+/* The restored state is appended to the inherited one. */
+static bool fits_file_size_limit(int state_fd, size_t log_bytes)
+{
+    struct rlimit limit;
+    struct stat st;
+    return getrlimit(RLIMIT_FSIZE, &limit) != 0 || fstat(state_fd, &st) != 0 ||
+           (rlim_t)st.st_size + 2 * log_bytes <= limit.rlim_cur;
+}
+
+char *fusefs_check_change(int state_fd, const struct fusefs_options *options)
+{
+    struct buf log = BUF_EMPTY;
+    char *obstacle = NULL;
+    int err = journal_read_log(state_fd, &log);
+    if (err) {
+        obstacle = xasprintf("cannot read its state: %s", strerror(-err));
+    } else if (!fits_file_size_limit(state_fd, log.len)) {
+        obstacle = xstrdup("its state exceeds this process's file size limit");
+    } else {
+        const char *settings = find_settings(&log);
+        bool had_posix = settings && strstr(settings, "\nposix=true\n");
+        obstacle = mount_find_conflict(log.data, log.len, options, had_posix);
+    }
+    if (!obstacle && options->cache_dir) {
+        obstacle = check_cache_dir(options->cache_dir);
+    }
+    buf_fini(&log);
     return obstacle;
 }

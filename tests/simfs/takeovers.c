@@ -14,6 +14,18 @@
 
 enum { POINTS_MAX = 60, IDLE_US = 20000, GAP_US_MAX = 20000, LONG_GAP_US_MAX = 2500000 };
 
+/* These replace side_session.c. No simulated state is large enough to need it. */
+struct side_session *side_session_keep_alive(struct fusefs *fs)
+{
+    (void)fs;
+    return NULL;
+}
+
+void side_session_leave(struct side_session *take)
+{
+    (void)take;
+}
+
 static void kill_daemon(struct machine *m)
 {
     timeline_note("daemon    of machine %d ends", m->index);

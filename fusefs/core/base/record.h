@@ -32,6 +32,7 @@ enum record_type {
     RECORD_REQUEST = 33,
     RECORD_BEGUN = 34,
     RECORD_REPLY = 35,
+    RECORD_SETTINGS = 36,
 };
 
 /* The memory that records are appended to. */

@@ -9,6 +9,7 @@
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/takeover/takeover.h"
 
 /* The cache may have the change already as this mount's own, and the kernel raises no event for a call that fails. */
@@ -67,4 +68,38 @@ void takeover_repeat(struct request *r, const struct op *op)
     } else {
         fail(r, op);
     }
+}
+
+/* ---- the predecessor --------------------------------------------------------------------------------------------------- */
+
+/* As for a signal: a request with an earlier change cannot start again. */
+static bool can_withdraw(const struct request *r)
+{
+    return r->kind == REQUEST_CHANGES && r->changes == 1 && r->open_change != 0;
+}
+
+void takeover_leave(struct core *core)
+{
+    list_for_each (l, &core->requests.waiting) {
+        const struct request *r = list_entry(l, struct request, link);
+        if (can_withdraw(r)) {
+            zk_request_cancel(core, r->open_change);
+        }
+    }
+    if (!core->session.is_connected) {
+        core->takeover->saves_values = true;
+        list_for_each (l, &core->cache.table.lru) {
+            dirty_note(&list_entry(l, struct inode, lru)->dirty);
+        }
+    }
+}
+
+bool takeover_is_withdrawing(const struct core *core)
+{
+    list_for_each (l, &core->requests.waiting) {
+        if (can_withdraw(list_entry(l, struct request, link))) {
+            return true;
+        }
+    }
+    return false;
 }

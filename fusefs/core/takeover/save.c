@@ -143,6 +143,10 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
                               .perms = inode->perms,
                               .has_times = inode->times != NULL };
     bool is_in_use = inode_is_open(inode) || (inode->dead && inode->nlookup > 0);
+    if (inode->value && core->takeover->saves_values) {
+        is_in_use = true;
+        head.has_perms = inode->perms_known;
+    }
     head.value = save_value(core, log, is_in_use ? inode->value : NULL);
     if (inode->memfile) {
         save_memfile(log, inode->memfile, &head, &acl);

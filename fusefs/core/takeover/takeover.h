@@ -36,6 +36,7 @@ struct takeover {
     /* Values and listings are saved once, under a number. Those up to first_shared are no longer in the log. */
     uint64_t first_shared;
     uint64_t last_shared;
+    bool saves_values; /* of closed files too, see takeover_leave */
     unsigned round; /* counts the copies of the whole state that were begun */
 };
 
@@ -47,6 +48,12 @@ void takeover_save(struct core *core, struct record_log *log, bool is_whole);
 
 /* Rebuilds the state of a new core from its predecessor's log. False if that is damaged; the core can then only be stopped. */
 bool takeover_restore(struct core *core, const uint8_t *log, size_t len);
+
+/* Prepares for a planned exit. It withdraws the changes that wait for a connection, so that the successor can run their requests from
+ * the start. During an outage the cached values are saved too, because the successor could not read them again. */
+void takeover_leave(struct core *core);
+/* Whether such a withdrawal has no reply yet. */
+bool takeover_is_withdrawing(const struct core *core);
 
 /* Runs an operation with op.is_begun, without repeating its effects. */
 void takeover_repeat(struct request *r, const struct op *op);

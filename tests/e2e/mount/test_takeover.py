@@ -310,8 +310,7 @@ def test_without_a_successor_calls_fail_and_the_mount_stays(bench, new_mount):
 
 
 def state_of(mount):
-    (fd,) = [fd for fd in Path(f"/proc/{mount.process.pid}/fd").iterdir() if "zkfs-state" in os.readlink(fd)]
-    return fd
+    return next(fd for fd in Path(f"/proc/{mount.process.pid}/fd").iterdir() if "zkfs-state" in os.readlink(fd))
 
 
 def set_format(mount, version):

@@ -10,6 +10,7 @@ from harness.bench import ZKFS
 from harness.files import metadata_on_disk, tree_on_disk
 from harness.releases import program_of, releases_since
 from harness.servers import NEVER_MS
+from harness.successor import Users
 from harness.takeover import HOW, PATIENT, is_locked, replace
 from harness.waiting import TIMEOUT, wait_for
 
@@ -131,6 +132,32 @@ def test_open_files_survive_a_takeover_from_a_released_daemon(new_mount, zk, rel
     assert {zk.get(f"/app/{name}")[0] for name in ("edited", "new", "read")} == {b"before, after\n"}
     wait_for("the lock ends", lambda: not is_locked(other / "app/job"))
     wait_for("the ephemerals end", lambda: not {"web", "member"} & set(zk.get_children("/app")))
+
+
+@pytest.mark.parametrize("lock_dir", [[], ["lock_dir=/locks"]], ids=["beside", "lock_dir"])
+def test_a_released_daemon_serves_on_if_the_new_options_are_unfit(bench, new_mount, zk, released, lock_dir):
+    def run(*options):
+        return bench.run([ZKFS, mount.hosts, mount.path, "-o", ",".join(options)], check=False)
+
+    def refusal(*options):
+        done = run("takeover", *kernel, *options)
+        assert done.returncode == 32 and mount.process.is_running()
+        return done.stderr
+
+    auth, kernel = bench.path("auth"), ["allow_other", "noatime", "noexec"]
+    auth.write_text("unknown:scheme\n")
+    auth.chmod(0o600)
+    mount = new_mount(program=released, options=[*PATIENT, *reversed(kernel), "posix", *lock_dir])
+    with Users(mount, new_mount("other", options=lock_dir), zk) as users:
+        assert "refuses this identity" in refusal("posix", *lock_dir, f"auth_file={auth}")
+        assert "without posix" in refusal(*lock_dir)
+        assert "lock_dir= cannot change" in refusal("posix", *([] if lock_dir else ["lock_dir=/locks"]))
+        assert "does not tell whether it has umask=0077" in run("remount", "umask=077").stderr
+        assert run("remount", *kernel).returncode == 0
+        users.noticed_nothing()
+        mount.options = [*PATIENT, *kernel, "posix", *lock_dir]
+        upgrade(mount, "reload")
+        users.noticed_nothing()
 
 
 @pytest.mark.parametrize("watches", ["tree_watch=0", "tree_watch=1"])
