@@ -33,6 +33,12 @@ files() {
         sort
 }
 
+# As an ordinary user, with the PATH that Debian gives one.
+play_tutorial() {
+    setpriv --reuid=65534 --regid=65534 --clear-groups \
+        env -i HOME=/tmp PATH=/usr/local/bin:/usr/bin:/bin ZKFS_TIMEOUT=30 python3 /story/tutorial.py
+}
+
 zkcli() { command zkcli -server 127.0.0.1:2181 "$@"; }
 
 total() {

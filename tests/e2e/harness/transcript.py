@@ -118,13 +118,15 @@ def _play(shells, steps, replace=()):
 
 
 def play(bench, page, replace=()):
-    """Runs a page's commands in one shell; each must print what it should before the next begins.
+    """Runs a page's commands on this machine, in one shell for each host that it names. Commands without a host go to the first.
     replace: (pattern, text) pairs that turn the page's names into those of this test."""
-    shell = Shell(bench, ["bash", "--norc", "--noprofile"])
+    steps = read_steps(page)
+    shells = {host: Shell(bench, ["bash", "--norc", "--noprofile"], host) for host in {step.host or steps[0].host for step in steps}}
     try:
-        _play({"": shell}, [(step, "") for step in read_steps(page)], replace)
+        _play(shells, [(step, steps[0].host) for step in steps], replace)
     finally:
-        shell.kill()
+        for shell in shells.values():
+            shell.kill()
 
 
 def play_on(bench, machines, pages, before=()):
