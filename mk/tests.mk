@@ -172,7 +172,8 @@ check-packages: $(if $(DEBIAN),,deb) ## install, use and remove the packages in 
 	@scripts/deps packages
 	$(Q)tests/packages/run $(if $(OVER),--over $(OVER)) $(DEBIAN)
 
-check-dist: deb dist dist-bin ## build, package and install the source tarball as an ordinary user; use the binary tarball on glibc 2.34
+check-dist: deb dist ## build, package and install the source tarball as an ordinary user; use the binary tarball on glibc 2.34
+	@IS_INNER=yes $(MAKE) --no-print-directory dist-bin
 	$(Q)tests/packages/dist
 
 check-arm64: ## build for arm64 in a fresh Debian system, and run the unit tests there by qemu

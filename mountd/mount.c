@@ -531,7 +531,7 @@ static void on_ready(void *arg)
             log_warn(MODULE, "cannot write pid file %s: %s", m->options->pid_file, strerror(-err));
         }
     }
-    if (m->options->is_embedded && m->daemon->report_fd >= 0) {
+    if (m->options->prints_address && m->daemon->report_fd >= 0) {
         /* In the foreground the log says so. */
         fprintf(stderr, "zkfs: the embedded server listens on %s\n", m->options->fs.hosts);
     }

@@ -174,6 +174,7 @@ static int positionals_apply(struct mountd_options *o, const struct positionals 
         return -EINVAL;
     }
     o->mountpoint = xstrdup(p->values[wanted - 1]);
+    o->prints_address = wanted == 1;
     if (!o->is_embedded) {
         return fusefs_options_set_hosts(&o->fs, p->values[0], error);
     }

@@ -26,6 +26,7 @@ struct mountd_options {
     bool is_remount;         /* mount -o remount: change the mount that is there */
     bool foreground;         /* stay the child of the caller, log to stderr */
     bool is_embedded;        /* start a private server */
+    bool prints_address;     /* of that server; not for mount(8), which is silent */
     char *embedded_dir;      /* owned; its data; NULL: the default place */
     int mount_timeout_ms;    /* how long to wait for the ensemble before mounting; 0: not at all */
     bool nofail;             /* keep_trying: mount even if that wait times out */

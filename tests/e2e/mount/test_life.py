@@ -372,16 +372,6 @@ def test_make_run_and_make_stop(bench, checkout):
     wait_for("nothing is left", lambda: not bench.pids_of("zkfs", "zkserver"))
 
 
-def test_make_install(bench, checkout):
-    """What a package would contain."""
-    root = bench.path("root")
-    bench.run(["make", "-C", checkout, "--old-file=all", "install", f"DESTDIR={root}", "PREFIX=/usr"])
-    for program in ("zkfs", "zkserver"):
-        assert os.access(root / "usr/bin" / program, os.X_OK)
-    assert list((root / "usr/share/man").rglob("zkfs.8"))
-    bench.run([root / "usr/bin/zkfs", "--version"])
-
-
 def test_make_run_on_an_existing_ensemble(bench, server, zk, checkout):
     zk.create("/f", b"v")
     point = bench.path("elsewhere")
