@@ -289,6 +289,7 @@ static void wait_ready(struct ready *ready)
         ready->on_ready(ready->arg);
     }
     notifier_release(fs); /* a notifier can outlast a crash, which only an armed guard handles */
+    negotiate_log(fs);
 }
 
 static void wait_until_settled(struct fusefs *fs)

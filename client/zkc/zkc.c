@@ -68,7 +68,7 @@ void zkc_get_session(struct zkc *z, clientid_t *out)
 int zkc_start(struct zkc *z)
 {
     zoo_set_debug_level(log_is_enabled(LOG_TRACE) ? ZOO_LOG_LEVEL_DEBUG : ZOO_LOG_LEVEL_INFO);
-    z->lost_ms = clock_now_ms();
+    z->heard_ms = z->lost_ms = clock_now_ms();
     int err = zkc_session_open(z);
     if (err) {
         zkc_session_retry(z, err);
@@ -187,6 +187,7 @@ void zkc_get_info(struct zkc *z, struct zkc_info *out)
     out->last_zxid = z->history.zxid;
     out->reconnects = z->connections ? z->connections - 1 : 0;
     out->expiries = z->expiries;
+    out->heard_ms = z->heard_ms;
     out->certificate_expiry_s = atomic_load(&z->dial.expiry.not_after_s);
     out->parked = z->parked_count;
     out->in_flight = z->in_flight_count;

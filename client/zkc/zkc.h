@@ -77,6 +77,7 @@ struct zkc_info {
     uint64_t expiries;   /* sessions lost */
     size_t parked;       /* calls that wait for a connection */
     size_t in_flight;    /* calls that wait for an answer */
+    int64_t heard_ms;    /* monotonic: the last reply, event or ping in a session; else the start */
     int64_t certificate_expiry_s; /* since 1970; 0: the mount has no certificate */
 };
 

@@ -83,6 +83,7 @@ struct zkc {
     int open_error;             /* by lock: why there is no handle, 0 or -errno; told once */
     bool stopping;              /* by lock */
     _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
+    _Atomic int64_t heard_ms;   /* monotonic, of the last packet in a session, or of the start */
     struct zkc_regression history; /* by lock */
     struct zkc_anchors anchors;    /* by lock */
     uint64_t connections;       /* by lock */

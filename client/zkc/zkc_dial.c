@@ -226,6 +226,8 @@ static void on_received(void *arg, const void *data, size_t len)
         reply_headers_reset(&d->replies);
         d->first_reply = (struct first_reply){ .is_there = false };
         zkc_watches_on_closed(z);
+    } else if (z->connected) {
+        z->heard_ms = clock_now_ms();
     }
     for (const uint8_t *at = data; reply_headers_take(&d->replies, &at, &len, &head);) {
         if (!zkc_watches_are_restored(z)) {

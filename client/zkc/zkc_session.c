@@ -59,7 +59,7 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
     z->doubtful = false;
     z->timeout_ms = zoo_recv_timeout(zh);
     z->connections++;
-    z->asked_ms = z->answered_ms = clock_now_ms();
+    z->heard_ms = z->asked_ms = z->answered_ms = clock_now_ms();
     pthread_mutex_unlock(&z->lock);
     log_info("zkc", "connected session=0x%llx server=%s timeout_ms=%d%s",
              (unsigned long long)id->client_id, server, zoo_recv_timeout(zh), is_new ? " new" : "");

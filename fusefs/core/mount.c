@@ -239,7 +239,7 @@ static void on_session(struct core *core, enum zkc_event event)
     if (core->locks->is_doubtful) {
         background_release_waiters(core); /* no lock is granted now */
     }
-    control_service_on_session(core);
+    control_service_check_all(core);
     if (event != ZKC_DOUBTFUL) { /* which is no state that anybody is shown */
         core->session_changes++;
         notify_session_changed(core);
@@ -327,6 +327,9 @@ static void take_event(struct core *core, const struct mount_event *ev)
 static void end_step(struct core *core)
 {
     refetch_own(core);
+    if (core->cache.table.has_dead_made) {
+        control_service_check_all(core);
+    }
     if (core->phase == CORE_SERVING) {
         background_run(core);
         invalidation_send_quick(core);

@@ -52,6 +52,7 @@ struct stats {
     uint64_t events_failed;
     uint64_t invalidations; /* notifications to the kernel */
     uint64_t watches_fired;
+    uint64_t locks_lost;
     uint64_t partial_dirs; /* directories with too many children to watch each */
 };
 
@@ -64,6 +65,8 @@ struct gauges {
     uint64_t data_watches;
     uint64_t child_watches;
     uint64_t handles;
+    uint64_t services;
+    uint64_t unregistered_services;
     uint64_t notifications;
     uint64_t requests; /* see core.pending_requests */
 };

@@ -23,19 +23,35 @@ bool negotiate_maps_direct_files(const struct fusefs *fs)
 static void choose_read_mode(struct fusefs *fs)
 {
     struct fusefs_options *o = &fs->options;
-    const char *limit = visibility_limit(o->allow_other);
-    bool needs_page_cache = !fs->can_map_direct_files && !o->direct_io && !o->page_cache;
-    if (limit) {
-        log_info("fusefs", "cannot inspect all callers: %s", limit);
-    }
-    if (needs_page_cache && limit) {
-        log_info("fusefs",
-                 "shared mappings fail with ENODEV: they need Linux 6.6, or -o page_cache");
-    } else if (needs_page_cache) {
-        log_info("fusefs", "using page_cache: before Linux 6.6, shared mappings need it");
+    if (!fs->can_map_direct_files && !o->direct_io && !visibility_limit(o->allow_other)) {
         pthread_mutex_lock(&fs->lock);
         o->page_cache = true;
         pthread_mutex_unlock(&fs->lock);
+    }
+}
+
+void negotiate_log(struct fusefs *fs)
+{
+    const struct fusefs_options *o = &fs->options;
+    if (atomic_fetch_add(&fs->negotiate_log_calls, 1) != 1) {
+        return;
+    }
+    const char *limit = visibility_limit(o->allow_other);
+    if (limit) {
+        log_info("fusefs", "cannot inspect all callers: %s", limit);
+    }
+    if (o->page_cache && !fs->can_map_direct_files) {
+        log_info("fusefs",
+                 "read mode: using page_cache: before Linux 6.6, shared mappings need it");
+    } else if (o->page_cache) {
+        log_info("fusefs", "read mode: page_cache, as requested");
+    } else if (o->direct_io) {
+        log_info("fusefs", "read mode: direct I/O without shared mappings, as requested");
+    } else if (!fs->can_map_direct_files) {
+        log_info("fusefs", "read mode: direct I/O; shared mappings fail with ENODEV: they need "
+                           "Linux 6.6, or -o page_cache");
+    } else {
+        log_info("fusefs", "read mode: direct I/O, with shared mappings");
     }
 }
 
@@ -43,6 +59,7 @@ void negotiate_init(void *userdata, struct fuse_conn_info *conn)
 {
     struct fusefs *fs = userdata;
     choose_read_mode(fs);
+    negotiate_log(fs);
     conn->want &= ~(unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_DIRECT_IO_ALLOW_MMAP);
     if (!fs->options.page_cache) {
         conn->want |= conn->capable & FUSE_CAP_ATOMIC_O_TRUNC;

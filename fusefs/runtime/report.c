@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The text of the control files stat, session and stats. */
 #include <inttypes.h>
+#include <string.h>
 #include <time.h>
 
 #include "common/buf.h"
@@ -96,6 +97,30 @@ static void print_metric(struct buf *out, const char *name, const char *type, ui
     buf_printf(out, "# TYPE %s %s\n%s %" PRIu64 "\n", name, type, name, value);
 }
 
+/* One series for each state, so that a rule needs no knowledge of absent series. states ends with NULL. */
+static void print_states(struct buf *out, const char *name, const char *const *states,
+                         const char *current)
+{
+    buf_printf(out, "# TYPE %s gauge\n", name);
+    for (; *states; states++) {
+        buf_printf(out, "%s{state=\"%s\"} %d\n", name, *states, strcmp(*states, current) == 0);
+    }
+}
+
+static void print_health(const struct zkc_info *info, const struct stats *stats,
+                         const struct gauges *g, struct buf *out)
+{
+    static const char *const states[] = { "connected", "read-only", "connecting",
+                                          "expired",   "offline",   NULL };
+    print_metric(out, "zkfs_connected", "gauge", strcmp(info->state, "connected") == 0);
+    print_states(out, "zkfs_connection_state", states, info->state);
+    print_metric(out, "zkfs_last_contact_age_seconds", "gauge",
+                 (uint64_t)(clock_now_ms() - info->heard_ms) / 1000);
+    print_metric(out, "zkfs_locks_lost_total", "counter", stats->locks_lost);
+    print_metric(out, "zkfs_services", "gauge", g->services);
+    print_metric(out, "zkfs_services_unregistered", "gauge", g->unregistered_services);
+}
+
 static void print_requests(struct zkc *zkc, const struct stats *stats, struct buf *out)
 {
     buf_append_str(out, "# TYPE zkfs_fuse_requests_total counter\n");
@@ -141,6 +166,7 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     print_metric(out, "zkfs_requests_waiting_for_connection", "gauge", info.parked);
     print_metric(out, "zkfs_reconnects_total", "counter", info.reconnects);
     print_metric(out, "zkfs_sessions_expired_total", "counter", info.expiries);
+    print_health(&info, stats, g, out);
     if (info.certificate_expiry_s > 0) {
         print_metric(out, "zkfs_certificate_expiry_timestamp_seconds", "gauge",
                      (uint64_t)info.certificate_expiry_s);
@@ -168,6 +194,8 @@ static void print_cache_session(const struct disk_cache_info *info, struct buf *
 
 static void print_cache_stats(const struct disk_cache_info *info, struct buf *out)
 {
+    static const char *const states[] = { "none", "current", "updating", "stale", "serving", NULL };
+    print_states(out, "zkfs_disk_cache_state", states, info->state);
     print_metric(out, "zkfs_disk_cache_bytes", "gauge", info->bytes);
     if (info->synced_ms > 0) {
         print_metric(out, "zkfs_disk_cache_age_seconds", "gauge", age_s(info));

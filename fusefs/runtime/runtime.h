@@ -72,6 +72,7 @@ struct fusefs {
     struct worker_pool pool;
     sem_t receiving;           /* held by the one worker that reads the device, see serve.c */
     bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */
+    atomic_int negotiate_log_calls;
     atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS]; /* see mount_time */
     atomic_bool init_answered;                            /* see session_io.h */
 
@@ -130,6 +131,9 @@ int notifier_raise(struct fusefs *fs, const struct action *m);
 
 /* negotiate.c: handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct fusefs. */
 void negotiate_init(void *userdata, struct fuse_conn_info *conn);
+/* negotiate.c: logs the read mode and what is off, at the second call. FUSE_INIT makes one and the ready thread the other, in either
+ * order: before the mount is ready, a daemon's log still goes to its caller and omits INFO. */
+void negotiate_log(struct fusefs *fs);
 /* negotiate.c: whether shared mappings are to be allowed with direct I/O. */
 bool negotiate_maps_direct_files(const struct fusefs *fs);
 

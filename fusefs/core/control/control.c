@@ -7,6 +7,7 @@
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
+#include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
@@ -122,7 +123,7 @@ static void measure(const struct core *core, struct gauges *g)
                           .requests = core->pending_requests + background_count(core) };
 }
 
-struct report *control_report(const struct core *core, struct inode *file)
+struct report *control_report(struct core *core, struct inode *file)
 {
     struct report *report = xcalloc(1, sizeof(*report));
     if (file->kind == INODE_CONTROL_STAT) {
@@ -134,6 +135,7 @@ struct report *control_report(const struct core *core, struct inode *file)
         report->of = REPORT_OF_STATS;
         report->stats = core->stats;
         measure(core, &report->gauges);
+        control_service_measure(core, &report->gauges);
     }
     return report;
 }

@@ -31,6 +31,6 @@ struct inode *control_get_file(struct core *core, struct inode *control_dir, con
 int64_t control_ttl_ms(const char *name);
 
 /* Returns the figures of which the shell prints the file stat, session or stats. The caller frees them. */
-struct report *control_report(const struct core *core, struct inode *file);
+struct report *control_report(struct core *core, struct inode *file);
 
 #endif

@@ -239,8 +239,8 @@ static struct sweep *sweep_new(struct core *core, struct inode *dir, const char 
 }
 
 /* Deletes what a sequential create whose outcome is not known may have left: every znode in dir of this name and a sequence
- * number that belongs to this session and is held by nobody. Answers of a session arrive in order, so whoever got his answer holds
- * his by now. done gets ZOK or the rc of what failed. */
+ * number that belongs to this session and that no open file holds. Answers of a session arrive in order, so each create that got its
+ * reply holds its znode by now. done gets ZOK or the rc of what failed. */
 static void control_sweep(struct core *core, struct inode *dir, const char *name,
                           void (*done)(void *arg, int rc), void *arg)
 {
@@ -361,7 +361,7 @@ static void create_end(struct creation *c, int rc)
 
 static void on_node_known(void *arg, int rc)
 {
-    create_end(arg, rc == ZNOAUTH ? ZOK : rc); /* it may be made by who may not read it */
+    create_end(arg, rc == ZNOAUTH ? ZOK : rc); /* the new ACL may deny this session a read */
 }
 
 /* The znode of that name exists, and is ours. */
@@ -418,7 +418,7 @@ static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
 }
 
 /* The name may be taken by the remains of an earlier try, or of a descriptor that was closed a moment ago. What this session
- * owns and nobody holds makes way; adopting it instead would hand it to a deletion that is on its way. */
+ * owns and no open file holds makes way; adopting it instead would hand it to a deletion that is on its way. */
 static void on_looked_for(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;

@@ -229,6 +229,32 @@ static void write_end(struct made_write *w, int err)
 
 static void write_set(struct made_write *w);
 
+/* Whether services are accepted now and registered later. That begins before the copy is served, so that a service can start at
+ * any moment of an outage. */
+static bool defers_services(const struct core *core)
+{
+    return core->options->cache_dir && !core->session.is_connected && !core->is_read_only &&
+           core->phase == CORE_SERVING;
+}
+
+/* Accepts the write of a service without a server, and returns true; or returns false. */
+static bool write_later(struct made_write *w)
+{
+    struct core *core = w->r.core;
+    struct inode *made = w->handle->inode;
+    if (!defers_services(core) || !control_state(made)->service || !request_is_open(&w->r) ||
+        (!control_service_is_lost(made) && handle_errno(w->handle))) {
+        return false;
+    }
+    if (w->value->len + control_create_acl_bytes(core) > core_value_limit(core, made->path)) {
+        write_end(w, EFBIG);
+    } else {
+        control_service_set_later(made, w->value);
+        write_end(w, 0);
+    }
+    return true;
+}
+
 static void on_written(void *arg, int rc)
 {
     struct made_write *w = arg;
@@ -243,7 +269,7 @@ static void on_restored(void *arg, int rc)
 {
     if (rc == ZOK) {
         write_set(arg);
-    } else {
+    } else if (!write_later(arg)) {
         write_end(arg, rc == ZNODEEXISTS ? ESTALE : errno_of_inode(rc));
     }
 }
@@ -259,8 +285,12 @@ static void write_set(struct made_write *w)
     struct core *core = w->r.core;
     struct handle *h = w->handle;
     int err = handle_errno(h);
-    if (control_service_is_lost(h->inode)) {
-        control_service_restore(h->inode, on_restored, w);
+    bool is_lost = control_service_is_lost(h->inode);
+    if ((is_lost || core->session.is_cached) && write_later(w)) {
+        return;
+    }
+    if (is_lost) {
+        control_service_restore(h->inode, w->value, on_restored, w);
     } else if (err) {
         write_end(w, err);
     } else if (h->made->session_id != 0 && !core->session.is_connected) {
@@ -419,20 +449,28 @@ static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
     h->value = take_line;
 }
 
+/* Returns the name and a newline, or NULL without memory. */
+static struct value *name_line(const char *name)
+{
+    size_t len = strlen(name);
+    struct value *line = value_alloc(len + 1);
+    if (line) {
+        memcpy(line->bytes, name, len);
+        line->bytes[len] = '\n';
+    }
+    return line;
+}
+
 /* Has h hold the znode that control_create has given, from here on. False without memory: the znode is let go, and h is as it
  * was. */
 static bool control_made_bear(struct handle *h, struct inode *take_node)
 {
     int64_t session_id = control_session(h->inode->parent->kind, take_node);
-    const char *name = inode_name(take_node);
-    size_t len = strlen(name);
-    struct value *line = value_alloc(len + 1);
+    struct value *line = name_line(inode_name(take_node));
     if (!line) {
         control_let_go(h->core, take_node, session_id);
         return false;
     }
-    memcpy(line->bytes, name, len);
-    line->bytes[len] = '\n';
     hold(h, take_node, session_id, line);
     control_service_add(h->core, h->inode);
     return true;
@@ -449,7 +487,10 @@ static const struct handle *first_holder(const struct inode *made)
 struct inode *control_made_node(const struct inode *made)
 {
     const struct handle *h = first_holder(made);
-    return h ? h->node : NULL;
+    if (!h || (made->parent->kind == INODE_CONTROL_SERVICE && !control_service_had_znode(h))) {
+        return NULL;
+    }
+    return h->node;
 }
 
 void control_made_reopen(struct request *r, const struct op *op, struct inode *made)
@@ -467,7 +508,7 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
 
 /* ==== CREATE ============================================================================================================== */
 
-/* A container is a directory, which may be entered by who may read it. */
+/* A container is a directory: each read bit gets its search bit. */
 static struct metadata new_metadata(struct core *core, const struct op *op, struct inode *maker)
 {
     struct metadata m = posix_for_new(core, op, inode_owner(maker));
@@ -564,8 +605,53 @@ static void open_first(struct request *r, const struct op *op, struct inode *mak
     struct fuse_file_info opened = op->file;
     struct handle *h = control_made_new(r->core, maker, op->name, &opened);
     h->inode->metadata.stored = new_metadata(r->core, op, maker);
-    opened.noflush = 0; /* whoever closes it is told whether it was made */
+    opened.noflush = 0; /* close reports whether the znode was created */
     control_deferred_add(h, r);
+    reply_opened(r, h, &opened);
+}
+
+/* ---- a service in an outage -------------------------------------------------------------------------------------------- */
+
+/* Returns what the create is known to fail with, or 0. Another session's ephemeral is awaited. */
+static int check_unregistered(struct core *core, struct inode *maker, const char *name)
+{
+    struct inode *dir = inode_owner(maker);
+    const struct inode *known = inode_find_child(&core->cache.table, dir, name);
+    if (dir->perms_known && !(dir->perms & (unsigned)ZOO_PERM_CREATE)) {
+        return EACCES;
+    }
+    if (known && (control_state(known)->holders > 0 ||
+                  (known->stat_known && !stat_is_ephemeral(&known->stat)))) {
+        return EEXIST;
+    }
+    list_for_each (l, &maker->children) {
+        const struct inode *made = list_entry(l, struct inode, sibling);
+        if (control_service_is_lost(made) && strcmp(inode_name(made), name) == 0) {
+            return EEXIST;
+        }
+    }
+    return 0;
+}
+
+static void open_unregistered(struct request *r, const struct op *op, struct inode *maker)
+{
+    struct core *core = r->core;
+    struct inode *dir = inode_owner(maker);
+    int err = check_unregistered(core, maker, op->name);
+    struct value *line = err ? NULL : name_line(op->name);
+    if (!line) {
+        reply_err(r, err ? err : ENOMEM);
+        return;
+    }
+    struct fuse_file_info opened = op->file;
+    struct handle *h = control_made_new(core, maker, op->name, &opened);
+    h->inode->metadata.stored = new_metadata(core, op, maker);
+    control_need_state(dir)->holders++;
+    hold(h, inode_ref(dir), 0, line);
+    control_service_add_unregistered(core, h->inode, FIRST_WRITE_MS);
+    action_log(core, LOG_INFO, "control",
+               "the service will be registered when a server answers dir=%s name=%s", dir->path,
+               op->name);
     reply_opened(r, h, &opened);
 }
 
@@ -584,7 +670,7 @@ static int check_name(const struct core *core, enum inode_kind kind, const struc
     return !err && control_is_name(core, dir, name) ? EEXIST : err;
 }
 
-/* Whether opening the file tells nobody that he has won. */
+/* Whether the open elects no winner, so that the create can follow it. */
 static bool can_come_later(enum inode_kind kind)
 {
     return control_is_sequential(kind) || kind == INODE_CONTROL_SERVICE;
@@ -593,12 +679,18 @@ static bool can_come_later(enum inode_kind kind)
 void control_make(struct request *r, const struct op *op, struct inode *maker)
 {
     const struct inode *dir = inode_owner(maker);
-    int err = precheck_open_write(r->core);
+    bool is_unregistered = maker->kind == INODE_CONTROL_SERVICE && defers_services(r->core) &&
+                           !(op->file.flags & (O_EXCL | O_DSYNC));
+    int err = is_unregistered ? 0 : precheck_open_write(r->core);
     if (!err) {
         err = check_name(r->core, maker->kind, dir, op->name);
     }
     if (err) {
         reply_err(r, err);
+        return;
+    }
+    if (is_unregistered) {
+        open_unregistered(r, op, maker);
         return;
     }
     bool may_wait =

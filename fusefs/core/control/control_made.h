@@ -10,7 +10,7 @@
  *      D/.zk/sequential/PREFIX           D/PREFIX0000000042
  *      D/.zk/ephemeral-sequential/PREFIX both
  *      D/.zk/container/NAME              container D/NAME, with null data
- *      D/.zk/ttl/SECONDS/NAME            D/NAME, deleted when nobody has changed it for so long
+ *      D/.zk/ttl/SECONDS/NAME            D/NAME, deleted when it has not changed for so long
  *
  * Creating one creates the znode, always a new one: EEXIST if the name is taken. A sequential one and a service may come a
  * moment later, with their first bytes (struct control_deferred). Each write(2) is one setData of its bytes, wherever the
@@ -18,7 +18,7 @@
  * closed, by exit or kill too: a duplicate, a child's copy and what /proc/PID/fd opens again each hold it. If its session is
  * lost before, every read and write is ESTALE, unless it is a service (control_service.h).
  *
- * The znode is announced in this kernel as one that somebody else made: the caller's own system calls have
+ * The znode is announced in this kernel as another client's: the caller's own system calls have
  * raised their events elsewhere.
  *
  * The open file's inode is no znode's and no lookup finds it; its handles point to the
@@ -56,7 +56,7 @@ void control_make(struct request *r, const struct op *op, struct inode *maker);
 /* Opens a file that is held already, by way of /proc/PID/fd, and answers the request. */
 void control_made_reopen(struct request *r, const struct op *op, struct inode *made);
 
-/* Returns the inode of the znode that a made file stands for; NULL if its last descriptor is closed, or it could not be made. The
+/* Returns the inode of the znode that a made file stands for; NULL if its last descriptor is closed, or it has not been made. The
  * file's create is no longer deferred. */
 struct inode *control_made_node(const struct inode *made);
 

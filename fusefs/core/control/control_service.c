@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/assert.h"
+#include "common/htable.h"
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -12,29 +14,38 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/in_doubt.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/notify/poll.h"
+#include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
 enum { RETRY_MS_MIN = 250, RETRY_MS_MAX = 4000 };
 
+enum service_state { SERVICE_REGISTERED, SERVICE_DELETED, SERVICE_LOST, SERVICE_CREATING };
+
 struct service {
     struct list link; /* in core->services */
     struct core *core;
     unsigned refs;      /* one of made, one of the timer, one of an attempt */
     struct inode *made; /* NULL: removed */
-    enum { SERVICE_REGISTERED, SERVICE_LOST, SERVICE_CREATING } state;
+    enum service_state state;
     struct value *value; /* counted; the last bytes; NULL: none */
-    struct list waiters; /* for the attempt in flight, see wait_queue.h */
     bool has_timer;
     int retry_ms;
     int logged_rc; /* the last failure that was logged since the loss */
+
+    /* Of the attempt in flight. */
+    struct list waiters;   /* see wait_queue.h */
+    struct value *sent;    /* counted; the bytes that it stores */
+    struct inode *fetched; /* referenced; on the way to the directory; NULL: none */
 };
 
 static void service_unref(struct service *s)
@@ -53,6 +64,12 @@ static struct handle *any_handle(const struct service *s)
                : NULL;
 }
 
+/* Returns the directory that the service is, or was last, meant for. It may be dead. */
+static struct inode *directory_of(const struct handle *h)
+{
+    return control_service_had_znode(h) ? h->node->parent : h->node;
+}
+
 static void mark_dirty(const struct inode *made)
 {
     list_for_each (l, &open_files_of(made)->handles) {
@@ -60,11 +77,18 @@ static void mark_dirty(const struct inode *made)
     }
 }
 
-static void give_up(struct service *s, const struct inode *node, const char *cause)
+static void set_state(struct service *s, enum service_state state)
 {
-    action_log(s->core, LOG_WARN, "control",
-               "cannot register the service again; restart it path=%s: %s", node->path, cause);
-    control_service_remove(s->made);
+    s->state = state;
+    if (s->made) {
+        mark_dirty(s->made);
+    }
+}
+
+static bool has_ended(const struct core *core, int64_t session_id)
+{
+    bool is_replaced = core->session.id != 0 && session_id != core->session.id;
+    return is_replaced || session_id == core->expired_session_id;
 }
 
 /* ---- an attempt -------------------------------------------------------------------------------------------------------- */
@@ -81,43 +105,64 @@ static void on_retry(void *arg, bool is_due)
     struct service *s = arg;
     s->has_timer = false;
     /* Without a server the next connection starts it. */
-    if (is_due && s->made && s->state == SERVICE_LOST && can_create(s->core)) {
+    if (is_due && any_handle(s) && s->state == SERVICE_LOST && can_create(s->core)) {
         attempt_start(s);
     }
     service_unref(s);
 }
 
-static void retry_later(struct service *s, const struct inode *node, int rc)
+static void start_timer(struct service *s, int delay_ms)
+{
+    s->has_timer = true;
+    s->refs++;
+    zk_request_timer(s->core, delay_ms, on_retry, s);
+}
+
+static void log_failure(struct service *s, const struct handle *h, int rc)
+{
+    char *path = name_join(directory_of(h)->path, inode_name(s->made));
+    action_log(s->core, LOG_WARN, "control",
+               "cannot register the service again yet; retrying path=%s: %s", path,
+               rc == ZNONODE ? "its directory is missing" : strerror(errno_from_zk(rc)));
+    free(path);
+}
+
+static void retry_later(struct service *s, const struct handle *h, int rc)
 {
     bool is_outage = in_doubt_is_unknown(rc) || !can_create(s->core);
     if (!is_outage && rc != s->logged_rc) {
         s->logged_rc = rc;
-        action_log(s->core, LOG_WARN, "control",
-                   "cannot register the service again yet; retrying path=%s: %s", node->path,
-                   strerror(errno_from_zk(rc)));
+        log_failure(s, h, rc);
     }
     if (!s->has_timer) {
-        s->has_timer = true;
-        s->refs++;
-        zk_request_timer(s->core, s->retry_ms, on_retry, s);
+        start_timer(s, s->retry_ms);
         s->retry_ms = 2 * s->retry_ms < RETRY_MS_MAX ? 2 * s->retry_ms : RETRY_MS_MAX;
     }
 }
 
-static void attempt_end(struct service *s, int rc)
+static void check(struct service *s);
+
+static void attempt_end(void *arg, int rc)
 {
-    s->state = rc == ZOK ? SERVICE_REGISTERED : SERVICE_LOST;
+    struct service *s = arg;
     const struct handle *h = any_handle(s);
-    if (rc != ZOK && h) {
-        retry_later(s, h->node, rc);
+    bool is_current = s->sent == s->value; /* a write may have been accepted meanwhile */
+    value_unref(s->sent);
+    s->sent = NULL;
+    set_state(s, rc == ZOK && is_current ? SERVICE_REGISTERED : SERVICE_LOST);
+    if (h && rc == ZOK) {
+        check(s);
+    } else if (h) {
+        retry_later(s, h, rc);
     }
     wait_queue_wake(&s->waiters, rc);
     service_unref(s);
 }
 
-/* Moves the file's handles from the lost znode to the new one. */
+/* Moves the file's handles from the lost znode, or from the directory, to the new one. */
 static void hold_instead(struct service *s, struct inode *node)
 {
+    bool is_again = control_service_had_znode(any_handle(s));
     list_for_each (l, &open_files_of(s->made)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         struct inode *lost = h->node;
@@ -128,13 +173,8 @@ static void hold_instead(struct service *s, struct inode *node)
     }
     mark_dirty(s->made);
     poll_wake(s->core, s->made);
-    action_log(s->core, LOG_INFO, "control", "service registered again path=%s", node->path);
-}
-
-static bool has_ended(const struct core *core, int64_t session_id)
-{
-    bool is_replaced = core->session.id != 0 && session_id != core->session.id;
-    return is_replaced || session_id == core->expired_session_id;
+    action_log(s->core, LOG_INFO, "control", "service registered%s path=%s",
+               is_again ? " again" : "", node->path);
 }
 
 static void on_created(void *arg, int rc, struct inode *take_node)
@@ -152,25 +192,107 @@ static void on_created(void *arg, int rc, struct inode *take_node)
     attempt_end(s, rc);
 }
 
+static void create_in(struct service *s, struct inode *dir)
+{
+    const struct control_spec spec = { .kind = INODE_CONTROL_SERVICE,
+                                       .ttl_ms = -1,
+                                       .dir = dir,
+                                       .name = inode_name(s->made),
+                                       .value = s->value,
+                                       .metadata = s->made->metadata.stored };
+    s->sent = s->value ? value_ref(s->value) : NULL;
+    control_create(s->core, &spec, NULL, on_created, s);
+}
+
+/* Returns the first inode on the path that is not known to be a directory, or else the last one. */
+static struct inode *walk(struct core *core, const char *path)
+{
+    struct inode *inode = core->cache.table.root;
+    for (const char *at = path + 1; *at && inode->kind == INODE_DIR;) {
+        size_t len = strcspn(at, "/");
+        char *name = xstrndup(at, len);
+        inode = inode_get_child(&core->cache.table, inode, name, INODE_UNKNOWN);
+        free(name);
+        at += len + (at[len] == '/');
+    }
+    return inode;
+}
+
+static void on_fetched(void *arg, int rc);
+
+/* Reads the directories on the path that the cache lacks, one by one, and creates the znode in the last. */
+static void find_directory(struct service *s, const char *path, const char *fetched_path)
+{
+    struct core *core = s->core;
+    struct inode *inode = inode_ref(walk(core, path));
+    bool was_fetched = fetched_path && strcmp(inode->path, fetched_path) == 0;
+    if (inode->kind == INODE_DIR) {
+        create_in(s, inode);
+    } else if (!was_fetched && inode_is_znode(inode)) {
+        s->fetched = inode_ref(inode);
+        fetch_node(core, inode, on_fetched, s);
+    } else if (inode->kind == INODE_FILE && inode->stat_known && !stat_is_ephemeral(&inode->stat) &&
+               strcmp(inode->path, path) == 0) {
+        /* It has data and no children yet. Its first child would replace the inode, and so end the child's too. */
+        cache_turn_into_dir(&core->cache, inode);
+        s->fetched = inode_ref(core_find_path(core, path));
+        fetch_node(core, s->fetched, on_fetched, s);
+    } else {
+        attempt_end(s, ZNONODE);
+    }
+    core_unref(core, inode);
+}
+
+static void on_fetched(void *arg, int rc)
+{
+    struct service *s = arg;
+    struct core *core = s->core;
+    struct inode *fetched = s->fetched;
+    const struct handle *h = any_handle(s);
+    s->fetched = NULL;
+    if (rc != ZOK || !h) {
+        attempt_end(s, rc != ZOK ? rc : ZNONODE);
+    } else {
+        find_directory(s, directory_of(h)->path, fetched->path);
+    }
+    core_unref(core, fetched);
+}
+
+/* Returns why the znode must not be recreated, or NULL. */
+static const char *find_obstacle(const struct service *s, const struct handle *h)
+{
+    size_t bytes = (s->value ? s->value->len : 0) + control_create_acl_bytes(s->core);
+    if (!control_service_had_znode(h)) {
+        return NULL;
+    }
+    if (h->node->stat.aversion != 0) {
+        return "its ACL was changed";
+    }
+    return bytes > core_value_limit(s->core, h->node->path) ? "its value is too large" : NULL;
+}
+
 static void on_directory_checked(void *arg, const struct zkc_result *result)
 {
     struct service *s = arg;
     const struct handle *h = any_handle(s);
-    if (!h) {
+    if (!h || (result->rc != ZOK && result->rc != ZNOAUTH)) {
+        attempt_end(s, h ? result->rc : ZNONODE);
+        return;
+    }
+    const char *obstacle = find_obstacle(s, h);
+    if (control_service_had_znode(h) && !handle_is_lost(h) && s->value) {
+        /* The session has outlasted the outage, and only the bytes are new. */
+        s->sent = value_ref(s->value);
+        commit_announced(s->core, h->node, s->value->bytes, (int)s->value->len, NULL, attempt_end,
+                         s);
+    } else if (obstacle) {
+        action_log(s->core, LOG_WARN, "control",
+                   "cannot register the service again; restart it path=%s: %s", h->node->path,
+                   obstacle);
+        control_service_remove(s->made);
         attempt_end(s, ZNONODE);
-    } else if (s->made->dead || result->rc == ZNONODE) {
-        give_up(s, h->node, "its directory was deleted");
-        attempt_end(s, ZNONODE);
-    } else if (result->rc != ZOK && result->rc != ZNOAUTH) {
-        attempt_end(s, result->rc);
     } else {
-        const struct control_spec spec = { .kind = INODE_CONTROL_SERVICE,
-                                           .ttl_ms = -1,
-                                           .dir = inode_owner(s->made),
-                                           .name = inode_name(s->made),
-                                           .value = s->value,
-                                           .metadata = s->made->metadata.stored };
-        control_create(s->core, &spec, NULL, on_created, s);
+        find_directory(s, directory_of(h)->path, NULL);
     }
 }
 
@@ -178,68 +300,64 @@ static void on_directory_checked(void *arg, const struct zkc_result *result)
  * directory is still the same. */
 static void attempt_start(struct service *s)
 {
+    zk_assert(s->state == SERVICE_LOST);
     s->state = SERVICE_CREATING;
     s->refs++;
-    zk_request_exists(s->core, inode_owner(s->made)->path, 0, on_directory_checked, s);
+    zk_request_exists(s->core, directory_of(any_handle(s))->path, 0, on_directory_checked, s);
 }
 
 /* ---- the loss ---------------------------------------------------------------------------------------------------------- */
 
-/* Returns why the znode must not be recreated, or NULL. */
-static const char *find_obstacle(const struct service *s, const struct inode *node)
+static void note_loss(struct service *s)
 {
-    size_t bytes = (s->value ? s->value->len : 0) + control_create_acl_bytes(s->core);
-    if (node->stat.aversion != 0) {
-        return "its ACL was changed";
-    }
-    return bytes > core_value_limit(s->core, node->path) ? "its value is too large" : NULL;
-}
-
-static void note_loss(struct service *s, const struct inode *node)
-{
-    s->state = SERVICE_LOST;
+    set_state(s, SERVICE_LOST);
     s->retry_ms = RETRY_MS_MIN;
     s->logged_rc = ZOK;
-    mark_dirty(s->made);
-    control_service_set_value(s->made, node->value); /* it may have been written by its path */
-    const char *obstacle = find_obstacle(s, node);
-    if (obstacle) {
-        give_up(s, node, obstacle);
-    }
 }
 
-static void check_session(struct service *s)
+/* Brings the state up to date with the session and the cache, and starts an attempt that is due. */
+static void check(struct service *s)
 {
     const struct handle *h = any_handle(s);
-    s->refs++;
-    if (h && s->state == SERVICE_REGISTERED && has_ended(s->core, h->made->session_id)) {
-        note_loss(s, h->node);
+    if (!h) {
+        return;
     }
-    if (any_handle(s) && s->state == SERVICE_LOST && can_create(s->core)) {
+    struct inode *dir = directory_of(h);
+    bool is_expired = has_ended(s->core, h->made->session_id);
+    (void)control_need_state(dir); /* so that its end sets has_dead_made */
+    if (s->state == SERVICE_REGISTERED && (h->node->dead || is_expired)) {
+        control_service_set_value(s->made, h->node->value); /* it may have been written by path */
+        if (h->node->dead) {
+            s->state = SERVICE_DELETED;
+        } else {
+            note_loss(s);
+        }
+    }
+    if (s->state == SERVICE_DELETED && dir->dead) {
+        note_loss(s);
+    }
+    bool awaits_first_write = s->has_timer && !s->value && !control_service_had_znode(h);
+    if (s->state == SERVICE_LOST && can_create(s->core) && !awaits_first_write) {
         attempt_start(s);
     }
-    service_unref(s);
 }
 
-void control_service_on_session(struct core *core)
+void control_service_check_all(struct core *core)
 {
-    list_for_each_safe (l, next, &core->services) {
-        struct service *s = list_entry(l, struct service, link);
-        const struct handle *h = any_handle(s);
-        if (h && s->state == SERVICE_REGISTERED && h->node->dead) {
-            control_service_remove(s->made); /* deleted while its session was alive */
-        } else {
-            check_session(s);
-        }
+    core->cache.table.has_dead_made = false;
+    list_for_each (l, &core->services) {
+        check(list_entry(l, struct service, link));
     }
 }
 
 /* ---- the file ---------------------------------------------------------------------------------------------------------- */
 
-static struct service *service_new(struct core *core, struct inode *made)
+static struct service *service_new(struct core *core, struct inode *made, enum service_state state)
 {
     struct service *s = xmalloc(sizeof(*s));
-    *s = (struct service){ .core = core, .refs = 1, .made = made, .retry_ms = RETRY_MS_MIN };
+    *s = (struct service){
+        .core = core, .refs = 1, .made = made, .state = state, .retry_ms = RETRY_MS_MIN
+    };
     list_init(&s->waiters);
     list_push_back(&core->services, &s->link);
     control_need_state(made)->service = s;
@@ -250,26 +368,36 @@ static struct service *service_new(struct core *core, struct inode *made)
 void control_service_add(struct core *core, struct inode *made)
 {
     if (made->parent->kind == INODE_CONTROL_SERVICE && core->phase != CORE_CLOSED) {
-        check_session(service_new(core, made)); /* it may have ended since the create */
+        check(service_new(core, made, SERVICE_REGISTERED)); /* it may have ended since the create */
     }
+}
+
+void control_service_add_unregistered(struct core *core, struct inode *made, int first_write_ms)
+{
+    start_timer(service_new(core, made, SERVICE_LOST), first_write_ms);
+}
+
+bool control_service_had_znode(const struct handle *h)
+{
+    return h->made->session_id != 0;
 }
 
 enum service_stage control_service_save(const struct inode *made, struct value **value)
 {
+    static const enum service_stage stages[] = { [SERVICE_REGISTERED] = SERVICE_STAGE_REGISTERED,
+                                                 [SERVICE_DELETED] = SERVICE_STAGE_REGISTERED,
+                                                 [SERVICE_LOST] = SERVICE_STAGE_LOST,
+                                                 [SERVICE_CREATING] = SERVICE_STAGE_LOST };
     const struct service *s = control_state(made)->service;
     *value = s ? s->value : NULL;
-    if (!s) {
-        return SERVICE_STAGE_NONE;
-    }
-    return s->state == SERVICE_REGISTERED ? SERVICE_STAGE_REGISTERED : SERVICE_STAGE_LOST;
+    return s ? stages[s->state] : SERVICE_STAGE_NONE;
 }
 
 void control_service_resume(struct core *core, struct inode *made, enum service_stage stage,
                             struct value *value)
 {
     if (stage != SERVICE_STAGE_NONE && !control_state(made)->service) {
-        service_new(core, made)->state =
-            stage == SERVICE_STAGE_LOST ? SERVICE_LOST : SERVICE_REGISTERED;
+        service_new(core, made, stage == SERVICE_STAGE_LOST ? SERVICE_LOST : SERVICE_REGISTERED);
         control_service_set_value(made, value);
     }
 }
@@ -304,17 +432,55 @@ void control_service_set_value(struct inode *made, struct value *value)
     }
 }
 
-bool control_service_is_lost(const struct inode *made)
-{
-    return control_state(made)->service &&
-           control_state(made)->service->state != SERVICE_REGISTERED;
-}
-
-void control_service_restore(struct inode *made, done_fn done, void *arg)
+void control_service_set_later(struct inode *made, struct value *value)
 {
     struct service *s = control_state(made)->service;
+    control_service_set_value(made, value);
+    if (s->state == SERVICE_REGISTERED) {
+        note_loss(s);
+    }
+}
+
+bool control_service_is_lost(const struct inode *made)
+{
+    const struct service *s = control_state(made)->service;
+    return s && (s->state == SERVICE_LOST || s->state == SERVICE_CREATING);
+}
+
+void control_service_restore(struct inode *made, struct value *first, done_fn done, void *arg)
+{
+    struct service *s = control_state(made)->service;
+    if (!s->value && !control_service_had_znode(any_handle(s))) {
+        control_service_set_value(made, first);
+    }
     wait_queue_add(&s->waiters, done, arg);
     if (s->state == SERVICE_LOST) {
         attempt_start(s);
+    }
+}
+
+/* ---- metrics ----------------------------------------------------------------------------------------------------------- */
+
+static void count_service(struct hlink *link, void *arg)
+{
+    struct gauges *g = arg;
+    const struct handle *h = list_entry(link, struct handle, by_fh);
+    const struct inode *made = h->inode;
+    if (made->kind != INODE_CONTROL_MADE || made->parent->kind != INODE_CONTROL_SERVICE ||
+        open_files_of(made)->handles.next != &h->link || h->writer.sticky_error) {
+        return;
+    }
+    /* Offline, the mount has to assume that its session has expired. */
+    bool is_registered = control_service_had_znode(h) && !handle_is_lost(h) &&
+                         !control_service_is_lost(made) && !h->core->session.is_offline;
+    g->services++;
+    g->unregistered_services += !is_registered;
+}
+
+void control_service_measure(struct core *core, struct gauges *g)
+{
+    struct htable_walk walk;
+    htable_walk_begin(&core->files, &walk);
+    while (htable_walk_step(&core->files, &walk, count_service, g)) {
     }
 }

@@ -47,6 +47,7 @@ static void lose(struct lock *l)
                    "lost queue=%s pid=%d: its lock znode is gone; I/O on the descriptor fails with "
                    "EIO until the file is reopened",
                    l->queue, (int)l->pid);
+        l->core->stats.locks_lost++;
         handle_set_lock_state(l->handle, HANDLE_LOCK_LOST);
         notify_on_change(l->core, CHANGE_ATTR, l->handle->inode);
     }

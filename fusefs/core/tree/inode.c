@@ -240,6 +240,9 @@ static void kill_one(struct inode_table *t, struct inode *inode)
     t->data_bytes -= (uint64_t)inode->stat.dataLength;
     take_from_path_table(t, inode);
     inode->dead = true;
+    if (inode->made) {
+        t->has_dead_made = true;
+    }
     list_remove(&inode->lru); /* its last bytes cannot be read again, so they are not evicted */
     dirty_note(&inode->dirty);
     if (!inode_is_open(inode)) {

@@ -237,6 +237,7 @@ struct inode_table {
     uint64_t seed;
     uint64_t root_hash; /* st_ino_walk of what the mount shows as its root */
     size_t count;
+    bool has_dead_made; /* an inode with a part in control_create.h has died; control/ resets it */
     struct watch_totals watches;
     struct inode *scans[SCAN_COUNT]; /* the next inode of each; NULL: it is not running */
     struct inode *root;     /* always there, a directory */

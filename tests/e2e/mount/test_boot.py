@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a host needs at boot: mount(8), services in an outage, and a visible state."""
-from harness.bench import BIN, REPO
+import fcntl
+
+from harness.bench import BIN, REPO, ZKFS
+from harness.timeouts import expire
 from harness.waiting import wait_for
 
 
@@ -25,3 +28,33 @@ def test_mount_command_without_a_server(bench):
     assert done.stdout.splitlines() == ["0 1", "0 0", "1 0", "1 0", "0 1", "1 0", "1 0"], done.stderr
     assert "ignoring an unknown option because of -s: bogus" in done.stderr
     wait_for("the daemons end", lambda: not bench.pids_of("zkfs"))
+
+
+def test_metrics_show_an_outage_and_its_losses(bench, server, tap, new_mount):
+    bench.expect_log(r" WARN +lock lost queue=")
+    mount = new_mount(hosts=tap.hosts)
+    with open(mount / ".zk/lock") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        stats = mount.stats()
+        assert (stats["zkfs_connected"], stats['zkfs_connection_state{state="connected"}']) == (1, 1)
+        assert stats["zkfs_locks_lost_total"] == 0
+        expire(server, tap, mount)
+        wait_for("the silence is measured", lambda: mount.stats()["zkfs_last_contact_age_seconds"] >= 1)
+        stats = mount.stats()
+        assert (stats["zkfs_connected"], stats['zkfs_connection_state{state="connected"}']) == (0, 0)
+        assert sum(value for name, value in stats.items() if name.startswith("zkfs_connection_state")) == 1
+        tap.mend()
+        wait_for("the lock is lost", lambda: mount.stats()["zkfs_locks_lost_total"] == 1)
+        assert mount.stats()["zkfs_sessions_expired_total"] == 1
+        wait_for("there is contact", lambda: mount.stats()["zkfs_last_contact_age_seconds"] == 0)
+
+
+def test_daemon_logs_its_read_mode_and_what_is_off(bench):
+    point, log = bench.path("mnt"), bench.path("daemon-output")
+    point.mkdir()
+    story = f"""{ZKFS} 127.0.0.1:1 {point} -o mount_timeout=0,direct_io,log_file={log}
+        until grep -q 'read mode' {log}; do sleep 0.05; done; umount {point}"""
+    done = bench.run(["unshare", "--mount", "--pid", "--fork", "--mount-proc", "sh", "-ec", story])
+    assert "read mode" not in done.stderr
+    assert "read mode: direct I/O without shared mappings" in log.read_text()
+    assert "replacers= is off" in log.read_text()

@@ -385,17 +385,42 @@ def test_service_leaves_a_successor_alone_and_returns_after_it(bench, server, ta
     assert registered(zk, "/s", mount, before) == b"mine"
 
 
-def test_service_whose_directory_is_gone(bench, server, tap, new_mount, zk, held):
-    bench.expect_log("cannot register the service again; restart it path=/d/s: its directory was deleted")
+def test_service_returns_with_its_directory_in_a_new_session(bench, server, tap, new_mount, zk, held):
+    bench.expect_log("cannot register the service again yet; retrying path=/d/s: its directory is missing")
     zk.create("/d", None)
     mount = new_mount(hosts=tap.hosts)
     fd = register(held, mount / "d/.zk/service/s", b"v")
-    expire(server, tap, mount)
+    before = expire(server, tap, mount)
     gone(zk, "/d/s")
     zk.delete("/d")
     tap.mend()
-    wait_for("it is logged", lambda: "its directory was deleted" in mount.process.log())
-    fails_with(errno.ESTALE, os.write, fd, b"v")
+    wait_for("it is logged", lambda: "its directory is missing" in mount.process.log())
+    fails_with(errno.ESTALE, os.write, fd, b"refused")
+    assert mount.stats()["zkfs_services_unregistered"] == 1
+    zk.create("/d", None)
+    assert registered(zk, "/d/s", mount, before) == b"v"
+
+
+@pytest.mark.parametrize("data", [None, b"data"], ids=["directory", "file"])
+def test_service_returns_with_its_directory_in_the_same_session(bench, mount, zk, held, data):
+    """The znode alone stays deleted. A parent with data is shown as a file until it has a child."""
+    bench.expect_log("cannot register the service again yet; retrying path=/a/d/s: its directory is missing")
+    zk.create("/a/d", None, makepath=True)
+    mount.sync()
+    fd = register(held, mount / "a/d/.zk/service/s", b"0")
+    for value in (b"0", b"1"):
+        os.write(fd, value)
+        zk.delete("/a/d/s")
+        wait_for("it is counted", lambda: mount.stats()["zkfs_services_unregistered"] == 1)
+        mount.sync()
+        assert not zk.exists("/a/d/s")
+        zk.delete("/a", recursive=True)
+        zk.create("/a/d", data, makepath=True)
+        wait_for("it is registered", lambda: mount.stats()["zkfs_services_unregistered"] == 0)
+        mount.sync()
+        assert zk.get("/a/d/s")[0] == mount.read("a/d/s") == value
+    held.close(fd)
+    gone(zk, "/a/d/s")
 
 
 @long_sessions
