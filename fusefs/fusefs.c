@@ -175,13 +175,14 @@ static int start_helper(struct fusefs *fs)
 static int new_disk_cache(struct fusefs *fs)
 {
     const struct fusefs_options *o = &fs->options;
-    return ensemble_new_cache(fs,
-                              &(struct disk_cache_options){ .dir = o->cache_dir,
-                                                            .paths = o->cache_paths,
-                                                            .max_bytes = o->cache_max,
-                                                            .recheck_time_ms = o->recheck_time_ms,
-                                                            .hosts = o->hosts,
-                                                            .security = &o->security });
+    return ensemble_new_cache(
+        fs, &(struct disk_cache_options){ .dir = o->cache_dir,
+                                          .paths = o->cache_paths,
+                                          .max_bytes = o->cache_max,
+                                          .recheck_time_ms = o->recheck_time_ms,
+                                          .is_successor = fs->takeover.is_inherited,
+                                          .hosts = o->hosts,
+                                          .security = &o->security });
 }
 
 int fusefs_start_helper(struct event_helper **out)

@@ -56,17 +56,19 @@ struct meta {
     char *hosts; /* owned */
     char *paths; /* owned */
     uint8_t salt[OWNER_SALT_BYTES];
-    uint8_t identity[OWNER_HASH_BYTES];
+    uint8_t identity[OWNER_HASH_BYTES]; /* OWNER_BY_CREDENTIALS */
+    uint8_t names[OWNER_HASH_BYTES];    /* OWNER_BY_NAMES; zeros if the file lacks it */
 };
 
 struct cache_db {
     struct cache_db_setup setup;
-    int dir_fd;   /* holds the lock */
+    int dir_fd;
     char *file;   /* owned */
     sqlite3 *sql; /* NULL: there is no copy */
     sqlite3_stmt *prepared[STATEMENT_COUNT];
     struct meta meta;
-    char *fault; /* owned; why the current call has failed */
+    bool is_claimed; /* meta has the hosts, paths and identity of the setup */
+    char *fault;     /* owned; why the current call has failed */
 };
 
 /* ---- SQLite ------------------------------------------------------------------------------------------------------------ */
@@ -164,6 +166,7 @@ static void close_sql(struct cache_db *db)
     free(db->meta.hosts);
     free(db->meta.paths);
     db->meta = (struct meta){ 0 };
+    db->is_claimed = false;
 }
 
 /* Returns a statement with the key of the path bound. The caller resets it. */
@@ -231,6 +234,7 @@ static bool decode_meta(struct slice body, struct meta *out)
     struct slice paths = wire_slice(&w);
     struct slice salt = wire_slice(&w);
     struct slice identity = wire_slice(&w);
+    struct slice names = wire_left(&w) > 0 ? wire_slice(&w) : SLICE_EMPTY;
     if (!wire_ok(&w) || hosts.len <= 0 || paths.len <= 0 || salt.len != OWNER_SALT_BYTES ||
         identity.len != OWNER_HASH_BYTES) {
         return false;
@@ -239,6 +243,9 @@ static bool decode_meta(struct slice body, struct meta *out)
     out->paths = xstrndup((const char *)paths.data, slice_size(paths));
     memcpy(out->salt, salt.data, OWNER_SALT_BYTES);
     memcpy(out->identity, identity.data, OWNER_HASH_BYTES);
+    if (names.len == OWNER_HASH_BYTES) {
+        memcpy(out->names, names.data, OWNER_HASH_BYTES);
+    }
     return true;
 }
 
@@ -252,14 +259,20 @@ static bool load_meta(struct cache_db *db)
     return is_intact || fail(db, "damaged: the header has a wrong checksum");
 }
 
+static bool has_proof(const struct cache_db *db, enum owner_proof proof, const uint8_t *stored)
+{
+    uint8_t hash[OWNER_HASH_BYTES];
+    owner_hash_identity(db->setup.security, proof, db->meta.salt, hash);
+    return memcmp(hash, stored, sizeof(hash)) == 0;
+}
+
 static bool check_owner(struct cache_db *db)
 {
-    uint8_t identity[OWNER_HASH_BYTES];
     if (!owner_is_same_ensemble(db->meta.hosts, db->setup.hosts)) {
         return fail(db, "belongs to another ensemble or chroot, %s", db->meta.hosts);
     }
-    owner_hash_identity(db->setup.security, db->meta.salt, identity);
-    return memcmp(identity, db->meta.identity, sizeof(identity)) == 0 ||
+    return has_proof(db, OWNER_BY_NAMES, db->meta.names) ||
+           has_proof(db, OWNER_BY_CREDENTIALS, db->meta.identity) ||
            fail(db, "belongs to another identity");
 }
 
@@ -337,20 +350,37 @@ int cache_db_check_dir(const char *dir, char **error)
     return 0;
 }
 
+int cache_db_lock_dir(const char *dir, char **error)
+{
+    int fd = open_dir(dir, error);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        int err = errno;
+        close(fd);
+        *error = xasprintf("cache_dir=%s: %s", dir,
+                           err == EWOULDBLOCK ? "in use by another mount; give each its own"
+                                              : strerror(err));
+        return -err;
+    }
+    return fd;
+}
+
+bool cache_db_is_in_use(const char *dir)
+{
+    char *error = NULL;
+    int fd = cache_db_lock_dir(dir, &error);
+    if (fd >= 0) {
+        close(fd);
+    }
+    free(error);
+    return fd == -EWOULDBLOCK;
+}
+
 int cache_db_open(const struct cache_db_setup *setup, struct cache_db **out, char **error)
 {
     *error = NULL;
     int fd = open_dir(setup->dir, error);
     if (fd < 0) {
         return fd;
-    }
-    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        int err = errno;
-        close(fd);
-        *error = xasprintf("cache_dir=%s: %s", setup->dir,
-                           err == EWOULDBLOCK ? "in use by another mount; give each its own"
-                                              : strerror(err));
-        return -err;
     }
     struct cache_db *db = xmalloc(sizeof(*db));
     *db = (struct cache_db){ .setup = *setup,
@@ -386,10 +416,15 @@ static bool remove_file(struct cache_db *db, const char *name)
     return unlinkat(db->dir_fd, name, 0) == 0 || errno == ENOENT || fail(db, "%s", strerror(errno));
 }
 
+static bool remove_files(struct cache_db *db)
+{
+    return remove_file(db, FILE_NAME) && remove_file(db, FILE_NAME "-journal");
+}
+
 /* Replaces an unusable file, and begins a transaction. SQLite gives its journal the mode of the file. */
 static bool create(struct cache_db *db)
 {
-    if (!remove_file(db, FILE_NAME) || !remove_file(db, FILE_NAME "-journal")) {
+    if (!remove_files(db)) {
         return false;
     }
     int fd = openat(db->dir_fd, FILE_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -404,16 +439,19 @@ static bool create(struct cache_db *db)
     return is_created;
 }
 
-static bool clear(struct cache_db *db)
+/* Makes the header that of this mount. */
+static void claim(struct cache_db *db)
 {
     struct meta *meta = &db->meta;
     free(meta->hosts);
     free(meta->paths);
-    *meta = (struct meta){ .hosts = xstrdup(db->setup.hosts), .paths = xstrdup(db->setup.paths) };
+    meta->hosts = xstrdup(db->setup.hosts);
+    meta->paths = xstrdup(db->setup.paths);
     bool has_salt = getrandom(meta->salt, sizeof(meta->salt), 0) == sizeof(meta->salt);
     zk_assert(has_salt);
-    owner_hash_identity(db->setup.security, meta->salt, meta->identity);
-    return run(db, "DELETE FROM znode");
+    owner_hash_identity(db->setup.security, OWNER_BY_CREDENTIALS, meta->salt, meta->identity);
+    owner_hash_identity(db->setup.security, OWNER_BY_NAMES, meta->salt, meta->names);
+    db->is_claimed = true;
 }
 
 static bool execute(struct cache_db *db, sqlite3_stmt *s)
@@ -436,16 +474,18 @@ static struct slice slice_of_buf(const struct buf *b)
     return (struct slice){ buf_head(b), (int32_t)buf_readable(b) };
 }
 
-static bool apply(struct cache_db *db, const struct mirror_change *change)
+static bool apply(struct cache_db *db, const struct mirror_change *change, bool may_add)
 {
     struct slice body = slice_of_buf(&change->record);
     if (!execute(db, with_key(db, DELETE_RECORD, change->path))) {
         return false;
     }
-    db->meta.znodes += (body.len > 0) - sqlite3_changes(db->sql);
-    if (body.len == 0) {
+    int deleted = sqlite3_changes(db->sql);
+    db->meta.znodes -= deleted;
+    if (body.len == 0 || (deleted == 0 && !may_add)) {
         return true;
     }
+    db->meta.znodes++;
     char *parent = scope_parent(change->path);
     int64_t sum = checksum(parent, name_base(change->path), body);
     free(parent);
@@ -463,6 +503,7 @@ static bool store_meta(struct cache_db *db)
     put_slice(&bytes, slice_of_str(meta->paths));
     put_slice(&bytes, (struct slice){ meta->salt, OWNER_SALT_BYTES });
     put_slice(&bytes, (struct slice){ meta->identity, OWNER_HASH_BYTES });
+    put_slice(&bytes, (struct slice){ meta->names, OWNER_HASH_BYTES });
     struct slice body = slice_of_buf(&bytes);
     sqlite3_stmt *s = NULL;
     bool is_stored = run(db, "DELETE FROM meta") &&
@@ -473,21 +514,101 @@ static bool store_meta(struct cache_db *db)
     return is_stored;
 }
 
-int cache_db_commit(struct cache_db *db, const struct list *changes, bool is_whole,
-                    int64_t synced_ms, char **error)
+/* Ends the transaction that the caller has begun. */
+static bool apply_all(struct cache_db *db, const struct list *changes, bool may_add)
 {
-    zk_assert(db->sql || is_whole);
-    bool is_done = (db->sql ? run(db, "BEGIN IMMEDIATE") : create(db)) && (!is_whole || clear(db));
     list_for_each (l, changes) {
-        is_done = is_done && apply(db, list_entry(l, struct mirror_change, link));
+        if (!apply(db, list_entry(l, struct mirror_change, link), may_add)) {
+            return false;
+        }
+    }
+    return store_meta(db) && run(db, "COMMIT");
+}
+
+int cache_db_commit(struct cache_db *db, const struct list *changes, int64_t synced_ms,
+                    char **error)
+{
+    bool is_begun = db->sql ? run(db, "BEGIN IMMEDIATE") : create(db);
+    if (!db->is_claimed) {
+        claim(db);
     }
     db->meta.synced_ms = synced_ms;
-    is_done = is_done && store_meta(db) && run(db, "COMMIT");
+    bool is_done = is_begun && apply_all(db, changes, true);
+    *error = take_fault(db);
+    return is_done ? 0 : -EIO;
+}
+
+/* On a full disk the journal has no room, but the rows can still be changed in place. A crash meanwhile may damage the copy, which
+ * the next start detects. */
+int cache_db_withdraw(struct cache_db *db, const struct list *changes, char **error)
+{
+    zk_assert(db->sql);
+    int64_t znodes = db->meta.znodes;
+    bool is_done = run(db, "BEGIN IMMEDIATE") && apply_all(db, changes, false);
+    if (!is_done) {
+        free(take_fault(db));
+        db->meta.znodes = znodes;
+        is_done = (sqlite3_get_autocommit(db->sql) || run(db, "ROLLBACK")) &&
+                  run(db, "PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE") &&
+                  apply_all(db, changes, false) && run(db, "PRAGMA journal_mode = DELETE");
+    }
+    *error = take_fault(db);
+    return is_done ? 0 : -EIO;
+}
+
+int cache_db_discard(struct cache_db *db, char **error)
+{
+    close_sql(db);
+    bool is_done = remove_files(db) && (fsync(db->dir_fd) == 0 || fail(db, "%s", strerror(errno)));
     *error = take_fault(db);
     return is_done ? 0 : -EIO;
 }
 
 /* ---- reading ----------------------------------------------------------------------------------------------------------- */
+
+/* A parent's path is a prefix of its children's, so this order puts it first. */
+int cache_db_each(struct cache_db *db,
+                  void (*fn)(void *arg, const char *path, const struct record *r,
+                             struct slice bytes),
+                  void *arg, char **error)
+{
+    sqlite3_stmt *s = NULL;
+    struct record r = { 0 };
+    if (db->sql &&
+        prepare(db, "SELECT parent, name, body, checksum FROM znode ORDER BY parent", &s)) {
+        while (next_row(db, s) && decode_row(db, s, &r)) {
+            const char *parent = text_of(s, 0);
+            char *path = parent[0] ? name_join(parent, text_of(s, 1)) : xstrdup("/");
+            fn(arg, path, &r, blob_of(s, 2));
+            free(path);
+            acl_free(&r.acl);
+        }
+    }
+    sqlite3_finalize(s);
+    *error = take_fault(db);
+    return *error ? -EIO : 0;
+}
+
+/* The copy may have been made with other cache_paths. What the present ones omit is not kept up to date. */
+static enum scope scope_in(const struct cache_db *db, const char *path)
+{
+    enum scope stored = scope_of(db->meta.paths, path);
+    enum scope wanted = scope_of(db->setup.paths, path);
+    return stored < wanted ? stored : wanted;
+}
+
+/* Whether the directory had children, none of which is in the copy. */
+static bool has_only_ephemerals(struct cache_db *db, const char *path, const struct record *r)
+{
+    sqlite3_stmt *s = db->prepared[SELECT_NAMES];
+    if (r->stat.numChildren == 0) {
+        return false;
+    }
+    xalloc_check(sqlite3_bind_text(s, 1, path, -1, SQLITE_TRANSIENT) == SQLITE_OK);
+    bool has_row = next_row(db, s);
+    sqlite3_reset(s);
+    return !has_row;
+}
 
 /* False if there is none, or after a failure. Otherwise the caller calls release_record. */
 static bool find_record(struct cache_db *db, const char *path, struct record *out)
@@ -507,13 +628,14 @@ static void release_record(struct cache_db *db, struct record *r)
 }
 
 /* Whether a path without a record is known not to exist. Below a directory that may not be listed, it is not. */
-static bool is_absent(struct cache_db *db, const char *path)
+static bool is_absent(struct cache_db *db, const char *path, enum cache_db_ephemerals ephemerals)
 {
     struct record r = { 0 };
     char *parent = scope_parent(path);
-    bool is_known = scope_of(db->meta.paths, parent) != SCOPE_INSIDE || !parent[0];
+    bool is_known = scope_in(db, parent) != SCOPE_INSIDE || !parent[0];
     if (!is_known && find_record(db, parent, &r)) {
-        is_known = r.parts & RECORD_DATA;
+        is_known = (r.parts & RECORD_DATA) && (ephemerals == CACHE_DB_EPHEMERALS_ABSENT ||
+                                               !has_only_ephemerals(db, parent, &r));
         release_record(db, &r);
     }
     free(parent);
@@ -544,7 +666,8 @@ static int read_names(struct cache_db *db, const char *path, struct String_vecto
 }
 
 static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, const char *path,
-                              const struct record *r, zkc_done_fn done, void *arg)
+                              const struct record *r, enum cache_db_ephemerals ephemerals,
+                              zkc_done_fn done, void *arg)
 {
     static const unsigned needed[] = { [MIRROR_CHILDREN] = RECORD_DATA,
                                        [MIRROR_EXISTS] = RECORD_STAT,
@@ -560,7 +683,9 @@ static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, c
     } else if (kind == MIRROR_GET_ACL) {
         result.acl = &r->acl;
     } else if (kind == MIRROR_CHILDREN) {
-        bool is_listed = scope_of(db->meta.paths, path) == SCOPE_INSIDE;
+        bool is_listed =
+            scope_in(db, path) == SCOPE_INSIDE &&
+            (ephemerals == CACHE_DB_EPHEMERALS_ABSENT || !has_only_ephemerals(db, path, r));
         result.rc = is_listed ? read_names(db, path, &names) : ZKC_OFFLINE;
         result.names = &names;
     }
@@ -574,16 +699,16 @@ static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, c
 }
 
 int cache_db_read(struct cache_db *db, enum mirror_read_kind kind, const char *path,
-                  zkc_done_fn done, void *arg, char **error)
+                  enum cache_db_ephemerals ephemerals, zkc_done_fn done, void *arg, char **error)
 {
     struct record r = { 0 };
-    if (!db->sql || scope_of(db->meta.paths, path) == SCOPE_OUTSIDE) {
+    if (!db->sql || scope_in(db, path) == SCOPE_OUTSIDE) {
         done(arg, &(struct zkc_result){ .rc = ZKC_OFFLINE });
     } else if (find_record(db, path, &r)) {
-        reply_with_record(db, kind, path, &r, done, arg);
+        reply_with_record(db, kind, path, &r, ephemerals, done, arg);
         release_record(db, &r);
     } else {
-        int rc = is_absent(db, path) ? ZNONODE : ZKC_OFFLINE;
+        int rc = is_absent(db, path, ephemerals) ? ZNONODE : ZKC_OFFLINE;
         if (!db->fault) {
             done(arg, &(struct zkc_result){ .rc = rc });
         }

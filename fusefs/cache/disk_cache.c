@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/clock.h"
 #include "common/list.h"
@@ -25,9 +26,8 @@ enum {
     PASS_PAUSE_MS = 1000, /* between passes, so that a busy tree costs one commit a second */
     HEARTBEAT_MS = 60000, /* between passes without a change, if recheck_time is 0 */
     RECHECK_ZNODES = 1000,
-    OPEN_PAUSE_MS = 200,
-    LOCK_GRACE_MS =
-        5000, /* before a warning: the daemon that this one replaces may hold the lock */
+    OPEN_PAUSE_MS = 50,
+    LOCK_GRACE_MS = 5000, /* the previous daemon may hold the directory's lock for so long */
     BACKOFF_MIN_MS = 2000,
     BACKOFF_MAX_MS = 3600 * 1000,
     TICK_MS = 1000,
@@ -41,9 +41,9 @@ struct disk_cache {
     pthread_t thread;
     bool has_thread;
 
-    atomic_bool can_serve;  /* there is a copy, and the ensemble has not refused the identity */
+    atomic_bool can_serve; /* there is a copy, and the ensemble has not refused the identity */
     _Atomic int64_t refusal_log_ms; /* monotonic; no refused read is logged before it */
-    atomic_bool is_booting; /* disk_cache_boot was called, and no server has answered yet */
+    atomic_bool is_booting;         /* disk_cache_boot was called, and no server has answered yet */
 
     /* Held during a reply from the copy, which therefore cannot follow the event of a new connection. Taken before the core's
      * lock, and never during disk I/O. */
@@ -52,8 +52,8 @@ struct disk_cache {
 
     pthread_mutex_t lock; /* a leaf; guards the following */
     pthread_cond_t wake;
-    struct list reads;        /* struct zk_request */
-    struct mirror *mirror;    /* NULL: none is needed yet, or it has failed */
+    struct list reads;     /* struct zk_request */
+    struct mirror *mirror; /* only the thread replaces it */
     int64_t synced_ms;
     size_t bytes;
     int64_t stop_ms; /* deadline of the last pass; 0: not stopping */
@@ -64,11 +64,14 @@ struct disk_cache {
 
     /* The thread's own. Times are monotonic, except for pass_wall_ms. */
     struct cache_db *db;
+    int lock_fd; /* holds the directory's lock; negative: not yet */
     int backoff_ms;
-    bool is_whole; /* the mirror has not been committed yet */
+    bool is_mirror_committed;
+    bool is_condemned; /* the file lacks a withdrawal, and could not be deleted */
     bool has_open_warning;
     bool is_serving_logged;
-    int64_t started_ms, open_ms, mirror_ms, pass_ms, recheck_ms;
+    int64_t started_ms, open_ms, pass_ms, recheck_ms;
+    int64_t renew_ms; /* when a frozen mirror is replaced; 0: none is known to be */
     int64_t pass_wall_ms;
 };
 
@@ -130,7 +133,7 @@ static void on_mirror_reply(void *arg, const struct zkc_result *result)
 static struct mirror_read *next_read(struct disk_cache *c)
 {
     pthread_mutex_lock(&c->lock);
-    struct mirror_read *read = c->mirror && !c->is_stopped ? mirror_next_read(c->mirror) : NULL;
+    struct mirror_read *read = c->is_stopped ? NULL : mirror_next_read(c->mirror);
     pthread_mutex_unlock(&c->lock);
     return read;
 }
@@ -182,10 +185,72 @@ static void publish_copy(struct disk_cache *c)
     unlock_and_wake(c);
 }
 
+static struct mirror *new_mirror(const struct disk_cache *c)
+{
+    return mirror_new(c->setup.paths, (size_t)c->options.max_bytes, (uint64_t)clock_now_us());
+}
+
+static void unlock_dir(struct disk_cache *c)
+{
+    if (c->lock_fd >= 0) {
+        close(c->lock_fd);
+        c->lock_fd = -1;
+    }
+}
+
+static void discard_copy(struct disk_cache *c)
+{
+    char *error = NULL;
+    bool was_condemned = c->is_condemned;
+    c->is_condemned = cache_db_discard(c->db, &error) != 0;
+    if (c->is_condemned && !was_condemned) {
+        log_error(MODULE, "cannot delete the outdated copy; delete it before the next start: %s",
+                  error);
+    }
+    free(error);
+}
+
+/* Stores and frees the withdrawals. A copy that cannot take them is discarded, and so is a file that is being ignored. */
+static void store_withdrawals(struct disk_cache *c, struct list *withdrawals)
+{
+    char *error = NULL;
+    if (list_is_empty(withdrawals)) {
+        return;
+    }
+    if (!c->db) {
+        c->is_condemned = true;
+    } else if (cache_db_synced_ms(c->db) == 0) {
+        discard_copy(c);
+    } else if (cache_db_withdraw(c->db, withdrawals, &error) != 0) {
+        log_warn(MODULE, "discarding the copy, which cannot take a deletion or a new ACL: %s",
+                 error);
+        pthread_mutex_lock(&c->lock);
+        mirror_freeze(c->mirror, ZSYSTEMERROR);
+        pthread_mutex_unlock(&c->lock);
+        discard_copy(c);
+    }
+    free(error);
+    mirror_free_changes(withdrawals);
+}
+
+static void withdraw(struct disk_cache *c)
+{
+    struct list withdrawals;
+    list_init(&withdrawals);
+    pthread_mutex_lock(&c->lock);
+    mirror_take_withdrawals(c->mirror, &withdrawals);
+    pthread_mutex_unlock(&c->lock);
+    store_withdrawals(c, &withdrawals);
+    publish_copy(c);
+}
+
 static void open_db(struct disk_cache *c)
 {
     char *error = NULL;
-    int err = cache_db_open(&c->setup, &c->db, &error);
+    if (c->lock_fd < 0) {
+        c->lock_fd = cache_db_lock_dir(c->setup.dir, &error);
+    }
+    int err = c->lock_fd < 0 ? c->lock_fd : cache_db_open(&c->setup, &c->db, &error);
     bool is_early = err == -EWOULDBLOCK && clock_now_ms() - c->started_ms < LOCK_GRACE_MS;
     if (err == 0 && error) {
         log_warn(MODULE, "ignoring %s; it will be replaced with the tree of the ensemble", error);
@@ -195,6 +260,11 @@ static void open_db(struct disk_cache *c)
     c->has_open_warning = err != 0 && !is_early;
     c->open_ms = clock_now_ms() + (c->has_open_warning ? TICK_MS : OPEN_PAUSE_MS);
     free(error);
+    if (c->has_open_warning) {
+        withdraw(c); /* or they would pile up */
+    } else if (c->db && c->is_condemned) {
+        discard_copy(c);
+    }
     publish_copy(c);
 }
 
@@ -204,36 +274,68 @@ static void recover_db(struct disk_cache *c, const char *operation, char *take_e
     log_warn(MODULE, "cannot %s %s", operation, take_error);
     free(take_error);
     pthread_mutex_lock(&c->lock);
-    if (c->mirror) {
-        mirror_fail(c->mirror, ZSYSTEMERROR);
-    }
+    mirror_freeze(c->mirror, ZSYSTEMERROR);
     pthread_mutex_unlock(&c->lock);
     cache_db_close(c->db);
     c->db = NULL;
     open_db(c);
 }
 
-static void commit(struct disk_cache *c)
+static void seed_record(void *arg, const char *path, const struct record *r, struct slice bytes)
+{
+    struct disk_cache *c = arg;
+    pthread_mutex_lock(&c->lock);
+    mirror_seed(c->mirror, path, r, bytes);
+    pthread_mutex_unlock(&c->lock);
+}
+
+static void seed_mirror(struct disk_cache *c)
+{
+    char *error = NULL;
+    if (cache_db_each(c->db, seed_record, c, &error) != 0) {
+        discard_copy(c); /* the mirror could not watch all of it */
+        recover_db(c, "read", error);
+    }
+    pthread_mutex_lock(&c->lock);
+    mirror_end_seed(c->mirror);
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* Returns whether the changes are stored. */
+static bool store_changes(struct disk_cache *c, const struct list *changes)
+{
+    char *error = NULL;
+    if (cache_db_commit(c->db, changes, c->pass_wall_ms, &error) != 0) {
+        recover_db(c, "write", error);
+        return false;
+    }
+    if (!c->is_mirror_committed) {
+        log_info(MODULE, "copy is complete dir=%s bytes=%zu", c->setup.dir, c->bytes);
+    }
+    c->is_mirror_committed = true;
+    c->is_condemned = false;
+    c->backoff_ms = BACKOFF_MIN_MS;
+    return true;
+}
+
+static void end_pass(struct disk_cache *c)
 {
     struct list changes;
-    char *error = NULL;
+    struct list withdrawals;
     list_init(&changes);
+    list_init(&withdrawals);
     pthread_mutex_lock(&c->lock);
-    mirror_end_pass(c->mirror, &changes);
+    mirror_end_pass(c->mirror, &changes, &withdrawals);
+    bool is_frozen = mirror_error(c->mirror) != ZOK;
     c->bytes = mirror_bytes(c->mirror);
     c->is_committing = true;
     pthread_mutex_unlock(&c->lock);
-    if (cache_db_commit(c->db, &changes, c->is_whole, c->pass_wall_ms, &error) == 0) {
-        if (c->is_whole) {
-            log_info(MODULE, "copy is complete dir=%s bytes=%zu", c->setup.dir, c->bytes);
-        }
-        c->is_whole = false;
-        c->backoff_ms = BACKOFF_MIN_MS;
-        publish_copy(c);
-    } else {
-        recover_db(c, "write", error);
+    if (is_frozen || !store_changes(c, &changes)) {
+        store_withdrawals(c, &withdrawals);
     }
+    publish_copy(c);
     mirror_free_changes(&changes);
+    mirror_free_changes(&withdrawals);
     c->pass_ms = clock_now_ms() + PASS_PAUSE_MS;
 }
 
@@ -270,8 +372,14 @@ static void serve(struct disk_cache *c, struct zk_request *a)
                                                                   : MIRROR_GET_ACL;
     struct cached_read r = { c, a };
     char *error = NULL;
+    /* After a boot the sessions of the copy's time are long gone. A running mount has reason to think that they live. */
+    pthread_mutex_lock(&c->lock);
+    bool is_running = c->was_connected || c->options.is_successor;
+    pthread_mutex_unlock(&c->lock);
+    enum cache_db_ephemerals ephemerals =
+        is_running ? CACHE_DB_EPHEMERALS_UNKNOWN : CACHE_DB_EPHEMERALS_ABSENT;
     if (c->db && (a->flags & ZKC_CACHED) &&
-        cache_db_read(c->db, kind, a->path, deliver, &r, &error) == 0) {
+        cache_db_read(c->db, kind, a->path, ephemerals, deliver, &r, &error) == 0) {
         return;
     }
     deliver(&r, &(struct zkc_result){ .rc = ZKC_OFFLINE });
@@ -295,15 +403,12 @@ static void note_serving(struct disk_cache *c)
 
 /* ---- the thread: passes ------------------------------------------------------------------------------------------------ */
 
-/* The last complete copy stays. A new mirror reads everything again, with backoff. */
-static void drop_mirror(struct disk_cache *c)
+/* The last complete copy stays, less its withdrawals. A new mirror reads everything again, with backoff. */
+static void note_frozen(struct disk_cache *c)
 {
     pthread_mutex_lock(&c->lock);
-    struct mirror *failed = c->mirror;
-    c->mirror = NULL;
+    int rc = mirror_error(c->mirror);
     pthread_mutex_unlock(&c->lock);
-    int rc = mirror_error(failed);
-    mirror_free(failed);
     if (rc == ZKC_TOO_LARGE) {
         log_warn(MODULE,
                  "cannot update the copy: the tree exceeds cache_max=%d; raise it, or name "
@@ -312,8 +417,26 @@ static void drop_mirror(struct disk_cache *c)
     } else if (rc != ZSYSTEMERROR) {
         log_warn(MODULE, "cannot update the copy: %s", strerror(errno_from_zk(rc)));
     }
-    c->mirror_ms = clock_now_ms() + c->backoff_ms;
+    c->renew_ms = clock_now_ms() + c->backoff_ms;
     c->backoff_ms = c->backoff_ms < BACKOFF_MAX_MS / 2 ? 2 * c->backoff_ms : BACKOFF_MAX_MS;
+}
+
+/* No read is outstanding, and only this thread starts a pass. */
+static void renew_mirror(struct disk_cache *c)
+{
+    struct list withdrawals;
+    struct mirror *frozen = c->mirror;
+    struct mirror *fresh = new_mirror(c);
+    list_init(&withdrawals);
+    pthread_mutex_lock(&c->lock);
+    mirror_take_withdrawals(frozen, &withdrawals);
+    c->mirror = fresh;
+    pthread_mutex_unlock(&c->lock);
+    mirror_free(frozen);
+    c->renew_ms = 0;
+    c->is_mirror_committed = false;
+    store_withdrawals(c, &withdrawals);
+    publish_copy(c);
 }
 
 /* Every pass has a reply from a server, so the copy is current as of its start. */
@@ -322,11 +445,6 @@ static void begin_pass(struct disk_cache *c)
     int64_t now_ms = clock_now_ms();
     int period_ms = c->options.recheck_time_ms;
     pthread_mutex_lock(&c->lock);
-    if (!c->mirror) {
-        c->mirror =
-            mirror_new(c->setup.paths, (size_t)c->options.max_bytes, (uint64_t)clock_now_us());
-        c->is_whole = true;
-    }
     if (now_ms >= c->recheck_ms) {
         mirror_recheck(c->mirror, period_ms > 0 ? RECHECK_ZNODES : 1);
         c->recheck_ms = now_ms + (period_ms > 0 ? period_ms : HEARTBEAT_MS);
@@ -348,9 +466,6 @@ static int64_t pass_due_ms_locked(const struct disk_cache *c)
     if (!c->db || !can_update(c)) {
         return INT64_MAX;
     }
-    if (!c->mirror) {
-        return c->mirror_ms;
-    }
     enum mirror_state state = mirror_state(c->mirror);
     if (state == MIRROR_DIRTY) {
         return c->stop_ms > 0 ? 0 : c->pass_ms;
@@ -360,24 +475,52 @@ static int64_t pass_due_ms_locked(const struct disk_cache *c)
 
 static bool is_finished_locked(const struct disk_cache *c, int64_t now_ms)
 {
-    bool is_reading = c->mirror && mirror_state(c->mirror) == MIRROR_READING && can_update(c);
+    bool is_reading = mirror_state(c->mirror) == MIRROR_READING && can_update(c);
     return c->stop_ms > 0 &&
            (now_ms >= c->stop_ms || (!is_reading && pass_due_ms_locked(c) > now_ms));
 }
 
 typedef void (*task_fn)(struct disk_cache *c);
 
+/* Returns what must precede any read of the copy, or NULL. While passes can end, they store the withdrawals. */
+static task_fn urgent_task_locked(const struct disk_cache *c)
+{
+    enum mirror_state state = mirror_state(c->mirror);
+    if (!c->db) {
+        return NULL;
+    }
+    if (state == MIRROR_NEW) {
+        return seed_mirror;
+    }
+    bool is_stalled = state == MIRROR_FAILED || !can_update(c);
+    return is_stalled && state != MIRROR_READ && mirror_has_withdrawals(c->mirror) ? withdraw
+                                                                                   : NULL;
+}
+
+/* A mirror with unread withdrawals finishes them first, because its last resort makes their znodes unreadable. */
+static bool is_renewal_due_locked(const struct disk_cache *c, int64_t now_ms)
+{
+    return c->renew_ms != 0 && now_ms >= c->renew_ms && c->stop_ms == 0 && c->db && can_update(c) &&
+           mirror_state(c->mirror) != MIRROR_READING &&
+           (!mirror_has_withdrawals(c->mirror) || now_ms >= c->renew_ms + HEARTBEAT_MS);
+}
+
 /* Returns what is due, or NULL after waiting for a change. */
 static task_fn next_task_locked(struct disk_cache *c)
 {
     int64_t now_ms = clock_now_ms();
-    enum mirror_state state = c->mirror ? mirror_state(c->mirror) : MIRROR_CLEAN;
-    if (state == MIRROR_READ || state == MIRROR_FAILED) {
-        return state == MIRROR_READ ? commit : drop_mirror;
+    if (mirror_state(c->mirror) == MIRROR_READ) {
+        return end_pass;
+    }
+    if (mirror_error(c->mirror) != ZOK && c->renew_ms == 0) {
+        return note_frozen;
     }
     if (is_finished_locked(c, now_ms)) {
         c->is_stopped = true;
-        return NULL;
+        return withdraw;
+    }
+    if (is_renewal_due_locked(c, now_ms)) {
+        return renew_mirror;
     }
     int64_t due_ms = c->db ? pass_due_ms_locked(c) : c->open_ms;
     if (due_ms <= now_ms) {
@@ -398,8 +541,11 @@ static void *thread_main(void *arg)
     for (bool is_stopped = false; !is_stopped;) {
         note_serving(c);
         pthread_mutex_lock(&c->lock);
-        struct list *read = list_pop_front(&c->reads);
-        task_fn task = read ? NULL : next_task_locked(c);
+        task_fn task = urgent_task_locked(c);
+        struct list *read = task ? NULL : list_pop_front(&c->reads);
+        if (!task && !read) {
+            task = next_task_locked(c);
+        }
         is_stopped = c->is_stopped;
         pthread_mutex_unlock(&c->lock);
         if (read) {
@@ -410,6 +556,7 @@ static void *thread_main(void *arg)
     }
     cache_db_close(c->db);
     c->db = NULL;
+    unlock_dir(c);
     return NULL;
 }
 
@@ -446,63 +593,78 @@ bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request)
     return disk_cache_is_serving(c, &state) && enqueue(c, zk_request);
 }
 
-/* Returns the mirror under the lock, or NULL without it. */
-static struct mirror *lock_mirror(struct disk_cache *c)
-{
-    if (!c) {
-        return NULL;
-    }
-    pthread_mutex_lock(&c->lock);
-    struct mirror *m = c->mirror;
-    if (!m) {
-        pthread_mutex_unlock(&c->lock);
-    }
-    return m;
-}
-
 /* Applies an invalidation. The thread is woken only by the first one. */
 static void invalidate(struct disk_cache *c, void (*fn)(struct mirror *m, const char *path),
                        const char *path)
 {
-    struct mirror *m = lock_mirror(c);
-    if (m) {
-        enum mirror_state before = mirror_state(m);
-        fn(m, path);
-        if (mirror_state(m) != before) {
-            pthread_cond_broadcast(&c->wake);
+    pthread_mutex_lock(&c->lock);
+    enum mirror_state before = mirror_state(c->mirror);
+    fn(c->mirror, path);
+    if (mirror_state(c->mirror) != before) {
+        pthread_cond_broadcast(&c->wake);
+    }
+    pthread_mutex_unlock(&c->lock);
+}
+
+static void withdraw_deleted(struct mirror *m, const char *path)
+{
+    mirror_withdraw(m, path, true);
+}
+
+static void withdraw_acl(struct mirror *m, const char *path)
+{
+    mirror_withdraw(m, path, false);
+}
+
+/* The session has one watch for each path and kind, so the core removes the mirror's watches with its own. Its deletions count
+ * without a watch, which the first pass may not have set yet. */
+static void on_write_reply(struct disk_cache *c, const struct zk_request *a, int rc)
+{
+    if (a->kind == ZK_REQUEST_UNWATCH || (a->kind == ZK_REQUEST_SET_ACL && rc != ZOK)) {
+        invalidate(c, mirror_invalidate, a->path);
+    } else if (a->kind == ZK_REQUEST_UNWATCH_TREE) {
+        invalidate(c, mirror_invalidate_dir, a->path);
+    } else if (a->kind == ZK_REQUEST_SET_ACL) {
+        invalidate(c, withdraw_acl, a->path);
+    } else if (a->kind == ZK_REQUEST_DELETE && rc == ZOK) {
+        invalidate(c, withdraw_deleted, a->path);
+    } else if (a->kind == ZK_REQUEST_MULTI && rc == ZOK) {
+        for (int i = 0; i < a->count; i++) {
+            if (a->steps[i].type == ZKC_STEP_DELETE) {
+                invalidate(c, withdraw_deleted, a->steps[i].path);
+            }
         }
-        pthread_mutex_unlock(&c->lock);
     }
 }
 
-/* The session has one watch for each path and kind, so the core removes the mirror's watches with its own. */
 bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
                          const struct zkc_result *result)
 {
-    enum zk_request_kind kind = zk_request->kind;
-    if (kind == ZK_REQUEST_UNWATCH || kind == ZK_REQUEST_SET_ACL) {
-        invalidate(c, mirror_invalidate, zk_request->path);
-    } else if (kind == ZK_REQUEST_UNWATCH_TREE) {
-        invalidate(c, mirror_invalidate_dir, zk_request->path);
+    if (!c) {
+        return false;
     }
-    if (!c || !is_read(zk_request)) {
+    if (!is_read(zk_request)) {
+        on_write_reply(c, zk_request, result->rc);
         return false;
     }
     if (result->rc == ZOPERATIONTIMEOUT || result->rc == ZKC_OFFLINE) {
         return (zk_request->flags & ZKC_CACHED) && c->can_serve && !session_state(c).is_connected &&
                enqueue(c, zk_request);
     }
-    struct mirror *m = lock_mirror(c);
-    if (m) {
-        mirror_observe(m, zk_request->path, result); /* the thread's next tick starts the pass */
+    if (!session_state(c).is_read_only) {
+        pthread_mutex_lock(&c->lock);
+        mirror_observe(c->mirror, zk_request->path, result); /* the next tick starts the pass */
         pthread_mutex_unlock(&c->lock);
     }
     return false;
 }
 
-void disk_cache_on_watch(struct disk_cache *c, const char *path)
+void disk_cache_on_watch(struct disk_cache *c, int type, const char *path)
 {
-    invalidate(c, mirror_invalidate, path);
+    if (c) {
+        bool is_deleted = type == ZOO_DELETED_EVENT && !session_state(c).is_read_only;
+        invalidate(c, is_deleted ? withdraw_deleted : mirror_invalidate, path);
+    }
 }
 
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name)
@@ -511,7 +673,7 @@ void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const 
         return;
     }
     char *path = name_join(dir, name);
-    invalidate(c, mirror_invalidate, path);
+    disk_cache_on_watch(c, type, path);
     free(path);
     if (type != ZOO_CHANGED_EVENT) {
         invalidate(c, mirror_invalidate, dir);
@@ -529,7 +691,7 @@ enum zkc_event disk_cache_on_session(struct disk_cache *c, enum zkc_event event)
         c->was_connected = true;
         c->is_booting = false;
     }
-    if (event == ZKC_NEW_SESSION && c->mirror) {
+    if (event == ZKC_NEW_SESSION) {
         mirror_invalidate_all(c->mirror);
     }
     unlock_and_wake(c);
@@ -551,7 +713,7 @@ static const char *state_name_locked(const struct disk_cache *c)
     if (c->synced_ms == 0) {
         return "none";
     }
-    if (!c->mirror || mirror_error(c->mirror) != ZOK || !can_update(c)) {
+    if (mirror_error(c->mirror) != ZOK || !can_update(c)) {
         return "stale";
     }
     return mirror_state(c->mirror) == MIRROR_CLEAN && !c->is_committing ? "current" : "updating";
@@ -569,6 +731,20 @@ bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out)
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------------- */
 
+/* umount(8) returns before the daemon has made its last update, so the lock may be held a little longer. */
+static int lock_dir(const char *dir, int timeout_ms, char **error)
+{
+    int64_t deadline_ms = clock_now_ms() + timeout_ms;
+    int fd = cache_db_lock_dir(dir, error);
+    while (fd == -EWOULDBLOCK && clock_now_ms() < deadline_ms) {
+        free(*error);
+        *error = NULL;
+        usleep(OPEN_PAUSE_MS * 1000);
+        fd = cache_db_lock_dir(dir, error);
+    }
+    return fd;
+}
+
 int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
                    const struct disk_cache_callbacks *callbacks, struct disk_cache **out)
 {
@@ -578,11 +754,12 @@ int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
         return 0;
     }
     /* A full or failing disk must not prevent the mount; the thread warns and retries. */
-    int err = cache_db_check_dir(options->dir, &error);
-    if (err == -EPERM || err == -EACCES || err == -ENOENT || err == -ENOTDIR) {
+    int fd = lock_dir(options->dir, options->is_successor ? 0 : LOCK_GRACE_MS, &error);
+    if (fd == -EPERM || fd == -EACCES || fd == -ENOENT || fd == -ENOTDIR ||
+        (fd == -EWOULDBLOCK && !options->is_successor)) {
         log_error(MODULE, "%s", error);
         free(error);
-        return err;
+        return fd == -EWOULDBLOCK ? -EBUSY : fd;
     }
     free(error);
     struct disk_cache *c = xcalloc(1, sizeof(*c));
@@ -591,6 +768,8 @@ int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
                                         .hosts = options->hosts,
                                         .paths = options->paths ? options->paths : "/",
                                         .security = options->security };
+    c->lock_fd = fd;
+    c->mirror = new_mirror(c);
     c->zkc = zkc;
     c->callbacks = *callbacks;
     c->started_ms = clock_now_ms();
@@ -641,6 +820,7 @@ void disk_cache_stop(struct disk_cache *c, int timeout_ms)
 void disk_cache_free(struct disk_cache *c)
 {
     if (c) {
+        unlock_dir(c);
         mirror_free(c->mirror);
         pthread_cond_destroy(&c->wake);
         pthread_mutex_destroy(&c->lock);

@@ -29,6 +29,7 @@ struct disk_cache_options {
     const char *paths; /* separated by colons; NULL: the whole tree */
     int max_bytes;
     int recheck_time_ms; /* 0: never */
+    bool is_successor;   /* the daemon takes a running mount over */
     const char *hosts;
     const struct security *security;
 };
@@ -46,12 +47,13 @@ struct disk_cache_info {
     size_t bytes; /* of the last pass, as they count towards cache_max */
 };
 
-/* Borrows zkc. *out is NULL without a directory. 0, or -errno after logging that the directory is unfit. */
+/* Borrows zkc. *out is NULL without a directory. 0, or -errno after logging that the directory is unfit, or
+ * that another mount uses it. It waits some seconds for a daemon that is exiting. A successor neither waits nor fails for that. */
 int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
                    const struct disk_cache_callbacks *callbacks, struct disk_cache **out);
 /* Starts the thread. 0 or -errno. */
 int disk_cache_start(struct disk_cache *c);
-/* Stores the last changes if that takes less than timeout_ms, and ends the thread. Call it before zkc_stop. */
+/* Stores the last changes if that takes less than timeout_ms, else the withdrawals, and ends the thread. Call it before zkc_stop. */
 void disk_cache_stop(struct disk_cache *c, int timeout_ms);
 /* Call it after zkc_stop. */
 void disk_cache_free(struct disk_cache *c);
@@ -67,7 +69,7 @@ bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request);
 /* Sees zkc's reply to a request of the core. True: the read has failed for lack of a server, and the cache takes it. */
 bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
                          const struct zkc_result *result);
-void disk_cache_on_watch(struct disk_cache *c, const char *path);
+void disk_cache_on_watch(struct disk_cache *c, int type, const char *path);
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name);
 /* Returns the event for the core. Replies from the copy have left no watches, so the next connection is a ZKC_NEW_SESSION, and no
  * such reply follows it. */

@@ -17,6 +17,9 @@
 /* Of one visit; then the znode waits for the next pass. */
 enum { RESTARTS_MAX = 3 };
 
+/* By how much a new ACL may enlarge a record of a frozen copy. */
+enum { WITHDRAWAL_SLACK_BYTES = 1024 };
+
 enum need { NEED_NOTHING, NEED_CHECK, NEED_VISIT };
 
 struct node {
@@ -24,16 +27,21 @@ struct node {
     struct list all;
     struct list sibling;
     struct list children;
-    struct list work; /* in dirty or queue, unless it needs nothing */
+    struct list work;      /* in dirty or queue, unless it needs nothing */
+    struct list withdrawn; /* in withdrawn, until a pass has read it again; else empty */
     struct node *parent;
     struct visit *visit; /* NULL: none is running */
     enum need need;
     bool is_pinned;   /* named by the paths, or an ancestor: watched even while it does not exist */
     bool is_ancestor; /* its children are not listed */
     bool is_listed;   /* while a listing is compared */
-    size_t record_bytes; /* 0: it has no record */
-    unsigned parts;      /* of the record */
-    struct Stat stat;    /* of the record */
+    bool is_deleted;  /* why it is in withdrawn; false: it has a new ACL */
+    bool
+        is_verified; /* this mirror has read the record, so an equal Stat means that it is current */
+    size_t record_bytes;  /* 0: it has no record */
+    uint64_t record_hash; /* 0: the copy may have another record */
+    unsigned parts;       /* of the record */
+    struct Stat stat;     /* of the record */
     char path[];
 };
 
@@ -52,11 +60,13 @@ struct mirror {
     size_t max_bytes;
     uint64_t seed;
     struct htable nodes;
-    struct list all;     /* struct node, in the order of their next recheck */
-    struct list dirty;   /* struct node, for the next pass */
-    struct list queue;   /* struct node, for this pass */
-    struct list ready;   /* struct visit */
-    struct list changes; /* struct mirror_change */
+    struct list all;         /* struct node, in the order of their next recheck */
+    struct list dirty;       /* struct node, for the next pass */
+    struct list queue;       /* struct node, for this pass */
+    struct list ready;       /* struct visit */
+    struct list changes;     /* struct mirror_change */
+    struct list withdrawals; /* struct mirror_change */
+    struct list withdrawn;   /* struct node */
     size_t visits;
     size_t outstanding;
     size_t path_bytes;
@@ -64,7 +74,10 @@ struct mirror {
     size_t unvisited;  /* nodes at the front of all that this pass still has to queue */
     bool is_all_dirty; /* for the next pass */
     bool is_in_pass;
-    int error;
+    bool is_seeded;
+    bool has_untaken; /* withdrawn has nodes that mirror_take_withdrawals must return */
+    bool has_failed;  /* it sends no more reads */
+    int error;        /* not ZOK: it is frozen */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------------------------------------- */
@@ -88,11 +101,17 @@ static void schedule(struct list *list, struct node *n, enum need need)
     n->need = need > n->need ? need : n->need;
 }
 
+static void fail(struct mirror *m, int rc)
+{
+    mirror_freeze(m, rc);
+    m->has_failed = true;
+}
+
 /* A pass may find the new name of a moved subtree before it misses the old one. So it may exceed the limit until its end. */
 static void check_size(struct mirror *m, size_t limit)
 {
     if (mirror_bytes(m) > limit) {
-        mirror_fail(m, ZKC_TOO_LARGE);
+        mirror_freeze(m, ZKC_TOO_LARGE);
     }
 }
 
@@ -104,6 +123,7 @@ static struct node *add_node(struct mirror *m, struct node *parent, const char *
     n->parent = parent;
     list_init(&n->sibling);
     list_init(&n->children);
+    list_init(&n->withdrawn);
     if (parent) {
         list_push_back(&parent->children, &n->sibling);
     }
@@ -115,21 +135,48 @@ static struct node *add_node(struct mirror *m, struct node *parent, const char *
 }
 
 /* Takes the record's memory. An empty one deletes. */
-static void add_change(struct mirror *m, struct node *n, struct buf record)
+static void add_change(struct list *changes, const char *path, struct buf record)
 {
-    size_t path_bytes = strlen(n->path) + 1;
+    size_t path_bytes = strlen(path) + 1;
     struct mirror_change *change = xmalloc(sizeof(*change) + path_bytes);
     change->record = record;
-    memcpy(change->path, n->path, path_bytes);
-    list_push_back(&m->changes, &change->link);
-    m->record_bytes = m->record_bytes - n->record_bytes + buf_readable(&record);
-    n->record_bytes = buf_readable(&record);
+    memcpy(change->path, path, path_bytes);
+    list_push_back(changes, &change->link);
+}
+
+static void add_deletion(struct mirror *m, const char *path)
+{
+    add_change(&m->withdrawals, path, (struct buf)BUF_EMPTY);
+    if (m->error == ZOK) {
+        add_change(&m->changes, path, (struct buf)BUF_EMPTY);
+    }
+}
+
+/* Returns the record of a znode that this identity may not read at all. */
+static struct buf refusing_record(void)
+{
+    struct buf bytes = BUF_EMPTY;
+    xalloc_check(record_encode(&(struct record){ .data = SLICE_NULL }, &bytes));
+    return bytes;
+}
+
+static void note_record(struct mirror *m, struct node *n, const struct record *r,
+                        struct slice bytes)
+{
+    m->record_bytes = m->record_bytes - n->record_bytes + slice_size(bytes);
+    n->record_bytes = slice_size(bytes);
+    n->record_hash = hash_bytes(bytes.data, slice_size(bytes), m->seed);
+    n->parts = r->parts;
+    n->stat = r->stat;
 }
 
 static void drop_record(struct mirror *m, struct node *n)
 {
     if (n->record_bytes > 0) {
-        add_change(m, n, (struct buf)BUF_EMPTY);
+        add_deletion(m, n->path);
+        m->record_bytes -= n->record_bytes;
+        n->record_bytes = 0;
+        n->record_hash = 0;
     }
 }
 
@@ -142,6 +189,7 @@ static void remove_leaf(struct mirror *m, struct node *n)
     if (n->need != NEED_NOTHING) {
         list_remove(&n->work);
     }
+    list_remove(&n->withdrawn);
     list_remove(&n->sibling);
     list_remove(&n->all);
     htable_remove(&m->nodes, &n->hash);
@@ -166,11 +214,16 @@ static void remove_subtree(struct mirror *m, struct node *top)
 /* names may be NULL. Locks are left out by name, ephemerals once their Stat is known. */
 static void set_children(struct mirror *m, struct node *dir, const struct String_vector *names)
 {
-    for (int i = 0; names && i < names->count && m->error == ZOK; i++) {
+    for (int i = 0; names && i < names->count; i++) {
         if (!lock_name_is_hidden(names->data[i])) {
             char *path = name_join(dir->path, names->data[i]);
             struct node *child = find(m, path);
-            (child ? child : add_node(m, dir, path))->is_listed = true;
+            if (!child && m->error == ZOK) {
+                child = add_node(m, dir, path);
+            }
+            if (child) {
+                child->is_listed = true;
+            }
             free(path);
             check_size(m, 2 * m->max_bytes);
         }
@@ -271,6 +324,9 @@ static bool has_same_acl(const struct Stat *a, const struct Stat *b)
 /* Whether the record is current. stat is NULL if it may not be read. The times reveal an ensemble that was rebuilt. */
 static bool is_current(const struct node *n, const struct Stat *stat)
 {
+    if (!n->is_verified) {
+        return false;
+    }
     if (n->record_bytes == 0 || !stat || !(n->parts & RECORD_STAT)) {
         return n->record_bytes > 0 && !stat && n->parts == 0;
     }
@@ -364,10 +420,36 @@ static void on_data(struct mirror *m, struct visit *v, const struct zkc_result *
         r->data.data = (const uint8_t *)try_strndup(result->value, (size_t)result->value_len);
         r->data.len = result->value_len;
         if (!r->data.data) {
-            mirror_fail(m, ZKC_NO_MEMORY);
+            fail(m, ZKC_NO_MEMORY);
         }
     }
     continue_with(m, v, MIRROR_GET_ACL);
+}
+
+/* Takes the memory of bytes, which are r's encoding. */
+static void set_record(struct mirror *m, struct node *n, const struct record *r, struct buf bytes)
+{
+    const struct slice encoded = { buf_head(&bytes), (int32_t)buf_readable(&bytes) };
+    bool is_withdrawal =
+        n->record_bytes > 0 && (n->parts != r->parts || !has_same_acl(&n->stat, &r->stat));
+    if (is_withdrawal) {
+        struct buf copy = BUF_EMPTY;
+        size_t len = slice_size(encoded);
+        if (len <= n->record_bytes + WITHDRAWAL_SLACK_BYTES && buf_try_reserve(&copy, len)) {
+            buf_append(&copy, encoded.data, len);
+        } else {
+            copy = refusing_record();
+        }
+        add_change(&m->withdrawals, n->path, copy);
+    }
+    uint64_t old_hash = n->record_hash;
+    note_record(m, n, r, encoded);
+    n->is_verified = true;
+    if (n->record_hash != old_hash && m->error == ZOK) {
+        add_change(&m->changes, n->path, bytes);
+    } else {
+        buf_fini(&bytes);
+    }
 }
 
 static void on_acl(struct mirror *m, struct visit *v, const struct zkc_result *result)
@@ -383,12 +465,10 @@ static void on_acl(struct mirror *m, struct visit *v, const struct zkc_result *r
         r->acl = *result->acl;
     }
     if (record_encode(r, &bytes)) {
-        add_change(m, v->node, bytes);
-        v->node->parts = r->parts;
-        v->node->stat = r->stat;
+        set_record(m, v->node, r, bytes);
         check_size(m, 2 * m->max_bytes);
     } else {
-        mirror_fail(m, ZKC_NO_MEMORY);
+        fail(m, ZKC_NO_MEMORY);
     }
     end_visit(m, v);
 }
@@ -404,9 +484,9 @@ void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zk
     struct visit *v = (struct visit *)read;
     m->outstanding--;
     if (result->rc != ZOK && result->rc != ZNONODE && result->rc != ZNOAUTH) {
-        mirror_fail(m, result->rc);
+        fail(m, result->rc);
     }
-    if (!v->node || m->error != ZOK) {
+    if (!v->node || m->has_failed) {
         end_visit(m, v);
     } else if (result->rc == ZNONODE) {
         on_missing(m, v);
@@ -441,7 +521,7 @@ static void queue_unvisited(struct mirror *m)
 
 struct mirror_read *mirror_next_read(struct mirror *m)
 {
-    while (m->error == ZOK) {
+    while (!m->has_failed) {
         if (!list_is_empty(&m->ready)) {
             struct visit *v = list_entry(list_take_front(&m->ready), struct visit, link);
             m->outstanding++;
@@ -474,10 +554,17 @@ void mirror_begin_pass(struct mirror *m)
     }
 }
 
-void mirror_end_pass(struct mirror *m, struct list *changes)
+void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdrawals)
 {
     m->is_in_pass = false;
     list_move_all(&m->changes, changes);
+    list_move_all(&m->withdrawals, withdrawals);
+    list_for_each_safe (l, next, &m->withdrawn) {
+        if (list_entry(l, struct node, withdrawn)->need == NEED_NOTHING) {
+            list_remove(l);
+        }
+    }
+    m->has_untaken = !list_is_empty(&m->withdrawn); /* the changes may have their old records */
 }
 
 void mirror_free_changes(struct list *changes)
@@ -513,23 +600,117 @@ void mirror_invalidate_all(struct mirror *m)
     m->is_all_dirty = true;
 }
 
-void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result)
-{
-    struct node *n = find(m, path);
-    if (!n || n->record_bytes == 0) {
-        return;
-    }
-    if (result->rc == ZOK ? result->stat && !has_same_acl(&n->stat, result->stat)
-                          : result->rc == ZNOAUTH && (n->parts & RECORD_DATA)) {
-        schedule(&m->dirty, n, NEED_VISIT);
-    }
-}
-
 void mirror_recheck(struct mirror *m, size_t count)
 {
     for (size_t i = 0; i < count && i < m->nodes.count; i++) {
         schedule(&m->dirty, rotate(m), NEED_CHECK);
     }
+}
+
+/* ---- withdrawals ------------------------------------------------------------------------------------------------------- */
+
+static void withdraw_node(struct mirror *m, struct node *n, bool is_deleted)
+{
+    schedule(&m->dirty, n, NEED_VISIT);
+    if (n->record_bytes == 0) {
+        return;
+    }
+    if (list_is_empty(&n->withdrawn)) {
+        list_push_back(&m->withdrawn, &n->withdrawn);
+        n->is_deleted = false;
+    }
+    n->is_deleted = n->is_deleted || is_deleted;
+    m->has_untaken = true;
+}
+
+/* Returns the next node of a walk through top's subtree, or NULL. */
+static struct node *next_below(struct node *n, const struct node *top)
+{
+    if (!list_is_empty(&n->children)) {
+        return list_entry(n->children.next, struct node, sibling);
+    }
+    for (; n != top; n = n->parent) {
+        if (n->sibling.next != &n->parent->children) {
+            return list_entry(n->sibling.next, struct node, sibling);
+        }
+    }
+    return NULL;
+}
+
+static void withdraw_subtree(struct mirror *m, struct node *top)
+{
+    for (struct node *n = top; n; n = next_below(n, top)) {
+        withdraw_node(m, n, true);
+    }
+}
+
+void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted)
+{
+    struct node *n = find(m, path);
+    if (!m->is_seeded) {
+        add_change(&m->withdrawals, path, is_deleted ? (struct buf)BUF_EMPTY : refusing_record());
+    } else if (n && is_deleted) {
+        withdraw_subtree(m, n);
+    } else if (n) {
+        withdraw_node(m, n, false);
+    }
+}
+
+static void withdraw_unlisted(struct mirror *m, struct node *dir, const struct String_vector *names)
+{
+    for (int i = 0; i < names->count; i++) {
+        char *path = name_join(dir->path, names->data[i]);
+        struct node *child = find(m, path);
+        if (child) {
+            child->is_listed = true;
+        }
+        free(path);
+    }
+    list_for_each (l, &dir->children) {
+        struct node *child = list_entry(l, struct node, sibling);
+        if (!child->is_listed && child->record_bytes > 0) {
+            withdraw_subtree(m, child);
+        }
+        child->is_listed = false;
+    }
+}
+
+void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result)
+{
+    struct node *n = m->is_seeded ? find(m, path) : NULL;
+    if (!n || n->record_bytes == 0) {
+        return;
+    }
+    const struct Stat *stat = result->rc == ZOK && (n->parts & RECORD_STAT) ? result->stat : NULL;
+    if (result->rc == ZNONODE || (stat && stat->czxid != n->stat.czxid)) {
+        withdraw_subtree(m, n);
+    } else if (stat ? !has_same_acl(&n->stat, stat)
+                    : result->rc == ZNOAUTH && (n->parts & RECORD_DATA)) {
+        withdraw_node(m, n, false);
+    } else if (result->rc == ZOK && !(n->parts & RECORD_STAT)) {
+        schedule(&m->dirty, n, NEED_VISIT); /* it has become readable */
+    }
+    if (stat && result->names && stat->pzxid != n->stat.pzxid) {
+        withdraw_unlisted(m, n, result->names);
+    }
+}
+
+bool mirror_has_withdrawals(const struct mirror *m)
+{
+    return m->has_untaken || !list_is_empty(&m->withdrawals);
+}
+
+void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals)
+{
+    list_move_all(&m->withdrawals, withdrawals);
+    list_for_each (l, &m->withdrawn) {
+        struct node *n = list_entry(l, struct node, withdrawn);
+        add_change(withdrawals, n->path, n->is_deleted ? (struct buf)BUF_EMPTY : refusing_record());
+        n->is_verified = false;
+        n->record_hash = 0;
+        schedule(&m->dirty, n, NEED_VISIT);
+    }
+    m->has_untaken = false;
 }
 
 /* ---- the whole --------------------------------------------------------------------------------------------------------- */
@@ -544,12 +725,40 @@ struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed)
     list_init(&m->queue);
     list_init(&m->ready);
     list_init(&m->changes);
+    list_init(&m->withdrawals);
+    list_init(&m->withdrawn);
     for (const char *top = paths; *top;) {
         size_t len = strcspn(top, ":");
         pin(m, top, len);
         top += len + (top[len] == ':');
     }
     return m;
+}
+
+void mirror_seed(struct mirror *m, const char *path, const struct record *r, struct slice bytes)
+{
+    zk_assert(!m->is_seeded);
+    char *parent_path = scope_parent(path);
+    struct node *parent = find(m, parent_path);
+    struct node *n = find(m, path);
+    free(parent_path);
+    if (!n && parent && !parent->is_ancestor) {
+        n = add_node(m, parent, path);
+    }
+    if (n) {
+        note_record(m, n, r, bytes);
+    } else {
+        add_deletion(m, path); /* cache_paths no longer names it */
+    }
+}
+
+void mirror_end_seed(struct mirror *m)
+{
+    m->is_seeded = true;
+    list_for_each (l, &m->withdrawals) {
+        const struct mirror_change *early = list_entry(l, struct mirror_change, link);
+        mirror_withdraw(m, early->path, buf_readable(&early->record) == 0);
+    }
 }
 
 void mirror_free(struct mirror *m)
@@ -565,13 +774,17 @@ void mirror_free(struct mirror *m)
         free(list_entry(l, struct node, all));
     }
     mirror_free_changes(&m->changes);
+    mirror_free_changes(&m->withdrawals);
     htable_fini(&m->nodes);
     free(m);
 }
 
 enum mirror_state mirror_state(const struct mirror *m)
 {
-    if (m->error != ZOK) {
+    if (!m->is_seeded) {
+        return MIRROR_NEW;
+    }
+    if (m->has_failed) {
         return m->outstanding > 0 ? MIRROR_READING : MIRROR_FAILED;
     }
     if (m->is_in_pass) {
@@ -586,9 +799,12 @@ int mirror_error(const struct mirror *m)
     return m->error;
 }
 
-void mirror_fail(struct mirror *m, int rc)
+void mirror_freeze(struct mirror *m, int rc)
 {
-    m->error = m->error != ZOK ? m->error : rc;
+    if (m->error == ZOK) {
+        m->error = rc;
+        mirror_free_changes(&m->changes);
+    }
 }
 
 size_t mirror_bytes(const struct mirror *m)

@@ -15,6 +15,10 @@
  *
  * The replies of a visit must have one czxid and one ACL version, or it starts again. So data are never stored with an ACL that
  * they did not have.
+ *
+ * A withdrawal is a change that takes something back: a deletion, or a new ACL or czxid. It must reach the copy even if its pass
+ * does not, so the mirror also keeps it in a list of its own. A frozen mirror, such as one above the size limit, adds no znodes and
+ * returns only withdrawals.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,9 +26,11 @@
 
 #include "common/buf.h"
 #include "common/list.h"
+#include "common/proto/wire.h"
 #include "client/base/ensemble.h"
 
 struct mirror;
+struct record;
 
 /* What a znode counts towards the size limit, beside its path and its record. */
 enum { MIRROR_ZNODE_BYTES = 128 };
@@ -33,6 +39,7 @@ enum { MIRROR_ZNODE_BYTES = 128 };
 enum { MIRROR_VISITS_MAX = 64 };
 
 enum mirror_state {
+    MIRROR_NEW, /* call mirror_seed and mirror_end_seed */
     MIRROR_CLEAN,
     MIRROR_DIRTY,   /* call mirror_begin_pass */
     MIRROR_READING, /* call mirror_next_read and mirror_on_reply */
@@ -56,15 +63,20 @@ struct mirror_change {
     char path[];
 };
 
-/* paths is borrowed; see scope.h. The first pass returns every znode. */
+/* paths is borrowed; see scope.h. The first pass reads every znode, and returns those that differ from the seed. */
 struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed);
 /* No read may be outstanding. m may be NULL. */
 void mirror_free(struct mirror *m);
 
+/* Takes a record of the existing copy, and its encoding. Parents come before their children. */
+void mirror_seed(struct mirror *m, const char *path, const struct record *r, struct slice bytes);
+void mirror_end_seed(struct mirror *m);
+
 enum mirror_state mirror_state(const struct mirror *m);
-/* ZKC_TOO_LARGE, ZKC_NO_MEMORY, the result of a failed read, or what mirror_fail was given. */
+/* Why it is frozen or has failed: ZKC_TOO_LARGE, ZKC_NO_MEMORY, the result of a read, or what mirror_freeze was given. Else ZOK. */
 int mirror_error(const struct mirror *m);
-void mirror_fail(struct mirror *m, int rc);
+/* For good. */
+void mirror_freeze(struct mirror *m, int rc);
 /* What counts towards the size limit. */
 size_t mirror_bytes(const struct mirror *m);
 
@@ -73,7 +85,9 @@ void mirror_invalidate(struct mirror *m, const char *path);
 /* The same for the znode and its children. */
 void mirror_invalidate_dir(struct mirror *m, const char *path);
 void mirror_invalidate_all(struct mirror *m);
-/* Takes the reply to someone else's read, which may reveal a new ACL. No watch reports one. */
+/* The znode is known to be deleted, or else to have a new ACL. */
+void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted);
+/* Takes the reply to a read of the core, which may reveal a deletion or a new ACL. No watch reports the latter. */
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result);
 /* Has the next pass compare the Stats of the next count znodes, in rotation. */
 void mirror_recheck(struct mirror *m, size_t count);
@@ -82,8 +96,14 @@ void mirror_begin_pass(struct mirror *m);
 /* NULL if there is none to send now. */
 struct mirror_read *mirror_next_read(struct mirror *m);
 void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zkc_result *result);
-/* Appends the pass's struct mirror_change, oldest first. */
-void mirror_end_pass(struct mirror *m, struct list *changes);
+/* Appends the pass's struct mirror_change, oldest first, and the withdrawals, which are needed only if the changes are not
+ * committed. A frozen mirror has no changes. */
+void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdrawals);
+
+bool mirror_has_withdrawals(const struct mirror *m);
+/* Appends them, for when no pass can end. A znode whose new ACL has not been read yet gets a record that refuses every read. */
+void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals);
+
 void mirror_free_changes(struct list *changes);
 
 #endif

@@ -80,14 +80,44 @@ static void add_ticket(EVP_MD_CTX *digest)
     krb5_free_context(context);
 }
 
-void owner_hash_identity(const struct security *s, const uint8_t salt[OWNER_SALT_BYTES],
-                         uint8_t out[OWNER_HASH_BYTES])
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Sorted and without repetitions, because a rotation may list a user's old and new password together. Credentials without a colon,
+ * such as a token, name no user. */
+static void add_names(EVP_MD_CTX *digest, const struct auth_list *auths)
+{
+    char **names = xcalloc(auths->count + 1, sizeof(*names));
+    for (size_t i = 0; i < auths->count; i++) {
+        const char *credentials = auths->entry[i].credentials;
+        const char *colon = strchr(credentials, ':');
+        names[i] = xasprintf("%s:%.*s", auths->entry[i].scheme,
+                             colon ? (int)(colon - credentials) : 0, credentials);
+    }
+    qsort(names, auths->count, sizeof(*names), compare_texts);
+    for (size_t i = 0; i < auths->count; i++) {
+        if (!names[i + 1] || strcmp(names[i], names[i + 1]) != 0) {
+            add(digest, "user", names[i]);
+        }
+        free(names[i]);
+    }
+    free(names);
+}
+
+void owner_hash_identity(const struct security *s, enum owner_proof proof,
+                         const uint8_t salt[OWNER_SALT_BYTES], uint8_t out[OWNER_HASH_BYTES])
 {
     unsigned char sum[OWNER_HASH_BYTES];
     EVP_MD_CTX *digest = EVP_MD_CTX_new();
     xalloc_check(digest && EVP_DigestInit_ex(digest, EVP_sha256(), NULL));
-    for (size_t i = 0; i < s->auths.count; i++) {
-        add(digest, s->auths.entry[i].scheme, s->auths.entry[i].credentials);
+    if (proof == OWNER_BY_NAMES) {
+        add_names(digest, &s->auths);
+    } else {
+        for (size_t i = 0; i < s->auths.count; i++) {
+            add(digest, s->auths.entry[i].scheme, s->auths.entry[i].credentials);
+        }
     }
     add_certificate(digest, s);
     if (s->has_kerberos && s->keytab) {

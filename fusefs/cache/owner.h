@@ -13,8 +13,13 @@ enum { OWNER_SALT_BYTES = 16, OWNER_HASH_BYTES = 32 };
 /* Whether two connection strings have the same chroot and a server in common. So members can be replaced one by one. */
 bool owner_is_same_ensemble(const char *a, const char *b);
 
-/* Hashes the credentials, the certificate's subject and the Kerberos principal. Reads their files, and uses no network. */
-void owner_hash_identity(const struct security *s, const uint8_t salt[OWNER_SALT_BYTES],
-                         uint8_t out[OWNER_HASH_BYTES]);
+enum owner_proof {
+    OWNER_BY_NAMES, /* the set of schemes and user names, which a new password does not change */
+    OWNER_BY_CREDENTIALS, /* with the passwords, in the file's order; all that releases before 0.2.0 know */
+};
+
+/* Hashes the logins, the certificate's subject and the Kerberos principal. Reads their files, and uses no network. */
+void owner_hash_identity(const struct security *s, enum owner_proof proof,
+                         const uint8_t salt[OWNER_SALT_BYTES], uint8_t out[OWNER_HASH_BYTES]);
 
 #endif

@@ -51,7 +51,7 @@ static void on_time(void *arg, bool is_due)
 static void on_watch(void *owner, int type, const char *path)
 {
     const struct fusefs *fs = owner;
-    disk_cache_on_watch(fs->cache, path);
+    disk_cache_on_watch(fs->cache, type, path);
     runtime_step(owner,
                  &(struct mount_event){ .kind = MOUNT_ON_WATCH, .type = type, .path = path });
 }

@@ -3,9 +3,11 @@
 import errno
 import fcntl
 import os
+import re
 import sqlite3
 import stat
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 from kazoo.security import make_acl, make_digest_acl
@@ -14,6 +16,7 @@ from harness import disks
 from harness.bench import ZKFS
 from harness.files import fails_with
 from harness.mounts import forget_everything
+from harness.takeover import replace
 from harness.timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, expire, long_sessions
 from harness.waiting import wait_for
 
@@ -313,10 +316,190 @@ def test_directory_is_checked(host, bench):
 
 
 @pytest.mark.slow
-def test_second_mount_waits_for_the_directory(host, bench):
-    bench.expect_log(r" WARN +cache .* in use by another mount")
+def test_two_mounts_cannot_share_a_directory(host):
     first = host.online()
-    second = host.mount("mount_timeout=120")
-    assert second.session()["cache"] == "none"
+    assert "in use by another mount" in host.refusal("keep_trying")
     assert first.unmount() == 0
-    wait_until_current(second)
+    host.online()
+
+
+def make_secrets(mount):
+    for name in ("key", "token", "kept"):
+        mount.write(name, b"the secret " + name.encode())
+    wait_until_current(mount)
+
+
+def withdraw_secrets(mount):
+    os.chmod(mount / "key", 0o600)
+    os.unlink(mount / "token")
+
+
+def assert_withdrawn(host):
+    mount = host.boot("posix")
+    assert os.stat(mount / "key").st_mode & 0o077 == 0
+    fails_with(errno.ENOENT, mount.read, "token")
+    assert mount.read("kept") == b"the secret kept"
+    assert b"the secret token" not in host.file.read_bytes()
+    return mount
+
+
+@pytest.mark.slow
+def test_withdrawals_reach_a_copy_above_its_limit(host, bench, zk):
+    """Also those that happened while no daemon ran."""
+    bench.expect_log(r" WARN +cache .* exceeds cache_max=10000")
+    zk.create("/later/deleted", b"v", makepath=True)
+    mount = host.online("posix", "cache_max=10000")
+    make_secrets(mount)
+    zk.create("/large", bytes(30000))
+    wait_for("the copy is stale", lambda: mount.stats()['zkfs_disk_cache_state{state="stale"}'])
+    withdraw_secrets(mount)
+    assert mount.unmount() == 0
+    zk.delete("/later/deleted")
+    mount = host.mount("mount_timeout=120", "cache_max=10000")
+    wait_for("the deletion is stored", lambda: "/later/deleted" not in host.paths())
+    assert mount.unmount() == 0
+    assert assert_withdrawn(host).read("key") == b"the secret key"
+
+
+@pytest.mark.threads
+def test_withdrawals_just_before_an_outage(host):
+    mount = host.online("posix")
+    make_secrets(mount)
+    withdraw_secrets(mount)
+    host.tap.cut()
+    wait_for("the deletion is stored", lambda: "/token" not in host.paths())
+    assert mount.unmount() == 0
+    assert_withdrawn(host)
+
+
+@pytest.mark.slow
+def test_withdrawals_reach_a_copy_on_a_full_disk(host, bench):
+    bench.expect_log(r" WARN +cache cannot write .*tree.db")
+    host.dir.mkdir()
+    bench.run(["mount", "-t", "tmpfs", "-o", "size=256k,mode=700", "tmpfs", host.dir])
+    try:
+        mount = host.online("posix")
+        make_secrets(mount)
+        disks.fill(host.dir)
+        withdraw_secrets(mount)
+        wait_for("the deletion is stored", lambda: "/token" not in host.paths())
+        assert mount.unmount() == 0
+        assert_withdrawn(host)
+    finally:
+        bench.run(["umount", "-l", host.dir])
+
+
+@pytest.mark.slow
+def test_copy_that_cannot_take_a_withdrawal_is_discarded(host, bench):
+    bench.expect_log(r" WARN +cache (cannot write|discarding the copy|ignoring)")
+    mount = host.online("posix")
+    make_secrets(mount)
+    with closing(sqlite3.connect(host.file, timeout=120)) as db:
+        db.execute("CREATE TRIGGER refuse BEFORE DELETE ON znode BEGIN SELECT raise(FAIL, 'broken'); END")
+    withdraw_secrets(mount)
+    host.tap.cut()
+    wait_for("the file is deleted", lambda: not host.file.exists())
+    wait_for("there is no copy", lambda: mount.session()["cache"] == "none")
+
+
+def test_new_password_keeps_the_copy(host, bench, zk):
+    auth = bench.path("auth")
+    auth.touch(0o600)
+    auth.write_text("digest:bob:old\n")
+    zk.create("/f", b"v")
+    assert host.online(f"auth_file={auth}").unmount() == 0
+    auth.write_text("digest:eve:old\n")
+    assert "belongs to another identity" in host.refusal(f"auth_file={auth}")
+    auth.write_text("digest:bob:new\ndigest:bob:old\n")
+    assert host.boot(f"auth_file={auth}").read("f") == b"v"
+
+
+@pytest.mark.slow
+def test_start_rewrites_only_what_differs(host, zk):
+    batch = zk.transaction()
+    for i in range(400):
+        batch.create(f"/f{i}", bytes(1000))
+    batch.commit()
+    assert host.online().unmount() == 0
+    zk.set("/f7", b"new")
+    zk.delete("/f8")
+    mount = host.online()
+    written = re.search(r"wchar: (\d+)", Path(f"/proc/{mount.process.pid}/task/{cache_thread(mount)}/io").read_text())
+    assert 0 < int(written[1]) < host.file.stat().st_size / 4
+    assert "/f8" not in host.paths()
+    assert mount.unmount() == 0
+    assert host.boot().read("f7") == b"new"
+
+
+def cache_thread(mount):
+    tasks = Path(f"/proc/{mount.process.pid}/task").iterdir()
+    return next(task.name for task in tasks if (task / "comm").read_text() == "zkfs-cache\n")
+
+
+@pytest.mark.slow
+def test_running_mount_does_not_list_a_directory_of_ephemerals_as_empty(host, zk):
+    zk.create("/a/b/services/web", b"host", ephemeral=True, makepath=True)
+    zk.create("/a/b/empty", None)
+    mount = host.online(SHORT_SESSION)
+    host.bench.expect_log(SERVING)
+    host.tap.cut()
+    wait_for("the copy is served", lambda: mount.session()["cache"] == "serving")
+    assert os.listdir(mount / "a/b/empty") == []
+    fails_with(errno.EHOSTDOWN, os.listdir, mount / "a/b/services")
+    fails_with(errno.EHOSTDOWN, os.stat, mount / "a/b/services/web")
+
+
+def services_of(mount):
+    stats = mount.stats()
+    return stats["zkfs_services"], stats["zkfs_services_unregistered"]
+
+
+def open_service(path):
+    return open(path, "wb", buffering=0)
+
+
+@pytest.mark.threads
+@pytest.mark.parametrize("how", ["", pytest.param("kill", marks=pytest.mark.slow)])
+def test_service_starts_while_the_copy_is_served(host, zk, how):
+    create(zk, {"/web/taken": b"v"})
+    zk.create("/closed", None, acl=[make_acl("world", "anyone", read=True)])
+    assert host.online().unmount() == 0
+    mount = host.boot(SHORT_SESSION)
+    stats = mount.stats()
+    assert (stats["zkfs_connected"], stats['zkfs_disk_cache_state{state="serving"}']) == (0, 1)
+    open_service(mount / "web/.zk/service/brief").close()
+    with open_service(mount / "web/.zk/service/a") as service:
+        service.write(b"first")
+        service.write(b"here:80")
+        fails_with(errno.ENODATA, os.getxattr, service.fileno(), "user.zk.path")
+        fails_with(errno.EEXIST, open_service, mount / "web/.zk/service/a")
+        fails_with(errno.EEXIST, open_service, mount / "web/.zk/service/taken")
+        fails_with(errno.EACCES, open_service, mount / "closed/.zk/service/a")
+        fails_with(errno.EROFS, open, mount / "web/.zk/service/b", "x")
+        fails_with(errno.EROFS, open_service, mount / "web/.zk/ephemeral/leader")
+        if how:
+            replace(mount, how)
+        assert services_of(mount) == (1, 1)
+        host.tap.mend()
+        wait_for("it is registered", lambda: services_of(mount) == (1, 0))
+        value, stat = zk.get("/web/a")
+        assert (value, stat.version, stat.ephemeralOwner) == (b"here:80", 0, mount.session_id())
+        assert sorted(zk.get_children("/web")) == ["a", "taken"]
+    wait_for("it ends with its descriptor", lambda: not zk.exists("/web/a"))
+
+
+@long_sessions
+@pytest.mark.slow
+def test_service_is_written_in_an_outage_that_its_session_outlasts(host, zk):
+    mount = host.online(LONG_SESSION, SHORT_TIMEOUT)
+    with open_service(mount / ".zk/service/s") as service:
+        service.write(b"old")
+        czxid = zk.exists("/s").czxid
+        host.tap.cut()
+        wait_for("it is noticed", lambda: not mount.stats()["zkfs_connected"])
+        service.write(b"new")
+        assert services_of(mount) == (1, 1)
+        host.tap.mend()
+        wait_for("it is stored", lambda: services_of(mount) == (1, 0))
+        value, stat = zk.get("/s")
+        assert (value, stat.czxid) == (b"new", czxid)

@@ -72,7 +72,7 @@ static int store(struct cache_db *db, const char *value, int64_t synced_ms)
         assert_true(record_encode(&r, &change->record));
         list_push_back(&changes, &change->link);
     }
-    int err = cache_db_commit(db, &changes, cache_db_synced_ms(db) == 0, synced_ms, &error);
+    int err = cache_db_commit(db, &changes, synced_ms, &error);
     mirror_free_changes(&changes);
     free(error);
     return err;
@@ -96,8 +96,9 @@ static void assert_values(struct cache_db *db, const char *value)
 {
     char *error = NULL;
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(
-            cache_db_read(db, MIRROR_GET, paths[i], check_value, (void *)value, &error), 0);
+        assert_int_equal(cache_db_read(db, MIRROR_GET, paths[i], CACHE_DB_EPHEMERALS_ABSENT,
+                                       check_value, (void *)value, &error),
+                         0);
     }
 }
 

@@ -39,6 +39,7 @@ struct world {
     struct mirror_read *reads[READS_MAX];
     int read_count;
     int32_t zxid;
+    int writes;
     struct prng prng;
 };
 
@@ -75,6 +76,9 @@ static void set_exists(struct world *w, int i, bool exists)
     z->stat = (struct Stat){ .czxid = w->zxid, .mzxid = w->zxid, .ephemeralOwner = !below(w, 5) };
     parent->stat.pzxid = w->zxid;
     parent->stat.numChildren += exists ? 1 : -1;
+    if (!exists && z->has_data_watch) {
+        mirror_withdraw(w->mirror, places[i].path, true);
+    }
     fire(w, i, &z->has_data_watch);
     fire(w, i, &z->has_child_watch);
     fire(w, places[i].parent, &parent->has_child_watch);
@@ -128,15 +132,17 @@ static void reply(struct world *w, struct mirror_read *read)
     mirror_on_reply(w->mirror, read, &result);
 }
 
-static void commit(struct world *w)
+/* As cache_db_commit with may_add, else as cache_db_withdraw. */
+static void store(struct world *w, const struct list *changes, bool may_add)
 {
-    struct list changes;
-    list_init(&changes);
-    mirror_end_pass(w->mirror, &changes);
-    list_for_each (l, &changes) {
+    list_for_each (l, changes) {
         const struct mirror_change *change = list_entry(l, struct mirror_change, link);
         struct buf *stored = &w->znodes[place_of(change->path)].stored;
         struct record r;
+        if (stored->len == 0 && !may_add) {
+            continue;
+        }
+        w->writes++;
         buf_reset(stored);
         buf_append(stored, change->record.data, change->record.len);
         if (stored->len > 0) {
@@ -148,7 +154,29 @@ static void commit(struct world *w)
             acl_free(&r.acl);
         }
     }
+}
+
+static void commit(struct world *w)
+{
+    struct list changes;
+    struct list withdrawals;
+    list_init(&changes);
+    list_init(&withdrawals);
+    mirror_end_pass(w->mirror, &changes, &withdrawals);
+    bool is_frozen = mirror_error(w->mirror) != ZOK;
+    store(w, is_frozen ? &withdrawals : &changes, !is_frozen);
     mirror_free_changes(&changes);
+    mirror_free_changes(&withdrawals);
+}
+
+/* What the cache's thread does in an outage. */
+static void store_withdrawals(struct world *w)
+{
+    struct list withdrawals;
+    list_init(&withdrawals);
+    mirror_take_withdrawals(w->mirror, &withdrawals);
+    store(w, &withdrawals, false);
+    mirror_free_changes(&withdrawals);
 }
 
 /* Returns false if there is nothing to do. */
@@ -208,12 +236,46 @@ static void assert_complete(const struct world *w)
     }
 }
 
+/* Whatever the copy gives, the ensemble would give too. */
+static void assert_nothing_withdrawn(const struct world *w, int i)
+{
+    const struct znode *z = &w->znodes[i];
+    struct record r;
+    if (z->stored.len > 0) {
+        assert_true(z->exists);
+        assert_true(record_decode(z->stored.data, z->stored.len, &r));
+        assert_true(!r.parts ||
+                    (r.stat.czxid == z->stat.czxid && r.stat.aversion == z->stat.aversion));
+        acl_free(&r.acl);
+    }
+}
+
+/* Replaces an idle mirror with one that is seeded from the copy, and has no watches. */
+static void restart(struct world *w, size_t max_bytes)
+{
+    mirror_free(w->mirror);
+    w->mirror = mirror_new(w->paths, max_bytes, 7);
+    for (int i = 0; i < PLACES; i++) {
+        struct znode *z = &w->znodes[i];
+        struct record r;
+        z->has_data_watch = z->has_child_watch = false;
+        if (z->stored.len > 0) {
+            assert_true(record_decode(z->stored.data, z->stored.len, &r));
+            mirror_seed(w->mirror, places[i].path, &r,
+                        (struct slice){ buf_head(&z->stored), (int32_t)z->stored.len });
+            acl_free(&r.acl);
+        }
+    }
+    mirror_end_seed(w->mirror);
+}
+
 static void world_init(struct world *w, const char *paths, size_t max_bytes, uint64_t seed)
 {
     *w = (struct world){ .mirror = mirror_new(paths, max_bytes, seed),
                          .paths = paths,
                          .prng = { seed } };
     w->znodes[0].exists = true;
+    mirror_end_seed(w->mirror);
 }
 
 static void world_fini(struct world *w)
@@ -237,13 +299,99 @@ static void test_copy_equals_the_tree_after_random_changes(void **state)
                     change_something(&w);
                 } else if (below(&w, 30) == 0) {
                     mirror_recheck(w.mirror, 3);
+                } else if (below(&w, 30) == 0) {
+                    mirror_withdraw(w.mirror, places[below(&w, PLACES)].path, below(&w, 2));
+                } else if (below(&w, 20) == 0) {
+                    store_withdrawals(&w);
                 } else {
                     (void)step(&w);
                 }
             }
             settle(&w);
             assert_complete(&w);
+            if (below(&w, 2) == 0) {
+                w.paths = scopes[below(&w, 3)];
+                restart(&w, 1 << 20);
+            }
         }
+        world_fini(&w);
+    }
+}
+
+static void world_init_filled(struct world *w, uint64_t seed)
+{
+    world_init(w, "/", 1 << 20, seed);
+    for (int i = 0; i < 40; i++) {
+        change_something(w);
+    }
+    settle(w);
+}
+
+static void test_start_rewrites_only_what_differs(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init_filled(&w, 1);
+    assert_true(w.writes > 2);
+    w.writes = 0;
+    restart(&w, 1 << 20);
+    settle(&w);
+    assert_int_equal(w.writes, 0);
+    w.znodes[0].stat.mzxid = ++w.zxid;
+    restart(&w, 1 << 20);
+    settle(&w);
+    assert_int_equal(w.writes, 1);
+    assert_complete(&w);
+    world_fini(&w);
+}
+
+static void test_withdrawals_reach_a_copy_above_its_limit(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 500; seed++) {
+        struct world w;
+        world_init_filled(&w, seed);
+        restart(&w, MIRROR_ZNODE_BYTES * (1 + seed % 2));
+        for (int i = 0; i < 100; i++) {
+            if (below(&w, 5) == 0) {
+                change_something(&w);
+            } else {
+                (void)step(&w);
+            }
+        }
+        settle(&w);
+        for (int i = 0; i < PLACES; i++) {
+            assert_nothing_withdrawn(&w, i);
+        }
+        restart(&w, 1 << 20);
+        settle(&w);
+        assert_complete(&w);
+        world_fini(&w);
+    }
+}
+
+/* The core reads what has changed, and the server is gone before the mirror can. */
+static void test_withdrawals_need_no_server(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 500; seed++) {
+        struct world w;
+        world_init_filled(&w, seed);
+        for (int i = 0; i < 5; i++) {
+            change_something(&w);
+        }
+        for (int i = 0; i < PLACES; i++) {
+            const struct znode *z = &w.znodes[i];
+            mirror_observe(
+                w.mirror, places[i].path,
+                &(struct zkc_result){ .rc = z->exists ? ZOK : ZNONODE, .stat = &z->stat });
+        }
+        store_withdrawals(&w);
+        for (int i = 0; i < PLACES; i++) {
+            assert_nothing_withdrawn(&w, i);
+        }
+        settle(&w);
+        assert_complete(&w);
         world_fini(&w);
     }
 }
@@ -270,7 +418,6 @@ static void test_tree_above_the_limit_gives_no_changes(void **state)
     struct world w;
     world_init(&w, "/", MIRROR_ZNODE_BYTES, 1);
     settle(&w);
-    assert_int_equal(mirror_state(w.mirror), MIRROR_FAILED);
     assert_int_equal(mirror_error(w.mirror), ZKC_TOO_LARGE);
     assert_int_equal(w.znodes[0].stored.len, 0);
     world_fini(&w);
@@ -280,6 +427,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_copy_equals_the_tree_after_random_changes),
+        cmocka_unit_test(test_start_rewrites_only_what_differs),
+        cmocka_unit_test(test_withdrawals_reach_a_copy_above_its_limit),
+        cmocka_unit_test(test_withdrawals_need_no_server),
         cmocka_unit_test(test_pass_ends_while_a_znode_keeps_changing),
         cmocka_unit_test(test_tree_above_the_limit_gives_no_changes),
     };
