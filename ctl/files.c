@@ -199,12 +199,12 @@ int files_read_number(const char *path, const char *name, int64_t *out)
     return 0;
 }
 
-int files_read_session(const char *dir, struct buf *out)
+static int read_root_file(const char *dir, const char *name, struct buf *out)
 {
     char *at = realpath(dir, NULL);
     int err = at ? -ENOENT : -errno;
     while (at && (err == -ENOENT || err == -ENOTDIR) && files_check_mount(at) != -EMEDIUMTYPE) {
-        char *path = xasprintf("%s/%s/session", at, files_control_name());
+        char *path = xasprintf("%s/%s/%s", at, files_control_name(), name);
         err = files_read_path(path, out);
         free(path);
         char *parent = strcmp(at, "/") == 0 ? NULL : files_parent(at);
@@ -213,6 +213,16 @@ int files_read_session(const char *dir, struct buf *out)
     }
     free(at);
     return err == -ENOTDIR ? -ENOENT : err;
+}
+
+int files_read_session(const char *dir, struct buf *out)
+{
+    return read_root_file(dir, "session", out);
+}
+
+int files_read_stats(const char *dir, struct buf *out)
+{
+    return read_root_file(dir, "stats", out);
 }
 
 /* The mount never answers this from memory. A refusal is a reply too. */

@@ -43,6 +43,8 @@ int files_ask_server(const char *dir);
 int files_reach_server(const char *dir);
 /* Reads .zk/session of the mount that contains dir: -ENOENT if its root is out of reach, as in a container. */
 int files_read_session(const char *dir, struct buf *out);
+/* The same for .zk/stats. */
+int files_read_stats(const char *dir, struct buf *out);
 /* Whether the error would recur however long the caller waited for the mount or the ensemble. */
 bool files_is_permanent(int err);
 

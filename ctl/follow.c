@@ -236,6 +236,13 @@ static int check_not_being_created(struct follower *f, const struct content *sou
     return clock_boot_ms() < f->empty_until_ms ? -EAGAIN : 0;
 }
 
+/* A reload command that expects a file on its standard input would take a directory for an empty one. */
+static bool may_be_directory(const struct ctl_options *o)
+{
+    const char *slash = strrchr(o->operands[0], '/');
+    return o->to || o->render || (slash && !slash[1]);
+}
+
 /* Reads the source. If it is another version, the report becomes pending and *is_new is set. */
 static int read_source(struct follower *f, bool *is_new)
 {
@@ -245,12 +252,15 @@ static int read_source(struct follower *f, bool *is_new)
     int err = content_read_watched(&source, f->o->path, &f->monitor);
     if (!err && !content_is_directory(&source)) {
         f->is_file = true;
-    } else if (!err && f->is_file) {
+    } else if (!err && (f->is_file || !may_be_directory(f->o))) {
         err = -EISDIR;
     }
     if (err) {
         f->empty_until_ms = 0;
-        say_cannot("read", f->o->path, err);
+        bool needs_slash = err == -EISDIR && !f->is_file;
+        say_cannot(needs_slash ? "follow a directory without --to, --render or a final slash:"
+                               : "read",
+                   f->o->path, err);
         if (files_is_permanent(err) || err == -EISDIR) {
             content_free(&f->source);
             report_set(&f->report, REPORT_PENDING, "cannot read the source: %s", say_reason(err));

@@ -333,6 +333,17 @@ static int check_paths(const struct verb *v, const struct ctl_options *o)
     return o->command ? child_check_program(o->command[0]) : 0;
 }
 
+/* flock(1) locks a directory through DIR/.zk/lock, so that name means DIR here too. */
+static void cut_lock_file(char *path)
+{
+    char *suffix = xasprintf("/%s/lock", files_control_name());
+    size_t len = strlen(path);
+    if (len > strlen(suffix) && strcmp(path + len - strlen(suffix), suffix) == 0) {
+        path[len - strlen(suffix)] = '\0';
+    }
+    free(suffix);
+}
+
 static int run_verb(const struct verb *v, char **words)
 {
     static struct ctl_options o = { .timeout_ms = CTL_NEVER };
@@ -346,7 +357,11 @@ static int run_verb(const struct verb *v, char **words)
     check_usage(v, &o);
     o.host = gethostname(host, sizeof(host)) == 0 && words_is_name(host) ? host : "localhost";
     if (v->run != ctl_status) {
-        o.path = files_absolute(o.operands[0]);
+        char *path = files_absolute(o.operands[0]);
+        if (v->run == ctl_lock) {
+            cut_lock_file(path);
+        }
+        o.path = path;
         int status = check_paths(v, &o);
         if (status) {
             return status;

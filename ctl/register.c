@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -37,6 +38,8 @@ static int list_instance(const struct ctl_options *o, const char *name)
         say("cannot register in %s: another instance has the name %s; use --name", o->path, name);
     } else if (fd < 0) {
         say_cannot("register in", o->path, fd);
+    } else if (fgetxattr(fd, "user.zk.path", NULL, 0) < 0 && errno == ENODATA) {
+        say("%s will be listed in %s when a server answers", name, o->path);
     } else {
         say("listed %s in %s", name, o->path);
     }

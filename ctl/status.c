@@ -46,7 +46,12 @@ struct finding {
     char reason[128];
     char session[32];
     char server[128];
+    char cache[16];
     char cache_age_s[24];
+    long long last_contact_s; /* -1: unknown, as the next three */
+    long long unregistered_services;
+    long long sessions_lost;
+    long long locks_lost;
     int64_t round_trip_us; /* 0: none was made */
 };
 
@@ -84,6 +89,29 @@ static void set_failure(struct finding *f, int err)
     set_health(f, health, say_reason(err));
 }
 
+/* Returns the value of a metric without labels, or -1. */
+static long long find_metric(const char *stats, const char *name)
+{
+    char *key = xasprintf("\n%s ", name);
+    const char *at = strstr(stats, key);
+    long long value = at ? strtoll(at + strlen(key), NULL, 10) : -1;
+    free(key);
+    return value;
+}
+
+/* A daemon of an earlier release lacks some of them. */
+static void copy_metrics(const char *path, struct finding *f)
+{
+    struct buf text = BUF_EMPTY;
+    (void)files_read_stats(path, &text);
+    char *stats = buf_take_str(&text);
+    f->last_contact_s = find_metric(stats, "zkfs_last_contact_age_seconds");
+    f->unregistered_services = find_metric(stats, "zkfs_services_unregistered");
+    f->sessions_lost = find_metric(stats, "zkfs_sessions_expired_total");
+    f->locks_lost = find_metric(stats, "zkfs_locks_lost_total");
+    free(stats);
+}
+
 static void examine(const char *path, struct finding *f)
 {
     struct buf text = BUF_EMPTY;
@@ -94,7 +122,11 @@ static void examine(const char *path, struct finding *f)
         set_health(f, HEALTH_STALE, "the server does not answer");
         err = files_read_session(path, &text);
     }
+    if (!err) {
+        copy_metrics(path, f);
+    }
     char *session = buf_take_str(&text);
+    copy_field(session, "\ncache ", f->cache, sizeof(f->cache));
     copy_field(session, "\nstate ", state, sizeof(state));
     copy_field(session, "session ", f->session, sizeof(f->session));
     copy_field(session, "\nserver ", f->server, sizeof(f->server));
@@ -135,6 +167,9 @@ static int run_probes(struct probe *probes, size_t count, int64_t timeout_ms)
     }
     int64_t deadline_ms = signals_after(timeout_ms);
     for (size_t i = 0; i < count; i++) {
+        shared[i] = (struct finding){
+            .last_contact_s = -1, .unregistered_services = -1, .sessions_lost = -1, .locks_lost = -1
+        };
         set_health(&shared[i], HEALTH_DEAD, "the daemon does not answer");
         int forked = child_fork(&probes[i].child, false);
         if (forked < 0) {
@@ -183,8 +218,23 @@ static void print_line(struct buf *out, const struct probe *p)
     if (f->cache_age_s[0]) {
         buf_printf(out, ", serving a disk cache that is %lld s old",
                    strtoll(f->cache_age_s, NULL, 10));
+    } else if (strcmp(f->cache, "stale") == 0 || strcmp(f->cache, "none") == 0) {
+        buf_printf(out, ", disk cache: %s", f->cache);
+    }
+    if (f->health != HEALTH_HEALTHY && f->last_contact_s >= 0) {
+        buf_printf(out, ", last contact %lld s ago", f->last_contact_s);
+    }
+    if (f->unregistered_services > 0) {
+        buf_printf(out, ", unregistered services: %lld", f->unregistered_services);
     }
     buf_append_str(out, "\n");
+}
+
+static void print_known(struct buf *out, const char *key, long long value)
+{
+    if (value >= 0) {
+        buf_printf(out, ",\"%s\":%lld", key, value);
+    }
 }
 
 static void print_json(struct buf *out, const struct probe *p)
@@ -202,6 +252,14 @@ static void print_json(struct buf *out, const struct probe *p)
     if (f->cache_age_s[0]) {
         buf_printf(out, ",\"cache_age_s\":%lld", strtoll(f->cache_age_s, NULL, 10));
     }
+    if (f->cache[0]) {
+        print_text(out, ",\"cache\":\"", f->cache, WORDS_JSON);
+        buf_append_str(out, "\"");
+    }
+    print_known(out, "last_contact_s", f->last_contact_s);
+    print_known(out, "unregistered_services", f->unregistered_services);
+    print_known(out, "sessions_lost", f->sessions_lost);
+    print_known(out, "locks_lost", f->locks_lost);
     buf_append_str(out, "}");
 }
 

@@ -225,3 +225,16 @@ def test_file_that_has_become_a_directory_is_not_applied(ctl, mount, zk):
     mount.sync()
     os.setxattr(mount / "conf", "user.zk.kind", b"file")
     ctl.await_lines("reloads", ["[one]", "[two]"])
+
+
+def test_directory_is_no_empty_input(ctl, mount, zk):
+    zk.create("/conf", b"value")
+    zk.create("/conf/child", b"inside")
+    mount.sync()
+    follower = ctl.start("follow", mount / "conf", "--", "touch", "reloaded")
+    await_log(follower, "without --to, --render or a final slash")
+    ctl.start("follow", f"{mount.path}/conf/", "--", "sh", "-c", 'echo "$(cat "$ZKFS_FILE/child")" >>seen')
+    ctl.await_lines("seen", ["inside"])
+    zk.set("/conf/child", b"changed")
+    ctl.await_lines("seen", ["inside", "changed"])
+    assert not ctl.bench.path("reloaded").exists()

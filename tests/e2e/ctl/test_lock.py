@@ -133,3 +133,9 @@ def test_barrier_reports_a_place_that_was_lost(bench, ctl, mount, zk):
     wait_for("it waits", lambda: zk.exists("/b/w"))
     zk.delete("/b/w")
     assert waiter.wait() == 76
+
+
+def test_control_file_means_its_directory(ctl, mount):
+    (mount / "d").mkdir()
+    inner = f"flock -n {mount.path}/d/.zk/lock true; echo $?"
+    assert ctl.run("lock", mount / "d/.zk/lock", "--", "sh", "-c", inner).stdout == "1\n"

@@ -8,7 +8,7 @@ import signal
 import pytest
 
 from harness.bench import REPO
-from harness.ctl import ZKFSCTL, Ctl
+from harness.ctl import ZKFSCTL, Ctl, await_log
 from harness.waiting import wait_for
 
 VERBS = ["follow", "wait", "lock", "register", "enqueue", "consume", "barrier", "status"]
@@ -108,3 +108,25 @@ def test_ordinary_user_in_a_container_with_only_a_part_of_the_mount(bench, new_m
     """
     enter = f'mount --bind {mount / "part"} {root}/zk && exec chroot --userspec=65534:65534 {root} /bin/sh -c "$0"'
     assert bench.run(["unshare", "-m", "sh", "-c", enter, script]).stdout == "value\n"
+
+
+def test_register_and_status_while_the_disk_cache_is_served(bench, ctl, new_mount, tap, zk):
+    bench.expect_log(r" WARN +cache no server answers; serving the copy")
+    zk.create("/web", None)
+    cache = f"cache_dir={bench.path('cache')}"
+    first = new_mount("first", hosts=tap.hosts, options=[cache])
+    wait_for("there is a copy", lambda: first.session()["cache"] == "current")
+    assert first.unmount() == 0
+    tap.cut()
+    mount = new_mount(hosts=tap.hosts, options=[cache, "mount_timeout=0.1"])
+    await_log(ctl.start("register", mount / "web", "here:80", "--name", "a"), "when a server answers")
+
+    def status():
+        return json.loads(ctl.run("status", "--json", "--timeout", 60, mount.path).stdout)[0]
+
+    found = status()
+    assert (found["cache"], found["unregistered_services"], found["locks_lost"]) == ("serving", 1, 0)
+    assert " s ago, unregistered services: 1" in ctl.run("status", "--timeout", 60, mount.path).stdout
+    tap.mend()
+    wait_for("it is registered", lambda: status()["unregistered_services"] == 0)
+    assert zk.get("/web/a")[0] == b"here:80\n"
