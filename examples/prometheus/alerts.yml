@@ -24,3 +24,74 @@ groups:
         annotations:
           summary: The certificate of a mount on {{ $labels.instance }} expires in less than 14 days.
           description: The mount cannot reconnect after that. Replace the file that tls_cert names.
+  - name: zkfs-mounts
+    rules:
+      - alert: ZkfsDisconnected
+        expr: zkfs_connected == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The mount {{ $labels.path }} on {{ $labels.instance }} has no server with a quorum.
+          description: Reads may be out of date, and changes fail. zkfsctl status and the mount's log say more.
+      - alert: ZkfsNoContact
+        expr: zkfs_last_contact_age_seconds > 300
+        labels:
+          severity: critical
+        annotations:
+          summary: The mount {{ $labels.path }} on {{ $labels.instance }} has not heard from a server for five minutes.
+          description: It serves old data, and its locks and services are gone.
+      - alert: ZkfsDaemonDead
+        expr: zkfs_mount_health{state="dead"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The daemon of the mount {{ $labels.path }} on {{ $labels.instance }} has ended, or does not answer.
+          description: Programs hang or fail there. Mount it again.
+      - alert: ZkfsSessionLost
+        expr: increase(zkfs_sessions_expired_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The mount {{ $labels.path }} on {{ $labels.instance }} has lost a session.
+          description: Its locks and ephemerals have ended. Look for an outage, or for a pause of the host.
+      - alert: ZkfsLockLost
+        expr: increase(zkfs_locks_lost_total[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A process has lost its lock in the mount {{ $labels.path }} on {{ $labels.instance }}.
+          description: Another host may have held the lock at the same time. The mount's log names the lock and the process.
+      - alert: ZkfsServiceUnregistered
+        expr: zkfs_services_unregistered > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A running service is not registered through the mount {{ $labels.path }} on {{ $labels.instance }}.
+          description: There is no server, its directory is missing, its name is taken, or its znode was deleted.
+      - alert: ZkfsServingDiskCache
+        expr: zkfs_disk_cache_state{state="serving"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The mount {{ $labels.path }} on {{ $labels.instance }} serves its disk cache.
+          description: zkfs_disk_cache_age_seconds is the age of the data.
+      - alert: ZkfsDiskCacheOutdated
+        expr: zkfs_disk_cache_age_seconds > 900 and zkfs_connected == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk cache of the mount {{ $labels.path }} on {{ $labels.instance }} is not being updated.
+          description: The tree exceeds cache_max, or the disk is full. A boot during an outage would get old data.
+      - alert: ZkfsDiskCacheMissing
+        expr: zkfs_disk_cache_state{state="none"} == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The mount {{ $labels.path }} on {{ $labels.instance }} has no disk cache.
+          description: A boot during an outage would get no data. The mount's log says why.

@@ -1,0 +1,92 @@
+# promtool test rules alerts_test.yml
+# Each alert is silent at one time, and fires at another. The series have one value a minute.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: ZkfsDisconnected
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_connected{path="/mnt/zk"}', values: 1 0 1 1 0x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsDisconnected",alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsDisconnected",alertstate="firing"})', eval_time: 6m, exp_samples: [{value: 1}]}
+  - name: ZkfsNoContact
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_last_contact_age_seconds{path="/mnt/zk"}', values: 3 3+60x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsNoContact",alertstate="firing"})', eval_time: 5m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsNoContact",alertstate="firing"})', eval_time: 7m, exp_samples: [{value: 1}]}
+  - name: ZkfsDaemonDead
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_mount_health{path="/mnt/zk",state="dead"}', values: 0 1 0 1x10}
+      - {series: 'zkfs_mount_health{path="/mnt/zk",state="healthy"}', values: 1 0 1 0x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsDaemonDead",alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsDaemonDead",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZkfsSessionLost
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_sessions_expired_total{path="/mnt/zk"}', values: 2 2 2 0 0 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsSessionLost",alertstate="firing"})', eval_time: 4m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsSessionLost",alertstate="firing"})', eval_time: 6m, exp_samples: [{value: 1}]}
+  - name: ZkfsLockLost
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_locks_lost_total{path="/mnt/zk"}', values: 0 0 1x30}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsLockLost",alertstate="firing"})', eval_time: 20m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsLockLost",alertstate="firing"})', eval_time: 3m, exp_samples: [{value: 1}]}
+  - name: ZkfsServiceUnregistered
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_services_unregistered{path="/mnt/zk"}', values: 0 1 1 0 2x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsServiceUnregistered",alertstate="firing"})', eval_time: 5m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsServiceUnregistered",alertstate="firing"})', eval_time: 7m, exp_samples: [{value: 1}]}
+  - name: ZkfsServingDiskCache
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_disk_cache_state{path="/mnt/zk",state="serving"}', values: 0 0 0 1x10}
+      - {series: 'zkfs_disk_cache_state{path="/mnt/zk",state="current"}', values: 1 1 1 0x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsServingDiskCache",alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsServingDiskCache",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZkfsDiskCacheOutdated
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_disk_cache_age_seconds{path="/mnt/zk"}', values: 0+60x50}
+      - {series: 'zkfs_connected{path="/mnt/zk"}', values: 0x29 1x20}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsDiskCacheOutdated",alertstate="firing"})', eval_time: 29m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsDiskCacheOutdated",alertstate="firing"})', eval_time: 36m, exp_samples: [{value: 1}]}
+  - name: ZkfsDiskCacheMissing
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_disk_cache_state{path="/mnt/zk",state="none"}', values: 1x20}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsDiskCacheMissing",alertstate="firing"})', eval_time: 10m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsDiskCacheMissing",alertstate="firing"})', eval_time: 16m, exp_samples: [{value: 1}]}
+  - name: ZooKeeperCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      - {series: 'certificate_expiry_timestamp_seconds', values: 1209900x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZooKeeperCertificateExpiresSoon",alertstate="firing"})', eval_time: 4m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZooKeeperCertificateExpiresSoon",alertstate="firing"})', eval_time: 6m, exp_samples: [{value: 1}]}
+  - name: ZooKeeperCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'certificate_expiry_timestamp_seconds', values: 86700x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZooKeeperCertificateExpiring",alertstate="firing"})', eval_time: 4m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZooKeeperCertificateExpiring",alertstate="firing"})', eval_time: 6m, exp_samples: [{value: 1}]}
+  - name: ZkfsCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_certificate_expiry_timestamp_seconds', values: 1209900x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsCertificateExpiresSoon",alertstate="firing"})', eval_time: 4m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsCertificateExpiresSoon",alertstate="firing"})', eval_time: 6m, exp_samples: [{value: 1}]}
