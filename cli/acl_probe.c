@@ -46,7 +46,9 @@ static void ask(struct client *c, const char *path, struct vec acl, struct probe
     for (size_t i = 0; i < COUNT; i++) {
         import_op_encode(&encoded, &ops[i]);
     }
+    c->is_probing = true;
     struct answer *a = import_send(c, &encoded, COUNT);
+    c->is_probing = false;
     int rc = client_wait(c, a, 0);
     result->may_fill = rc == ZBADVERSION || (rc != ZNOAUTH && import_failed_index(a, COUNT) > 0);
     result->rc = import_failed_index(a, COUNT) > 0 ? ZOK : rc;

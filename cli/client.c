@@ -10,6 +10,7 @@
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/hosts.h"
+#include "common/proto/pin_path.h"
 #include "common/xalloc.h"
 #include "cli/cli.h"
 #include "cli/client_parts.h"
@@ -191,6 +192,11 @@ static void on_side_event(void *arg, int32_t type, struct slice path, int64_t zx
 
 /* ---- the session ----------------------------------------------------------------------------- */
 
+static void warn_of_pins(const char *text)
+{
+    fprintf(stderr, "zkcli: warning: %s\n", text);
+}
+
 void client_init(struct client *c, client_on_event on_event, void *arg)
 {
     *c = (struct client){
@@ -207,6 +213,7 @@ void client_init(struct client *c, client_on_event on_event, void *arg)
                                                 .on_event = on_side_event,
                                                 .arg = c };
     sync_session_init(&c->side, &side);
+    acl_pins_init(&c->pins, &c->security, warn_of_pins);
     zoo_set_debug_level(0);
 }
 
@@ -227,6 +234,7 @@ void client_close(struct client *c)
         close_handle(c);
     }
     take_arrivals(c);
+    acl_pins_reset(&c->pins);
     watch_list_clear(&c->watches);
     forget_ephemerals(c);
     c->is_expired = c->is_refused = c->is_adding_auth = false;
@@ -236,6 +244,7 @@ void client_fini(struct client *c)
 {
     client_close(c);
     sync_session_fini(&c->side);
+    acl_pins_fini(&c->pins);
     thread_queue_fini(&c->arrivals);
     transport_set_plan(NULL);
     event_zxids_fini(&c->event_zxids);
@@ -245,6 +254,12 @@ void client_fini(struct client *c)
     hosts_free(c->servers, c->server_count);
     free(c->hosts);
     free(c->chroot);
+}
+
+bool client_is_pin_root(const struct client *c, const char *path)
+{
+    size_t len = strlen(c->chroot);
+    return strncmp(PIN_ROOT, c->chroot, len) == 0 && strcmp(&PIN_ROOT[len], path) == 0;
 }
 
 void client_keep_auth(struct client *c, const char *scheme, const char *auth)

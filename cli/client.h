@@ -22,6 +22,7 @@
 #include "common/thread_queue.h"
 #include "cli/event_zxids.h"
 #include "cli/watch_list.h"
+#include "client/libzookeeper/acl_pins.h"
 #include "client/address.h"
 #include "client/security.h"
 #include "client/sync_session.h"
@@ -52,6 +53,8 @@ struct client {
     char **ephemeral; /* paths of those that this session has made, as far as known; owned */
     size_t ephemeral_count;
     struct event_zxids event_zxids;
+    struct acl_pins pins;
+    bool is_probing; /* the multis that are sent are meant to fail, and need no pins */
     struct sync_session side;
     int64_t side_tried_ms; /* monotonic: when a lost side session was last tried to be opened */
     client_on_event on_event;
@@ -97,6 +100,8 @@ bool client_wait_connected(struct client *c, int timeout_ms);
  * server that does not take the connection. on_delay, if not NULL, is called once with arg of client_init if this takes
  * seconds. */
 bool client_reach(struct client *c, void (*on_delay)(void *arg));
+/* Whether the path is the parent of the pins. */
+bool client_is_pin_root(const struct client *c, const char *path);
 /* CONNECTED, CONNECTING ... as the Java client calls it. */
 const char *client_state(const struct client *c);
 

@@ -144,6 +144,7 @@ struct answer *client_set_acl(struct client *c, const char *path, int version,
 {
     struct answer *a = begin(c);
     struct ACL_vector list = *acl;
+    acl_pins_before_use(&c->pins, c->zh, acl);
     return end(a, zoo_aset_acl(c->zh, path, version, &list, on_done, a));
 }
 
@@ -151,6 +152,7 @@ struct answer *client_create(struct client *c, const char *path, const char *dat
                              const struct ACL_vector *acl, int mode, int64_t ttl_ms)
 {
     struct answer *a = begin(c);
+    acl_pins_before_use(&c->pins, c->zh, acl);
     return end(a, ttl_ms > 0
                       ? zoo_acreate_ttl(c->zh, path, data, len, acl, mode, ttl_ms, on_string, a)
                       : zoo_acreate(c->zh, path, data, len, acl, mode, on_string, a));
@@ -173,6 +175,9 @@ struct answer *client_multi(struct client *c, const zoo_op_t *ops, int count)
 {
     struct answer *a = begin(c);
     a->results = xcalloc((size_t)count, sizeof(*a->results));
+    if (!c->is_probing) {
+        acl_pins_before_multi(&c->pins, c->zh, ops, count);
+    }
     return end(a, zoo_amulti(c->zh, count, ops, a->results, on_done, a));
 }
 

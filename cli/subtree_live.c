@@ -77,7 +77,8 @@ static void list_children(struct live_subtree *l, struct pending *p)
     }
     for (int32_t i = names->count; i-- > 0;) {
         char *path = tree_path_join(p->path, names->data[i]);
-        if (!*l->client->chroot && strcmp(path, EXPORT_SYSTEM_PATH) == 0) {
+        bool is_system = !*l->client->chroot && strcmp(path, EXPORT_SYSTEM_PATH) == 0;
+        if (is_system || client_is_pin_root(l->client, path)) {
             free(path);
         } else {
             p->next = pending_new(path, p->next);

@@ -85,7 +85,9 @@ static int walk_on(struct walk *w, char **failed)
             if (is_first) {
                 w->fn(w->arg, next.path);
             }
-            visit_children(w, next.path, &next.asked->names);
+            if (is_first || !client_is_pin_root(w->client, next.path)) {
+                visit_children(w, next.path, &next.asked->names);
+            }
         }
         answer_free(next.asked);
         if (rc != ZOK && (rc != ZNONODE || is_first)) {

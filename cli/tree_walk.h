@@ -4,7 +4,8 @@
 
 /*
  * The paths of a subtree in the order of `ls -R`: a znode's children by name, then what is below the first
- * of them. Many requests are under way at a time. What changes meanwhile may be seen or not. Main thread.
+ * of them. Many requests are under way at a time. What changes meanwhile may be seen or not. Pins
+ * (client/libzookeeper/acl_pins.h) are left out unless the walk starts at them. Main thread.
  */
 #include <stdbool.h>
 #include <stddef.h>

@@ -29,6 +29,7 @@ struct zkc_state {
     /* The daemon or its host stood still for so long that the session may have ended, and no server has said since whether it
      * has. What is asked of the ensemble now is answered after that. */
     bool is_uncertain;
+    bool refuses_metadata; /* the servers reject the ACL that new files get with the option posix */
     int64_t id;      /* of the session that is, or was last, connected */
     int timeout_ms;  /* of that session, as negotiated */
     int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */

@@ -288,3 +288,19 @@ int transport_serialize_watches(struct oarchive *out, const char *tag, struct Se
     }
     return serialize_SetWatches(out, tag, &sent);
 }
+
+static __thread const char *server_path;
+
+void transport_ignore_chroot(const char *path)
+{
+    server_path = path;
+}
+
+int transport_serialize_create(struct oarchive *out, const char *tag, struct CreateRequest *create)
+{
+    struct CreateRequest sent = *create;
+    if (server_path) {
+        sent.path = (char *)server_path;
+    }
+    return serialize_CreateRequest(out, tag, &sent);
+}

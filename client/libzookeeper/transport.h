@@ -14,6 +14,7 @@
 
 #include "client/address.h"
 
+struct CreateRequest;
 struct SetWatches;
 struct identity;
 struct oarchive;
@@ -61,6 +62,8 @@ enum { TRANSPORT_OWN_XID = -8 };
 bool transport_insert(int fd, const void *frame, size_t len);
 /* While hides is true, the watch flag of outgoing reads is cleared: only the library records the watch. */
 void transport_hide_watches(int fd, bool hides);
+/* Until it is called with NULL, this thread's creates have this path of the server, which is borrowed. */
+void transport_ignore_chroot(const char *path);
 
 /* mk/libzookeeper.mk redirects the library's send, recv, poll and close to these. They behave like the system calls,
  * except that a broken connection is reported by recv, never by send: only then does the library fail its pending
@@ -72,5 +75,7 @@ int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms);
 int transport_close(int fd);
 /* The library calls this in place of serialize_SetWatches. */
 int transport_serialize_watches(struct oarchive *out, const char *tag, struct SetWatches *watches);
+/* The same for serialize_CreateRequest. */
+int transport_serialize_create(struct oarchive *out, const char *tag, struct CreateRequest *create);
 
 #endif

@@ -25,6 +25,11 @@ static const char *const op_names[ZKC_OP_COUNT] = { "get",   "exists",  "childre
 /* How often zkc_drain looks whether all is answered. */
 enum { DRAIN_LOOK_MS = 5 };
 
+static void warn_of_pins(const char *text)
+{
+    log_warn("posix", "%s", text);
+}
+
 struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callbacks *callbacks)
 {
     struct zkc *z = xcalloc(1, sizeof(*z));
@@ -45,6 +50,8 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
     list_init(&z->overdue);
     htable_init(&z->errands);
     z->io.wake_fd = -1;
+    acl_pins_init(&z->pins, &options->security, warn_of_pins);
+    z->pins.pins_common_modes = options->has_metadata;
     zkc_trees_init(&z->trees);
     zkc_watches_init(z);
     zkc_dial_init(z);
@@ -136,6 +143,7 @@ void zkc_free(struct zkc *z)
     }
     zkc_dial_fini(z);
     zkc_trees_fini(&z->trees);
+    acl_pins_fini(&z->pins);
     htable_fini(&z->errands);
     free(z->timers);
     pthread_cond_destroy(&z->wake);
@@ -156,6 +164,7 @@ void zkc_get_state(struct zkc *z, struct zkc_state *out)
     out->is_read_only = out->is_connected && z->read_only;
     out->is_offline = !out->is_connected && z->offline;
     out->is_uncertain = clock_boot_ms() >= z->dial.certain_until_ms;
+    out->refuses_metadata = z->pins.is_metadata_refused;
     out->id = z->session_id;
     out->timeout_ms = z->timeout_ms;
     out->lost_ms = z->lost_ms;

@@ -46,6 +46,8 @@ struct zkc_options {
     int max_data;           /* the ensemble's jute.maxbuffer */
     const char *auth_file;  /* NULL: none */
     const char *acl;        /* of new znodes, as in acl_text.h; NULL: the open ACL */
+    bool has_metadata;      /* the option posix: pin the ACLs that are read, too (client/libzookeeper/acl_pins.h) */
+    bool probes_metadata;   /* pin the ACL of a new file on each connection */
     struct security security;
 };
 

@@ -3,11 +3,13 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/assert.h"
 #include "common/clock.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
+#include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
 #include "client/base/errno_map.h"
 #include "client/zkc/zkc_io.h"
@@ -261,6 +263,10 @@ static void on_names(int rc, const struct String_vector *names, const struct Sta
 
 static void on_acl(int rc, struct ACL_vector *acl, struct Stat *stat, const void *arg)
 {
+    struct zkc *z = ((const struct zkc_call *)arg)->zkc;
+    if (rc == ZOK && acl && z->options->has_metadata) {
+        acl_pins_note_read(&z->pins, acl);
+    }
     struct zkc_result result = { .rc = rc, .stat = stat, .acl = acl };
     on_answer((struct zkc_call *)arg, &result);
 }
@@ -356,6 +362,38 @@ static void sync_if_due_locked(struct zkc *z)
     }
 }
 
+static void pin_acls_locked(struct zkc *z, const struct zkc_call *call)
+{
+    if (call->op == ZKC_OP_SET_ACL || call->op == ZKC_OP_DELETE || call->op == ZKC_OP_MULTI) {
+        acl_pins_before_removal(&z->pins, z->zh);
+    }
+    if (call->op == ZKC_OP_SET_ACL || call->op == ZKC_OP_CREATE) {
+        acl_pins_before_use(&z->pins, z->zh, &call->acl);
+    } else if (call->op == ZKC_OP_MULTI) {
+        acl_pins_before_multi(&z->pins, z->zh, call->steps->ops, call->steps->count);
+    }
+}
+
+bool zkc_call_send_pins_locked(struct zkc *z)
+{
+    if (!z->options->has_metadata || z->read_only) {
+        return false;
+    }
+    if (!z->options->probes_metadata || z->probed_connection == z->connections) {
+        return acl_pins_send_due(&z->pins, z->zh);
+    }
+    z->probed_connection = z->connections;
+    const struct metadata m = {
+        .state = METADATA_VALID, .mode = 0644, .uid = geteuid(), .gid = getegid()
+    };
+    struct ACL_vector acl = { 0, NULL };
+    if (acl_with_metadata(zkc_new_acl(z), &m, &acl) == 0) {
+        acl_pins_probe(&z->pins, z->zh, &acl);
+    }
+    acl_free(&acl);
+    return true;
+}
+
 /* Gives the call to libzookeeper; zkc_io_flush_locked sends it. A refusal means that the
  * session is going away, and then the call has not been sent and is parked. What is wrong with the
  * call itself is returned. */
@@ -368,6 +406,9 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call)
         return ZBADARGUMENTS;
     }
     sync_if_due_locked(z);
+    if (!z->read_only) {
+        pin_acls_locked(z, call);
+    }
     list_push_back(&z->in_flight, &call->link);
     z->in_flight_count++;
     z->asked_ms = clock_now_ms();

@@ -21,6 +21,7 @@
 
 #include "common/htable.h"
 #include "common/list.h"
+#include "client/libzookeeper/acl_pins.h"
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_anchors.h"
 #include "client/zkc/zkc_dial.h"
@@ -62,6 +63,8 @@ struct zkc {
     struct zkc_dial dial; /* the I/O thread's */
     struct zkc_trees trees;
     struct zkc_watches watches;
+    struct acl_pins pins;
+    uint64_t probed_connection;            /* by lock; see zkc_call_send_pins_locked */
     struct zkc_refusal refusal;            /* the I/O thread's */
     struct zkc_read_only read_only_server; /* the I/O thread's */
     char trouble[512];          /* by lock; what is wrong with the servers; "" while connected */
@@ -171,5 +174,7 @@ void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call);
 void zkc_call_take_back(struct zkc *z);
 /* Sends the oldest ZKC_BATCH parked calls; those with which something is wrong go to refused. The handle is the caller's. */
 void zkc_call_send_parked_locked(struct zkc *z, struct list *refused);
+/* Sends the pins that no write waits for. Returns whether there were any. The handle is the caller's. */
+bool zkc_call_send_pins_locked(struct zkc *z);
 
 #endif

@@ -31,8 +31,9 @@ static bool send_parked(struct zkc *z, bool waits_next)
     struct list refused;
     list_init(&refused);
     pthread_mutex_lock(&z->lock);
-    bool is_needed = z->connected && z->parked_count > 0 && zkc_watches_are_restored(z);
-    if (is_needed) {
+    bool is_needed = false;
+    if (z->connected && zkc_watches_are_restored(z)) {
+        is_needed = zkc_call_send_pins_locked(z) || z->parked_count > 0;
         zkc_call_send_parked_locked(z, &refused);
     }
     z->io.waits = waits_next && !is_needed;

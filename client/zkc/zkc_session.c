@@ -47,6 +47,7 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
     bool is_new = z->has_no_watches || id->client_id != z->client_id.client_id;
     if (is_new) {
         z->needs_sync = true;
+        acl_pins_reset(&z->pins);
     }
     z->has_no_watches = false;
     z->trees.is_unsupported = z->trees.is_unsupported && !is_new;

@@ -11,8 +11,9 @@
  * which is "/" (export_relative_path).
  *
  * The caller leaves out ephemerals (ephemeral_owner != 0 in the Stat that a client is shown) and, unless the export starts
- * there, the subtree EXPORT_SYSTEM_PATH.
+ * there, the subtrees EXPORT_SYSTEM_PATH and PIN_ROOT.
  */
+#include "common/proto/pin_path.h"
 #include "common/proto/records.h"
 
 #define EXPORT_FORMAT      "zkfs-export"

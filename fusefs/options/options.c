@@ -153,7 +153,8 @@ static const struct option_row rows[] = {
     FLAG("page_cache", page_cache, "read unchanged files through the page cache: faster, but\n"
          "not atomic during a change (default before Linux 6.6)"),
     FLAG("posix", posix, "store modes, owners and symbolic links in the ensemble;\n"
-         "implies default_permissions"),
+         "implies default_permissions. Can damage snapshots of\n"
+         "Apache ZooKeeper, which must be 3.8.5+ or 3.9.4+: zkfs(8)"),
     FLAG("strict", strict, "refuse what is not stored (EPERM): explicit times\n"
          "and, without posix, chmod and chown"),
     FLAG("allow_other", allow_other, "let other users access the mount, subject to the\n"

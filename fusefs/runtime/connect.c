@@ -137,6 +137,8 @@ struct zkc_options connect_options_of(const struct fusefs_options *o)
                                  .max_data = o->max_data,
                                  .auth_file = o->auth_file,
                                  .acl = o->acl,
+                                 .has_metadata = o->posix,
+                                 .probes_metadata = o->posix && !o->ro,
                                  .security = o->security };
 }
 

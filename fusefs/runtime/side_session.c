@@ -50,6 +50,7 @@ static struct side_session *new_session(const struct fusefs_options *options,
                                                     ignore_learned, NULL };
     struct side_session *s = xmalloc(sizeof(*s));
     s->options = connect_options_of(options);
+    s->options.probes_metadata = false;
     s->zkc = zkc_new(&s->options, &callbacks);
     zkc_resume_learned(s->zkc, &(struct zkc_learned){ saved->members, saved->anchors });
     return s;

@@ -63,12 +63,13 @@ void subtree_copy_take(struct subtree_copy *copy, const struct data_tree *tree,
                        const struct znode *root, struct acl_rules rules, struct vec ids)
 {
     const struct znode *system = data_tree_find(tree, slice_of_str(EXPORT_SYSTEM_PATH));
+    const struct znode *pins = data_tree_find(tree, slice_of_str(PIN_ROOT));
     struct buf path = BUF_EMPTY;
     size_t bytes = 0;
     int32_t count = 0;
     const struct znode *n = root;
     while (n) {
-        if (n == system && n != root) {
+        if ((n == system || n == pins) && n != root) {
             n = skip_subtree(n, root);
             continue;
         }

@@ -261,6 +261,7 @@ static void put_subtree(struct export_run *e, const struct znode *top)
 {
     const struct znode *system =
         data_tree_find(e->tool.replay.tree, slice_of_str(EXPORT_SYSTEM_PATH));
+    const struct znode *pins = data_tree_find(e->tool.replay.tree, slice_of_str(PIN_ROOT));
     struct stack stack = { 0 };
     struct buf path = BUF_EMPTY;
     export_put_header(&e->tool.out);
@@ -268,7 +269,7 @@ static void put_subtree(struct export_run *e, const struct znode *top)
     push_children(&stack, top, 0);
     while (stack.count > 0 && history_tool_drain(&e->tool)) {
         struct visit v = stack.visits[--stack.count];
-        if (v.node != system) {
+        if (v.node != system && v.node != pins) {
             path.len = v.parent_len;
             buf_append_str(&path, "/");
             buf_append(&path, v.node->name, (size_t)v.node->name_len);

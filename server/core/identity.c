@@ -8,6 +8,7 @@
 #include "server/core/zxid.h"
 #include "common/proto/opcode.h"
 #include "common/proto/path.h"
+#include "common/proto/pin_path.h"
 #include "common/proto/txn.h"
 #include "server/tree/txn_ops.h"
 
@@ -24,13 +25,26 @@ static const char lineage_key[] = "\n#lineage=1,";
 
 /* ---- the content ----------------------------------------------------------------------------- */
 
+static const struct znode *find_pins(const struct data_tree *t)
+{
+    return data_tree_find(t, slice_of_str(PIN_ROOT));
+}
+
+/* A mount creates pins as soon as it connects, also to a server that has lost its data. */
+static bool creates_pin(const struct txn_op *op)
+{
+    return op->kind == TXN_OP_CREATE && pin_path_is(op->path);
+}
+
 static bool has_data(const struct data_tree *t)
 {
     const struct persisted_stat *root = &t->root->stat;
-    return data_tree_count(t) > BUILT_IN_ZNODES || root->version != 0 || root->aversion != 0;
+    const struct znode *pins = find_pins(t);
+    int64_t pin_count = pins ? 1 + pins->num_descendants : 0;
+    return (int64_t)data_tree_count(t) - pin_count > BUILT_IN_ZNODES || root->version != 0 || root->aversion != 0;
 }
 
-/* The stored cversion counts creations. Without data there are only the built-in znodes to look at. */
+/* The stored cversion counts creations. Without data there are only the built-in znodes and pins to look at. */
 static bool was_used(const struct data_tree *t)
 {
     const struct znode *system = t->root->first_child;
@@ -40,9 +54,10 @@ static bool was_used(const struct data_tree *t)
     if (!system) {
         return false;
     }
-    bool was = system->stat.cversion != 0;
+    const struct znode *pins = find_pins(t);
+    bool was = system->stat.cversion != (pins ? 1 : 0);
     for (const struct znode *n = system->first_child; n; n = n->next_sibling) {
-        was = was || n->stat.cversion != 0;
+        was = was || (n != pins && n->stat.cversion != 0);
     }
     return was;
 }
@@ -136,13 +151,29 @@ int64_t identity_assign(const struct data_tree *t)
 
 /* ---- a server's own -------------------------------------------------------------------------- */
 
+static void note_pin(void *arg, const struct txn_op *op)
+{
+    *(bool *)arg = creates_pin(op);
+}
+
+static bool is_pin_create(const struct proposal *p)
+{
+    struct txn txn;
+    bool is_pin = false;
+    if (txn_decode(p->entry.data, p->entry.len, &txn) && txn.hdr.type == OP_CREATE) {
+        txn_for_each_op(&txn, note_pin, &is_pin);
+    }
+    return is_pin;
+}
+
 static bool may_change_znodes(const struct proposal *p)
 {
     struct wire w;
     struct txn_header hdr;
     wire_init(&w, p->entry.data, p->entry.len);
     return !txn_header_decode(&w, &hdr) ||
-           (hdr.type != OP_CREATE_SESSION && hdr.type != OP_CLOSE_SESSION && hdr.type != OP_ERROR);
+           (hdr.type != OP_CREATE_SESSION && hdr.type != OP_CLOSE_SESSION && hdr.type != OP_ERROR &&
+            !is_pin_create(p));
 }
 
 static bool has_unapplied_writes(const struct data_tree *t, const struct history *h)
@@ -186,7 +217,7 @@ static void add_op(void *arg, const struct txn_op *op)
     struct lineage *l = &w->lineage;
     const struct txn_header *hdr = &op->txn.hdr;
     struct slice name;
-    if (l->root_changes == 0 && hdr->type != OP_RECONFIG) {
+    if (l->root_changes == 0 && hdr->type != OP_RECONFIG && !creates_pin(op)) {
         l->root_changes = 1;
     }
     if ((op->kind != TXN_OP_CREATE && op->kind != TXN_OP_DELETE) ||

@@ -89,6 +89,10 @@ void ops_mknod(struct request *r, const struct op *op)
 
 void ops_create(struct request *r, const struct op *op)
 {
+    if (r->core->session.refuses_metadata) {
+        reply_err(r, EINVAL); /* a deferred create would fail only at close, which shells ignore */
+        return;
+    }
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);
     struct inode *parent = maker && !maker->dead ? inode_owner(maker) : NULL;
     int rc = ZOK; /* after a failure the create is sent at once, and reports its own */

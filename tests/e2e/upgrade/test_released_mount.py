@@ -37,3 +37,13 @@ def test_released_mount_uses_a_tree_with_metadata(bench, new_mount, release):
         return bench.run(["sh", "-c", script], cwd=new.path, check=False).stdout.split()
 
     wait_for(lambda: f"the changes, not {shown()}", lambda: shown() == expected)
+
+
+def test_released_mount_grants_nothing_on_special_files(bench, new_mount, zk):
+    bench.expect_log(r" WARN +posix .*metadata")
+    new = new_mount("new", options=["posix"])
+    zk.create("/foreign")
+    bench.sh("mkfifo -m 666 fifo; mknod -m 666 null c 1 3; chown 5:6 fifo null foreign", cwd=new.path)
+    old = new_mount("old", program=program_of("57638739", "zkfs"), options=["posix"])
+    shown = bench.sh("stat -c '%A %u:%g' fifo null foreign", cwd=old.path)
+    assert shown.splitlines() == ["---------- 0:0", "---------- 0:0", "-rw-r--r-- 5:6"]

@@ -139,6 +139,31 @@ static void test_every_first_write_gives_an_id(void **state)
     assert_int_equal(id_after(system, 2), PARTIAL + 1);
 }
 
+static void test_pins_are_not_data(void **state)
+{
+    (void)state;
+    const char *const ops[] = { "+/zookeeper/zkfs", "+/zookeeper/zkfs/a", "+/zookeeper/zkfs2" };
+    assert_int_equal(id_after(ops, 2), 0);
+    assert_int_equal(id_after(ops, 3), PARTIAL + 1);
+
+    struct data_tree *t = data_tree_new(&(struct data_tree_config){ 0 });
+    struct history h;
+    struct buf entry = BUF_EMPTY;
+    struct txn txn = { .hdr = { .zxid = 1, .type = OP_CREATE } };
+    txn.body.create =
+        (struct create_txn){ slice_of_str("/zookeeper/zkfs"), SLICE_EMPTY, acl_open(), false, -1 };
+    txn_encode(&entry, &txn);
+    history_init(&h, 0, 0);
+    history_append(&h, 1, entry.data, entry.len);
+    assert_int_equal(identity_of(t, &h, 0).content, IDENTITY_UNUSED);
+    data_tree_apply(t, &txn, NULL);
+    history_reset(&h, 1);
+    assert_int_equal(identity_of(t, &h, 0).content, IDENTITY_UNUSED);
+    history_fini(&h);
+    buf_fini(&entry);
+    data_tree_free(t);
+}
+
 static void test_I5_a_leader_that_lacks_committed_data_is_recognised(void **state)
 {
     (void)state;
@@ -239,6 +264,7 @@ int main(void)
         cmocka_unit_test(test_the_id_is_derived_from_the_first_znode),
         cmocka_unit_test(test_a_logged_write_counts_as_data),
         cmocka_unit_test(test_every_first_write_gives_an_id),
+        cmocka_unit_test(test_pins_are_not_data),
         cmocka_unit_test(test_I5_a_leader_that_lacks_committed_data_is_recognised),
         cmocka_unit_test(test_verdicts),
         cmocka_unit_test(test_the_line_is_parsed_or_ignored),

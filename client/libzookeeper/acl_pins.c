@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/libzookeeper/acl_pins.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <openssl/evp.h>
+#include <openssl/sha.h>
+
+#include "client/base/acl_metadata.h"
+#include "client/base/acl_text.h"
+#include "client/libzookeeper/transport.h"
+#include "client/security.h"
+#include "common/buf.h"
+#include "common/proto/pin_path.h"
+#include "common/xalloc.h"
+
+/* Mounts of every release hide the names that begin with ".zklock.". */
+#define NAME_PREFIX PIN_ROOT "/.zklock.acl1-"
+
+enum { NAME_HASH_BYTES = 16, READ_ACLS_MAX = 256 };
+
+_Static_assert(sizeof(NAME_PREFIX) + (size_t)2 * NAME_HASH_BYTES <= ACL_PIN_PATH_SIZE,
+               "a pin's path fits");
+
+static const uint16_t common_modes[] = { 0400, 0440, 0444, 0600, 0640, 0644,
+                                         0660, 0664, 0700, 0750, 0755, 0775 };
+
+enum pin_reason {
+    PIN_FOR_USE,   /* if it is new, those of the common modes follow */
+    PIN_FOR_PROBE, /* the same */
+    PIN_FOR_LATER,
+};
+
+/* The argument of its completion. */
+struct pin {
+    struct hlink link; /* first; in known */
+    struct acl_pins *pins;
+    unsigned round; /* in which it was sent; 0: it is to be sent again */
+    struct ACL_vector
+        acl; /* owned; only until the reply, and only if the common modes may follow */
+    char path[ACL_PIN_PATH_SIZE];
+};
+
+struct waiting_acl {
+    struct list link;
+    struct ACL_vector acl; /* owned */
+};
+
+/* ---- names --------------------------------------------------------------------------------------------------------------- */
+
+/* Anybody can list the names, so one has only a byte that depends on the password. It tells most passwords of a user apart, and
+ * is too little to check a guess against. */
+static void put_digest_id(struct buf *text, const char *id)
+{
+    unsigned char hash[SHA256_DIGEST_LENGTH];
+    SHA256((const unsigned char *)id, strlen(id), hash);
+    buf_printf(text, "%.*s:%02x\n", (int)strcspn(id, ":"), id, hash[0]);
+}
+
+/* Puts the id that a server derives from "user:password", so that the byte is the same in all names. */
+static void put_digest_login(struct buf *text, const char *credentials)
+{
+    unsigned char hash[SHA_DIGEST_LENGTH];
+    unsigned char base64[2 * SHA_DIGEST_LENGTH];
+    SHA1((const unsigned char *)credentials, strlen(credentials), hash);
+    EVP_EncodeBlock(base64, hash, sizeof(hash));
+    char *id = xasprintf("%.*s:%s", (int)strcspn(credentials, ":"), credentials, base64);
+    put_digest_id(text, id);
+    free(id);
+}
+
+static void put_identities(struct buf *text, const struct security *security)
+{
+    struct identity identity;
+    transport_get_identity(security, &identity);
+    buf_printf(text, "%s\n%s\n", identity.has_login ? identity.name : "", identity.subject);
+    for (size_t i = 0; i < security->auths.count; i++) {
+        if (strcmp(security->auths.entry[i].scheme, "digest") == 0) {
+            put_digest_login(text, security->auths.entry[i].credentials);
+        }
+    }
+}
+
+void acl_pin_path(const struct ACL_vector *acl, const struct security *security,
+                  char out[ACL_PIN_PATH_SIZE])
+{
+    struct buf text = BUF_EMPTY;
+    for (int i = 0; i < acl->count; i++) {
+        const struct ACL *entry = &acl->data[i];
+        buf_printf(&text, "%d %s ", (int)entry->perms, entry->id.scheme);
+        if (strcmp(entry->id.scheme, "auth") == 0) {
+            put_identities(&text, security);
+        } else if (strcmp(entry->id.scheme, "digest") == 0 && !acl_entry_is_metadata(entry)) {
+            put_digest_id(&text, entry->id.id);
+        } else {
+            buf_printf(&text, "%s\n", entry->id.id);
+        }
+    }
+    unsigned char hash[SHA256_DIGEST_LENGTH];
+    SHA256(buf_head(&text), buf_readable(&text), hash);
+    buf_fini(&text);
+    char *at = stpcpy(out, NAME_PREFIX);
+    for (int i = 0; i < NAME_HASH_BYTES; i++) {
+        at += snprintf(at, sizeof("00"), "%02x", hash[i]);
+    }
+}
+
+/* ---- what is known ------------------------------------------------------------------------------------------------------- */
+
+static struct pin *find_locked(const struct acl_pins *p, const char *path)
+{
+    uint64_t hash = hash_bytes(path, strlen(path), 0);
+    for (struct hlink *l = htable_first(&p->known, hash); l; l = hlink_next(l, hash)) {
+        if (strcmp(((struct pin *)l)->path, path) == 0) {
+            return (struct pin *)l;
+        }
+    }
+    return NULL;
+}
+
+static struct pin *get_locked(struct acl_pins *p, const char *path)
+{
+    struct pin *pin = find_locked(p, path);
+    if (!pin) {
+        pin = xcalloc(1, sizeof(*pin));
+        pin->pins = p;
+        snprintf(pin->path, sizeof(pin->path), "%s", path);
+        htable_insert(&p->known, &pin->link, hash_bytes(path, strlen(path), 0));
+    }
+    return pin;
+}
+
+static void free_pin(struct hlink *link, void *arg)
+{
+    (void)arg;
+    acl_free(&((struct pin *)link)->acl);
+    free(link);
+}
+
+static void free_waiting(struct list *link)
+{
+    struct waiting_acl *w = list_entry(link, struct waiting_acl, link);
+    acl_free(&w->acl);
+    free(w);
+}
+
+/* Without memory the ACL is pinned when it is used. */
+static bool add_waiting(struct list *to, const struct ACL_vector *grants, const struct metadata *m)
+{
+    struct waiting_acl *w = xcalloc(1, sizeof(*w));
+    if (acl_with_metadata(grants, m, &w->acl) != 0) {
+        free(w);
+        return false;
+    }
+    list_push_back(to, &w->link);
+    return true;
+}
+
+void acl_pins_init(struct acl_pins *p, const struct security *security,
+                   void (*warn)(const char *text))
+{
+    *p = (struct acl_pins){ .security = security, .warn = warn, .round = 1 };
+    pthread_mutex_init(&p->lock, NULL);
+    htable_init(&p->known);
+    list_init(&p->due);
+    list_init(&p->read);
+}
+
+void acl_pins_fini(struct acl_pins *p)
+{
+    list_move_all(&p->read, &p->due);
+    for (struct list *l = list_pop_front(&p->due); l; l = list_pop_front(&p->due)) {
+        free_waiting(l);
+    }
+    htable_drain(&p->known, free_pin, NULL);
+    htable_fini(&p->known);
+    pthread_mutex_destroy(&p->lock);
+}
+
+void acl_pins_reset(struct acl_pins *p)
+{
+    pthread_mutex_lock(&p->lock);
+    p->round++;
+    pthread_mutex_unlock(&p->lock);
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------------------------- */
+
+/* Pinned now, they are long in every snapshot when a file first gets one of them. */
+static void add_common_modes_locked(struct acl_pins *p, const struct ACL_vector *acl)
+{
+    const struct metadata used = acl_metadata(acl);
+    struct metadata m = { .state = METADATA_VALID, .uid = used.uid, .gid = used.gid };
+    for (size_t i = 0; i < sizeof(common_modes) / sizeof(common_modes[0]); i++) {
+        m.mode = common_modes[i];
+        add_waiting(&p->due, acl, &m);
+    }
+    m.mode = 0777;
+    m.type = METADATA_LINK;
+    add_waiting(&p->due, acl, &m);
+}
+
+/* NONODE follows a refusal of PIN_ROOT, unless somebody has deleted that. */
+static bool is_refusal_locked(const struct acl_pins *p, int rc)
+{
+    return rc == ZNOAUTH || (rc == ZNONODE && p->is_root_refused);
+}
+
+static void on_created(int rc, const char *path, const void *arg)
+{
+    struct pin *pin = (struct pin *)arg;
+    struct acl_pins *p = pin->pins;
+    (void)path;
+    pthread_mutex_lock(&p->lock);
+    if (strcmp(pin->path, PIN_ROOT) == 0) {
+        p->is_root_refused = rc == ZNOAUTH;
+    }
+    bool is_refused = is_refusal_locked(p, rc);
+    bool warns = is_refused && !p->has_warned;
+    p->has_warned = p->has_warned || warns;
+    if (rc == ZOK && pin->acl.count > 0) {
+        add_common_modes_locked(p, &pin->acl);
+    } else if (rc == ZNONODE && !is_refused) {
+        p->round++;
+    } else if (rc != ZOK && rc != ZNODEEXISTS && !is_refused) {
+        pin->round = 0;
+    }
+    acl_free(&pin->acl);
+    pthread_mutex_unlock(&p->lock);
+    if (warns) {
+        p->warn("cannot pin ACLs below " PIN_ROOT ": no permission to create znodes there; without "
+                "pins, modes can damage the snapshots of Apache ZooKeeper");
+    }
+}
+
+/* A server validates the ACL before it looks at the parent, so any other reply means that it is valid. */
+static void on_probed(int rc, const char *path, const void *arg)
+{
+    struct acl_pins *p = ((const struct pin *)arg)->pins;
+    if (rc == ZOK || rc == ZNODEEXISTS || rc == ZNONODE || rc == ZNOAUTH) {
+        atomic_store(&p->is_metadata_refused, false);
+    } else if (rc == ZINVALIDACL && !atomic_exchange(&p->is_metadata_refused, true)) {
+        p->warn("the servers refuse the ACL of new files, so creates fail with EINVAL: -o posix "
+                "needs DigestAuthenticationProvider.enabled=true, and acl= must be valid there");
+    }
+    on_created(rc, path, arg);
+}
+
+/* ---- requests ------------------------------------------------------------------------------------------------------------ */
+
+static void send_once(struct acl_pins *p, zhandle_t *zh, const char *path,
+                      const struct ACL_vector *acl, enum pin_reason reason)
+{
+    pthread_mutex_lock(&p->lock);
+    struct pin *pin = get_locked(p, path);
+    bool is_due = pin->round != p->round || reason == PIN_FOR_PROBE;
+    pin->round = p->round;
+    if (is_due && reason != PIN_FOR_LATER && p->pins_common_modes && pin->acl.count == 0 &&
+        acl_copy(acl, &pin->acl) != 0) {
+        pin->acl = (struct ACL_vector){ 0, NULL };
+    }
+    pthread_mutex_unlock(&p->lock);
+    if (!is_due) {
+        return;
+    }
+    string_completion_t done = reason == PIN_FOR_PROBE ? on_probed : on_created;
+    transport_ignore_chroot(path);
+    int rc = zoo_acreate(zh, path, NULL, -1, acl, ZOO_PERSISTENT, done, pin);
+    transport_ignore_chroot(NULL);
+    if (rc != ZOK) {
+        on_created(rc, NULL, pin);
+    }
+}
+
+/* The open ACL has a fixed number, so PIN_ROOT is safe in any snapshot. */
+static void send_pin(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl,
+                     enum pin_reason reason)
+{
+    char path[ACL_PIN_PATH_SIZE];
+    acl_pin_path(acl, p->security, path);
+    send_once(p, zh, PIN_ROOT, &ZOO_OPEN_ACL_UNSAFE, PIN_FOR_LATER);
+    send_once(p, zh, path, acl, reason);
+}
+
+static bool send_waiting(struct acl_pins *p, zhandle_t *zh, struct list *from)
+{
+    struct list taken;
+    list_init(&taken);
+    pthread_mutex_lock(&p->lock);
+    list_move_all(from, &taken);
+    if (from == &p->read) {
+        p->read_count = 0;
+    }
+    pthread_mutex_unlock(&p->lock);
+    bool has_any = !list_is_empty(&taken);
+    for (struct list *l = list_pop_front(&taken); l; l = list_pop_front(&taken)) {
+        send_pin(p, zh, &list_entry(l, struct waiting_acl, link)->acl, PIN_FOR_LATER);
+        free_waiting(l);
+    }
+    return has_any;
+}
+
+void acl_pins_before_use(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl)
+{
+    if (acl_metadata(acl).state == METADATA_VALID) {
+        send_pin(p, zh, acl, PIN_FOR_USE);
+    }
+}
+
+void acl_pins_before_multi(struct acl_pins *p, zhandle_t *zh, const zoo_op_t *ops, int count)
+{
+    for (int i = 0; i < count; i++) {
+        if (ops[i].type == ZOO_CREATE_OP) {
+            acl_pins_before_use(p, zh, ops[i].create_op.acl);
+        }
+    }
+}
+
+void acl_pins_probe(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl)
+{
+    send_pin(p, zh, acl, PIN_FOR_PROBE);
+}
+
+bool acl_pins_send_due(struct acl_pins *p, zhandle_t *zh)
+{
+    return send_waiting(p, zh, &p->due);
+}
+
+void acl_pins_before_removal(struct acl_pins *p, zhandle_t *zh)
+{
+    send_waiting(p, zh, &p->read);
+}
+
+/* ---- ACLs that were read ------------------------------------------------------------------------------------------------- */
+
+static bool has_masked_grant(const struct ACL_vector *acl)
+{
+    for (int i = 0; i < acl->count; i++) {
+        const char *colon = strrchr(acl->data[i].id.id, ':');
+        if (strcmp(acl->data[i].id.scheme, "digest") == 0 && colon && strcmp(colon, ":x") == 0 &&
+            !acl_entry_is_metadata(&acl->data[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct list *find_read_locked(struct acl_pins *p, const struct ACL_vector *acl)
+{
+    for (struct list *l = p->read.prev; l != &p->read; l = l->prev) {
+        const struct ACL_vector *other = &list_entry(l, struct waiting_acl, link)->acl;
+        if (acl_has_same_metadata(other, acl) && acl_has_same_grants(other, acl)) {
+            return l;
+        }
+    }
+    return NULL;
+}
+
+void acl_pins_note_read(struct acl_pins *p, const struct ACL_vector *acl)
+{
+    const struct metadata m = acl_metadata(acl);
+    if (m.state != METADATA_VALID || has_masked_grant(acl)) {
+        return;
+    }
+    pthread_mutex_lock(&p->lock);
+    struct list *known = find_read_locked(p, acl);
+    if (known) {
+        list_remove(known);
+        list_push_back(&p->read, known);
+    } else if (add_waiting(&p->read, acl, &m) && ++p->read_count > READ_ACLS_MAX) {
+        free_waiting(list_take_front(&p->read));
+        p->read_count--;
+    }
+    pthread_mutex_unlock(&p->lock);
+}
