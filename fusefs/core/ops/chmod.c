@@ -132,6 +132,15 @@ static void on_notified(void *arg, int rc)
     chmod_end(c, 0);
 }
 
+static void on_value_rewritten(void *arg, int rc)
+{
+    struct chmod *c = arg;
+    if (rc != ZOK) {
+        times_cancel_span(c->inode);
+    }
+    on_notified(c, rc);
+}
+
 static void on_value(void *arg, int rc)
 {
     struct chmod *c = arg;
@@ -145,7 +154,7 @@ static void on_value(void *arg, int rc)
     }
     times_span_write(c->inode, c->inode->stat.dataLength);
     commit_value(c->core, c->inode, v ? v->bytes : NULL, v ? (int)v->len : -1,
-                 c->inode->stat.version, NULL, on_notified, c);
+                 c->inode->stat.version, NULL, on_value_rewritten, c);
 }
 
 static void on_child_replied(void *arg, const struct zkc_result *result)

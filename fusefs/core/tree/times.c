@@ -272,6 +272,15 @@ void times_span_write(struct inode *inode, int32_t len)
     own->next_version = (int32_t)((uint32_t)inode->stat.version + 1);
 }
 
+void times_cancel_span(struct inode *inode)
+{
+    struct times *own = inode->times;
+    if (own) {
+        own->spans_write = false;
+        own->is_set = own->is_set && inode->stat.version != own->next_version;
+    }
+}
+
 void times_show(const struct inode *inode, struct stat *out)
 {
     struct timespec real = times_from_ms(real_mtime(inode));

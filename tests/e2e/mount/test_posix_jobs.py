@@ -4,7 +4,9 @@ import os
 import stat
 
 import pytest
+from kazoo.security import make_acl
 
+from harness.servers import SUPER
 from harness.waiting import wait_for
 
 USER = ["setpriv", "--reuid=1234", "--regid=1234", "--groups=77"]
@@ -56,6 +58,17 @@ def test_cp_keeps_the_times_of_directories_and_empty_files(bench, here, zk):
         assert {name: os.stat(here / "copy" / name).st_mtime_ns for name in names} == dict.fromkeys(names, THEN_NS)
         (here / "copy/dir/nothing").write_text("old")
         assert os.stat(here / "copy/dir/nothing").st_mtime_ns > THEN_NS
+
+
+def test_unannounced_chmod_does_not_hide_the_next_write(bench, here, zk):
+    bench.expect_log("cannot notify other mounts")
+    zk.create("/f", b"old", acl=[make_acl("world", "anyone", read=True, admin=True)])
+    os.utime(here / "f", ns=(THEN_NS, THEN_NS))
+    os.chmod(here / "f", 0o640)
+    zk.add_auth("digest", SUPER)
+    zk.set("/f", b"new")
+    here.sync()
+    assert os.stat(here / "f").st_mtime_ns > THEN_NS
 
 
 @pytest.mark.parametrize("script", ["echo x >>$0", "echo x >$0", "truncate -s 1 $0"])
