@@ -36,7 +36,7 @@ def test_every_metric_of_a_mount(new_mount, bench):
     in_sources = set(re.findall(r'"(?:# TYPE )?(zkfs_\w+)', sources))
     mount = new_mount(options=[f"cache_dir={bench.path('cache')}"])
     assert set() < prometheus_names(mount.read(".zk/stats").decode()) <= in_sources
-    assert in_sources - documented_metrics("Mounts") == set()
+    assert in_sources == documented_metrics("Mounts")
 
 
 def test_every_metric_of_a_server(new_server):
