@@ -71,7 +71,7 @@ def _(d):
         assert (d / "f").stat().st_size == 0
 
 
-@works("open", "O_CREAT opens what is there, and keeps its data")
+@works("open", "O_CREAT opens an existing file, and keeps its data")
 def _(d):
     with Open(make(d / "f"), os.O_CREAT | os.O_RDWR) as fd:
         assert os.read(fd, 100) == b"0123456789"
@@ -115,12 +115,12 @@ def _(d):
     os.open(d / "none", os.O_RDONLY)
 
 
-@fails("open", "ENOENT", "no such directory on the way")
+@fails("open", "ENOENT", "a directory of the path is missing")
 def _(d):
     os.open(d / "none" / "f", os.O_CREAT | os.O_WRONLY)
 
 
-@fails("open", "ENOTDIR", "a file on the way")
+@fails("open", "ENOTDIR", "a component of the path is a file")
 def _(d):
     os.open(make(d / "f") / "g", os.O_RDONLY)
 
@@ -130,7 +130,7 @@ def _(d):
     os.open(make(d / "f"), os.O_RDONLY | os.O_DIRECTORY)
 
 
-@fails("open", "EEXIST", "O_CREAT with O_EXCL of what is there")
+@fails("open", "EEXIST", "O_CREAT with O_EXCL of an existing name")
 def _(d):
     os.open(make(d / "f"), os.O_CREAT | os.O_EXCL | os.O_WRONLY)
 
@@ -156,7 +156,7 @@ def _(d):
 
 
 @refused(
-    "open", "EINVAL", "a name that ZooKeeper refuses: control characters, beyond the basic plane"
+    "open", "EINVAL", "a name that ZooKeeper refuses: control characters, characters above U+FFFF"
 )
 def _(d):
     os.open(d / "tab\tname", os.O_CREAT | os.O_WRONLY)
@@ -177,7 +177,7 @@ def _(d):
     assert (d / "f").read_bytes() == b"data"
 
 
-@works("fork, close", "a child goes on at the same offset")
+@works("fork, close", "a child continues at the same offset")
 def _(d):
     with Open(d / "f", os.O_CREAT | os.O_WRONLY) as fd:
         os.write(fd, b"one")
@@ -254,7 +254,7 @@ def _(d):
     assert (d / "f").read_bytes() == b"0123456789ABCD"
 
 
-@works("write", "O_APPEND of two descriptors: both are there")
+@works("write", "O_APPEND of two descriptors: both writes are kept")
 def _(d):
     with Open(d / "f", os.O_CREAT | os.O_WRONLY | os.O_APPEND) as one:
         with Open(d / "f", os.O_WRONLY | os.O_APPEND) as two:
@@ -264,7 +264,7 @@ def _(d):
     assert (d / "f").read_bytes() == b"12"
 
 
-@works("write", "O_SYNC and O_DSYNC: what is written is there when it returns")
+@works("write", "O_SYNC and O_DSYNC: the data is stored when it returns")
 def _(d):
     for flag in (os.O_SYNC, os.O_DSYNC):
         with Open(make(d / "f"), os.O_WRONLY | flag) as fd:
@@ -297,7 +297,7 @@ def _(d):
         os.read(fd, 1)
 
 
-@refused("write", "EFBIG", "more than ZooKeeper takes in one request; the old value stays")
+@refused("write", "EFBIG", "more than fits in one ZooKeeper request; the old value stays")
 def _(d):
     make(d / "f")
     try:
@@ -357,7 +357,7 @@ def _(d):
     assert (d / "g").read_bytes() == b"0123456"
 
 
-@refused("fallocate", "EOPNOTSUPP", "a znode has no room to reserve")
+@refused("fallocate", "EOPNOTSUPP", "a znode cannot reserve space")
 def _(d):
     with Open(make(d / "f"), os.O_RDWR) as fd:
         libc("fallocate", fd, 0, ctypes.c_int64(0), ctypes.c_int64(100))
@@ -452,7 +452,7 @@ def _(d):
     os.stat(d / "none")
 
 
-@fails("stat", "ENOTDIR", "a file on the way")
+@fails("stat", "ENOTDIR", "a component of the path is a file")
 def _(d):
     os.stat(make(d / "f") / "g")
 
@@ -479,7 +479,7 @@ def _(d):
     subprocess.run([d / "f"], check=True)
 
 
-@works("statfs", "a size, free room, NAME_MAX")
+@works("statfs", "a size, free space, NAME_MAX")
 def _(d):
     st = os.statvfs(d)
     assert st.f_bavail > 0 and st.f_files > 0 and st.f_namemax >= 255
@@ -562,22 +562,22 @@ def _(d):
     assert stat.S_ISDIR((d / "sub").stat().st_mode) and os.listdir(d / "sub") == []
 
 
-@fails("mkdir", "EEXIST", "a directory is there")
+@fails("mkdir", "EEXIST", "a directory has the name")
 def _(d):
     os.mkdir(d)
 
 
-@fails("mkdir", "EEXIST", "a file is there")
+@fails("mkdir", "EEXIST", "a file has the name")
 def _(d):
     os.mkdir(make(d / "f"))
 
 
-@fails("mkdir", "ENOENT", "no such directory on the way")
+@fails("mkdir", "ENOENT", "a directory of the path is missing")
 def _(d):
     os.mkdir(d / "none" / "sub")
 
 
-@fails("mkdir", "ENOTDIR", "a file on the way")
+@fails("mkdir", "ENOTDIR", "a component of the path is a file")
 def _(d):
     os.mkdir(make(d / "f") / "sub")
 
@@ -589,7 +589,7 @@ def _(d):
     assert not (d / "sub").exists()
 
 
-@fails("rmdir", "ENOTEMPTY", "something is in it")
+@fails("rmdir", "ENOTEMPTY", "it has entries")
 def _(d):
     os.mkdir(d / "sub")
     make(d / "sub" / "f")
@@ -624,7 +624,7 @@ def _(d):
     assert all(e.inode() == e.stat().st_ino for e in entries[:20])
 
 
-@works("readdir", "what is there from start to end is listed once while others come and go")
+@works("readdir", "an entry that exists throughout is listed once, while others are created and deleted")
 def _(d):
     for number in range(300):
         make(d / f"keep{number}", b"")
@@ -694,7 +694,7 @@ def _(d):
     os.unlink(d / "sub")
 
 
-@works("rename", "to a new name; an open descriptor goes on")
+@works("rename", "to a new name; an open descriptor stays usable")
 def _(d):
     with Open(make(d / "f"), os.O_RDWR) as fd:
         os.rename(d / "f", d / "g")
@@ -893,7 +893,7 @@ def _(d):
     os.readlink(make(d / "f"))
 
 
-@fails("getxattr", "ENODATA", "an attribute that nobody has set")
+@fails("getxattr", "ENODATA", "an attribute that is not set")
 def _(d):
     os.getxattr(make(d / "f"), "user.none")
 
@@ -966,7 +966,7 @@ def _(d):
         fcntl.lockf(fd, fcntl.LOCK_EX)
 
 
-@refused("fcntl", "ENOLCK", "a lock of a range of bytes: the lock recipes lock a znode")
+@refused("fcntl", "ENOLCK", "a byte-range lock: the lock recipes lock a znode")
 def _(d):
     with Open(make(d / "f"), os.O_RDWR) as fd:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB, 3, 2)

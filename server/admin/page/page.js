@@ -207,7 +207,7 @@ function editorOf(znode) {
     event.preventDefault();
     checkJson(znode.path, znode.data, text.value, () => save(text));
   });
-  remove.addEventListener("click", () => confirmFirst(`Delete ${znode.path}?`, "Delete for good", async () => {
+  remove.addEventListener("click", () => confirmFirst(`Delete ${znode.path}?`, "Delete permanently", async () => {
     if (!await change("DELETE", znode.path, znode.stat.dataVersion) || path !== znode.path) return;
     discardText();
     location.hash = hashOf(parentOf(znode.path));

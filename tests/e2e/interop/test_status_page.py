@@ -144,7 +144,7 @@ def test_edit(new_server, browser):
     browser.click_text("#confirm button", "Cancel")
     assert not browser.text("#question") and zk.exists("/app/new one")
     browser.click_text("#edit button", "Delete")
-    browser.click_text("#confirm button", "Delete for good")
+    browser.click_text("#confirm button", "Delete permanently")
     wait_for("it is gone", lambda: not zk.exists("/app/new one"))
     wait_for("its parent is shown", lambda: "secret" in browser.text("#children"))
     assert all("409" in entry["message"] for entry in browser.complaints())
