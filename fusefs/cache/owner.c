@@ -98,7 +98,7 @@ static void add_names(EVP_MD_CTX *digest, const struct auth_list *auths)
     }
     qsort(names, auths->count, sizeof(*names), compare_texts);
     for (size_t i = 0; i < auths->count; i++) {
-        if (!names[i + 1] || strcmp(names[i], names[i + 1]) != 0) {
+        if (i + 1 == auths->count || strcmp(names[i], names[i + 1]) != 0) {
             add(digest, "user", names[i]);
         }
         free(names[i]);

@@ -160,9 +160,8 @@ static void attempt_end(void *arg, int rc)
 }
 
 /* Moves the file's handles from the lost znode, or from the directory, to the new one. */
-static void hold_instead(struct service *s, struct inode *node)
+static void hold_instead(struct service *s, struct inode *node, bool is_again)
 {
-    bool is_again = control_service_had_znode(any_handle(s));
     list_for_each (l, &open_files_of(s->made)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         struct inode *lost = h->node;
@@ -182,10 +181,11 @@ static void on_created(void *arg, int rc, struct inode *take_node)
     struct service *s = arg;
     if (rc == ZOK) {
         int64_t session_id = take_node->stat.ephemeralOwner;
+        const struct handle *h = any_handle(s);
         if (has_ended(s->core, session_id)) {
             rc = ZSESSIONEXPIRED;
-        } else if (any_handle(s)) {
-            hold_instead(s, take_node);
+        } else if (h) {
+            hold_instead(s, take_node, control_service_had_znode(h));
         }
         control_let_go(s->core, take_node, session_id);
     }
@@ -300,10 +300,11 @@ static void on_directory_checked(void *arg, const struct zkc_result *result)
  * directory is still the same. */
 static void attempt_start(struct service *s)
 {
-    zk_assert(s->state == SERVICE_LOST);
+    const struct handle *h = any_handle(s);
+    zk_assert(h && s->state == SERVICE_LOST);
     s->state = SERVICE_CREATING;
     s->refs++;
-    zk_request_exists(s->core, directory_of(any_handle(s))->path, 0, on_directory_checked, s);
+    zk_request_exists(s->core, directory_of(h)->path, 0, on_directory_checked, s);
 }
 
 /* ---- the loss ---------------------------------------------------------------------------------------------------------- */
@@ -450,7 +451,9 @@ bool control_service_is_lost(const struct inode *made)
 void control_service_restore(struct inode *made, struct value *first, done_fn done, void *arg)
 {
     struct service *s = control_state(made)->service;
-    if (!s->value && !control_service_had_znode(any_handle(s))) {
+    const struct handle *h = any_handle(s);
+    zk_assert(h);
+    if (!s->value && !control_service_had_znode(h)) {
         control_service_set_value(made, first);
     }
     wait_queue_add(&s->waiters, done, arg);
