@@ -25,6 +25,7 @@ struct value;
 struct inode_made {
     unsigned holders;                /* of the znode: open control files that stand for it */
     unsigned sweeps;                 /* of a directory: searches for what a lost create has left */
+    unsigned deferred;               /* of a directory: pending creates of its entries */
     int64_t leaving_session_id; /* its ephemeral znode of that session is being deleted; 0: none */
     struct control_deferred *create; /* of the file; NULL: none is pending */
     struct service *service;         /* of the file: see control_service.h; NULL: not recreated */

@@ -54,6 +54,7 @@ static void control_deferred_end(struct control_deferred *create)
 {
     list_remove(&create->link);
     control_need_state(create->handle->inode)->create = NULL;
+    control_need_state(inode_owner(create->handle->inode))->deferred--;
     create->core->creates->count--;
     if (create->is_closed && create->rc != ZOK) {
         action_log(create->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
@@ -177,6 +178,7 @@ static void control_deferred_add(struct handle *h, const struct request *open)
     list_init(&create->lookers);
     list_push_back(&core->creates->control, &create->link);
     control_need_state(h->inode)->create = create;
+    control_need_state(inode_owner(h->inode))->deferred++;
     core->creates->count++;
     if (has_timer) {
         zk_request_timer(core, FIRST_WRITE_MS, on_time, create);

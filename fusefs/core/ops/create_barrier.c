@@ -264,7 +264,7 @@ static bool defers_in_directory(struct request *r, const struct op *op,
     const char *prefix = inode_name(made);
     const char *name = entry_name(op);
     bool may_see_it = name ? strncmp(name, prefix, strlen(prefix)) == 0 : op->kind == OP_OPENDIR;
-    if (op->ino != inode_owner(made)->ino || !may_see_it || op->is_helper || create->is_shown ||
+    if (op->ino != inode_owner(made)->ino || !may_see_it || create->is_shown ||
         create->has_predecessor || r->id < create->id) {
         return false;
     }
@@ -286,7 +286,7 @@ static bool defers_for_control(struct request *r, const struct op *op)
     }
     /* The way to the control directory needs none of them. */
     const char *name = entry_name(op);
-    if (!inode || inode->kind != INODE_DIR ||
+    if (!inode || control_state(inode)->deferred == 0 || op->is_helper ||
         (name ? control_is_name(r->core, inode, name) : op->kind != OP_OPENDIR)) {
         return false;
     }
