@@ -409,7 +409,8 @@ void mount_each_unstored(const struct core *core,
 {
     list_for_each (l, &core->creates->files) {
         const struct memfile *s = list_entry(l, struct memfile, link);
-        if (!s->inode->dead && (!s->is_new || s->is_complete || s->appends)) {
+        bool is_whole = s->is_new ? s->is_complete || s->appends : !s->write_error;
+        if (!s->inode->dead && is_whole) {
             fn(arg, s->inode->path, s->buffer.data, s->buffer.len);
         }
     }

@@ -494,9 +494,9 @@ void commit_before(struct handle *h, struct request *requester, done_fn done, vo
     }
 }
 
-void commit_lines(struct handle *h)
+void commit_lines(struct handle *h, done_fn done, void *arg)
 {
-    struct commit *c = commit_of(h, NULL, NULL, NULL);
+    struct commit *c = commit_of(h, NULL, done, arg);
     c->sm.only_adds = true;
     commit_start(c);
 }

@@ -59,7 +59,7 @@ void commit_handle(struct request *r, struct handle *h);
 void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg);
 
 /* Stores the whole lines that were appended through the handle. If that fails they stay in it. */
-void commit_lines(struct handle *h);
+void commit_lines(struct handle *h, done_fn done, void *arg);
 
 /* Resolves the setData that a predecessor has left in h->commit.sent, as after a connection loss. If its outcome stays unknown,
  * it is never sent again, and the handle fails with EIO. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/deferred_create.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -465,6 +466,9 @@ static int take_bytes(struct deferred_create *create)
     if (file->is_new && handle_find(create->inode, has_failed)) {
         return ZSYSTEMERROR;
     }
+    if (!file->is_new && file->write_error) {
+        return file->write_error == ENOMEM ? ZKC_NO_MEMORY : ZKC_TOO_LARGE;
+    }
     if (file->acl.count > 0) {
         int rc = memfile_copy_acl(file, &create->acl);
         create->has_acl = rc == ZOK;
@@ -667,8 +671,9 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
 bool deferred_create_is_waiting(const struct memfile *file)
 {
     bool waits_for_close = file->is_new && file->create && !(file->appends && file->buffer.len > 0);
-    return !waits_for_close && !deferred_create_is_sent(file->inode) && !file->holder &&
-           !file->inode->dead;
+    bool is_partial = !file->is_new && file->write_error;
+    return !waits_for_close && !is_partial && !deferred_create_is_sent(file->inode) &&
+           !file->holder && !file->inode->dead;
 }
 
 static int64_t due_in_ms(const struct core *core, struct memfile *file)

@@ -98,7 +98,9 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
         write_buffer_write(&inode->memfile->buffer, offset, bytes, len);
         note_change(core, inode);
     }
-    inode->memfile->write_error = err;
+    if (err || inode->memfile->is_new) {
+        inode->memfile->write_error = err;
+    }
     dirty_note(&inode->dirty);
     if (inode->memfile->is_new) {
         if (err) {
@@ -119,6 +121,21 @@ int memfile_write(struct core *core, struct inode *inode, const char *bytes, siz
     return err;
 }
 
+/* Truncating to 0 starts over; any other length would keep the hole of a failed write. */
+static void forget_failed_write(struct inode *inode)
+{
+    if (!inode->memfile->write_error) {
+        return;
+    }
+    inode->memfile->write_error = 0;
+    inode->memfile->retry_ms = 0;
+    list_for_each (l, &open_files_of(inode)->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        h->writer.sticky_error = 0;
+        dirty_note(&h->dirty);
+    }
+}
+
 int memfile_setattr(struct core *core, struct inode *inode, const struct stat *attr,
                     unsigned to_set)
 {
@@ -126,7 +143,11 @@ int memfile_setattr(struct core *core, struct inode *inode, const struct stat *a
     if (to_set & FUSE_SET_ATTR_SIZE) {
         err = resize(core, inode, (size_t)attr->st_size);
         inode->memfile->has_own_length |= err == 0;
-        inode->memfile->write_error = err;
+        if (inode->memfile->is_new) {
+            inode->memfile->write_error = err;
+        } else if (attr->st_size == 0) {
+            forget_failed_write(inode);
+        }
     }
     if (!err && (to_set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW))) {
         note_change(core, inode);

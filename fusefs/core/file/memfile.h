@@ -43,7 +43,7 @@ struct memfile {
     bool is_complete;               /* ... and has been closed, or synced */
     bool appends;                   /* ... and was opened with O_APPEND */
     int error;           /* why it can never be stored; 0: it can, or was deleted on this host */
-    int write_error;     /* errno of the last write or truncation; such a file is not renamed */
+    int write_error;     /* errno of a failed write; such a file is not stored or renamed */
     bool has_own_length; /* O_TRUNC or truncate(2) has said where it ends */
     pid_t maker;         /* process that made it; 0: not to be seen from here */
     bool has_maker;      /* that was still running when it was last looked at */

@@ -27,6 +27,16 @@ void append_writeback_note(struct handle *h)
     }
 }
 
+/* After a failure the lines are tried again, for as long as the file is open and exists. */
+static void on_lines_stored(void *arg, int rc)
+{
+    struct handle *h = arg;
+    bool is_open = !list_is_empty(&h->link);
+    if (rc != ZOK && is_open && !handle_write_errno(h) && h->core->phase == CORE_SERVING) {
+        append_writeback_note(h);
+    }
+}
+
 /* Stores the lines whose time has come. */
 static void append_writeback_run(struct core *core)
 {
@@ -38,7 +48,7 @@ static void append_writeback_run(struct core *core)
             return;
         }
         list_remove(&oldest->writeback.link);
-        commit_lines(oldest);
+        commit_lines(oldest, on_lines_stored, oldest);
     }
 }
 

@@ -222,10 +222,10 @@ static void on_open_files_read(void *arg, int rc)
     if (!l) {
         return;
     }
-    lockers_note(g.core, l->pid);
+    lockers_note(g.core, l->pid, LOCKER_LOCK);
     if (l->handle) {
         /* It may have had a worker thread or flock(1) take the lock. */
-        lockers_note(g.core, l->handle->opener.thread);
+        lockers_note(g.core, l->handle->opener.thread, LOCKER_LOCK);
     }
     if (l->handle && handle_start_over(l->handle)) {
         invalidation_add(g.core, l->handle->inode, STALE_PAGES);

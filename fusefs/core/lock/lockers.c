@@ -10,7 +10,7 @@
 struct locker {
     struct hlink by_thread; /* its hash is the thread */
     struct list link;
-    uint64_t last; /* number of its last lock */
+    uint64_t last[LOCKER_KIND_COUNT]; /* number of its last lock of each kind; 0: none */
 };
 
 void lockers_init(struct lockers *lockers)
@@ -56,7 +56,7 @@ static void check_next(struct core *core)
     }
 }
 
-void lockers_note(struct core *core, pid_t thread)
+void lockers_note(struct core *core, pid_t thread, enum locker_kind kind)
 {
     struct lockers *lockers = core->lockers;
     struct locker *locker = find(lockers, thread);
@@ -65,15 +65,15 @@ void lockers_note(struct core *core, pid_t thread)
         check_next(core);
     }
     if (!locker) {
-        locker = xmalloc(sizeof(*locker));
+        locker = xcalloc(1, sizeof(*locker));
         htable_insert(&lockers->by_thread, &locker->by_thread, (uint64_t)thread);
         list_push_back(&lockers->all, &locker->link);
     }
-    locker->last = ++lockers->count;
+    locker->last[kind] = ++lockers->count;
 }
 
-uint64_t lockers_last(const struct lockers *lockers, pid_t thread)
+uint64_t lockers_last(const struct lockers *lockers, pid_t thread, enum locker_kind kind)
 {
     const struct locker *locker = find(lockers, thread);
-    return locker ? locker->last : 0;
+    return locker ? locker->last[kind] : 0;
 }

@@ -148,7 +148,7 @@ static void learn_new(struct make *m, const struct Stat *stat)
                      &core->cache, m->dir, name_base(m->path), stat, m->kind));
     m->node->metadata.stored = m->metadata;
     if (m->write.change.kind == IN_DOUBT_CLAIM && request_is_open(&m->r)) {
-        lockers_note(core, m->r.thread);
+        lockers_note(core, m->r.thread, LOCKER_CLAIM);
         create_run_note_created(core, m->r.thread, m->node,
                                 m->is_in_run && !m->write.change.was_in_doubt);
     }

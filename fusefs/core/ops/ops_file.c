@@ -61,8 +61,14 @@ static int copy_in(struct handle *h, const struct op *op)
     if (memfile_is(h->inode)) {
         size_t at =
             h->writer.mode == WRITE_APPEND ? h->inode->memfile->buffer.len : (size_t)op->offset;
-        return h->writer.sticky_error ? h->writer.sticky_error
-                                      : memfile_write(h->core, h->inode, op->bytes, op->size, at);
+        if (h->writer.sticky_error) {
+            return h->writer.sticky_error;
+        }
+        err = memfile_write(h->core, h->inode, op->bytes, op->size, at);
+        if (!h->inode->dead) {
+            h->writer.sticky_error = err;
+        }
+        return err;
     }
     err = check_size(h, op->size, op->offset);
     if (!err) {
@@ -74,7 +80,15 @@ static int copy_in(struct handle *h, const struct op *op)
     /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
     bool is_over = !err && h->writer.mode == WRITE_APPEND && h->writer.sticky_error == EFBIG &&
                    !h->inode->dead;
-    h->writer.sticky_error = err > 0 ? err : is_over ? 0 : h->writer.sticky_error;
+    if (err > 0) {
+        h->writer.sticky_error = err;
+    } else if (is_over) {
+        h->writer.sticky_error = 0;
+    }
+    if (err > 0 && h->node->stat.dataLength == 0) {
+        inode_need_local(h->node)->write_error = err;
+        dirty_note(&h->node->dirty);
+    }
     page_cache_note_write(h->inode);
     append_writeback_note(h);
     return err;
@@ -196,17 +210,27 @@ static bool must_load(const struct handle *h, off_t offset)
            handle_moves_on(h, offset, h->core->now.ms);
 }
 
-bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
+/* Returns the number of the last lock that ends h's pass for a read of this thread; 0: none. */
+static uint64_t last_lock_for(const struct handle *h, pid_t thread, off_t offset)
 {
     const struct lockers *lockers = h->core->lockers;
     const struct pass *pass = &h->reader.pass;
-    uint64_t last_lock = 0;
     if (!h->cached && (offset == 0 || !pass->has_read || pass->is_over)) {
-        last_lock = lockers->count; /* outside a pass nothing can be mixed, so any lock counts */
-    } else if (thread != 0 || (!h->cached && !pass_is_sequential(pass, (size_t)offset))) {
-        /* The lock of an unknown caller may be another process's, and must not end a sequential pass. */
-        last_lock = lockers_last(lockers, thread);
+        return lockers->count; /* outside a pass nothing can be mixed, so any lock counts */
     }
+    /* A sequential pass ends only for a certain lock of its own thread. That of an unknown caller may be another process's. */
+    uint64_t lock = lockers_last(lockers, thread, LOCKER_LOCK);
+    bool is_sequential = !h->cached && pass_is_sequential(pass, (size_t)offset);
+    if (thread == 0 && (is_sequential || h->cached)) {
+        return 0;
+    }
+    uint64_t claim = is_sequential ? 0 : lockers_last(lockers, thread, LOCKER_CLAIM);
+    return claim > lock ? claim : lock;
+}
+
+bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
+{
+    uint64_t last_lock = last_lock_for(h, thread, offset);
     if (last_lock <= h->reader.last_lock || h->is_text || writer_is_dirty(&h->writer) ||
         h->commit.in_flight || memfile_is(h->inode)) {
         return false;
@@ -278,10 +302,15 @@ void ops_write(struct request *r, const struct op *op)
 void ops_poll(struct request *r, const struct op *op)
 {
     struct handle *h = handle_from_fh(r->core, op->file.fh);
-    if (!handle_is_polled(h) && page_cache_is_stale(h)) {
+    bool is_first = !handle_is_polled(h);
+    struct handle_poll *poll = poll_need_part(h);
+    /* The kernel caches no attributes while a reader is stale. Another invalidation could overlap the read that follows. */
+    if (is_first && page_cache_is_stale(h) && !inode_has_stale_data(h->inode)) {
+        page_cache_advance_readers(h->inode);
+    }
+    if (is_first && page_cache_is_stale(h)) {
         notify_on_change(r->core, CHANGE_ATTR, h->inode);
     }
-    struct handle_poll *poll = poll_need_part(h);
     if (op->poll) {
         action_free_poll(r->core, poll->waiter);
         poll->waiter = op->poll;

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/file.h>
 
+#include "client/base/errno_map.h"
 #include "common/log.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/action.h"
@@ -24,6 +28,90 @@ static bool can_be_locked(const struct handle *h)
            !(inode_is_control(h->inode) || memfile_is(h->inode));
 }
 
+/* ---- giving up a lock -------------------------------------------------------------------------------------------------- */
+
+/* An unlock, or a downgrade to a shared lock. The next holder must find what was written. */
+struct yielding {
+    struct request r;
+    struct lock_spec spec; /* its handle is referenced */
+    bool is_unlock;
+};
+
+static void yielding_free(struct yielding *y)
+{
+    handle_unref(y->spec.handle);
+    free(y);
+}
+
+static void on_stored(void *arg, int rc)
+{
+    struct yielding *y = arg;
+    if (rc != ZOK) {
+        reply_err(&y->r, errno_of_inode(rc));
+    } else if (request_is_open(&y->r)) {
+        lock_acquire(&y->r, &y->spec);
+    }
+    yielding_free(y);
+}
+
+static void on_pages_written(struct core *core, uint64_t id)
+{
+    struct yielding *y = (struct yielding *)(uintptr_t)id;
+    (void)core;
+    if (!y->is_unlock) {
+        commit_before(y->spec.handle, NULL, on_stored, y);
+        return;
+    }
+    if (request_is_open(&y->r)) {
+        lock_release(&y->r, &y->spec);
+    }
+    yielding_free(y);
+}
+
+static bool has_filled_pages(const struct handle *h)
+{
+    return h->reader.has_filled_pages;
+}
+
+static bool may_have_dirty_pages(const struct handle *h)
+{
+    return h->is_writable && handle_find(h->inode, has_filled_pages);
+}
+
+/* The kernel writes the dirty pages of a shared mapping before it invalidates them. */
+static void yield(struct request *r, const struct lock_spec *spec, bool is_unlock)
+{
+    struct yielding *y = request_keep(r, sizeof(*y), REQUEST_STANDS);
+    if (!y) {
+        return;
+    }
+    y->spec = *spec;
+    y->is_unlock = is_unlock;
+    struct handle *h = handle_ref(spec->handle);
+    if (may_have_dirty_pages(h)) {
+        invalidation_first(h->core, h->inode, STALE_PAGES, on_pages_written, (uintptr_t)y);
+    } else {
+        on_pages_written(h->core, (uintptr_t)y);
+    }
+}
+
+static void release(struct request *r, const struct lock_spec *spec)
+{
+    if (lock_find_held(spec) && may_have_dirty_pages(spec->handle)) {
+        yield(r, spec, true);
+    } else {
+        lock_release(r, spec);
+    }
+}
+
+static bool is_downgrade(const struct lock_spec *spec)
+{
+    const struct lock *held = lock_find_held(spec);
+    return held && held->sm.mode == LOCK_EXCLUSIVE && spec->mode == LOCK_SHARED;
+}
+
+/* ---- the operations ---------------------------------------------------------------------------------------------------- */
+
 static void acquire(struct request *r, const struct lock_spec *spec)
 {
     int err = precheck_write(r->core);
@@ -34,6 +122,8 @@ static void acquire(struct request *r, const struct lock_spec *spec)
     }
     if (err) {
         reply_err(r, err);
+    } else if (is_downgrade(spec)) {
+        yield(r, spec, false);
     } else {
         lock_acquire(r, spec);
     }
@@ -85,7 +175,7 @@ void ops_setlk(struct request *r, const struct op *op)
     const struct lock_spec spec = posix_spec(r, op);
     bool is_whole = is_whole_file(&op->range);
     if (op->range.l_type == F_UNLCK && is_whole) {
-        lock_release(r, &spec);
+        release(r, &spec);
     } else if (op->range.l_type == F_UNLCK) {
         /* Part of a lock cannot be given back; of none, everything can. */
         reply_err(r, lock_find_held(&spec) ? ENOLCK : 0);
@@ -105,7 +195,7 @@ void ops_flock(struct request *r, const struct op *op)
                                     .mode = op->flags & LOCK_SH ? LOCK_SHARED : LOCK_EXCLUSIVE,
                                     .blocks = !(op->flags & LOCK_NB) };
     if (op->flags & LOCK_UN) {
-        lock_release(r, &spec);
+        release(r, &spec);
     } else {
         acquire(r, &spec);
     }

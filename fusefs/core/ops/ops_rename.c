@@ -441,6 +441,10 @@ static bool stores_first(struct request *r, const struct op *op, const struct in
     }
     struct handle *h =
         source && source->kind == INODE_FILE ? handle_find(source, holds_contents) : NULL;
+    if (!h && source && inode_local(source)->write_error) {
+        reply_err(r, inode_local(source)->write_error);
+        return true;
+    }
     if (!h) {
         return false;
     }

@@ -207,6 +207,10 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
         FIELD(inode->memfile->write_error);
     }
     format_type(r, &inode->metadata.stored, is_link);
+    int write_error = (int)record_number(r, inode_local(inode)->write_error);
+    if (write_error != 0) {
+        inode_need_local(inode)->write_error = write_error;
+    }
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

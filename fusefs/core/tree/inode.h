@@ -152,6 +152,7 @@ struct inode_local_writes {
     unsigned deleting;  /* deletes in flight */
     bool read_early;    /* the file was read while one was not yet stored */
     bool is_superseded; /* one has reached the znode that replaced it */
+    int write_error; /* errno of a write that has failed to fill this empty version; 0: none */
     /* Monotonic time of the last write to its data or entries; 0: another client has written since. */
     int64_t changed_ms;
 };

@@ -156,3 +156,17 @@ def test_session(tap, new_mount, zk, opened):
     wait_for("the server expires the session", lambda: zk.exists("/e") is None)
     tap.mend()
     assert news(ephemeral, TIMEOUT) == GONE
+
+
+@pytest.mark.parametrize("server_kind", ["zkserver"])
+def test_first_poll_of_a_cached_reader_reports_an_earlier_change(new_mount, zk, opened):
+    zk.create("/f", b"0")
+    mount = new_mount(options=["page_cache"])
+    assert mount.read("f") == b"0"
+    mount.sync()
+    fd = opened(mount / "f")
+    assert os.read(fd, 1000) == b"0"
+    zk.set("/f", b"new value")
+    mount.sync()
+    assert news(fd) == NEWS
+    assert reread(fd) == b"new value"

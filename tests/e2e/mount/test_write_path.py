@@ -2,6 +2,7 @@
 """Empty files, new files, renames of open files, and locks: see docs/reference/guarantees.md."""
 import errno
 import fcntl
+import mmap
 import os
 import shutil
 import subprocess
@@ -11,6 +12,8 @@ import pytest
 from kazoo.security import make_acl
 
 from harness.files import fails_with
+from harness.settings import IS_OLD_KERNEL
+from harness.waiting import wait_for
 
 pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
 
@@ -113,3 +116,79 @@ def test_earlier_o_trunc_does_not_erase_what_another_open_has_stored(bench, moun
     zk.create("/f", b"old\n")
     bench.sh(f"{{ echo new {redirection} /dev/stdout; }} > f", cwd=mount.path)
     assert mount.read("f") == zk.get("/f")[0] == b"new\n"
+
+
+@pytest.mark.settings("host", "pid-namespace")
+@pytest.mark.parametrize("claim", ["mkdir", "O_EXCL"])
+def test_exclusive_create_does_not_end_a_sequential_pass(new_mount, zk, claim):
+    """tar creates each member between two reads of its archive."""
+    mount = new_mount(options=["direct_io"])
+    zk.create("/f", b"head-old")
+    with open(mount / "f", "rb", buffering=0) as file:
+        assert file.read(5) == b"head-"
+        zk.set("/f", b"HEAD-new")
+        if claim == "mkdir":
+            (mount / "member").mkdir()
+        else:
+            open(mount / "member", "x").close()
+        assert file.read() == b"old"
+
+
+@pytest.mark.settings("host", "page_cache")
+def test_scratch_file_is_not_stored_or_renamed_after_a_failed_write(bench, mount, zk):
+    bench.expect_log(r" WARN +scratch cannot store a scratch file")
+    zk.create("/f", b"old")
+    fd = os.open(mount / "f.tmp", REPLACE)
+    os.write(fd, b"part")
+    fails_with(errno.EFBIG, os.pwrite, fd, b"x", 2_000_000)
+    fails_with(errno.EFBIG, os.fsync, fd)  # which stores a scratch file at once
+    fails_with(errno.EFBIG, os.close, fd)
+    fails_with(errno.EFBIG, os.replace, mount / "f.tmp", mount / "f")
+    assert not zk.exists("/f.tmp")
+    mount.write("f.tmp", b"new")
+    os.replace(mount / "f.tmp", mount / "f")
+    assert zk.get("/f")[0] == b"new"
+
+
+@pytest.mark.settings("host", "page_cache")
+def test_file_that_a_failed_write_has_left_empty_is_not_renamed(mount, zk):
+    """As in `cp big f.new; mv f.new f`."""
+    zk.create("/f", b"old")
+    fd = os.open(mount / "f.new", os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+    fails_with(errno.EFBIG, os.pwrite, fd, b"x", 2_000_000)
+    fails_with(errno.EFBIG, os.close, fd)
+    fails_with(errno.EFBIG, os.replace, mount / "f.new", mount / "f")
+    mount.write("f.new", b"new")
+    os.replace(mount / "f.new", mount / "f")
+    assert zk.get("/f")[0] == b"new"
+
+
+@pytest.mark.settings("host")
+@pytest.mark.parametrize("release", [fcntl.LOCK_UN, fcntl.LOCK_SH], ids=["unlock", "downgrade"])
+def test_giving_up_an_exclusive_lock_stores_writes_and_mapped_pages(mount, zk, release):
+    zk.create("/f", b"000")
+    with open(mount / "f", "r+b", buffering=0) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.write(b"1")
+        fcntl.flock(file, release)
+        assert zk.get("/f")[0] == b"100"
+        if IS_OLD_KERNEL:
+            fails_with(errno.ENODEV, mmap.mmap, file.fileno(), 3)
+            return
+        with mmap.mmap(file.fileno(), 3) as mapped:
+            for digit in b"23":
+                fcntl.flock(file, fcntl.LOCK_EX)
+                mapped[1] = digit
+                fcntl.flock(file, release)
+                assert zk.get("/f")[0] == b"1%c0" % digit
+
+
+@pytest.mark.settings("host")
+def test_appended_lines_are_tried_again_after_a_refusal(mount, zk):
+    zk.create("/log", b"", acl=[make_acl("world", "anyone", all=True)])
+    with open(mount / "log", "ab", buffering=0) as log:
+        log.write(b"line\n")
+        zk.set_acls("/log", [make_acl("world", "anyone", read=True, admin=True)])
+        wait_for("the mount was refused", lambda: not os.stat(mount / "log").st_mode & 0o200)
+        zk.set_acls("/log", [make_acl("world", "anyone", all=True)])
+        wait_for("the line is stored", lambda: zk.get("/log")[0] == b"line\n")

@@ -8,7 +8,7 @@ enum { MANY = 10 * LOCKERS_UNCHECKED_MAX };
 static void lock_in_many_threads(void)
 {
     for (pid_t thread = 1; thread <= MANY; thread++) {
-        lockers_note(core, thread);
+        lockers_note(core, thread, LOCKER_LOCK);
         catch_up();
     }
 }
@@ -16,14 +16,15 @@ static void lock_in_many_threads(void)
 static void test_each_lock_has_a_greater_number(void **state)
 {
     (void)state;
-    assert_int_equal(lockers_last(core->lockers, 7), 0);
-    lockers_note(core, 7);
-    uint64_t first = lockers_last(core->lockers, 7);
-    lockers_note(core, 8);
-    assert_int_equal(lockers_last(core->lockers, 7), first);
-    assert_true(lockers_last(core->lockers, 8) > first);
-    lockers_note(core, 7);
-    assert_true(lockers_last(core->lockers, 7) > lockers_last(core->lockers, 8));
+    assert_int_equal(lockers_last(core->lockers, 7, LOCKER_LOCK), 0);
+    lockers_note(core, 7, LOCKER_LOCK);
+    uint64_t first = lockers_last(core->lockers, 7, LOCKER_LOCK);
+    lockers_note(core, 8, LOCKER_LOCK);
+    assert_int_equal(lockers_last(core->lockers, 7, LOCKER_LOCK), first);
+    assert_true(lockers_last(core->lockers, 8, LOCKER_LOCK) > first);
+    lockers_note(core, 7, LOCKER_LOCK);
+    assert_true(lockers_last(core->lockers, 7, LOCKER_LOCK) >
+                lockers_last(core->lockers, 8, LOCKER_LOCK));
 }
 
 static void test_no_running_thread_is_forgotten(void **state)
@@ -32,17 +33,17 @@ static void test_no_running_thread_is_forgotten(void **state)
     query_results[PROC_QUERY_IS_ALIVE] = true;
     lock_in_many_threads();
     for (pid_t thread = 1; thread <= MANY; thread++) {
-        assert_int_equal(lockers_last(core->lockers, thread), thread);
+        assert_int_equal(lockers_last(core->lockers, thread, LOCKER_LOCK), thread);
     }
 }
 
 static void test_threads_that_have_exited_are_forgotten(void **state)
 {
     (void)state;
-    lockers_note(core, 0); /* which stands for all unknown callers */
+    lockers_note(core, 0, LOCKER_LOCK); /* which stands for all unknown callers */
     lock_in_many_threads();
     assert_in_range(core->lockers->by_thread.count, 1, LOCKERS_UNCHECKED_MAX);
-    assert_int_equal(lockers_last(core->lockers, 0), 1);
+    assert_int_equal(lockers_last(core->lockers, 0, LOCKER_LOCK), 1);
 }
 
 int main(void)
