@@ -44,12 +44,14 @@
 #include "client/security.h"
 
 struct ACL_vector;
+struct access_retries;
 struct background;
 struct compat_hooks;
 struct create_run;
 struct deferred_creates;
 struct deferred_unlinks;
 struct eviction;
+struct former_acls;
 struct handle;
 struct helper_view;
 struct invalidations;
@@ -119,6 +121,8 @@ struct core {
     struct htable files; /* struct handle by fh, until it is freed */
     uint64_t last_fh;    /* of files and directories */
     struct deferred_creates *creates;
+    struct former_acls *former_acls;
+    struct access_retries *access_retries;
     struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
     struct writeback_timer *writeback;
     bool has_warned_of_mode; /* posix.h */

@@ -17,7 +17,9 @@
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -79,6 +81,8 @@ struct core *mount_new(const struct mount_setup *setup)
     core->unwatch = xcalloc(1, sizeof(*core->unwatch));
     core->recheck = xcalloc(1, sizeof(*core->recheck));
     core->creates = xcalloc(1, sizeof(*core->creates));
+    core->former_acls = xcalloc(1, sizeof(*core->former_acls));
+    core->access_retries = xcalloc(1, sizeof(*core->access_retries));
     core->writeback = xcalloc(1, sizeof(*core->writeback));
     core->unlinks = xcalloc(1, sizeof(*core->unlinks));
     core->invalidations = xcalloc(1, sizeof(*core->invalidations));
@@ -114,6 +118,7 @@ struct core *mount_new(const struct mount_setup *setup)
     readahead_init(core->readahead);
     unwatch_init(core->unwatch);
     deferred_creates_init(core->creates);
+    former_acls_init(core->former_acls);
     deferred_unlinks_init(core->unlinks);
     list_init(&core->appenders);
     htable_init(&core->files);
@@ -132,6 +137,7 @@ struct core *mount_new(const struct mount_setup *setup)
 void mount_free(struct core *core)
 {
     deferred_unlinks_fini(core->unlinks);
+    former_acls_fini(core);
     unwatch_fini(core->unwatch);
     cache_fini(&core->cache);
     lockers_fini(core->lockers);
@@ -144,6 +150,8 @@ void mount_free(struct core *core)
     free(core->unwatch);
     free(core->recheck);
     free(core->creates);
+    free(core->former_acls);
+    free(core->access_retries);
     free(core->writeback);
     free(core->unlinks);
     free(core->invalidations);

@@ -27,6 +27,7 @@ enum record_type {
     RECORD_FILE_BYTES = 10,
     RECORD_NAMES = 11,
     RECORD_NAME = 12,
+    RECORD_FORMER_ACL = 13,
     /* Those of the I/O layer. */
     RECORD_SESSION = 32,
     RECORD_REQUEST = 33,

@@ -7,6 +7,7 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
@@ -15,6 +16,7 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -36,6 +38,7 @@ struct deferred_unlink {
     struct core *core;
     char *path;                   /* owned */
     struct in_doubt_write source; /* the znode's end, as it was at that time */
+    int64_t czxid;                /* of that znode */
     struct inode *copy;           /* the scratch file; NULL: gone, or the multi has made it */
     char *copy_path;              /* owned; what the multi makes; NULL: nothing */
     struct value *bytes;          /* counted; what it sends, or NULL */
@@ -47,6 +50,11 @@ struct deferred_unlink {
     bool has_source;              /* the znode is still to be deleted */
     struct metadata metadata;     /* of the znode */
     struct ACL_vector acl;        /* owned; that the multi makes the copy with; empty: none */
+    struct ACL_vector source_acl; /* owned; empty: unknown */
+    /* deferred_unlink_replace: the multi creates the source again, with source_acl. */
+    struct request *replacer; /* NULL: it does not */
+    done_fn on_replaced;
+    void *arg;
 };
 
 struct deferred_unlink_waiter {
@@ -70,7 +78,7 @@ static struct deferred_unlink *find(const struct core *core, const char *path)
 }
 
 void deferred_unlink_add(struct core *core, const char *path, const struct Stat *stat,
-                         struct inode *copy, pid_t thread)
+                         const struct ACL_vector *acl, struct inode *copy, pid_t thread)
 {
     struct deferred_unlink *a = xcalloc(1, sizeof(*a));
     a->core = core;
@@ -78,6 +86,8 @@ void deferred_unlink_add(struct core *core, const char *path, const struct Stat 
     a->source = (struct in_doubt_write){ .kind = IN_DOUBT_DELETE,
                                          .version = stat->version,
                                          .mzxid = stat->mzxid };
+    a->czxid = stat->czxid;
+    (void)acl_combine(acl, NULL, &a->source_acl); /* without memory it cannot be kept */
     const struct inode *inode = core_find_path(core, path);
     a->metadata = inode ? inode->metadata.stored : a->metadata;
     a->copy = copy;
@@ -98,6 +108,7 @@ static void drop(struct deferred_unlink *a)
         a->copy->memfile->holder = NULL;
     }
     acl_free(&a->acl);
+    acl_free(&a->source_acl);
     value_unref(a->bytes);
     free(a->copy_path);
     free(a->path);
@@ -229,10 +240,15 @@ static struct inode *find_dir(const struct deferred_unlink *a)
     return dir;
 }
 
-static void end_unlink(struct deferred_unlink *a)
+static void end_unlink(struct deferred_unlink *a, int rc)
 {
     struct core *core = a->core;
+    done_fn on_replaced = a->on_replaced;
+    void *arg = a->arg;
     drop(a);
+    if (on_replaced) {
+        on_replaced(arg, rc);
+    }
     wake_waiters(core);
 }
 
@@ -240,7 +256,7 @@ static void end_unlink(struct deferred_unlink *a)
 static void on_done(struct deferred_unlink *a, bool is_certain)
 {
     struct inode *dir = find_dir(a);
-    if (dir && dir->dir.listing) {
+    if (dir && dir->dir.listing && !a->replacer) {
         listing_remove(&dir->dir.listing, name_base(a->path));
     }
     if (a->copy_path && a->copy && strcmp(a->copy->path, a->copy_path) == 0) {
@@ -255,7 +271,7 @@ static void on_done(struct deferred_unlink *a, bool is_certain)
          * the lesser evil. */
         zk_request_delete(a->core, a->copy_path, -1, NULL, NULL, NULL);
     }
-    end_unlink(a);
+    end_unlink(a, ZOK);
 }
 
 /* Somebody else has written it, or it cannot be deleted: it is back, as if made anew. */
@@ -271,7 +287,7 @@ static void on_refused(struct deferred_unlink *a, int rc)
         inode->unreported.create = true;
         refetch_listed(core, inode);
     }
-    end_unlink(a);
+    end_unlink(a, rc);
 }
 
 static void on_source_read(void *arg, const struct zkc_result *result)
@@ -290,7 +306,7 @@ static void on_source_read(void *arg, const struct zkc_result *result)
 /* There was no memory for it: it is tried again. A mount that ends does not wait for that. */
 static void put_off(struct deferred_unlink *a)
 {
-    if (a->core->phase != CORE_SERVING) {
+    if (a->core->phase != CORE_SERVING || a->replacer) {
         on_refused(a, ZKC_NO_MEMORY);
         return;
     }
@@ -323,7 +339,7 @@ static void on_multi(void *arg, const struct zkc_result *result)
 
 static void send_multi(struct deferred_unlink *a)
 {
-    struct zkc_step steps[3];
+    struct zkc_step steps[4];
     int count = 0;
     free(a->copy_path);
     value_unref(a->bytes);
@@ -332,7 +348,7 @@ static void send_multi(struct deferred_unlink *a)
     acl_free(&a->acl);
     int rc = a->copy && !a->bytes ? ZKC_NO_MEMORY : ZOK;
     if (rc == ZOK && a->copy) {
-        rc = memfile_copy_acl(a->copy->memfile, &a->acl);
+        rc = deferred_create_copy_acl(a->core, a->copy->memfile, &a->acl);
     }
     if (rc != ZOK) {
         on_multi(a, &(struct zkc_result){ .rc = rc });
@@ -361,11 +377,40 @@ static void send_multi(struct deferred_unlink *a)
             .type = ZKC_STEP_DELETE, .path = a->path, .len = -1, .version = a->source.version
         };
     }
+    if (a->replacer) {
+        steps[count++] = (struct zkc_step){
+            .type = ZKC_STEP_CREATE, .path = a->path, .data = "", .acl = &a->source_acl
+        };
+    }
     if (count > 0) {
-        zk_request_multi(a->core, steps, count, NULL, on_multi, a);
+        zk_request_multi(a->core, steps, count, a->replacer, on_multi, a);
     } else {
         on_done(a, true);
     }
+}
+
+/* The last writer wins, as it does if the znode is kept. */
+bool deferred_unlink_replace(struct request *r, const char *path, const struct metadata *metadata,
+                             done_fn done, void *arg)
+{
+    struct deferred_unlink *a = find(r->core, path);
+    if (!a || a->is_settling || metadata->state != METADATA_VALID) {
+        return false;
+    }
+    a->is_settling = true;
+    a->replacer = r;
+    a->on_replaced = done;
+    a->arg = arg;
+    a->source =
+        (struct in_doubt_write){ .kind = IN_DOUBT_DELETE, .version = -1, .czxid = a->czxid };
+    if (a->source_acl.count == 0 || perms_are_masked(&a->source_acl)) {
+        on_refused(a, former_acl_refuse(a->core, path));
+    } else if (acl_with_metadata(&a->source_acl, metadata, &a->source_acl) != 0) {
+        on_refused(a, ZKC_NO_MEMORY);
+    } else {
+        send_multi(a);
+    }
+    return true;
 }
 
 /* Looks at the znode first: its version says little, should it have been deleted and made again elsewhere. */

@@ -5,15 +5,18 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <fuse_lowlevel.h>
 
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
@@ -55,6 +58,9 @@ void data_file_create(struct request *r, const struct op *op, struct inode *dir)
     struct core *core = r->core;
     /* After ESTALE the kernel looks the name up again, and opens the file that exists. */
     int err = exists(dir) ? ESTALE : precheck_open_write(core);
+    if (!err && (posix_shown(core, dir).mode & S_ISVTX)) {
+        err = access_check_data(r, dir, S_IWOTH);
+    }
     if (err) {
         reply_err(r, err);
         return;

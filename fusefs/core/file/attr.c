@@ -72,8 +72,9 @@ static void fill_control(const struct core *core, const struct inode *inode, str
     }
     bool has_own = inode->metadata.stored.state == METADATA_VALID;
     const struct metadata shown = posix_shown(core, has_own ? inode : owner);
-    mode_t denied =
-        ~(mode_t)shown.mode | (inode->kind == INODE_CONTROL_ACL && core->options->posix ? 022 : 0);
+    bool is_owners = (inode->kind == INODE_CONTROL_ACL && core->options->posix) ||
+                     (inode->kind == INODE_CONTROL_DATA && (shown.mode & S_ISVTX)); /* access.h */
+    mode_t denied = ~(mode_t)shown.mode | (is_owners ? 022 : 0);
     out->st_mode = control_mode(inode->kind, denied);
     out->st_uid = shown.uid;
     out->st_gid = shown.gid;

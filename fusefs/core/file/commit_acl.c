@@ -11,6 +11,7 @@
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
@@ -93,6 +94,12 @@ static int prepare_acl(struct acl_write *w, const struct zkc_result *now)
     return w->keeps_metadata ? -acl_combine(&w->acl, now->acl, &w->acl) : 0;
 }
 
+/* The kernel has checked a chmod or chown. Returns 0 or an errno. */
+static int check_requester(const struct acl_write *w, const struct ACL_vector *now)
+{
+    return w->requester && !w->edit ? access_check_owner(w->requester, acl_metadata(now)) : 0;
+}
+
 static void on_acl_read(void *arg, const struct zkc_result *result)
 {
     struct acl_write *w = arg;
@@ -107,6 +114,8 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     } else if (acl_has_same_grants(result->acl, &w->acl) &&
                acl_has_same_metadata(result->acl, &w->acl)) {
         fetch_node(w->core, w->inode, on_known, w);
+    } else if ((err = check_requester(w, result->acl)) != 0) {
+        acl_write_end(w, err);
     } else if (perms_are_masked(&w->acl)) {
         acl_write_end(w, commit_acl_refuse_masked(w->core, w->path));
     } else {

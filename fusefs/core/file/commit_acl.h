@@ -17,7 +17,7 @@ struct zkc_result;
 
 /* Gives the inode's znode the ACL, which it takes over. With announces, watchers of the inode in this kernel are told, as of
  * anybody's change; without, the caller's system call tells them. done gets 0 or an errno, in a later step. The caller holds the
- * inode until then. requester: see zk_request.h. */
+ * inode until then. requester: see zk_request.h; it must pass access_check_owner. */
 void commit_acl(struct core *core, struct inode *inode, struct ACL_vector *take_acl, bool announces,
                 struct request *requester, void (*done)(void *arg, int err), void *arg);
 

@@ -19,6 +19,7 @@
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/compat_hooks.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
@@ -239,6 +240,7 @@ static void end_created(struct deferred_create *create, const struct Stat *stat)
         create_free(create, ZKC_NO_MEMORY);
         return;
     }
+    former_acl_forget(create->core, create->path);
     if (create->inode->memfile) {
         become_znode(create, stat);
     }
@@ -320,7 +322,7 @@ static void end_lost_race(struct deferred_create *create, const struct zkc_resul
 /* Goes on with a znode that has the name. is_ours: it is the one that was to be made. */
 static void take_found(struct deferred_create *create, const struct zkc_result *found, bool is_ours)
 {
-    if (!found->value || found->stat->numChildren > 0) {
+    if (!found->value || found->stat->numChildren > 0 || ((create->flags & O_EXCL) && !is_ours)) {
         create_end(create, ZNODEEXISTS, NULL);
     } else if (create->is_rival_unlike && create->is_new) {
         create_end(create, ZNOAUTH,
@@ -344,6 +346,9 @@ static void on_rival_acl(void *arg, const struct zkc_result *result)
     create->is_rival_unlike =
         result->rc != ZOK ||
         !posix_is_equivalent(create->core, acl_metadata(result->acl), create->metadata);
+    if (result->rc == ZOK && !create->is_new && perms_are_narrow(create->core, result->acl)) {
+        former_acl_note(create->core, create->path, result->acl, 0); /* that znode is replaced */
+    }
 }
 
 static void read_back(void *arg)
@@ -379,6 +384,15 @@ static void on_written(void *arg, const struct zk_write_outcome *outcome)
 
 static const struct zk_write_ops create_ops = { create_again, read_back, on_written };
 
+/* Returns the path of the file that this one is a copy of, by its name; NULL: there is none. */
+static char *origin_path(const struct deferred_create *create)
+{
+    char *name = create->core->compat->scratch_origin(inode_name(create->inode));
+    char *path = name ? name_join(create->inode->parent->path, name) : NULL;
+    free(name);
+    return path;
+}
+
 /* A copy is not for more eyes than the original. */
 static void on_origin_acl(void *arg, const struct zkc_result *result)
 {
@@ -387,7 +401,9 @@ static void on_origin_acl(void *arg, const struct zkc_result *result)
     if (rc == ZOK) {
         rc = perms_copy_acl(result->acl, &create->acl);
     } else if (rc == ZNONODE) {
-        rc = ZOK;
+        char *path = origin_path(create);
+        rc = path ? former_acl_apply(create->core, path, &create->acl) : ZOK;
+        free(path);
     }
     create->has_acl = rc == ZOK;
     if (rc == ZOK) {
@@ -397,17 +413,15 @@ static void on_origin_acl(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Asks for the ACL of the file that this one is a copy of, by its name. False: there is none. */
+/* False: the file is no copy. */
 static bool read_origin_acl(struct deferred_create *create)
 {
-    char *name = create->core->compat->scratch_origin(inode_name(create->inode));
-    if (!name) {
+    char *path = origin_path(create);
+    if (!path) {
         return false;
     }
-    char *path = name_join(create->inode->parent->path, name);
     zk_request_get_acl(create->core, path, 0, on_origin_acl, create);
     free(path);
-    free(name);
     return true;
 }
 
@@ -447,6 +461,15 @@ size_t deferred_create_acl_bytes(const struct ACL_vector *acl)
     return bytes;
 }
 
+int deferred_create_copy_acl(struct core *core, const struct memfile *file, struct ACL_vector *out)
+{
+    int rc = memfile_copy_acl(file, out);
+    if (rc != ZOK || memfile_has_own_acl(file)) {
+        return rc;
+    }
+    return former_acl_apply(core, file->inode->path, out);
+}
+
 static bool has_failed(const struct handle *h)
 {
     return h->writer.sticky_error != 0;
@@ -469,8 +492,8 @@ static int take_bytes(struct deferred_create *create)
     if (!file->is_new && file->write_error) {
         return file->write_error == ENOMEM ? ZKC_NO_MEMORY : ZKC_TOO_LARGE;
     }
-    if (file->acl.count > 0) {
-        int rc = memfile_copy_acl(file, &create->acl);
+    if (file->acl.count > 0 || former_acl_find(create->core, create->path)) {
+        int rc = deferred_create_copy_acl(create->core, file, &create->acl);
         create->has_acl = rc == ZOK;
         if (rc != ZOK) {
             return rc;

@@ -84,6 +84,10 @@ bool deferred_create_is_waiting(const struct memfile *file);
 /* Returns such a file whose create has not failed yet, or NULL. */
 struct inode *deferred_create_find_untried(struct core *core);
 
+/* Replaces out by the ACL that the file's znode is to get: its own, or the former one of its name; empty: neither. Returns as
+ * perms_copy_acl. */
+int deferred_create_copy_acl(struct core *core, const struct memfile *file, struct ACL_vector *out);
+
 /* Returns what a create with this ACL takes in a request, beyond what a setData of the same value takes. */
 size_t deferred_create_acl_bytes(const struct ACL_vector *acl);
 

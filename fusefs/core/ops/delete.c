@@ -1,23 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes one znode for UNLINK or RMDIR. An in-doubt delete is resolved by reading the znode back, or else fails with EIO. For
- * some programs the delete is deferred (compat/replacers.h). */
+ * some programs the delete is deferred (compat/replacers.h). The znode's ACL is read first, for file/former_acl.h. */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/replacers.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
@@ -42,6 +46,12 @@ struct gone {
     struct Stat old;     /* at the dry run */
     struct value *value; /* counted; for who has it open, or NULL */
     int not_empty;
+    struct ACL_vector acl; /* owned; empty: unreadable */
+    int pending;           /* replies to the getACL and the dry run */
+    int acl_rc;
+    int dry_run_rc;
+    bool is_replacing;
+    bool has_passed; /* the dry run */
 };
 
 static void learn_deleted(struct gone *g)
@@ -82,6 +92,7 @@ static void gone_end(struct gone *g, int err)
     core_unref(core, g->inode);
     core_unref(core, g->dir);
     value_unref(g->value);
+    acl_free(&g->acl);
     free(g->path);
     free(g);
 }
@@ -136,36 +147,123 @@ static const struct zk_write_ops delete_ops = { .send = gone_send, .done = on_go
 
 /* ---- deferred ------------------------------------------------------------------------------------------------------------ */
 
-static void on_dry_run(void *arg, const struct zkc_result *result)
+static void defer_or_delete(struct gone *g)
 {
-    struct gone *g = arg;
     struct core *core = g->r.core;
-    if (stat_is_ephemeral(&g->old) && !g->inode->dead && !replacers_dry_run_passed(result)) {
-        gone_end(g, errno_from_zk(result->rc)); /* the replacement would be persistent */
+    if (stat_is_ephemeral(&g->old) && !g->inode->dead && !g->has_passed) {
+        gone_end(g, errno_from_zk(g->dry_run_rc)); /* the replacement would be persistent */
         return;
     }
-    if (!replacers_dry_run_passed(result) || g->inode->dead || g->r.is_given_up ||
-        core->phase != CORE_SERVING) {
+    const struct former_acl *former = former_acl_find(core, g->path);
+    if (!g->has_passed && former && !former_acl_can_be_kept(former)) {
+        gone_end(g, errno_from_zk(former_acl_refuse(core, g->path))); /* as its create would be */
+        return;
+    }
+    if (!g->has_passed || g->inode->dead || g->r.is_given_up || core->phase != CORE_SERVING) {
         gone_send(g); /* whatever there is against it is told by that */
         return;
     }
     /* The inode dies as with any deletion, but its name stays in the directory's listing: nothing is missing there. */
-    deferred_unlink_add(core, g->path, &g->old, NULL, g->r.thread);
+    deferred_unlink_add(core, g->path, &g->old, &g->acl, NULL, g->r.thread);
     orphan_keep(core, g->inode, g->value);
     inode_kill(&core->cache.table, g->inode);
     gone_end(g, 0);
 }
 
+/* ---- the ACL ------------------------------------------------------------------------------------------------------------- */
+
+static void note_acl(struct core *core, const char *path, const struct zkc_result *result,
+                     pid_t thread)
+{
+    if (result->rc == ZOK || result->rc == ZNOAUTH) {
+        former_acl_note(core, path, result->rc == ZOK ? result->acl : NULL, thread);
+    }
+}
+
+static bool is_unreadable(const struct inode *inode)
+{
+    return inode && inode->perms_known && !(inode->perms & (unsigned)ZOO_PERM_READ);
+}
+
+static void on_checked(struct gone *g)
+{
+    if (--g->pending > 0) {
+        return;
+    }
+    if (g->acl_rc != ZOK && g->acl_rc != ZNOAUTH && g->acl_rc != ZNONODE) {
+        gone_end(g, errno_from_zk(g->acl_rc));
+    } else if (g->is_replacing) {
+        defer_or_delete(g);
+    } else if (g->acl_rc == ZNOAUTH && g->replacer_ms >= 0) {
+        gone_end(g, errno_from_zk(former_acl_refuse(g->r.core, g->path)));
+    } else {
+        gone_send(g);
+    }
+}
+
+static void on_dry_run(void *arg, const struct zkc_result *result)
+{
+    struct gone *g = arg;
+    g->dry_run_rc = result->rc;
+    g->has_passed = replacers_dry_run_passed(result);
+    on_checked(g);
+}
+
+static void on_acl(void *arg, const struct zkc_result *result)
+{
+    struct gone *g = arg;
+    note_acl(g->r.core, g->path, result, g->r.thread);
+    g->acl_rc = result->rc;
+    if (result->rc == ZOK && g->is_replacing && acl_copy(result->acl, &g->acl) != 0) {
+        g->acl_rc = ZKC_NO_MEMORY;
+    }
+    on_checked(g);
+}
+
+struct acl_read {
+    struct core *core;
+    pid_t thread;
+    char *path; /* owned */
+};
+
+static void on_acl_in_burst(void *arg, const struct zkc_result *result)
+{
+    struct acl_read *read = arg;
+    note_acl(read->core, read->path, result, read->thread);
+    free(read->path);
+    free(read);
+}
+
+/* No watch reports a new ACL, so it is always read. If it withheld nothing when it was last read, the delete follows in the same
+ * burst. Otherwise the delete waits, since a lost connection could take the reply and leave no znode to ask again. */
+static void read_acl_and_delete(void *arg)
+{
+    struct gone *g = arg;
+    struct core *core = g->r.core;
+    const struct inode *inode = g->inode;
+    if (inode && inode->perms_known && !is_unreadable(inode) && !(inode->perms & PERMS_NARROW)) {
+        struct acl_read *read = xmalloc(sizeof(*read));
+        *read = (struct acl_read){ core, g->r.thread, xstrdup(g->path) };
+        zk_request_get_acl(core, g->path, 0, on_acl_in_burst, read);
+        gone_send(g);
+    } else {
+        g->pending = 1;
+        zk_request_get_acl(core, g->path, 0, on_acl, g);
+    }
+}
+
 static void gone_start(struct gone *g)
 {
-    bool is_replacing = replacers_is_replacing(&g->r, g->inode, g->replacer_ms);
-    if (is_replacing && g->inode->stat.ephemeralOwner == g->r.core->session.id) {
+    g->is_replacing = replacers_is_replacing(&g->r, g->inode, g->replacer_ms);
+    if (g->is_replacing && g->inode->stat.ephemeralOwner == g->r.core->session.id) {
         gone_end(g, EBUSY); /* its holder needs this inode, which a deferred unlink would end */
-    } else if (is_replacing) {
+    } else if (g->is_replacing) {
         g->old = g->inode->stat;
+        g->pending = 2;
+        zk_request_get_acl(g->r.core, g->path, 0, on_acl, g);
         replacers_dry_run(&g->r, g->path, g->old.version, on_dry_run, g);
     } else {
-        deferred_unlink_flush(g->r.core, g->path, gone_send, g);
+        deferred_unlink_flush(g->r.core, g->path, read_acl_and_delete, g);
     }
 }
 
@@ -187,7 +285,7 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
         reply_err(r, not_empty);
         return;
     }
-    if (op->kind == OP_UNLINK && replacers_may_apply(core, inode) &&
+    if (op->kind == OP_UNLINK && (replacers_may_apply(core, inode) || is_unreadable(inode)) &&
         !deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &replacer_ms)) {
         return;
     }

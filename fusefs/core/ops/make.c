@@ -7,6 +7,7 @@
 
 #include <fuse_lowlevel.h>
 
+#include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
@@ -15,6 +16,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/file/zk_write.h"
@@ -23,6 +25,7 @@
 #include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
@@ -45,6 +48,7 @@ struct make {
     bool was_hidden;
     struct fuse_file_info fi;
     struct metadata metadata;
+    struct ACL_vector acl; /* owned; see former_acl.h; empty: that of new znodes */
     size_t target_len;
     char target[]; /* of a symbolic link */
 };
@@ -54,7 +58,11 @@ static void make_send(void *arg);
 /* err 0: it has been answered. */
 static void make_end(struct make *m, int err)
 {
+    if (!err) {
+        former_acl_forget(m->r.core, m->path);
+    }
     reply_err(&m->r, err);
+    acl_free(&m->acl);
     core_unref(m->r.core, m->node);
     core_unref(m->r.core, m->dir);
     free(m->path);
@@ -147,6 +155,9 @@ static void learn_new(struct make *m, const struct Stat *stat)
     hold_node(m, (m->r.is_given_up ? cache_made : cache_created)(
                      &core->cache, m->dir, name_base(m->path), stat, m->kind));
     m->node->metadata.stored = m->metadata;
+    if (m->acl.count > 0) {
+        m->node->perms = perms_of_mount(core, &m->acl);
+    }
     if (m->write.change.kind == IN_DOUBT_CLAIM && request_is_open(&m->r)) {
         lockers_note(core, m->r.thread, LOCKER_CLAIM);
         create_run_note_created(core, m->r.thread, m->node,
@@ -206,8 +217,19 @@ static void make_send(void *arg)
 {
     struct make *m = arg;
     struct core *core = m->r.core;
-    zk_request_create_mode(core, m->path, m->target, m->kind == INODE_DIR ? -1 : (int)m->target_len,
-                           &m->metadata, ZOO_PERSISTENT, -1, &m->r, zk_write_on_reply, &m->write);
+    int len = m->kind == INODE_DIR ? -1 : (int)m->target_len;
+    int rc = former_acl_of_new(core, m->path, &m->metadata, &m->acl);
+    if (rc != ZOK) {
+        make_end(m, errno_from_zk(in_doubt_failure(&m->write.change, rc)));
+        return;
+    }
+    if (m->acl.count > 0) {
+        zk_request_create_with_acl(core, m->path, m->target, len, &m->acl, &m->r, zk_write_on_reply,
+                                   &m->write);
+    } else {
+        zk_request_create_mode(core, m->path, m->target, len, &m->metadata, ZOO_PERSISTENT, -1,
+                               &m->r, zk_write_on_reply, &m->write);
+    }
     m->is_in_run = m->write.change.kind == IN_DOUBT_CLAIM && !m->write.change.was_in_doubt &&
                    create_run_note_request(core, m->r.thread, m->dir);
     if (m->is_in_run && m->kind == INODE_DIR) {
@@ -216,6 +238,19 @@ static void make_send(void *arg)
                   inode_get_child(&core->cache.table, m->dir, name_base(m->path), INODE_UNKNOWN));
         fetch_arm(core, m->node, NULL, NULL);
     }
+}
+
+static void on_replaced(void *arg, int rc)
+{
+    struct make *m = arg;
+    struct core *core = m->r.core;
+    if (rc != ZOK) {
+        make_end(m, errno_from_zk(rc));
+        return;
+    }
+    m->was_hidden = true;
+    hold_node(m, inode_get_child(&core->cache.table, m->dir, name_base(m->path), INODE_UNKNOWN));
+    fetch_node(core, m->node, on_known, m);
 }
 
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
@@ -241,7 +276,8 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
     m->was_hidden = kind == INODE_FILE && deferred_unlink_cancel(r->core, m->path, wanted);
     if (m->was_hidden) {
         open_existing(m);
-    } else {
+    } else if (kind != INODE_FILE || m->target_len > 0 ||
+               !deferred_unlink_replace(&m->r, m->path, &m->metadata, on_replaced, m)) {
         deferred_unlink_flush(r->core, m->path, make_send, m);
     }
 }

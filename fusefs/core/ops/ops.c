@@ -173,7 +173,8 @@ static void dispatch(struct request *r, const struct op *op)
         const struct inode *dir = inode_find(t, op->ino);
         posix_note_rename(dir ? inode_find_child(t, dir, op->name) : NULL);
     }
-    if (!create_barrier_defers(r, op) && !chmod_defers_write(r, op)) {
+    if (!create_barrier_defers(r, op) && !chmod_defers_write(r, op) &&
+        (op->is_helper || !create_acl_defers(r, op))) {
         (of_helper ? of_helper : table[op->kind].of_user)(r, op);
     }
 }

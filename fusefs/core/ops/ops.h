@@ -55,6 +55,12 @@ op_fn ops_helper_lookup, ops_helper_attr, ops_helper_create, ops_helper_delete, 
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
                bool is_exclusive);
 
+/* create_acl.c: runs before each operation of a user. True: the request has been refused, or is restarted later. */
+bool create_acl_defers(struct request *r, const struct op *op);
+/* create_acl.c: returns the flags of open(2) that decide whether this create can be deferred. An empty znode could never be
+ * written if its former ACL forbids that, so the create is then deferred despite O_EXCL. */
+int create_acl_open_flags(const struct core *core, const struct inode *dir, const struct op *op);
+
 /* The bits of a SETATTR that chmod and chown set. */
 enum { OPS_SET_METADATA = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID };
 /* chmod.c: applies those bits. True: the request has been answered, or is restarted without them later. */

@@ -96,7 +96,8 @@ void ops_create(struct request *r, const struct op *op)
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);
     struct inode *parent = maker && !maker->dead ? inode_owner(maker) : NULL;
     int rc = ZOK; /* after a failure the create is sent at once, and reports its own */
-    if (parent && deferred_create_needs_acl(r->core, parent, op->file.flags) &&
+    if (parent &&
+        deferred_create_needs_acl(r->core, parent, create_acl_open_flags(r->core, parent, op)) &&
         !deferred_op_query_acl(r, op, parent, &rc)) {
         return;
     }

@@ -38,7 +38,8 @@ static bool may_wait(const struct core *core, const struct inode *dir, const str
         !lock_name_is_hidden(op->name) && !deferred_unlink_is_pending(core, dir, op->name);
     bool has_one_way = (op->file.flags & (O_TRUNC | O_APPEND)) != (O_TRUNC | O_APPEND);
     return op->has_file && has_one_way && is_free &&
-           deferred_create_is_allowed(core, dir, op->file.flags) && memfile_has_room(core, 0);
+           deferred_create_is_allowed(core, dir, create_acl_open_flags(core, dir, op)) &&
+           memfile_has_room(core, 0);
 }
 
 struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct fuse_file_info *fi)

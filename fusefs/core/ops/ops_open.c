@@ -14,6 +14,7 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control_file.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
@@ -125,7 +126,9 @@ static struct handle *make_writer(struct request *r, struct inode *inode, struct
 
 static void reply_now(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
-    if (posix_must_retry_open(r, inode, fi.flags, notify_count(r->core, inode->ino))) {
+    bool must_walk_again = access_must_walk_again(r, inode); /* one retry serves both */
+    if (posix_must_retry_open(r, inode, fi.flags, notify_count(r->core, inode->ino)) ||
+        must_walk_again) {
         reply_err(r, ESTALE);
         return;
     }
@@ -140,16 +143,18 @@ static void reply_now(struct request *r, struct inode *inode, struct fuse_file_i
     reply_with_handle(r, h, &fi);
 }
 
-/* ---- waiting for the kernel's size ------------------------------------------------------------------------------------- */
+/* ---- waiting for the directories' modes and the kernel's size ---------------------------------------------------------- */
 
 /* A file that keeps changing is opened after so many waits, as if the last change had come after the open. */
-enum { SIZE_WAITS_MAX = 3 };
+enum { SIZE_WAITS_MAX = 3, DIR_WAITS_MAX = 3 };
 
 struct open {
     struct request r;
     struct inode *inode; /* referenced */
     struct fuse_file_info fi;
     int size_waits;
+    int dir_waits;
+    int dir_reads; /* pending */
 };
 
 /* Returns NULL, and replies ENOMEM, without memory. */
@@ -175,7 +180,39 @@ static bool needs_size(const struct core *core, struct inode *inode, int flags)
            kernel_size_is_unsafe(core, inode);
 }
 
+static bool must_wait(const struct request *r, struct inode *inode, int flags)
+{
+    return needs_size(r->core, inode, flags) || access_find_unread_dir(r, inode);
+}
+
 static void on_size_sent(struct core *core, uint64_t id);
+static void wait_for_size(struct open *o);
+
+static void on_dir_read(void *arg, int rc)
+{
+    struct open *o = arg;
+    if (rc != ZOK && rc != ZNONODE && rc != ZNOAUTH) {
+        reply_err(&o->r, errno_from_zk(rc));
+    }
+    if (--o->dir_reads == 0) {
+        wait_for_size(o);
+    }
+}
+
+/* These reads follow that of the file, so the modes are at least as new as its bytes. The file pins its directories. False:
+ * nothing is read. */
+static bool read_dirs(struct open *o)
+{
+    struct inode *dir = access_find_unread_dir(&o->r, o->inode);
+    if (!dir || o->dir_waits++ >= DIR_WAITS_MAX) {
+        return false;
+    }
+    for (; dir; dir = access_find_unread_dir(&o->r, dir)) {
+        o->dir_reads++;
+        fetch_value(o->r.core, dir, on_dir_read, o);
+    }
+    return true;
+}
 
 /* The size is set by the value's last byte, so a writer needs the value too, if it can be had. */
 static void on_value_for_size(void *arg, int rc)
@@ -184,6 +221,9 @@ static void on_value_for_size(void *arg, int rc)
     bool is_writer = open_is_for_writing(&o->fi);
     if (rc != ZOK && !is_writer) {
         reply_err(&o->r, errno_of_inode(rc));
+    }
+    if (request_is_open(&o->r) && read_dirs(o)) {
+        return;
     }
     if (request_is_open(&o->r) && rc == ZOK && o->size_waits++ < SIZE_WAITS_MAX &&
         needs_size(o->r.core, o->inode, o->fi.flags)) {
@@ -217,7 +257,7 @@ static void on_size_sent(struct core *core, uint64_t id)
 
 static void reply_opened(struct request *r, struct inode *inode, struct fuse_file_info fi)
 {
-    if (!needs_size(r->core, inode, fi.flags)) {
+    if (!must_wait(r, inode, fi.flags)) {
         reply_now(r, inode, fi);
         return;
     }
@@ -241,7 +281,7 @@ static void on_fetched(void *arg, int rc)
     }
     if (err) {
         reply_err(&o->r, err);
-    } else if (needs_size(o->r.core, o->inode, o->fi.flags)) {
+    } else if (must_wait(&o->r, o->inode, o->fi.flags)) {
         wait_for_size(o);
         return;
     } else if (request_is_open(&o->r)) {

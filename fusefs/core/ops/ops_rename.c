@@ -33,6 +33,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
@@ -81,8 +82,9 @@ static void rename_in_memory(struct rename *n)
         zk_assert(n->from_value); /* check_files has seen it */
         err = memfile_start(core, from, n->from_value->bytes, n->from_value->len, n->maker);
         if (!err) {
+            former_acl_note(core, from->path, &n->from_acl, n->r.thread);
+            deferred_unlink_add(core, from->path, &stat, &n->from_acl, from, n->r.thread);
             memfile_inherit_acl(from->memfile, &n->from_acl);
-            deferred_unlink_add(core, from->path, &stat, from, n->r.thread);
         }
     }
     if (!err) {
@@ -193,11 +195,11 @@ static bool stays_in_memory(const struct rename *n)
            !is_denied(n->from_dir, ZOO_PERM_DELETE) && memfile_has_room(n->r.core, v->len);
 }
 
-/* Whether both ACLs are needed, as far as is known: a file that has one is renamed over a znode. */
+/* Whether both ACLs are needed, as far as is known: something that has one is renamed over a znode. */
 static bool compares_acls(const struct rename *n)
 {
     const struct memfile *s = n->from->memfile;
-    bool has_acl = s ? s->acl.count > 0 || n->r.core->options->posix : n->from->kind == INODE_FILE;
+    bool has_acl = !s || s->acl.count > 0 || n->r.core->options->posix;
     return has_acl && inode_is_znode(n->to) && !n->to->dead && n->to->stat_known;
 }
 
@@ -368,7 +370,7 @@ static int check_names(struct core *core, const struct inode *from_dir, const ch
     if (data_file_is_name(core, from_dir, name)) {
         return EPERM;
     }
-    return data_file_is_name(core, to_dir, to_name) ? EXDEV : name_check(to_name);
+    return data_file_is_name(core, to_dir, to_name) ? 0 : name_check(to_name);
 }
 
 /* Nothing is hidden any more in a directory that is to be renamed, or replaced. */
@@ -471,6 +473,10 @@ void ops_rename(struct request *r, const struct op *op)
     struct inode *from = err ? NULL : inode_find_child(t, from_dir, op->name);
     if (!from) {
         reply_err(r, err ? err : ESTALE);
+        return;
+    }
+    if (data_file_is_name(r->core, to_dir, op->new_name)) {
+        rename_to_data_file(r, from, to_dir);
         return;
     }
     const struct inode *exchanged =

@@ -19,6 +19,7 @@
 #include "fusefs/core/compat/acl_first.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
@@ -341,7 +342,8 @@ static bool try_acl_first(struct request *r, const struct op *op, struct inode *
 {
     int64_t started_ms = -1;
     int64_t process = 0;
-    if (!acl_first_may_apply(r->core, inode, acl)) {
+    if (!acl_first_may_apply(r->core, inode, acl) ||
+        access_check_owner(r, inode->metadata.stored) != 0) {
         return false;
     }
     if (!deferred_op_query_kind(r, op, PROC_QUERY_REPLACER, &started_ms) ||
@@ -365,6 +367,9 @@ static void set_acl(struct request *r, const struct op *op, struct inode *inode)
     if (!err && r->core->options->posix) {
         err = -acl_combine(&acl, NULL, &acl); /* only chmod and chown set the metadata */
         err = !err && acl.count == 0 ? EINVAL : err;
+    }
+    if (!err && memfile_is(inode)) {
+        err = access_check_owner(r, inode->metadata.stored); /* for a znode, commit_acl does */
     }
     if (err) {
         reply_err(r, err);

@@ -73,6 +73,13 @@ void rename_free_queues(struct rename *n);
 /* rename_acl.c: decides which znodes are replaced, so that an ACL and the metadata follow their bytes, and with which ACL.
  * Returns 0 or an errno. */
 int rename_plan_acls(struct rename *n);
+/* rename_acl.c: records the ACLs of the names that n->tree leaves, and gives its znodes the former ACLs of their new names
+ * (former_acl.h). Returns 0 or an errno. */
+int rename_plan_tree_acls(struct rename *n);
+/* rename_acl.c: forgets those former ACLs, once the rename is done. */
+void rename_forget_acls(const struct rename *n);
+/* rename_acl.c: answers a rename to the data file of dir: with EXDEV, so that mv copies, unless that would expose the bytes. */
+void rename_to_data_file(struct request *r, struct inode *from, const struct inode *dir);
 
 /* ops_rename.c: reads both ends, and begins with the check. */
 void rename_read(struct rename *n);

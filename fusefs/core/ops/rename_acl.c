@@ -5,15 +5,25 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
+#include "common/log.h"
+#include "common/xalloc.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/ops/rename.h"
+#include "fusefs/core/ops/subtree.h"
 #include "fusefs/core/read/perms.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 
 /* Whether bytes with this ACL must not go into a znode with the target's. A plain copy has no ACL, or the default one, and
  * takes whatever the target has. */
@@ -73,19 +83,39 @@ static int take_scratch_acl(struct rename *n)
     return acl->count > 0 ? -acl_copy(acl, &n->from_acl) : 0;
 }
 
+/* The target has no znode. If the source has one, rename_plan_tree_acls follows. */
+static int plan_create(struct rename *n)
+{
+    if (perms_are_masked(&n->from_acl)) {
+        return EACCES;
+    }
+    if (n->from_acl.count > 0 && acl_copy(&n->from_acl, &n->to_new_acl) != 0) {
+        return ENOMEM;
+    }
+    if (!n->from_scratch || memfile_has_own_acl(n->from->memfile)) {
+        return 0;
+    }
+    return errno_from_zk(former_acl_apply(n->r.core, n->to->path, &n->to_new_acl));
+}
+
 int rename_plan_acls(struct rename *n)
 {
-    const struct core *core = n->r.core;
+    struct core *core = n->r.core;
     int err = n->from_scratch ? take_scratch_acl(n) : 0;
     n->replaces_to = n->replaces_from = false;
     acl_free(&n->to_new_acl);
-    if (err || (n->to_exists && n->is_dir)) {
+    if (err) {
         return err;
     }
     if (!n->to_exists) {
-        return perms_are_masked(&n->from_acl) ? EACCES
-               : n->from_acl.count > 0        ? -acl_copy(&n->from_acl, &n->to_new_acl)
-                                              : 0;
+        return plan_create(n);
+    }
+    if (n->is_dir) {
+        former_acl_note(core, n->to->path, &n->to_acl, n->r.thread); /* the multi deletes it */
+        return 0;
+    }
+    if (!n->from_scratch && !(n->flags & RENAME_EXCHANGE)) {
+        former_acl_note(core, n->from->path, &n->from_acl, n->r.thread);
     }
     n->replaces_to = moves_grants(n);
     err = plan_overwrite(core, &n->from_acl, &n->to_acl, &n->replaces_to, &n->to_new_acl);
@@ -97,4 +127,114 @@ int rename_plan_acls(struct rename *n)
         err = plan_overwrite(core, &n->to_acl, &n->from_acl, &n->replaces_from, &n->from_new_acl);
     }
     return err;
+}
+
+/* ---- a source that is created again -------------------------------------------------------------------------------------- */
+
+static char *new_path(const struct rename *n, const struct subtree_node *node)
+{
+    return xasprintf("%s%s", n->to->path, node->path + strlen(n->tree->nodes[0]->path));
+}
+
+/* create_acl.c has only decided whether the target's own name binds the caller. Below it, the thread decides. */
+static int apply_former_acl(struct rename *n, struct subtree_node *node)
+{
+    struct core *core = n->r.core;
+    char *path = new_path(n, node);
+    const struct former_acl *former = former_acl_find(core, path);
+    bool is_bound = former && (node == n->tree->nodes[0] || former->remover == 0 ||
+                               n->r.thread == 0 || former->remover == n->r.thread);
+    int rc = ZOK;
+    if (is_bound) {
+        n->tree->bytes += deferred_create_acl_bytes(&former->grants);
+        rc = former_acl_apply(core, path, &node->acl);
+    }
+    free(path);
+    return errno_from_zk(rc);
+}
+
+int rename_plan_tree_acls(struct rename *n)
+{
+    int err = 0;
+    for (size_t i = 0; !err && i < n->tree->count; i++) {
+        struct subtree_node *node = n->tree->nodes[i];
+        former_acl_note(n->r.core, node->path, &node->acl, n->r.thread);
+        err = apply_former_acl(n, node);
+    }
+    return err;
+}
+
+void rename_forget_acls(const struct rename *n)
+{
+    former_acl_forget(n->r.core, n->to->path);
+    for (size_t i = 1; n->tree && i < n->tree->count; i++) {
+        char *path = new_path(n, n->tree->nodes[i]);
+        former_acl_forget(n->r.core, path);
+        free(path);
+    }
+}
+
+/* ---- to a directory's data ----------------------------------------------------------------------------------------------- */
+
+struct data_rename {
+    struct request r;
+    char *dir;             /* owned */
+    struct ACL_vector acl; /* owned; of the source */
+};
+
+static void data_rename_end(struct data_rename *d, int err)
+{
+    reply_err(&d->r, err);
+    acl_free(&d->acl);
+    free(d->dir);
+    free(d);
+}
+
+static void on_data_acl(void *arg, const struct zkc_result *result)
+{
+    struct data_rename *d = arg;
+    if (result->rc != ZOK) {
+        data_rename_end(d, errno_from_zk(result->rc));
+    } else if (would_expose(d->r.core, &d->acl, result->acl)) {
+        action_log(d->r.core, LOG_INFO, "rename",
+                   "cannot rename a file to the data of path=%s: the directory's ACL is wider",
+                   d->dir);
+        data_rename_end(d, EACCES);
+    } else {
+        data_rename_end(d, EXDEV);
+    }
+}
+
+static void check_data_acl(struct data_rename *d, const struct ACL_vector *acl)
+{
+    if (!perms_protect(d->r.core, acl)) {
+        data_rename_end(d, EXDEV);
+    } else if (acl_copy(acl, &d->acl) != 0) {
+        data_rename_end(d, ENOMEM);
+    } else {
+        zk_request_get_acl(d->r.core, d->dir, 0, on_data_acl, d);
+    }
+}
+
+static void on_source_acl(void *arg, const struct zkc_result *result)
+{
+    if (result->rc == ZOK) {
+        check_data_acl(arg, result->acl);
+    } else {
+        data_rename_end(arg, errno_from_zk(result->rc));
+    }
+}
+
+void rename_to_data_file(struct request *r, struct inode *from, const struct inode *dir)
+{
+    struct data_rename *d = request_keep(r, sizeof(*d), REQUEST_READS);
+    if (!d) {
+        return;
+    }
+    d->dir = xstrdup(dir->path);
+    if (memfile_is(from)) {
+        check_data_acl(d, &from->memfile->acl);
+    } else {
+        zk_request_get_acl(d->r.core, from->path, 0, on_source_acl, d);
+    }
 }

@@ -123,6 +123,7 @@ static void read_moved(struct core *core, struct renamed *rn)
 static void rename_apply(struct rename *n)
 {
     struct core *core = n->r.core;
+    rename_forget_acls(n);
     if (n->r.is_given_up) {
         rename_end(n, 0); /* the watches tell */
         return;
@@ -395,10 +396,14 @@ static void on_tree(void *arg, int rc, struct subtree *take_tree)
     n->tree = take_tree;
     if (rc == ZOK && take_tree->nodes[0]->stat.mzxid != n->from_stat.mzxid) {
         rc = ZBADVERSION;
-    } else if (rc == ZOK && !fits_with_queues(n)) {
+    }
+    int err = rc == ZOK ? rename_plan_tree_acls(n) : 0;
+    if (rc == ZOK && !fits_with_queues(n)) {
         rc = ZKC_TOO_LARGE;
     }
-    if (rc == ZOK) {
+    if (err) {
+        rename_end(n, err);
+    } else if (rc == ZOK) {
         send_tree(n);
     } else if (rc == ZKC_EPHEMERAL || rc == ZNOAUTH) {
         const char *cause = rc == ZNOAUTH ? "no permission to read the data or the unmasked ACL of"

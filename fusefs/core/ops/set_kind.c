@@ -7,6 +7,7 @@
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/ops/xattr.h"
@@ -113,6 +114,8 @@ static void on_read(void *arg, int rc)
         turn_end(t, is_gone ? ESTALE : errno_from_zk(in_doubt_failure(&t->write.change, rc)));
     } else if (live->kind == t->kind) {
         turn_end(t, 0);
+    } else if (access_check_owner(&t->r, live->metadata.stored) != 0) {
+        turn_end(t, EPERM);
     } else if (!live->parent ||
                (t->kind == INODE_FILE && cache_matches_dirs(&core->cache, live->path))) {
         turn_end(t, EBUSY);

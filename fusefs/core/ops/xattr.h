@@ -22,7 +22,7 @@ void xattr_data_get(struct request *r, const struct op *op, struct inode *dir);
 void xattr_data_set(struct request *r, const struct op *op, struct inode *dir);
 
 /* set_kind.c: makes the inode's znode an INODE_DIR or INODE_FILE, and answers. An empty znode gets null or empty data, which
- * every mount sees. One with data keeps them, and changes its kind on this mount only. ENOTEMPTY: it has children; EBUSY: it is
+ * every mount sees. One with data keeps them, and changes its kind on this mount only. EPERM: see access.h; ENOTEMPTY: it has children; EBUSY: it is
  * the root, or matches dirs=; ENOTDIR: an ephemeral cannot be a directory. The inode is replaced, which raises events. */
 void xattr_kind_set(struct request *r, struct inode *inode, enum inode_kind kind);
 

@@ -4,6 +4,7 @@
 #include <linux/limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
 
 #include "common/buf.h"
@@ -11,6 +12,7 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/access.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
@@ -49,10 +51,20 @@ bool xattr_data_exists(struct request *r, const struct op *op, struct inode *dir
     return true;
 }
 
+/* If not, the request has been answered. */
+static bool is_allowed(struct request *r, const struct inode *dir, unsigned wanted)
+{
+    int err = access_check_data(r, dir, wanted);
+    if (err) {
+        reply_err(r, err);
+    }
+    return !err;
+}
+
 void xattr_data_get(struct request *r, const struct op *op, struct inode *dir)
 {
     int err = 0;
-    if (!load(r, op, dir, &err)) {
+    if (!load(r, op, dir, &err) || !is_allowed(r, dir, S_IROTH)) {
         return;
     }
     const struct value *v = dir->value;
@@ -90,7 +102,7 @@ static void on_set(void *arg, int rc)
 void xattr_data_set(struct request *r, const struct op *op, struct inode *dir)
 {
     int err = 0;
-    if (!load(r, op, dir, &err)) {
+    if (!load(r, op, dir, &err) || !is_allowed(r, dir, S_IWOTH)) {
         return;
     }
     const struct value *v = err ? NULL : dir->value;

@@ -309,6 +309,7 @@ static void expect_acl(struct core *core, struct inode *inode, const struct zkc_
     if (acl.metadata.state == METADATA_INVALID) {
         log_invalid_metadata(core, inode, acl.czxid);
     }
+    perms_note_metadata(core, inode, &acl);
     cache_expect_acl(inode, &acl);
 }
 

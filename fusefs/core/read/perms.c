@@ -7,7 +7,9 @@
 #include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
 #include "client/base/errno_map.h"
+#include "common/log.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 #include "client/auth_file.h"
@@ -74,7 +76,8 @@ unsigned perms_granted(const struct ACL_vector *acl, const struct auth_list *aut
 
 unsigned perms_of_mount(const struct core *core, const struct ACL_vector *acl)
 {
-    return perms_granted(acl, &core->options->security.auths, &core->identity);
+    unsigned perms = perms_granted(acl, &core->options->security.auths, &core->identity);
+    return perms_are_narrow(core, acl) ? perms | PERMS_NARROW : perms;
 }
 
 mode_t perms_mask_mode(mode_t mode, unsigned perms)
@@ -181,6 +184,17 @@ bool perms_protect(const struct core *core, const struct ACL_vector *shown)
     return shown->count > 0 && !is_default;
 }
 
+bool perms_are_narrow(const struct core *core, const struct ACL_vector *shown)
+{
+    for (int i = 0; i < core->new_acl->count; i++) {
+        const struct ACL_vector entry = { 1, &core->new_acl->data[i] };
+        if (!perms_are_within(&entry, shown) && !has_entry(core, entry.data, shown)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool perms_follow_bytes(const struct core *core, const struct ACL_vector *shown)
 {
     return perms_protect(core, shown) || acl_metadata(shown).state != METADATA_NONE;
@@ -198,4 +212,24 @@ int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out)
         return ZNOAUTH;
     }
     return acl_copy(shown, out) == 0 ? ZOK : ZKC_NO_MEMORY;
+}
+
+void perms_note_metadata(struct core *core, struct inode *inode, const struct inode_next_acl *acl)
+{
+    const struct inode_metadata *m = &inode->metadata;
+    if (!inode->stat_known || acl->czxid != inode->stat.czxid ||
+        acl->aversion < inode->stat.aversion || metadata_is_equal(&m->stored, &acl->metadata)) {
+        return;
+    }
+    if (inode->kind == INODE_DIR && m->unannounced == 0 && m->stored.state != METADATA_UNKNOWN) {
+        inode->dir.mode_changed_us = core->now.us;
+    }
+    bool is_known = m->next.metadata.state == METADATA_NONE; /* from an earlier reply */
+    if (m->stored.state == METADATA_VALID && acl->metadata.state == METADATA_NONE && !is_known) {
+        action_log(core, LOG_WARN, "posix",
+                   "another client's setACL has erased the mode and owner path=%s: they were "
+                   "mode=%04o uid=%u gid=%u%s; it now has those of umask=, uid= and gid=",
+                   inode->path, m->stored.mode, m->stored.uid, m->stored.gid,
+                   m->stored.type == METADATA_PLAIN ? "" : ", and it was no regular file");
+    }
 }

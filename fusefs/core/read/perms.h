@@ -15,11 +15,16 @@
 struct auth_list;
 struct core;
 struct identity;
+struct inode;
+struct inode_next_acl;
+
+/* Beside the ZOO_PERM_ bits: see perms_are_narrow. */
+enum { PERMS_NARROW = 32 };
 
 /* Returns the ZOO_PERM_ bits that the ACL grants to a session with these identities, whom the servers take for login. */
 unsigned perms_granted(const struct ACL_vector *acl, const struct auth_list *auths,
                        const struct identity *login);
-/* Returns those that it grants to the session of this mount. */
+/* Returns those that it grants to the session of this mount, and PERMS_NARROW if that applies. */
 unsigned perms_of_mount(const struct core *core, const struct ACL_vector *acl);
 
 /* Returns the mode less what perms do not include. */
@@ -35,7 +40,9 @@ bool perms_are_within(const struct ACL_vector *acl, const struct ACL_vector *lim
 
 /* Whether the ACL's grants have to stay with its bytes: it is neither empty nor what the server makes of the option acl=. */
 bool perms_protect(const struct core *core, const struct ACL_vector *shown);
-/* Whether they do, or it has metadata. */
+/* Whether the ACL may withhold something that the option acl= grants. */
+bool perms_are_narrow(const struct core *core, const struct ACL_vector *shown);
+/* Whether its grants have to stay with its bytes, or it has metadata. */
 bool perms_follow_bytes(const struct core *core, const struct ACL_vector *shown);
 /* Whether the copy that mv makes on this mount would lose one of the two. */
 bool perms_are_lost_by_copy(const struct core *core, const struct ACL_vector *shown);
@@ -43,5 +50,9 @@ bool perms_are_lost_by_copy(const struct core *core, const struct ACL_vector *sh
 /* Copies the ACL that was shown of a file, for a copy of the file. ZOK, and the caller calls acl_free; ZNOAUTH if it is masked;
  * ZKC_NO_MEMORY. */
 int perms_copy_acl(const struct ACL_vector *shown, struct ACL_vector *out);
+
+/* Compares an ACL that has just been read with the inode's metadata. Warns if the znode has lost its entry, and records when
+ * another client changed a directory's. */
+void perms_note_metadata(struct core *core, struct inode *inode, const struct inode_next_acl *acl);
 
 #endif

@@ -258,6 +258,18 @@ void zk_request_create(struct core *core, const char *path, const void *data, in
     zk_request_create_mode(core, path, data, len, NULL, ZOO_PERSISTENT, -1, requester, done, arg);
 }
 
+void zk_request_create_with_acl(struct core *core, const char *path, const void *data, int len,
+                                const struct ACL_vector *acl, struct request *requester,
+                                zkc_done_fn done, void *arg)
+{
+    struct zk_request *a = add_change(core, ZK_REQUEST_CREATE, path, requester, done, arg);
+    a->data = data;
+    a->len = len;
+    a->mode = ZOO_PERSISTENT;
+    a->ttl_ms = -1;
+    a->acl = acl;
+}
+
 void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,
                        zkc_done_fn done, void *arg)
 {

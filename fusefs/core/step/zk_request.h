@@ -46,6 +46,10 @@ void zk_request_create(struct core *core, const char *path, const void *data, in
 void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
                             const struct metadata *metadata, int mode, int64_t ttl_ms,
                             struct request *requester, zkc_done_fn done, void *arg);
+/* Creates a persistent znode with this ACL. */
+void zk_request_create_with_acl(struct core *core, const char *path, const void *data, int len,
+                                const struct ACL_vector *acl, struct request *requester,
+                                zkc_done_fn done, void *arg);
 void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,
                        zkc_done_fn done, void *arg);
 void zk_request_multi(struct core *core, const struct zkc_step *steps, int count,

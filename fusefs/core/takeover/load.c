@@ -128,6 +128,7 @@ static void apply(struct saved_state *s, struct record *r)
     case RECORD_FILE:
     case RECORD_DIR:
     case RECORD_LOCK:
+    case RECORD_FORMER_ACL:
         get(s, r->type, r->id)->record = *r;
         break;
     case RECORD_NODE:

@@ -16,6 +16,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
@@ -398,6 +399,11 @@ static void resume(struct restore *x)
     background_scan_begin(x->core);
 }
 
+static void build_former_acl(struct restore *x, struct saved_object *o)
+{
+    expect(x, former_acl_restore(x->core, &o->record));
+}
+
 bool takeover_restore(struct core *core, const uint8_t *log, size_t len)
 {
     struct restore x = { .core = core };
@@ -407,6 +413,7 @@ bool takeover_restore(struct core *core, const uint8_t *log, size_t len)
         for_each(&x, RECORD_FILE, build_file);
         for_each(&x, RECORD_DIR, build_dir);
         for_each(&x, RECORD_LOCK, check_lock);
+        for_each(&x, RECORD_FORMER_ACL, build_former_acl);
     }
     if (!x.is_damaged) {
         resume(&x);

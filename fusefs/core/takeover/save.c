@@ -12,6 +12,7 @@
 #include "fusefs/core/control/control_service.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
@@ -217,6 +218,12 @@ static void save_lock(struct core *core, struct record_log *log, struct dirty_ma
     record_end(&r);
 }
 
+static void save_former_acl(struct core *core, struct record_log *log, struct dirty_mark *mark)
+{
+    (void)core;
+    former_acl_save(list_entry(mark, struct former_acl, dirty), log);
+}
+
 static const struct {
     enum record_type type;
     void (*save)(struct core *core, struct record_log *log, struct dirty_mark *mark);
@@ -225,6 +232,7 @@ static const struct {
     [DIRTY_FILE] = { RECORD_FILE, save_file },
     [DIRTY_DIR] = { RECORD_DIR, save_dir },
     [DIRTY_LOCK] = { RECORD_LOCK, save_lock },
+    [DIRTY_ACL] = { RECORD_FORMER_ACL, save_former_acl },
 };
 
 static void save_gone(struct core *core, struct record_log *log, const struct dirty_gone *g)
@@ -276,6 +284,9 @@ void takeover_begin_copy(struct core *core)
     }
     list_for_each (l, &core->locks->all) {
         dirty_note(&list_entry(l, struct lock, link)->dirty);
+    }
+    list_for_each (l, &core->former_acls->all) {
+        dirty_note(&list_entry(l, struct former_acl, link)->dirty);
     }
     core->takeover->first_shared = core->takeover->last_shared;
 }

@@ -39,6 +39,7 @@ struct inode_directory {
     unsigned pending_deletes;    /* entries whose inotify DELETE is queued, see attr.c */
     int64_t listed_ms;           /* monotonic time of the last listing; 0: never */
     int64_t listed_pzxid;        /* the last change that it includes */
+    int64_t mode_changed_us;     /* monotonic; by another client, see file/access.h; 0: never */
     struct listing_delta *delta; /* owned; changes since then; NULL: unknown */
     struct dir_summary summary;
     struct deletion_record deletions;

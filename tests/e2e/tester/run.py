@@ -16,11 +16,20 @@ from harness.bench import REPO
 from harness.waiting import TIMEOUT, wait_for
 
 from .hosts import other, ramfs, read_directory
-from .steps import CHANGES, HOLDS, KINDS, OUTAGES, READS, USERS, WAYS, Step
+from .steps import CHANGES, HOLDS, KINDS, OUTAGES, OUTSIDERS, READS, USERS, WAYS, Step
 from .verdicts import EXCUSES, KNOWN_FAILURES, SCRATCH
 
 # A held shell prints the status of each line that it reads.
 SHELL_LOOP = 'echo 0; while read -r line; do eval "$line" >"$OUT" 2>"$OUT.error"; echo $?; done'
+
+# Its arguments are names.
+TRY_TO_READ = """
+for name; do
+    true <"$ORACLE/$name" && continue
+    for root in "$A" "$B"; do
+        if true <"$root/$name"; then echo "read $root/$name"; else echo "refused $name"; fi
+    done
+done 2>/dev/null"""
 
 
 class Result(NamedTuple):
@@ -33,12 +42,12 @@ class Result(NamedTuple):
 
 
 class Finding(NamedTuple):
-    check: str  # step, look, poll, tree or acl
+    check: str  # step, look, poll, tree, acl or mode
     run: "Run"
     step: Step
     expected: object
     got: object
-    name: str = ""  # for tree and acl
+    name: str = ""  # for tree, acl and mode
     held: object = None  # for look and poll
 
     @property
@@ -74,6 +83,7 @@ class Run:
         self.record.write(json.dumps(setup._asdict()) + "\n")
         self.counts, self.failures = collections.Counter(), []
         self.history, self.held, self.protected, self.inodes = [], [], set(), {}
+        self.removed = {"A": set(), "B": set()}  # the protected names that each host has removed
         self.number = self.serial = 0
         self.changed_at = self.change_age_s = 0.0  # the end of the last change, and its age when this step began
 
@@ -96,6 +106,7 @@ class Run:
             if step.outage:
                 self.counts[f"outage {step.outage}"] += 1
             if step.kind in READS or step.kind == "look":
+                self._check_secrets(step)
                 continue
             self.hosts.barrier(step.host)
             if not self._compare_trees(step):
@@ -103,7 +114,8 @@ class Run:
                 return
             self.changed_at = time.monotonic()
             before, self.inodes = self.inodes, {n: os.lstat(self.oracle / n).st_ino for n in read_directory(self.oracle, False)}
-            self._compare_acls(step, before, succeeded)
+            self._expect_protected(step, before, succeeded)
+            self._check_secrets(step)
             for held in self.held:
                 self._follow(held, step, before)
         for held in self.held:
@@ -128,6 +140,8 @@ class Run:
             return any([self._look(held, step) for held in self.held])
         if step.kind == "protect":
             return self._protect(step)
+        if step.kind == "unprotect":
+            return self._unprotect(step)
         if step.kind == "set":
             step = step._replace(user="root")
         expected = self._run(step, KINDS[step.kind].script, self.oracle)
@@ -164,11 +178,19 @@ class Run:
         path = self.oracle / step.f
         if not self.hosts.has_ensemble or path.is_symlink() or not path.exists():
             return False
-        script = 'setfattr -n user.zk.acl -v auth::cdrwa "$F"'
-        got = self._run(step._replace(user="root"), script, self.hosts.roots[step.host])
+        got = self._run(step._replace(user="root"), KINDS[step.kind].script, self.hosts.roots[step.host])
         if not got.succeeded:
             self._report("step", step, Result(True, ""), got)
         self.protected.add(step.f)
+        return True
+
+    def _unprotect(self, step):
+        """The file has to stay protected."""
+        path = self.oracle / step.f
+        if step.f not in self.protected or path.is_symlink():
+            return False
+        user = "staff" if path.stat().st_uid == 1001 else "member"
+        self._run(step._replace(user=user), KINDS[step.kind].script, self.hosts.roots[step.host])
         return True
 
     # ---- held objects ---------------------------------------------------------------------------
@@ -273,15 +295,38 @@ class Run:
             self._report("tree", step, expected.get(name), got, name=name)
         return not found
 
-    def _compare_acls(self, step, before, succeeded):
-        """A protected file stays so under a new name, and a protected name stays so when its file is replaced."""
-        if not self.hosts.has_ensemble:
-            return
+    # ---- secrets --------------------------------------------------------------------------------
+
+    def _expect_protected(self, step, before, succeeded):
+        """A protected file stays so under a new name. A protected name stays so when its file is replaced, or is removed and
+        later created by the same host."""
         inodes = {before.get(name) for name in self.protected}
-        names = set() if step.kind in ("exchange", "mv-directory") else self.protected
+        names = self.protected | self.removed[step.host]
         if succeeded and KINDS[step.kind].has("copies-acl") and step.g in self.protected:
-            names = names | {step.f}
-        self.protected = {name for name in self.inodes if self.hosts.is_protected(name)}
-        for name, inode in self.inodes.items():
-            if (name in names or inode in inodes) and name not in self.protected:
+            names.add(step.f)
+        self.removed[step.host] |= self.protected
+        for removed in self.removed.values():
+            removed.difference_update(self.inodes)
+        self.protected = {name for name, inode in self.inodes.items() if name in names or inode in inodes}
+
+    def _check_secrets(self, step):
+        if self.hosts.has_ensemble:
+            expected, self.protected = self.protected, {name for name in self.inodes if self.hosts.is_protected(name)}
+            self.counts["znodes refused without a login"] += len(expected & self.protected)
+            for name in sorted(expected - self.protected):
                 self._report("acl", step, "protected", "readable without a login", name=name)
+        if self.setup.is_posix and any(os.lstat(self.oracle / name).st_mode & 0o044 != 0o044 for name in self.inodes):
+            for user in OUTSIDERS:
+                self._check_modes(step, user)
+
+    def _check_modes(self, step, user):
+        """Tries only what the oracle refuses, so that the caches of the other files stay as they are."""
+        env = {"ORACLE": str(self.oracle), **{host: str(root) for host, root in self.hosts.roots.items()}}
+        names = [name for name in self.inodes if self.exists(name)]
+        done = self.bench.run(["setpriv", *OUTSIDERS[user], "sh", "-c", TRY_TO_READ, "sh", *names], env=env)
+        for line in done.stdout.splitlines():
+            outcome, name = line.split(" ", 1)
+            if outcome == "refused":
+                self.counts["files refused to another user"] += 1
+            else:
+                self._report("mode", step, "refused", f"readable by {user}", name=name)

@@ -11,6 +11,8 @@ USERS = {
     "member": ["--reuid=1001", "--regid=1001", "--groups=2000"],
     "staff": ["--reuid=1002", "--regid=2000", "--clear-groups"],
 }
+# After each step these try to read what the oracle denies them.
+OUTSIDERS = {"member": USERS["member"], "nobody": ["--reuid=65534", "--regid=65534", "--clear-groups"]}
 WAYS = ["read", "preadv", "sendfile", "splice", "aio", "io_uring", "mmap", "mmap-shared"]
 FILES = ["a", "b.conf", "d/a", "d/c", "d/e/a", "x y", "é", "a.tmp"]
 DIRECTORIES = ["d", "d/e", "k"]
@@ -48,8 +50,8 @@ class Kind(NamedTuple):
     tags: str = ""
 
     def has(self, tag):
-        """posix: needs that option. directory: $F and $G are directories. replacer: removes $F and creates it again.
-        exclusive: creates with O_EXCL. renames: gives $F its new inode by a rename. copies-acl: from $G to $F."""
+        """posix: needs that option. directory: $F and $G are directories. exclusive: creates with O_EXCL.
+        renames: gives $F its new inode by a rename. copies-acl: from $G to $F."""
         return tag in self.tags.split()
 
 
@@ -68,10 +70,12 @@ CHANGES = {
     "cp-a": Kind('cp -aT "$G" "$F"', "exclusive copies-acl"),
     "busybox-cp": Kind('busybox cp "$G" "$F"'),
     "copy_file_range": Kind('! test "$F" -ef "$G" && fileop copy_file_range "$G" "$F"'),
-    "cp-remove": Kind('cp -pT --remove-destination "$NEW" "$F"', "replacer exclusive"),
-    "install": Kind('install -T -m "$MODE" "$NEW" "$F"', "replacer exclusive"),
-    "mv-in": Kind('mv -fT "$NEW" "$F"', "replacer exclusive"),
-    "tar": Kind('tar -C "${NEW%/*}" -c --transform "s|.*|${F##*/}|" "${NEW##*/}" | tar -x -C "$(dirname "$F")"', "replacer exclusive"),
+    "cp-remove": Kind('cp -pT --remove-destination "$NEW" "$F"', "exclusive"),
+    "install": Kind('install -T -m "$MODE" "$NEW" "$F"', "exclusive"),
+    "mv-in": Kind('mv -fT "$NEW" "$F"', "exclusive"),
+    "tar": Kind('tar -C "${NEW%/*}" -c --transform "s|.*|${F##*/}|" "${NEW##*/}" | tar -x -C "$(dirname "$F")"', "exclusive"),
+    "rm-cp": Kind('rm -f "$F" && cp -T "$NEW" "$F"', "exclusive"),
+    "cp-backup": Kind('! test -d "$F" && cp -bT -S .old "$NEW" "$F"', "exclusive"),
     "sed": Kind('sed -i "1s/^/$SIZE/" "$F"', "renames"),
     "perl": Kind("perl -i -pe 's/^/#/ if $. == 1; END { $? = !-f $ENV{F} }' \"$F\"", "renames"),
     "rsync": Kind('rsync -pI "$NEW" "$F"', "renames"),
@@ -86,6 +90,7 @@ CHANGES = {
     "mv-directory": Kind('mv -fT "$G" "$F"', "directory renames"),
     "chmod": Kind('chmod "$MODE" "$F"', "posix"),
     "chmod-directory": Kind('chmod "$MODE" "$F" && chmod a+X "$F"', "posix directory"),
+    "close-directory": Kind('test -d "$F" && chmod 750 "$F"', "posix directory"),
     "chown": Kind('chown -h 1002:2000 "$F"', "posix"),
     "chgrp": Kind('chgrp -h 2000 "$F"', "posix"),
     "link": Kind('ln -sfn "${G##*/}" "$F"', "posix renames"),
@@ -122,8 +127,14 @@ HOLDS = {
     "poller": Hold("true", ""),
 }
 
-# `set` is a setData by another client, `protect` restricts an ACL to the mounts' login.
-OTHERS = {"set": Kind('test -f "$F" && ! test -L "$F" && cat "$NEW" >"$F"'), "protect": Kind(""), "look": Kind("")}
+# `set` is a setData by another client, `protect` restricts an ACL to the mounts' login. `unprotect` tries to open it
+# again, as a user who does not own the file.
+OTHERS = {
+    "set": Kind('test -f "$F" && ! test -L "$F" && cat "$NEW" >"$F"'),
+    "protect": Kind('setfattr -n user.zk.acl -v auth::cdrwa "$F"'),
+    "unprotect": Kind('setfattr -n user.zk.acl -v world:anyone:cdrwa "$F"', "posix"),
+    "look": Kind(""),
+}
 KINDS = {**CHANGES, **READS, **HOLDS, **OTHERS}
 
 
@@ -147,6 +158,8 @@ def draw_steps(seed, setup, exists):
         return rng.sample([name for name, kind in kinds.items() if setup.is_posix or not kind.has("posix")], count)
 
     changes = some(CHANGES, rng.randint(3, 6)) + rng.sample(["set", "protect", "protect", "redirect"], 1)
+    if "protect" in changes and setup.is_posix:
+        changes.append("unprotect")
     reads, holds = ["read", "read", *some(READS, 2)], some(HOLDS, rng.randint(0, 2))
     if "program" in holds:
         changes += ["deploy", "deploy-other"]

@@ -95,6 +95,17 @@ def test_hosts_that_share_nothing_are_noticed(bench):
     assert play_locally(bench, 1, shared=False).failures
 
 
+@pytest.mark.no_sanitizer("runs no program of ours")
+def test_host_that_ignores_a_mode_is_noticed(bench):
+    setup = Setup(options=("posix",))
+    with contextlib.ExitStack() as stack:
+        a, b = (stack.enter_context(ramfs(bench, name)) for name in "ab")
+        (b / "a").touch(0o644)
+        run = Run(bench, setup, LocalHosts(setup, a, b), stack)
+        run.play([Step("install", mode="600")])
+    assert len(run.failures) == 2 and "readable by nobody" in run.failures[1]
+
+
 def test_each_kind_of_step_works(bench):
     """A script that always fails does so in the oracle too, and would go unnoticed."""
     steps = []

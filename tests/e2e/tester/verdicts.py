@@ -7,7 +7,7 @@ import errno
 import os
 from typing import Callable, NamedTuple
 
-from .steps import KINDS, Setup, Step
+from .steps import KINDS, Setup
 
 
 class Excuse(NamedTuple):
@@ -81,11 +81,6 @@ def loses_its_acl(finding, tag):
     return finding.check == "acl" and finding.name == finding.step.f and KINDS[finding.step.kind].has(tag)
 
 
-def is_being_read(finding):
-    """The mount then cannot tell whether the replacer has read the file, and deletes the znode."""
-    return any(held.step.kind == "poller" and held.step.host == finding.step.host for held in finding.run.held)
-
-
 EXCUSES = [
     Excuse(
         "no-shared-mapping-with-direct_io",
@@ -126,12 +121,6 @@ EXCUSES = [
         lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(
-        "replacers-off",
-        "reference/files.md",
-        "delete a file and recreate it. For the programs in `replacers=` this is",
-        lambda f: loses_its_acl(f, "replacer") and "replacers=off" in f.setup.options,
-    ),
-    Excuse(
         "copy-of-the-acl",
         "reference/files.md",
         "`rsync -aX`, `tar --xattrs` and `cp -a` restore ACLs",
@@ -139,12 +128,4 @@ EXCUSES = [
     ),
 ]
 
-POSIX = Setup(options=("posix", "allow_other"))
-KNOWN_FAILURES = [
-    KnownFailure(
-        "replacer-drops-the-acl",
-        lambda f: loses_its_acl(f, "replacer") and (f.setup.is_posix or is_being_read(f)),
-        POSIX,
-        [Step("redirect"), Step("protect"), Step("install")],
-    ),
-]
+KNOWN_FAILURES = []

@@ -40,6 +40,7 @@ static void test_a_deletion_that_is_found_again_raises_no_event(void **state)
 {
     (void)state;
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    answer_acl("acl /f", &old);
     fetch_value(core, core_find_path(core, "/f"), NULL, NULL);
     answer_rc("delete /f", ZCONNECTIONLOSS);
     answer_rc("data /f", ZNONODE);
@@ -82,6 +83,7 @@ static void test_a_name_that_is_taken_again_behind_a_lost_deletion_is_listed(voi
     const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 1 };
     const struct Stat anew = { .czxid = 9, .mzxid = 9, .pzxid = 9, .dataLength = 1 };
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    answer_acl("acl /f", &old);
     run_notifier(
         (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_rc("delete /f", ZCONNECTIONLOSS);

@@ -34,6 +34,7 @@ static bool is_there(const char *path)
 static void start_delete(void)
 {
     call((struct op){ .kind = OP_UNLINK, .ino = INODE_ROOT, .name = "f" });
+    answer_acl("acl /f", &old);
     answer_rc("delete /f", ZCONNECTIONLOSS);
 }
 
@@ -72,6 +73,7 @@ static void test_rmdir_of_what_another_host_deletes_while_queues_of_locks_are(vo
 {
     (void)state;
     call((struct op){ .kind = OP_RMDIR, .ino = INODE_ROOT, .name = "d" });
+    answer_acl("acl /d", &old);
     answer_rc("delete /d", ZNOTEMPTY);
     answer_names("names /d", &old, ".zklock.a");
     answer_rc("delete /d/.zklock.a", ZNONODE);
@@ -84,6 +86,7 @@ static void test_rmdir_of_what_another_host_deletes_while_queues_of_locks_are(vo
 static void check_rmdir_of_unlisted(int rc, int err)
 {
     call((struct op){ .kind = OP_RMDIR, .ino = INODE_ROOT, .name = "d" });
+    answer_acl("acl /d", &old);
     answer_rc("delete /d", ZNOTEMPTY);
     answer_rc("names /d", rc);
     assert_int_equal(reply, err);

@@ -120,6 +120,7 @@ static void defer_unlink(void)
     query_results[PROC_QUERY_REPLACER] = now_ms;
     query_results[PROC_QUERY_IS_ALIVE] = true;
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    answer_acl("acl /f", &old);
     answer("multi /f", &(struct zkc_result){ .rc = ZNONODE, .results = would_do });
     assert_int_equal(reply, 0);
     pass_time();

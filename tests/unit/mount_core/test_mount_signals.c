@@ -85,6 +85,7 @@ static void test_the_deletion_of_who_was_killed_is_told(void **state)
 {
     (void)state;
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    answer_acl("acl /f", &old);
     kill_caller();
     run_notifier(
         (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_DELETED_EVENT, .path = "/f" });
