@@ -77,7 +77,7 @@ static int read_file(struct content *c, const char *real, const char *path, cons
         errno == ENODATA) {
         return -ENOENT;
     }
-    int fd = open(real, O_RDONLY | O_CLOEXEC);
+    int fd = open(real, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) {
         return -errno;
     }
@@ -100,8 +100,11 @@ static int read_node(struct content *c, const char *real, const char *path, stru
     if (depth > DEPTH_MAX || c->count >= ENTRIES_MAX) {
         return depth > DEPTH_MAX ? -ELOOP : -EFBIG;
     }
+    if (S_ISREG(st.st_mode)) {
+        return read_file(c, real, path, &st, m && depth > 0);
+    }
     if (!S_ISDIR(st.st_mode)) {
-        return S_ISREG(st.st_mode) ? read_file(c, real, path, &st, m && depth > 0) : -EINVAL;
+        return m && depth > 0 ? -ENOENT : -EINVAL; /* a fifo, socket or device has no contents */
     }
     add_entry(c, path, st.st_mode, st.st_gid)->origin = xstrdup(real);
     struct dirent **names = NULL;

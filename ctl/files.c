@@ -52,7 +52,7 @@ int files_read(int fd, struct buf *out, size_t limit)
 
 int files_read_path(const char *path, struct buf *out)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* it may be a fifo */
     int err = fd < 0 ? -errno : files_read(fd, out, TEXT_BYTES_MAX);
     files_close(fd);
     return err;

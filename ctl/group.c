@@ -125,7 +125,7 @@ int group_take_turn(struct group *g)
 static int check_other_turn(const char *path, struct report *outcome)
 {
     struct report turn;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     int err = fd < 0 ? -errno : signals_flock(fd, LOCK_SH, 0);
     if (!err) {
         err = files_read_report(path, &turn);

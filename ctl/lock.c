@@ -57,7 +57,7 @@ static int open_lock(const char *path, bool must_be_directory, bool *is_file)
     }
     *is_file = err == -ENOTDIR && !must_be_directory;
     if (*is_file) {
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
+        int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
         return fd < 0 ? -errno : fd;
     }
     return err ? err : files_open_control(path, NULL, "lock", O_RDONLY);

@@ -135,9 +135,11 @@ static int claim(struct item *item)
     struct stat opened;
     struct stat named;
     int64_t written = 0;
-    item->fd = open(item->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    item->fd = open(item->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (item->fd < 0 || fstat(item->fd, &opened) != 0) {
-        return errno == ELOOP || errno == ESTALE ? -ENOENT : -errno;
+        int cause = errno;
+        bool is_special = lstat(item->path, &named) == 0 && !S_ISREG(named.st_mode);
+        return is_special || cause == ELOOP || cause == ESTALE ? -ENOENT : -cause;
     }
     if (!S_ISREG(opened.st_mode) || opened.st_size == 0) {
         return -ENOENT;

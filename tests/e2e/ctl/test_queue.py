@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfsctl enqueue and consume."""
 import os
+import stat
 
 from harness.waiting import wait_for
 
@@ -88,3 +89,15 @@ def test_data_of_the_queue_itself_is_no_item(ctl, new_mount, zk):
     assert ctl.run("consume", queue, "--failed", f"{queue}/.", "--", "cat").returncode == 2
     assert ctl.run("consume", queue, "--until-empty", "--", "cat").stdout == "job"
     assert zk.get("/q")[0] == b"own"
+
+
+def test_special_files_are_neither_items_nor_contents(bench, ctl, new_mount):
+    queue = new_mount(options=["posix"]) / "q"
+    queue.mkdir()
+    for name, kind in (("a", stat.S_IFIFO), ("b", stat.S_IFSOCK), ("c", stat.S_IFCHR)):
+        os.mknod(queue / name, kind | 0o644, os.makedev(1, 3))
+    (queue / "job").write_text("job")
+    ctl.start("follow", queue, "--to", "installed")
+    wait_for("the copy", bench.path("installed").exists)
+    assert os.listdir(bench.path("installed")) == ["job"]
+    assert ctl.run("consume", queue, "--until-empty", "--", "cat").stdout == "job"
