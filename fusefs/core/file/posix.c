@@ -44,7 +44,7 @@ struct metadata posix_effective(const struct core *core, struct metadata stored,
                                   .device = stored.device };
     }
     if (is_dir && stored.implies_search) {
-        stored.mode |= (stored.mode & 0444) >> 2;
+        stored.mode |= (uint16_t)((stored.mode & 0444U) >> 2);
     }
     stored.implies_search = false;
     return stored;
