@@ -9,10 +9,12 @@
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
+#include "tests/simfs/takeover_state.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/zkc_model.h"
 
 enum { POINTS_MAX = 60, IDLE_US = 20000, GAP_US_MAX = 20000, LONG_GAP_US_MAX = 2500000 };
+enum { CHECKED_BYTES_PER_STEP = 128 };
 
 /* These replace side_session.c. No simulated state is large enough to need it. */
 struct side_session *side_session_keep_alive(struct fusefs *fs)
@@ -32,11 +34,23 @@ static void kill_daemon(struct machine *m)
     m->points_left = 0;
     m->is_vacant = true;
     m->takeovers++;
+    m->next_checked_step = 0;
     fiber_kill_all(m->daemon);
     device_note_kill(m);
     zkc_model_kill(m->zkc);
     process_signal(m->helper, SIGKILL);
     fiber_wake_all(&m->end);
+}
+
+/* A missing mark lasts until its object changes again, so a sample of the steps finds it. A check reads the whole log. */
+static void check_state(struct machine *m)
+{
+    const struct journal *j = &m->fs->takeover.journal;
+    uint64_t step = atomic_load(&m->fs->steps);
+    if (step >= m->next_checked_step && m->fs->takeover.is_saving) {
+        takeover_state_check(m->fs);
+        m->next_checked_step = step + 1 + (j->log.len - j->start) / CHECKED_BYTES_PER_STEP;
+    }
 }
 
 void takeover_may_kill(void)
@@ -45,7 +59,13 @@ void takeover_may_kill(void)
         return;
     }
     struct machine *m = process_current()->machine;
-    if (m && process_current() == m->daemon && m->points_left > 0 && --m->points_left == 0) {
+    if (!m || process_current() != m->daemon) {
+        return;
+    }
+    if (m->is_serving && !m->is_over && !m->is_vacant) {
+        check_state(m);
+    }
+    if (m->points_left > 0 && --m->points_left == 0) {
         kill_daemon(m);
         fiber_end_if_killed();
     }

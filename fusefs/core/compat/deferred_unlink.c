@@ -258,6 +258,7 @@ static void on_done(struct deferred_unlink *a, bool is_certain)
     struct inode *dir = find_dir(a);
     if (dir && dir->dir.listing && !a->replacer) {
         listing_remove(&dir->dir.listing, name_base(a->path));
+        dirty_note_name(&a->core->cache.table.dirty, dir->ino, name_base(a->path));
     }
     if (a->copy_path && a->copy && strcmp(a->copy->path, a->copy_path) == 0) {
         if (is_certain) {

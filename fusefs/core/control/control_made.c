@@ -55,6 +55,7 @@ static void control_deferred_end(struct control_deferred *create)
     list_remove(&create->link);
     control_need_state(create->handle->inode)->create = NULL;
     control_need_state(inode_owner(create->handle->inode))->deferred--;
+    dirty_note(&create->handle->dirty);
     create->core->creates->count--;
     if (create->is_closed && create->rc != ZOK) {
         action_log(create->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
@@ -80,6 +81,7 @@ static void on_deferred_created(void *arg, int rc, struct inode *take_node)
     create->handle->writer.sticky_error = errno_from_zk(create->rc);
     control_service_set_value(create->handle->inode, create->first);
     create->is_shown = true;
+    dirty_note(&create->handle->dirty);
     wait_queue_wake(&create->lookers, create->rc);
     notify_after(create->core, on_deferred_delivered, (uint64_t)(uintptr_t)create);
 }
@@ -135,6 +137,7 @@ void control_deferred_start(struct control_deferred *create, done_fn done, void 
                                        .metadata = made->metadata.stored,
                                        .may_wait = may_wait };
     create->is_sent = true;
+    dirty_note(&create->handle->dirty);
     control_create(create->core, &spec, NULL, on_deferred_created, create);
 }
 

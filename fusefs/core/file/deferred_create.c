@@ -652,6 +652,7 @@ void deferred_create_start(struct core *core, struct inode *inode, done_fn done,
 void deferred_create_complete(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
     inode->memfile->is_complete = true;
+    dirty_note(&inode->dirty);
     deferred_create_start(core, inode, done, arg);
 }
 

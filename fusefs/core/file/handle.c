@@ -128,6 +128,7 @@ void handle_release(struct handle *h)
     list_remove(&h->writeback.link);
     list_remove(&h->writer_link);
     h->inode->opens--;
+    dirty_note(&h->inode->dirty);
     h->inode->open->writers -= h->is_writable;
     if (h->is_writable && h->inode->open->writers == 0) {
         inode_note_size(h->inode, 0); /* the kernel may have applied their changes in any order */

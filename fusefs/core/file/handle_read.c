@@ -90,6 +90,7 @@ bool handle_start_over(struct handle *h)
     drop_committed(h);
     if (!h->cached) {
         h->reader.pass.is_over = true;
+        dirty_note(&h->dirty);
     }
     if (!can_move_on(h)) {
         return false;

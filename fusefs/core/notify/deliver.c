@@ -47,6 +47,7 @@ static void take_task(struct core *core, struct fs_notification *n)
     struct task *t = &n->task;
     if (n->type == NOTIFICATION_CREATED && inode->dead && inode->kernel.create == CREATE_BY_MOUNT) {
         inode->kernel.create = CREATE_SKIPPED;
+        dirty_note(&inode->dirty);
     }
     /* Who has seen it meanwhile has to hear of its end, and so does the kernel. */
     bool is_end_known = inode_is_unlinked_here(inode) ||

@@ -229,6 +229,7 @@ void notify_deleting(struct core *core, const struct inode *gone)
     }
     /* whatever watchers have heard of it, this event comes behind that */
     now->kernel.create = CREATE_BY_MOUNT;
+    dirty_note(&now->dirty);
     if (is_announced(now)) {
         push_created(core, now);
     }

@@ -84,6 +84,7 @@ void poll_wake(struct core *core, struct inode *inode)
         return;
     }
     inode->open->poll_state = state_of(core, inode);
+    dirty_note(&inode->dirty);
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (h->poll && h->poll->waiter && has_news(h)) {

@@ -123,6 +123,7 @@ void ops_helper_create(struct request *r, const struct op *op)
     struct inode *inode = core->view->creates ? find_last(core, op->ino, op->name) : NULL;
     if (inode && inode->dead) {
         inode->kernel.create = CREATE_SKIPPED; /* deleted since, and here that has had its event */
+        dirty_note(&inode->dirty);
     }
     if (!inode || inode->dead || inode->kernel.create == CREATE_BY_KERNEL) {
         reply_err(r, EEXIST);
@@ -155,6 +156,7 @@ void ops_helper_rename(struct request *r, const struct op *op)
     struct inode *inode = find_last(r->core, op->new_dir, op->new_name);
     if (inode && view->creates && inode->dead) {
         inode->kernel.create = CREATE_SKIPPED; /* deleted since, and here that has had its event */
+        dirty_note(&inode->dirty);
         inode = NULL;
     }
     view->creates = view->creates && !inode;

@@ -177,7 +177,10 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
         told->attr.st_mode = S_IFDIR;
     } else if (inode && (!rd->plus || handle_find(inode, page_cache_is_stale))) {
         attr_fill(core, inode, NULL, &told->attr);
-        inode->kernel.was_shown = true;
+        if (!inode->kernel.was_shown) {
+            inode->kernel.was_shown = true;
+            dirty_note(&inode->dirty);
+        }
     } else if (inode) {
         attr_fill_entry(core, inode, told);
     }

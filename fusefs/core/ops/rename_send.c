@@ -45,6 +45,7 @@ static void rebase_handles(struct inode *inode)
         if (is_same) {
             value_unref(h->value);
             h->value = value_ref(now);
+            dirty_note(&h->dirty);
         }
     }
 }

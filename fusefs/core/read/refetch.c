@@ -165,6 +165,7 @@ void refetch_note_unread(struct core *core, struct inode *inode)
     /* A file that was just renamed has no Stat to compare the next one with. */
     if (inode->kind == INODE_FILE && !inode->stat_known) {
         inode->unreported.data = true;
+        dirty_note(&inode->dirty);
     }
     struct list *link = &inode_fetch_need(inode)->unwatched;
     if (list_is_empty(link)) {

@@ -172,7 +172,7 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     FIELD(inode->is_helpers);
     FIELD(inode->stat_known);
     FIELD(inode->dir.is_pinned);
-    if (record_number(r, inode_local(inode)->read_early)) {
+    if (record_number(r, inode_local(inode)->read_early) && !r->log) {
         inode_need_local(inode)->read_early = true;
     }
     FIELD(inode->unreported.create);

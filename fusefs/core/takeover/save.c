@@ -114,11 +114,27 @@ static bool is_placeholder(const struct inode *inode)
            list_is_empty(&inode->children) && watch_is_arming(inode->parent->watch);
 }
 
+/* A successor would not read the children of an armed directory that it does not know. */
+static void mark_placeholders(struct inode *dir)
+{
+    dir->dir.has_placeholders = false;
+    list_for_each (l, &dir->children) {
+        struct inode *child = list_entry(l, struct inode, sibling);
+        if (child->saved_round == 0) {
+            dirty_note(&child->dirty);
+        }
+    }
+}
+
 static void save_node(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct inode *inode = list_entry(mark, struct inode, dirty);
     if (is_placeholder(inode)) {
+        inode->parent->dir.has_placeholders = true;
         return;
+    }
+    if (inode->dir.has_placeholders && !watch_is_arming(inode->watch)) {
+        mark_placeholders(inode);
     }
     if (inode->saved_round != core->takeover->round) { /* its earlier records will be dropped */
         inode->saved_round = core->takeover->round;
@@ -141,12 +157,14 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
                               .undelivered = notify_undelivered(inode),
                               .is_sweeping = control_state(inode)->sweeps > 0,
                               .has_perms = inode->kind == INODE_DIR && inode->perms_known,
-                              .perms = inode->perms,
                               .has_times = inode->times != NULL };
     bool is_in_use = inode_is_open(inode) || (inode->dead && inode->nlookup > 0);
     if (inode->value && core->takeover->saves_values) {
         is_in_use = true;
         head.has_perms = inode->perms_known;
+    }
+    if (head.has_perms) {
+        head.perms = inode->perms;
     }
     head.value = save_value(core, log, is_in_use ? inode->value : NULL);
     if (inode->memfile) {

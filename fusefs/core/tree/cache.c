@@ -42,6 +42,9 @@ static void report(struct cache *c, enum change change, struct inode *inode)
 
 static void drop_value(struct cache *c, struct inode *inode)
 {
+    if (inode->opens > 0 || inode->dead) { /* the takeover state has their values */
+        dirty_note(&inode->dirty);
+    }
     if (inode->value) {
         c->table.value_bytes -= inode->value->len;
         value_unref(inode->value);
@@ -439,6 +442,9 @@ void cache_learn_perms(struct cache *c, struct inode *inode, unsigned perms, int
     bool differs = inode->perms_known && inode->perms != perms;
     inode->perms_known = true;
     inode->perms = perms;
+    if (inode->kind == INODE_DIR) {
+        dirty_note(&inode->dirty);
+    }
     if (differs) {
         report(c, CHANGE_ATTR, inode);
     }
@@ -500,6 +506,7 @@ static void on_name_removed(void *arg, const char *name)
     inode_note_remote_write(diff->dir);
     /* There is none if it was one of too many to have been watched: then nobody knows any more what it was. */
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_FILE);
+    dirty_note(&child->dirty);
     if (!inode_is_znode(child)) {
         return; /* hides it */
     }
@@ -514,6 +521,7 @@ static void on_name_added(void *arg, const char *name)
     struct name_diff *diff = arg;
     note_name_come(diff->c, diff->dir);
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_UNKNOWN);
+    dirty_note(&child->dirty);
     if (!inode_is_znode(child)) {
         return; /* hides it */
     }
@@ -621,6 +629,7 @@ void cache_note_changed(struct cache *c, struct inode *dir, const char *name)
     struct inode *child = inode_get_child(&c->table, dir, name, INODE_UNKNOWN);
     if (inode_is_znode(child) && !child->stat_known) {
         child->unreported.data = true;
+        dirty_note(&child->dirty);
         report(c, CHANGE_LISTED, child);
     }
 }

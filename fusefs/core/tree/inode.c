@@ -492,6 +492,7 @@ struct inode_local_writes *inode_need_local(struct inode *inode)
     if (!inode->local) {
         inode->local = xcalloc(1, sizeof(*inode->local));
     }
+    dirty_note(&inode->dirty);
     return inode->local;
 }
 
