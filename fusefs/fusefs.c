@@ -332,7 +332,9 @@ static void wind_down(void *arg)
     step(fs, MOUNT_ON_STOP);
     wait_until_settled(fs);
     wait_for_leases(fs);
-    disk_cache_stop(fs->cache, DRAIN_MS);
+    if (!atomic_exchange(&fs->takeover.is_cache_stopped, true)) {
+        disk_cache_stop(fs->cache, DRAIN_MS);
+    }
     zkc_drain(fs->zkc, DRAIN_MS);
     zkc_stop(fs->zkc);
     notifier_stop(fs);

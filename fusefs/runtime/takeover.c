@@ -13,6 +13,7 @@
 #include "common/process.h"
 #include "common/xalloc.h"
 #include "client/base/errno_map.h"
+#include "fusefs/cache/disk_cache.h"
 #include "fusefs/fusefs.h"
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/session_io.h"
@@ -21,6 +22,9 @@
 
 /* How long a handover waits for writes in flight, or for the notification that is being delivered. */
 enum { LEAVE_STEP_MS = 2000, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
+
+/* The disk cache has less, because calls wait meanwhile. */
+enum { LAST_PASS_MS = 500 };
 
 static __thread struct inflight_source *dispatched;
 
@@ -416,6 +420,9 @@ void fusefs_leave(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_LEAVE });
+    if (!atomic_exchange(&fs->takeover.is_cache_stopped, true)) {
+        disk_cache_stop(fs->cache, LAST_PASS_MS); /* the copy gets the last deletions and modes */
+    }
     pthread_mutex_lock(&fs->lock);
     wait_while(fs, has_unsettled_changes);
 }

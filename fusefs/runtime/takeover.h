@@ -41,6 +41,7 @@ struct takeover_io {
     bool has_connected;       /* in this process */
     bool is_notifier_stopped; /* for a handover */
     atomic_bool is_leaving;   /* new requests are left to the successor */
+    atomic_bool is_cache_stopped; /* by a handover or an unmount, whichever came first */
     /* Killed with their daemons, but a request of theirs may still arrive; 0: none. */
     atomic_int old_helpers[JOURNAL_HELPERS];
 };

@@ -213,8 +213,25 @@ char *fusefs_read_settings(int state_fd)
     return copy;
 }
 
+/* Whether the daemon with these settings is known to have another cache_dir, or none. */
+static bool has_other_cache_dir(const char *settings, const char *dir)
+{
+    static const char key[] = "\ncache_dir=";
+    const char *line = settings ? strstr(settings, key) : NULL;
+    if (!line) {
+        return false;
+    }
+    char *theirs = xstrndup(line + strlen(key), strcspn(line + strlen(key), "\n"));
+    struct stat a;
+    struct stat b;
+    bool is_same =
+        stat(theirs, &a) == 0 && stat(dir, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+    free(theirs);
+    return !is_same;
+}
+
 /* As at a first mount, a full or failing disk is no obstacle. */
-static char *check_cache_dir(const char *dir)
+static char *check_cache_dir(const char *settings, const char *dir)
 {
     char *error = NULL;
     int err = cache_db_check_dir(dir, &error);
@@ -222,6 +239,9 @@ static char *check_cache_dir(const char *dir)
         return error;
     }
     free(error);
+    if (has_other_cache_dir(settings, dir) && cache_db_is_in_use(dir)) {
+        return xasprintf("cache_dir=%s: in use by another mount; give each its own", dir);
+    }
     return NULL;
 }
 
@@ -249,7 +269,7 @@ char *fusefs_check_change(int state_fd, const struct fusefs_options *options)
         obstacle = mount_find_conflict(log.data, log.len, options, had_posix);
     }
     if (!obstacle && options->cache_dir) {
-        obstacle = check_cache_dir(options->cache_dir);
+        obstacle = check_cache_dir(find_settings(&log), options->cache_dir);
     }
     buf_fini(&log);
     return obstacle;

@@ -142,6 +142,12 @@ def test_wrong_settings_change_nothing(bench, mount, users):
     users.noticed_nothing()
 
 
+def test_a_successor_does_not_share_the_cache_dir_of_another_mount(bench, new_mount):
+    mount, _ = (new_mount(name, options=[*PATIENT, f"cache_dir={bench.path(name)}.cache"]) for name in "ab")
+    assert "in use by another mount" in refusal(mount, f"cache_dir={bench.path('b.cache')}")
+    take_over(mount, *PATIENT, f"cache_dir={bench.path('a.cache')}/")
+
+
 def test_lock_dir_changes_only_without_a_file_lock(new_mount, zk):
     zk.create("/job")
     mount = new_mount(options=[*PATIENT, "lock_dir=/locks"])
