@@ -194,8 +194,13 @@ def test_modes_and_links(new_mount, zk):
     secret = os.open(mount / "secret", os.O_CREAT | os.O_WRONLY, 0o600)
     os.write(secret, b"key")
     os.symlink("secret", mount / "link")
+    os.mknod(mount / "null", 0o20600, os.makedev(1, 3))
+    node = os.open(mount / "null", os.O_PATH)
     replace(mount, "kill")
     os.close(secret)
+    os.chmod(f"/proc/self/fd/{node}", 0o640)
+    assert (os.fstat(node).st_mode, os.fstat(node).st_rdev) == (0o20640, os.makedev(1, 3))
+    os.close(node)
     for place in (mount, new_mount("other", options=["posix"])):
         assert (place.read("link"), os.stat(place / "link").st_mode) == (b"key", 0o100600)
 
