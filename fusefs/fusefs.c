@@ -172,7 +172,7 @@ static int start_helper(struct fusefs *fs)
     return err;
 }
 
-static int new_disk_cache(struct fusefs *fs)
+static int new_disk_cache(struct fusefs *fs, const char *mountpoint)
 {
     const struct fusefs_options *o = &fs->options;
     return ensemble_new_cache(
@@ -181,6 +181,7 @@ static int new_disk_cache(struct fusefs *fs)
                                           .max_bytes = o->cache_max,
                                           .recheck_time_ms = o->recheck_time_ms,
                                           .is_successor = fs->takeover.is_inherited,
+                                          .mountpoint = mountpoint,
                                           .hosts = o->hosts,
                                           .security = &o->security });
 }
@@ -218,7 +219,7 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
 
     fs->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     err = err ? err : start_helper(fs);
-    err = err ? err : new_disk_cache(fs);
+    err = err ? err : new_disk_cache(fs, setup->mountpoint);
     err = err ? err : start_threads(fs, setup);
     if (err) {
         takeover_note_failure(fs, err);

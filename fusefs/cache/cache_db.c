@@ -350,29 +350,56 @@ int cache_db_check_dir(const char *dir, char **error)
     return 0;
 }
 
-int cache_db_lock_dir(const char *dir, char **error)
+/* The holder of the flock names its mount point by a read lock on one byte of the directory. That needs no free space, and ends
+ * with the holder. */
+static struct flock mark_of(const char *mountpoint)
+{
+    return (struct flock){ .l_type = F_RDLCK,
+                           .l_start = (off_t)((uint64_t)checksum(mountpoint, "", SLICE_EMPTY) >> 2),
+                           .l_len = 1 };
+}
+
+static bool has_other_mark(int dir_fd, const char *mountpoint)
+{
+    struct flock found = { .l_type = F_WRLCK };
+    return fcntl(dir_fd, F_OFD_GETLK, &found) == 0 && found.l_type != F_UNLCK &&
+           found.l_start != mark_of(mountpoint).l_start;
+}
+
+int cache_db_lock_dir(const char *dir, const char *mountpoint, char **error)
 {
     int fd = open_dir(dir, error);
-    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        int err = errno;
-        close(fd);
-        *error = xasprintf("cache_dir=%s: %s", dir,
-                           err == EWOULDBLOCK ? "in use by another mount; give each its own"
-                                              : strerror(err));
-        return -err;
+    if (fd < 0) {
+        return fd;
     }
-    return fd;
+    if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
+        struct flock mark = mark_of(mountpoint);
+        (void)fcntl(fd, F_OFD_SETLK,
+                    &mark); /* without it, a second mount waits instead of failing */
+        return fd;
+    }
+    int err = errno;
+    const char *cause = strerror(err);
+    if (err == EWOULDBLOCK && has_other_mark(fd, mountpoint)) {
+        err = EBUSY;
+        cause = "in use by another mount; give each its own";
+    } else if (err == EWOULDBLOCK) {
+        cause = "still in use by an earlier daemon; waiting for it to exit";
+    }
+    close(fd);
+    *error = xasprintf("cache_dir=%s: %s", dir, cause);
+    return -err;
 }
 
 bool cache_db_is_in_use(const char *dir)
 {
-    char *error = NULL;
-    int fd = cache_db_lock_dir(dir, &error);
-    if (fd >= 0) {
-        close(fd);
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
     }
-    free(error);
-    return fd == -EWOULDBLOCK;
+    bool is_in_use = flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    close(fd);
+    return is_in_use;
 }
 
 int cache_db_open(const struct cache_db_setup *setup, struct cache_db **out, char **error)

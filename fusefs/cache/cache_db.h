@@ -27,8 +27,9 @@ struct cache_db_setup {
 /* Creates the directory if it is missing, and checks that it is private. 0 or -errno with *error; -EPERM if it is not. */
 int cache_db_check_dir(const char *dir, char **error);
 
-/* Returns a descriptor that holds the directory's lock, or -errno with *error: -EWOULDBLOCK if another mount has it. */
-int cache_db_lock_dir(const char *dir, char **error);
+/* Returns a descriptor that holds the directory's lock, or -errno with *error. -EBUSY: the daemon of another mount point has it.
+ * -EWOULDBLOCK: an earlier daemon of this one has it, or one that does not say. */
+int cache_db_lock_dir(const char *dir, const char *mountpoint, char **error);
 /* Whether a mount holds that lock. */
 bool cache_db_is_in_use(const char *dir);
 

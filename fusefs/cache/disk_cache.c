@@ -35,6 +35,7 @@ enum {
 
 struct disk_cache {
     struct disk_cache_options options;
+    char *mountpoint; /* owned */
     struct cache_db_setup setup;
     struct zkc *zkc;
     struct disk_cache_callbacks callbacks;
@@ -248,10 +249,11 @@ static void open_db(struct disk_cache *c)
 {
     char *error = NULL;
     if (c->lock_fd < 0) {
-        c->lock_fd = cache_db_lock_dir(c->setup.dir, &error);
+        c->lock_fd = cache_db_lock_dir(c->setup.dir, c->mountpoint, &error);
     }
     int err = c->lock_fd < 0 ? c->lock_fd : cache_db_open(&c->setup, &c->db, &error);
-    bool is_early = err == -EWOULDBLOCK && clock_now_ms() - c->started_ms < LOCK_GRACE_MS;
+    bool is_early = err == -EWOULDBLOCK && c->options.is_successor &&
+                    clock_now_ms() - c->started_ms < LOCK_GRACE_MS;
     if (err == 0 && error) {
         log_warn(MODULE, "ignoring %s; it will be replaced with the tree of the ensemble", error);
     } else if (err != 0 && !is_early && !c->has_open_warning) {
@@ -731,16 +733,17 @@ bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out)
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------------- */
 
-/* umount(8) returns before the daemon has made its last update, so the lock may be held a little longer. */
-static int lock_dir(const char *dir, int timeout_ms, char **error)
+/* umount(8) returns before the daemon has made its last update, so the lock may be held a little longer. A daemon whose mount lives
+ * on in a container holds it for as long as that does, which must not keep the host from mounting again. */
+static int lock_dir(const struct disk_cache_options *o, char **error)
 {
-    int64_t deadline_ms = clock_now_ms() + timeout_ms;
-    int fd = cache_db_lock_dir(dir, error);
-    while (fd == -EWOULDBLOCK && clock_now_ms() < deadline_ms) {
+    int64_t deadline_ms = clock_now_ms() + (o->is_successor ? 0 : LOCK_GRACE_MS);
+    int fd = cache_db_lock_dir(o->dir, o->mountpoint, error);
+    while ((fd == -EWOULDBLOCK || fd == -EBUSY) && clock_now_ms() < deadline_ms) {
         free(*error);
         *error = NULL;
         usleep(OPEN_PAUSE_MS * 1000);
-        fd = cache_db_lock_dir(dir, error);
+        fd = cache_db_lock_dir(o->dir, o->mountpoint, error);
     }
     return fd;
 }
@@ -754,16 +757,17 @@ int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
         return 0;
     }
     /* A full or failing disk must not prevent the mount; the thread warns and retries. */
-    int fd = lock_dir(options->dir, options->is_successor ? 0 : LOCK_GRACE_MS, &error);
+    int fd = lock_dir(options, &error);
     if (fd == -EPERM || fd == -EACCES || fd == -ENOENT || fd == -ENOTDIR ||
-        (fd == -EWOULDBLOCK && !options->is_successor)) {
+        (fd == -EBUSY && !options->is_successor)) {
         log_error(MODULE, "%s", error);
         free(error);
-        return fd == -EWOULDBLOCK ? -EBUSY : fd;
+        return fd;
     }
     free(error);
     struct disk_cache *c = xcalloc(1, sizeof(*c));
     c->options = *options;
+    c->mountpoint = xstrdup(options->mountpoint);
     c->setup = (struct cache_db_setup){ .dir = options->dir,
                                         .hosts = options->hosts,
                                         .paths = options->paths ? options->paths : "/",
@@ -821,6 +825,7 @@ void disk_cache_free(struct disk_cache *c)
 {
     if (c) {
         unlock_dir(c);
+        free(c->mountpoint);
         mirror_free(c->mirror);
         pthread_cond_destroy(&c->wake);
         pthread_mutex_destroy(&c->lock);

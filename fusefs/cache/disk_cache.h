@@ -30,6 +30,7 @@ struct disk_cache_options {
     int max_bytes;
     int recheck_time_ms; /* 0: never */
     bool is_successor;   /* the daemon takes a running mount over */
+    const char *mountpoint;
     const char *hosts;
     const struct security *security;
 };
@@ -48,7 +49,7 @@ struct disk_cache_info {
 };
 
 /* Borrows zkc. *out is NULL without a directory. 0, or -errno after logging that the directory is unfit, or
- * that another mount uses it. It waits some seconds for a daemon that is exiting. A successor neither waits nor fails for that. */
+ * that the daemon of another mount point uses it. It waits some seconds for a daemon that is exiting. A successor neither waits nor fails for that. */
 int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
                    const struct disk_cache_callbacks *callbacks, struct disk_cache **out);
 /* Starts the thread. 0 or -errno. */

@@ -323,6 +323,23 @@ def test_two_mounts_cannot_share_a_directory(host):
     host.online()
 
 
+@pytest.mark.slow
+def test_new_mount_waits_for_an_earlier_daemon_of_its_mount_point(host, bench):
+    """An open file keeps a lazily unmounted daemon alive, as a container does."""
+    point, log = bench.path("point"), bench.path("daemon-output")
+    point.mkdir()
+    command = [ZKFS, host.tap.hosts, point, "-o", f"cache_dir={host.dir},log_file={log}"]
+    bench.run(command)
+    with open(point / "f", "w"):
+        bench.run(["umount", "-l", point])
+        told = bench.run(command).stderr
+        wait_for("the warning", lambda: "still in use by an earlier daemon" in told + log.read_text())
+        assert "cache none\n" in (point / ".zk/session").read_text()
+    wait_for("it has the copy", lambda: "cache current\n" in (point / ".zk/session").read_text())
+    bench.run(["umount", point])
+    wait_for("the daemons end", lambda: not bench.pids_of("zkfs"))
+
+
 def make_secrets(mount):
     for name in ("key", "token", "kept"):
         mount.write(name, b"the secret " + name.encode())
