@@ -32,8 +32,8 @@
 /* The embedded server is started again after a second, and ever later if it keeps ending. */
 enum { RESPAWN_DELAY_MS = 1000, RESPAWN_DELAY_MS_MAX = 60000 };
 
-/* What a successor's steps may take beyond takeover_timeout. A state is restored at 50 MB/s or more. */
-enum { EMBEDDED_START_MS = 65000, RESTORE_BYTES_PER_MS = 2000 };
+/* What the start of an embedded server may take in a successor, beyond takeover_timeout. */
+enum { EMBEDDED_START_MS = 65000 };
 
 struct mount {
     struct mountd_options *options; /* borrowed */
@@ -352,13 +352,11 @@ static int start_file_system(struct mount *m)
 {
     int device_fd = fcntl(m->inherited.fd[HOLDER_DEVICE], F_DUPFD_CLOEXEC, 0);
     int state_fd = fcntl(m->inherited.fd[HOLDER_STATE], F_DUPFD_CLOEXEC, 0);
-    struct stat state;
     if (m->is_inherited) {
-        if (device_fd < 0 || state_fd < 0 || fstat(state_fd, &state) != 0) {
+        if (device_fd < 0 || state_fd < 0) {
             return -errno;
         }
-        successor_begin_step(&m->successor, "restore the state",
-                             (int)(state.st_blocks * 512 / RESTORE_BYTES_PER_MS));
+        successor_begin_step(&m->successor, "restore the state", successor_state_ms(state_fd));
     }
     const struct fusefs_setup setup = { .ensemble = m->ensemble,
                                         .device_fd = device_fd,

@@ -31,6 +31,7 @@ enum {
     TRIAL_MS_MIN = 10000, /* mount_timeout may be too short to get past one dead server */
     VACANCY_MS = 30000,   /* the other guard kills a daemon that has not left after 15 s */
     VACANCY_CHECK_MS = 200,
+    STATE_BYTES_PER_MS = 2000, /* far below the rate of a busy host */
 };
 
 char *successor_name_ensemble(const struct mountd_options *o)
@@ -73,6 +74,24 @@ char *successor_describe_connect_error(const char *hosts, int err, int timeout_m
     default:
         return xasprintf("cannot connect to %s: %s", hosts, strerror(-err));
     }
+}
+
+static void extend_deadline(const struct successor *s, int extra_ms)
+{
+    int timeout_ms = s->options->takeover_timeout_ms;
+    guard_set_deadline(s->guard, (timeout_ms > STEP_MS_MIN ? timeout_ms : STEP_MS_MIN) + extra_ms);
+}
+
+void successor_begin_step(const struct successor *s, const char *name, int extra_ms)
+{
+    extend_deadline(s, extra_ms);
+    log_debug(MODULE, "step: %s", name);
+}
+
+int successor_state_ms(int state_fd)
+{
+    struct stat state;
+    return fstat(state_fd, &state) == 0 ? (int)(state.st_blocks * 512 / STATE_BYTES_PER_MS) : 0;
 }
 
 /* ---- while the daemon serves: each check returns an obstacle, or NULL ------------------------- */
@@ -192,29 +211,17 @@ static char *check_running(const struct successor *s, enum holder_message *found
     if (obstacle != NULL) {
         return obstacle;
     }
-    log_debug(MODULE, "step: check the state");
     *found = holder_connect(s->mountpoint, fds);
     if (*found == HOLDER_NONE) {
         return xstrdup("it was unmounted meanwhile, or its guard does not answer");
     }
+    successor_begin_step(s, "check the state", successor_state_ms(fds->fd[HOLDER_STATE]));
     obstacle = fusefs_check_state(fds->fd[HOLDER_STATE], &s->options->fs, s->ensemble);
     return obstacle != NULL ? obstacle
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
 
 /* ---- the commit ------------------------------------------------------------------------------- */
-
-static void extend_deadline(const struct successor *s, int extra_ms)
-{
-    int timeout_ms = s->options->takeover_timeout_ms;
-    guard_set_deadline(s->guard, (timeout_ms > STEP_MS_MIN ? timeout_ms : STEP_MS_MIN) + extra_ms);
-}
-
-void successor_begin_step(const struct successor *s, const char *name, int extra_ms)
-{
-    extend_deadline(s, extra_ms);
-    log_debug(MODULE, "step: %s", name);
-}
 
 /* False if the guard has hung up, or does not answer. */
 static bool take(const struct successor *s, int connection)
@@ -252,6 +259,7 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
                          ? check_running(s, &found, out)
                          : fusefs_check_state(out->fd[HOLDER_STATE], &s->options->fs, s->ensemble);
     int err = 0;
+    log_debug(MODULE, "step: commit, or refuse");
     if (poll(&(struct pollfd){ .fd = s->signal_fd, .events = POLLIN }, 1, 0) > 0) {
         refuse(s, found, "interrupted", out);
         err = -EINTR;

@@ -27,9 +27,12 @@ char *successor_name_ensemble(const struct mountd_options *o);
  * anew. 0; or -EINTR or -EBUSY, which are logged, and nothing has changed. */
 int successor_inherit(const struct successor *s, struct holder_fds *out);
 
-/* Begins a step after the daemon has left. The guard kills this process unless it begins the next one, or serves, within
+/* Begins a step in which a hang would keep other successors out. The guard kills this process unless it begins the next one, or serves, within
  * takeover_timeout and extra_ms. */
 void successor_begin_step(const struct successor *s, const char *name, int extra_ms);
+
+/* Returns the extra_ms of a step that reads the whole state. */
+int successor_state_ms(int state_fd);
 
 /* Explains an error of fusefs_connect or fusefs_try_connection. The caller frees the text. */
 char *successor_describe_connect_error(const char *hosts, int err, int timeout_ms,

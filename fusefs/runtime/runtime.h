@@ -117,8 +117,8 @@ int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms);
 /* side_session.c: resumes the inherited session on a connection that sends only pings, because the core can take no event while it
  * is restored. NULL if the state is small. */
 struct side_session *side_session_keep_alive(struct fusefs *fs);
-/* side_session.c: disconnects, and leaves the session open. NULL is fine. */
-void side_session_leave(struct side_session *take);
+/* side_session.c: disconnects and frees it, and leaves the session open. NULL is fine. */
+void side_session_leave(struct side_session *s);
 
 /* notifier.c: starts the threads; 0 or -errno. */
 int notifier_start(struct fusefs *fs);

@@ -23,9 +23,9 @@ struct side_session *side_session_keep_alive(struct fusefs *fs)
     return NULL;
 }
 
-void side_session_leave(struct side_session *take)
+void side_session_leave(struct side_session *s)
 {
-    (void)take;
+    (void)s;
 }
 
 static void kill_daemon(struct machine *m)

@@ -89,7 +89,7 @@ static char *check_lock(const struct saved_state *s, const struct fusefs_options
 static bool has_stored_modes(const struct saved_state *s)
 {
     struct node_head head;
-    struct times times;
+    struct times times = { 0 };
     struct record r = node_record(s, INODE_ROOT, &head);
     struct inode root = { .kind = INODE_DIR, .times = head.has_times ? &times : NULL };
     int64_t poll_state = 0;

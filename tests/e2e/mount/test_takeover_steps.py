@@ -15,7 +15,7 @@ from harness.waiting import wait_for
 
 pytestmark = pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
 
-BEFORE_COMMIT = ["step: check the options and files", "step: try a connection", "connected session="]
+BEFORE_COMMIT = ["step: check the options and files", "step: try a connection", "connected session=", "step: check the state"]
 AFTER_COMMIT = ["step: wait until the daemon has left", "step: restore the state", "step: resume the session"]
 
 
