@@ -39,6 +39,7 @@ struct service {
     enum service_state state;
     struct value *value; /* counted; the last bytes; NULL: none */
     bool has_timer;
+    bool may_have_remains; /* a previous daemon may have sent a create, whose znode no file holds */
     int retry_ms;
     int logged_rc; /* the last failure that was logged since the loss */
 
@@ -170,6 +171,7 @@ static void hold_instead(struct service *s, struct inode *node, bool is_again)
         control_need_state(node)->holders++;
         control_let_go(s->core, lost, 0);
     }
+    s->may_have_remains = false;
     mark_dirty(s->made);
     poll_wake(s->core, s->made);
     action_log(s->core, LOG_INFO, "control", "service registered%s path=%s",
@@ -398,7 +400,9 @@ void control_service_resume(struct core *core, struct inode *made, enum service_
                             struct value *value)
 {
     if (stage != SERVICE_STAGE_NONE && !control_state(made)->service) {
-        service_new(core, made, stage == SERVICE_STAGE_LOST ? SERVICE_LOST : SERVICE_REGISTERED);
+        bool is_lost = stage == SERVICE_STAGE_LOST;
+        struct service *s = service_new(core, made, is_lost ? SERVICE_LOST : SERVICE_REGISTERED);
+        s->may_have_remains = is_lost;
         control_service_set_value(made, value);
     }
 }
@@ -407,6 +411,10 @@ void control_service_remove(struct inode *made)
 {
     struct service *s = control_state(made)->service;
     if (s) {
+        const struct handle *h = any_handle(s);
+        if (h && s->may_have_remains && s->core->phase != CORE_CLOSED) {
+            control_forsake(s->core, directory_of(h), inode_name(made), false);
+        }
         list_remove(&s->link);
         control_need_state(made)->service = NULL;
         s->made = NULL;
