@@ -28,6 +28,7 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
@@ -243,6 +244,9 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
         c->wanted.type = c->inode->metadata.stored.type;
         c->wanted.device = c->inode->metadata.stored.device;
         c->wanted.implies_search = may_be_parent(&stored, &c->deferred->op, now->stat);
+    }
+    if (perms_are_masked(now->acl) && !metadata_is_equal(&stored, &c->wanted)) {
+        return EACCES; /* servers mask an ACL for those who may not set it */
     }
     if (!c->has_changed && !metadata_is_equal(&stored, &c->wanted)) {
         c->has_changed = true;

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """-o posix under ordinary jobs: copies, overlays, chown and set-uid files."""
+import errno
 import os
 import stat
 
 import pytest
-from kazoo.security import make_acl
+from kazoo.security import make_acl, make_digest_acl
 
+from harness.files import fails_with
 from harness.servers import SUPER
 from harness.waiting import wait_for
 
@@ -69,6 +71,11 @@ def test_unannounced_chmod_does_not_hide_the_next_write(bench, here, zk):
     zk.set("/f", b"new")
     here.sync()
     assert os.stat(here / "f").st_mtime_ns > THEN_NS
+
+
+def test_chmod_without_the_admin_permission_is_denied(here, zk):
+    zk.create("/f", b"x", acl=[make_acl("world", "anyone", read=True), make_digest_acl("bob", "secret", all=True)])
+    fails_with(errno.EACCES, os.chmod, here / "f", 0o600)
 
 
 @pytest.mark.parametrize("script", ["echo x >>$0", "echo x >$0", "truncate -s 1 $0"])
