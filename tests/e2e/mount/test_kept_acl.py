@@ -68,9 +68,8 @@ def shell(bench):
 # ---- replacing a file ----------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    "options", [pytest.param([], marks=pytest.mark.settings), ["posix"], ["posix", "replacers=off", "scratch=off"]], ids=",".join
-)
+@pytest.mark.settings("host", "pid-namespace")
+@pytest.mark.parametrize("options", [[], ["posix"], ["posix", "replacers=off", "scratch=off"]], ids=",".join)
 def test_name_keeps_its_acl(zk, new_mount, shell, options):
     for name in REPLACEMENTS:
         zk.create(f"/{name}", b"old", acl=PRIVATE)

@@ -285,7 +285,8 @@ class Run:
             return {name: got.get(name) for name in expected.keys() | got.keys() if expected.get(name) != got.get(name)}
 
         found = differing()
-        if found and self.hosts.has_ensemble and all(SCRATCH.applies((self.setup, name)) for name in found):
+        names = [step.f if step.kind == "mv" and name == step.g else name for name in found]  # the source goes with that store
+        if found and self.hosts.has_ensemble and all(SCRATCH.applies((self.setup, name)) for name in names):
             self.counts[SCRATCH.label] += 1
             with contextlib.suppress(AssertionError):
                 wait_for("the scratch files are stored", lambda: not differing())
