@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/options/options.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fuse_opt.h>
 #include <limits.h>
@@ -361,6 +362,52 @@ static int cache_check(const struct fusefs_options *o, char **error)
     return 0;
 }
 
+/* Takes a decimal number of at most max from *text. */
+static bool take_number(const char **text, long max)
+{
+    const char *start = *text;
+    *text += strspn(start, "0123456789");
+    return *text > start && strtol(start, NULL, 10) <= max;
+}
+
+/* Servers accept leading zeros in IPv4 addresses, which inet_pton does not. */
+static bool is_ip_range(const char *text)
+{
+    bool is_v6 = strchr(text, ':') != NULL;
+    bool is_valid = true;
+    if (is_v6) {
+        struct in6_addr address;
+        char *bare = xstrndup(text, strcspn(text, "/"));
+        is_valid = inet_pton(AF_INET6, bare, &address) == 1;
+        text += strlen(bare);
+        free(bare);
+    }
+    for (int i = 0; !is_v6 && is_valid && i < 4; i++) {
+        is_valid = (i == 0 || *text++ == '.') && take_number(&text, 255);
+    }
+    if (is_valid && *text == '/') {
+        text++;
+        is_valid = take_number(&text, is_v6 ? 128 : 32);
+    }
+    return is_valid && *text == '\0';
+}
+
+/* Returns what the entry's scheme expects of an id, if this one is not that; else NULL. Other schemes may be a server's plugins. */
+static const char *find_id_fault(const struct acl_reader *r)
+{
+    char *id = xstrndup(r->id, r->id_len);
+    const char *fault = NULL;
+    if (strncmp(r->entry, "ip:", 3) == 0 && !is_ip_range(id)) {
+        fault = "expected an address or a network, such as ip:10.0.0.0/24";
+    } else if (strncmp(r->entry, "world:", 6) == 0 && strcmp(id, "anyone") != 0) {
+        fault = "expected world:anyone";
+    } else if (strncmp(r->entry, "digest:", 7) == 0 && !strchr(id, ':')) {
+        fault = "expected digest:USER:HASH";
+    }
+    free(id);
+    return fault;
+}
+
 /* An ACL that the ensemble would refuse at every creation is refused now. */
 static int acl_check(const struct fusefs_options *o, char **error)
 {
@@ -370,6 +417,11 @@ static int acl_check(const struct fusefs_options *o, char **error)
     acl_reader_init(&r, o->acl, strlen(o->acl));
     while ((status = acl_reader_next(&r)) > 0) {
         needs_auth = needs_auth || strncmp(r.entry, "auth:", 5) == 0;
+        const char *fault = find_id_fault(&r);
+        if (fault) {
+            *error = xasprintf("acl=%.*s: %s", (int)r.entry_len, r.entry, fault);
+            return -EINVAL;
+        }
     }
     if (status < 0) {
         *error = xasprintf("acl=%.*s: %s", (int)r.entry_len, r.entry, acl_fault_text(r.fault));

@@ -175,6 +175,22 @@ static void test_as_a_mount_helper(void **state)
     refuse("zkfs a /mnt -s", "unknown option: -s");
 }
 
+static void test_ids_that_no_server_accepts_are_refused(void **state)
+{
+    (void)state;
+    struct mountd_options o;
+    accept(&o, "zkfs a /mnt -o acl=ip:010.0.0.0/24:r,acl=ip:10.0.0.1:r,acl=ip:fd00::/64:r,"
+               "acl=digest:bob:aGFzaA==:r,acl=world:anyone:r,acl=plugin:x:r");
+    mountd_options_fini(&o);
+    refuse("zkfs a /mnt -o acl=ip:127.0.0/24:cdrwa", "expected an address");
+    refuse("zkfs a /mnt -o acl=ip:127.0.0:cdrwa", "expected an address");
+    refuse("zkfs a /mnt -o acl=ip:127.0.0.0/244:cdrwa", "expected an address");
+    refuse("zkfs a /mnt -o acl=ip:127.0.0.256:cdrwa", "expected an address");
+    refuse("zkfs a /mnt -o acl=ip:fd00:::1:cdrwa", "expected an address");
+    refuse("zkfs a /mnt -o acl=world:everyone:cdrwa", "expected world:anyone");
+    refuse("zkfs a /mnt -o acl=digest:bob:cdrwa", "expected digest:USER:HASH");
+}
+
 static void test_help_and_version_need_nothing_else(void **state)
 {
     (void)state;
@@ -212,6 +228,7 @@ int main(void)
         cmocka_unit_test(test_options_go_to_their_part),
         cmocka_unit_test(test_auto_unmount_is_known_to_be_given),
         cmocka_unit_test(test_embedded),
+        cmocka_unit_test(test_ids_that_no_server_accepts_are_refused),
         cmocka_unit_test(test_as_a_mount_helper),
         cmocka_unit_test(test_help_and_version_need_nothing_else),
     };
