@@ -208,7 +208,7 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     }
     format_type(r, &inode->metadata.stored, is_link);
     int write_error = (int)record_number(r, inode_local(inode)->write_error);
-    if (write_error != 0) {
+    if (write_error != 0 && !r->log) {
         inode_need_local(inode)->write_error = write_error;
     }
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <string.h>
 
+#include "common/assert.h"
 #include "common/buf.h"
 #include "common/list.h"
 #include "client/base/acl_text.h"
@@ -337,6 +338,8 @@ void takeover_save(struct core *core, struct record_log *log, bool is_whole)
     for (int kind = 0; kind < DIRTY_KIND_COUNT; kind++) {
         for (struct list *l; (l = list_pop_front(&dirty->marked[kind])) != NULL;) {
             objects[kind].save(core, log, list_entry(l, struct dirty_mark, link));
+            /* Saving an object must not mark it again, or this loop would not end. */
+            zk_assert(list_is_empty(l));
         }
     }
 }
