@@ -58,10 +58,11 @@ enum { REPLACEMENTS_MAX = 10, REPLACEMENTS_WINDOW_MS = 1000 };
 struct guard {
     pid_t pid; /* 0: it has been stopped */
     int socket_fd;
-    struct order order;    /* for a replacement, as the next; path is empty until it is armed */
-    struct holder_fds fds; /* owned; without a connection */
-    int64_t replaced_ms;   /* monotonic */
-    int replacements;      /* since then */
+    struct order order; /* for a replacement, as the next; path is empty until it is armed */
+    struct holder_fds
+        fds; /* owned; the device and the state only, since the daemon listens nowhere */
+    int64_t replaced_ms; /* monotonic */
+    int replacements;    /* since then */
 };
 
 /* Asks the kernel only: a dead daemon does not answer. False if path is no longer there. */
@@ -393,13 +394,14 @@ void guard_set_deadline(struct guard *g, int timeout_ms)
 
 static bool is_holding(const struct guard *g)
 {
-    return g->fds.fd[HOLDER_LISTENER] >= 0;
+    return g->fds.fd[HOLDER_STATE] >= 0;
 }
 
 /* 0 or -errno. A guard that has just ended is no error: its replacement gets the order. */
-static int send_order(struct guard *g, int connection)
+static int send_order(struct guard *g, int listener, int connection)
 {
     struct holder_fds fds = g->fds;
+    fds.fd[HOLDER_LISTENER] = listener;
     fds.fd[HOLDER_CONNECTION] = connection;
     size_t bytes = offsetof(struct order, path) + strlen(g->order.path);
     if (holder_send(g->socket_fd, &g->order, bytes, is_holding(g) ? &fds : NULL)) {
@@ -410,7 +412,7 @@ static int send_order(struct guard *g, int connection)
 
 static int keep_fds(struct guard *g, const struct holder_fds *fds)
 {
-    for (int i = 0; fds->fd[HOLDER_LISTENER] >= 0 && i <= HOLDER_LISTENER; i++) {
+    for (int i = 0; fds->fd[HOLDER_LISTENER] >= 0 && i < HOLDER_LISTENER; i++) {
         g->fds.fd[i] = fcntl(fds->fd[i], F_DUPFD_CLOEXEC, 0);
         if (g->fds.fd[i] < 0) {
             return -errno;
@@ -432,13 +434,32 @@ int guard_arm(struct guard *g, const struct guard_orders *orders)
         err = identify(order->path, &order->mount) ? keep_fds(g, &orders->fds) : -ENOENT;
     }
     if (err == 0) {
-        err = send_order(g, orders->fds.fd[HOLDER_CONNECTION]);
+        err = send_order(g, orders->fds.fd[HOLDER_LISTENER], orders->fds.fd[HOLDER_CONNECTION]);
     }
     if (err != 0) {
         order->path[0] = '\0';
         holder_close(&g->fds);
         guard_set_deadline(g, -1);
     }
+    return err;
+}
+
+/* The socket has ended with the last guard. Its name comes from the mount point, which must still show this mount. */
+static int repeat_order(struct guard *g)
+{
+    struct identity now;
+    if (!identify(g->order.path, &now) || !is_same(&now, &g->order.mount)) {
+        return -ENOENT;
+    }
+    if (!is_holding(g)) {
+        return send_order(g, -1, -1);
+    }
+    int listener = holder_listen(g->order.path);
+    if (listener < 0) {
+        return listener;
+    }
+    int err = send_order(g, listener, -1);
+    close(listener);
     return err;
 }
 
@@ -463,7 +484,7 @@ bool guard_replace(struct guard *g)
     g->pid = 0;
     int err = may_replace(g) ? spawn(g, true) : -EAGAIN;
     if (err == 0 && g->order.path[0] != '\0') {
-        err = send_order(g, -1);
+        err = repeat_order(g);
     }
     if (err != 0) {
         log_error(
