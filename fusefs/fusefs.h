@@ -44,8 +44,10 @@ struct fusefs_setup {
 
 /* ---- before a takeover: none of these affects the mount or its daemon ---- */
 
-/* Returns why a mount with this state cannot be taken over, for the caller to free; NULL if it can. */
-char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble);
+/* Returns why a mount with this state cannot be taken over, for the caller to free; NULL if it can. shown: its flags in the
+ * mount table, which a remount may have changed; may be NULL. */
+char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble,
+                         const char *shown);
 /* The same for what only a running daemon is spared: an unfit cache_dir, and options that conflict with held locks or stored modes.
  * Its time grows with the state. */
 char *fusefs_check_change(int state_fd, const struct fusefs_options *options);
@@ -54,7 +56,7 @@ char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, b
 /* Returns the daemon's fusefs_setup.settings, for the caller to free; NULL if it has saved none. */
 char *fusefs_read_settings(int state_fd);
 /* As fusefs_connect, in a temporary session that may use the members which the daemon has learned. stop_fd ends the wait when it
- * is readable. *trouble is as from fusefs_describe_trouble. */
+ * is readable. *trouble is as from fusefs_describe_trouble. -EPERM: *trouble says what the login or acl= would break. */
 int fusefs_try_connection(const struct fusefs_options *options, int state_fd, int timeout_ms,
                           int stop_fd, char **trouble);
 /* Forks the event helper ahead of fusefs_new. 0 or -errno. */

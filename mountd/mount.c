@@ -163,7 +163,7 @@ static void on_signal(struct mount *m)
     if (signal_number == 0) {
         return;
     }
-    if (signal_number == SIGUSR2) {
+    if (signal_number == SIGUSR2 && !(m->is_inherited && is_passed_on)) {
         try_to_leave(m);
     }
     /* It was meant to stop the takeover, not the mount, and only this process can still serve that. */

@@ -97,8 +97,7 @@ static bool is_given(char *const argv[], const char *name)
     return false;
 }
 
-/* Returns the entry's options for the caller to free, or NULL if the table has none for the mount point. */
-static char *find_in_table(const char *table, const char *mountpoint)
+char *remount_find_in_table(const char *table, const char *mountpoint)
 {
     FILE *file = setmntent(table, "re");
     char *options = NULL;
@@ -193,7 +192,7 @@ static char *print_defaults(void)
 static char *compare_flags(const struct comparison *c, const struct mountd_options *o,
                            const char *mountpoint, int state_fd)
 {
-    char *shown = find_in_table("/proc/self/mounts", mountpoint);
+    char *shown = remount_find_in_table("/proc/self/mounts", mountpoint);
     bool adds_users = o->fs.allow_other && shown != NULL && !has_word(shown, "allow_other");
     free(shown);
     if (adds_users) {
@@ -209,7 +208,7 @@ static char *find_other_change(const struct mountd_options *o, char *const argv[
     struct holder_fds fds;
     holder_connect(mountpoint, &fds);
     int state_fd = fds.fd[HOLDER_STATE];
-    char *in_fstab = find_in_table(_PATH_MNTTAB, mountpoint);
+    char *in_fstab = remount_find_in_table(_PATH_MNTTAB, mountpoint);
     struct comparison c = { .argv = argv,
                             .is_from_table = is_given(argv, "user_id"),
                             .running = state_fd >= 0 ? fusefs_read_settings(state_fd) : NULL,

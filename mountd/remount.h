@@ -11,6 +11,9 @@ struct mountd_options;
 /* Returns the options as `name=value` lines, which a daemon saves for a remount to compare. The caller frees them. */
 char *remount_print_settings(const struct mountd_options *o);
 
+/* Returns the options of the last entry for the mount point in a file like fstab, for the caller to free; NULL if there is none. */
+char *remount_find_in_table(const char *table, const char *mountpoint);
+
 /* argv is the command line that o was parsed from. 0, or -errno with *error set, which the caller frees. */
 int remount(const struct mountd_options *o, char *const argv[], char **error);
 

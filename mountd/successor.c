@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -21,6 +22,7 @@
 #include "mountd/holder.h"
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
+#include "mountd/remount.h"
 
 #define MODULE "takeover"
 
@@ -95,6 +97,54 @@ int successor_state_ms(int state_fd)
 }
 
 /* ---- while the daemon serves: each check returns an obstacle, or NULL ------------------------- */
+
+/* The table does not show that an ordinary user's mount is read-only. */
+static char *check_header(const struct successor *s, int state_fd)
+{
+    char *shown = geteuid() == 0 ? remount_find_in_table("/proc/self/mounts", s->mountpoint) : NULL;
+    char *obstacle = fusefs_check_state(state_fd, &s->options->fs, s->ensemble, shown);
+    free(shown);
+    return obstacle;
+}
+
+static void *wait_for_lock(void *lock)
+{
+    pthread_mutex_lock(lock);
+    pthread_mutex_unlock(lock);
+    return NULL;
+}
+
+/* Takes as many threads and descriptors as a daemon needs, and gives them back. */
+static char *check_resources(void)
+{
+    enum { THREADS = 16, DESCRIPTORS = 32 };
+    pthread_t threads[THREADS];
+    int fds[DESCRIPTORS];
+    int thread_count = 0;
+    int fd_count = 0;
+    pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&lock);
+    while (thread_count < THREADS &&
+           pthread_create(&threads[thread_count], NULL, wait_for_lock, &lock) == 0) {
+        thread_count++;
+    }
+    while (fd_count < DESCRIPTORS &&
+           (fds[fd_count] = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0)) >= 0) {
+        fd_count++;
+    }
+    pthread_mutex_unlock(&lock);
+    for (int i = 0; i < thread_count; i++) {
+        pthread_join(threads[i], NULL);
+    }
+    for (int i = 0; i < fd_count; i++) {
+        close(fds[i]);
+    }
+    if (thread_count < THREADS || fd_count < DESCRIPTORS) {
+        return xasprintf("this process's limits leave too few %s",
+                         thread_count < THREADS ? "threads" : "descriptors");
+    }
+    return NULL;
+}
 
 static bool is_on_mount(const struct successor *s, int dir_fd, const char *path)
 {
@@ -172,6 +222,8 @@ static char *check_ensemble(const struct successor *s, int state_fd)
     if (err == -ETIMEDOUT) {
         obstacle = xasprintf("no server of %s answered within %d ms%s%s%s", o->fs.hosts, timeout_ms,
                              *trouble ? " (" : "", trouble, *trouble ? ")" : "");
+    } else if (err == -EPERM) {
+        obstacle = xstrdup(trouble);
     } else if (err != 0) {
         obstacle = successor_describe_connect_error(o->fs.hosts, err, timeout_ms, trouble);
     }
@@ -182,12 +234,15 @@ static char *check_ensemble(const struct successor *s, int state_fd)
 static char *check_host(const struct successor *s, int state_fd)
 {
     log_debug(MODULE, "step: check the options and files");
-    char *obstacle = fusefs_check_state(state_fd, &s->options->fs, s->ensemble);
+    char *obstacle = check_header(s, state_fd);
     if (obstacle == NULL) {
         obstacle = check_independence(s);
     }
     if (obstacle == NULL) {
         obstacle = check_files(s);
+    }
+    if (obstacle == NULL) {
+        obstacle = check_resources();
     }
     if (obstacle == NULL) {
         log_debug(MODULE, "step: try a connection");
@@ -216,7 +271,7 @@ static char *check_running(const struct successor *s, enum holder_message *found
         return xstrdup("it was unmounted meanwhile, or its guard does not answer");
     }
     successor_begin_step(s, "check the state", successor_state_ms(fds->fd[HOLDER_STATE]));
-    obstacle = fusefs_check_state(fds->fd[HOLDER_STATE], &s->options->fs, s->ensemble);
+    obstacle = check_header(s, fds->fd[HOLDER_STATE]);
     return obstacle != NULL ? obstacle
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
@@ -255,9 +310,8 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
         return 0;
     }
     bool was_served = found == HOLDER_SERVED;
-    char *obstacle = was_served
-                         ? check_running(s, &found, out)
-                         : fusefs_check_state(out->fd[HOLDER_STATE], &s->options->fs, s->ensemble);
+    char *obstacle =
+        was_served ? check_running(s, &found, out) : check_header(s, out->fd[HOLDER_STATE]);
     int err = 0;
     log_debug(MODULE, "step: commit, or refuse");
     if (poll(&(struct pollfd){ .fd = s->signal_fd, .events = POLLIN }, 1, 0) > 0) {

@@ -392,10 +392,21 @@ bool mount_is_copying(const struct core *core);
 /* Returns the number of inodes, each of which has a record in such a copy. */
 size_t mount_inode_count(const struct core *core);
 
-/* Returns why a mount that has saved this log cannot continue with these options, for the caller to free; NULL if it can. had_posix:
- * it is known to have that option. */
+/* What is known of a daemon's options; all 0 if it has saved none. */
+struct mount_predecessor {
+    bool has_posix;
+    int session_timeout_ms;
+};
+
+/* Returns why a mount that has saved this log cannot continue with these options, for the caller to free; NULL if it can. */
 char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
-                          bool had_posix);
+                          const struct mount_predecessor *known);
+
+enum mount_access { MOUNT_ACCESS_READ, MOUNT_ACCESS_DELETE };
+
+/* Calls fn for what that mount depends on: open files, some directories that it may read, and the znodes of its locks and services. */
+void mount_each_access(const uint8_t *log, size_t len,
+                       void (*fn)(void *arg, enum mount_access access, const char *path), void *arg);
 
 /* Whether a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The two connections that a successor makes before the mount's own: the trial, and the one that keeps the session alive. */
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 
@@ -63,27 +64,113 @@ static void free_session(struct side_session *s)
     free(s);
 }
 
+/* ---- the trial --------------------------------------------------------------------------------------------------------- */
+
+/* A request that changes nothing, and whose error shows whether the real one would be refused. */
+struct question {
+    struct list link;
+    int refusal;   /* that error */
+    int rc;        /* may be read once the session is closed */
+    char *meaning; /* owned */
+};
+
+struct trial {
+    struct zkc *zkc;
+    struct list questions;
+};
+
+static void on_answer(void *arg, const struct zkc_result *result)
+{
+    struct question *q = arg;
+    q->rc = result->rc;
+}
+
+static struct question *add_question(struct trial *t, int refusal, char *take_meaning)
+{
+    struct question *q = xmalloc(sizeof(*q));
+    *q = (struct question){ .refusal = refusal, .rc = ZOK };
+    q->meaning = take_meaning;
+    list_push_back(&t->questions, &q->link);
+    return q;
+}
+
+/* A server checks the permission before the version. */
+static void ask_access(void *arg, enum mount_access access, const char *path)
+{
+    struct trial *t = arg;
+    bool reads = access == MOUNT_ACCESS_READ;
+    struct question *q = add_question(t, ZNOAUTH,
+                                      xasprintf("the new login may not %s %s, which the mount uses",
+                                                reads ? "read" : "delete", path));
+    if (reads) {
+        zkc_get(t->zkc, path, ZKC_MANY, on_answer, q);
+    } else {
+        zkc_delete(t->zkc, path, INT32_MAX, 0, on_answer, q);
+    }
+}
+
+/* A server checks the ACL before it looks for the parent. */
+static void ask_acl(struct trial *t)
+{
+    struct zkc_state state;
+    zkc_get_state(t->zkc, &state);
+    char *path = xasprintf("/.zkfs-absent-%" PRIx64 "/trial", (uint64_t)state.id);
+    struct question *q = add_question(t, ZINVALIDACL, xstrdup("the servers reject acl="));
+    zkc_create(t->zkc, path, NULL, -1, NULL, ZOO_EPHEMERAL, -1, 0, on_answer, q);
+    free(path);
+}
+
+/* Frees the questions, and returns the meaning of the first that was refused, or NULL. */
+static char *take_refusal(struct trial *t)
+{
+    char *refusal = NULL;
+    for (struct list *l; (l = list_pop_front(&t->questions)) != NULL;) {
+        struct question *q = list_entry(l, struct question, link);
+        if (!refusal && q->rc == q->refusal) {
+            refusal = q->meaning;
+        } else {
+            free(q->meaning);
+        }
+        free(q);
+    }
+    return refusal;
+}
+
 int fusefs_try_connection(const struct fusefs_options *options, int state_fd, int timeout_ms,
                           int stop_fd, char **trouble)
 {
     struct saved_session saved = { .members = NULL };
     struct buf log = BUF_EMPTY;
     if (journal_read_log(state_fd, &log) == 0) {
-        takeover_read_session(buf_head(&log), buf_readable(&log), &saved);
+        takeover_read_session(log.data, log.len, &saved);
     }
-    buf_fini(&log);
     struct side_session *s = new_session(options, &saved);
     free(saved.members);
+    struct trial t = { .zkc = s->zkc };
+    list_init(&t.questions);
     int err = zkc_start(s->zkc);
     if (err == 0) {
         err = connect_await_root(s->zkc, stop_fd, timeout_ms);
     }
+    if (err == 0 && options->acl && !options->ro) {
+        ask_acl(&t);
+    }
+    if (err == 0 && log.len > 0) {
+        mount_each_access(log.data, log.len, ask_access, &t);
+    }
+    buf_fini(&log);
+    if (err == 0) {
+        zkc_drain(s->zkc, timeout_ms);
+    }
     struct zkc_info info;
     zkc_get_info(s->zkc, &info);
-    *trouble = xstrdup(info.trouble);
     free_session(s);
-    return err;
+    char *refusal = take_refusal(&t);
+    *trouble = refusal ? refusal : xstrdup(info.trouble);
+    return refusal ? -EPERM : err;
 }
+
+/* ---- the session during a restore -------------------------------------------------------------------------------------- */
 
 struct side_session *side_session_keep_alive(struct fusefs *fs)
 {

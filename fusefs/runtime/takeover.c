@@ -134,10 +134,11 @@ static void save_session(struct takeover_io *t)
     record_end(&r);
 }
 
-static void save_settings(struct takeover_io *t)
+static void save_settings(struct takeover_io *t, int session_timeout_ms)
 {
     struct record r = record_begin(&t->journal.log, RECORD_SETTINGS, 0);
     record_text(&r, t->settings);
+    record_number(&r, session_timeout_ms);
     record_end(&r);
 }
 
@@ -206,7 +207,7 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
         save_session(t);
     }
     if (is_whole || begins_copy) {
-        save_settings(t);
+        save_settings(t, fs->options.session_timeout_ms);
         inflight_save_all(&t->inflight, &j->log);
     }
     if (atomic_load(&t->is_leaving) && ev->kind == MOUNT_ON_REPLY &&

@@ -140,7 +140,16 @@ static bool is_same_tree(const char *a, const char *b)
     return shares_server && strcmp(hosts_chroot(a), hosts_chroot(b)) == 0;
 }
 
-static char *find_obstacle(const struct journal_header *theirs, const struct journal_header *ours)
+/* Whether the options differ only by what a remount has already changed. */
+static bool was_remounted(const char *theirs, const char *ours, const char *shown)
+{
+    return shown && is_equivalent(theirs, ours, "ro,noexec") &&
+           has_effect(ours, "ro", 2) == has_effect(shown, "ro", 2) &&
+           has_effect(ours, "noexec", 6) == has_effect(shown, "noexec", 6);
+}
+
+static char *find_obstacle(const struct journal_header *theirs, const struct journal_header *ours,
+                           const char *shown)
 {
     if (theirs->init_len == 0 || atomic_load(&theirs->range) == 0) {
         return xstrdup("its state has not been saved");
@@ -151,13 +160,15 @@ static char *find_obstacle(const struct journal_header *theirs, const struct jou
     if (!is_same_tree(theirs->ensemble, ours->ensemble)) {
         return xasprintf("it shows %s; keep the path and at least one server", theirs->ensemble);
     }
-    if (!is_equivalent(theirs->fixed_options, ours->fixed_options, "")) {
+    if (!is_equivalent(theirs->fixed_options, ours->fixed_options, "") &&
+        !was_remounted(theirs->fixed_options, ours->fixed_options, shown)) {
         return describe_change(theirs, ours);
     }
     return NULL;
 }
 
-char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble)
+char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble,
+                         const char *shown)
 {
     struct journal_header *headers = xcalloc(2, sizeof(*headers));
     int err = journal_read_header(state_fd, &headers[0]);
@@ -166,7 +177,7 @@ char *fusefs_check_state(int state_fd, const struct fusefs_options *options, con
                          ? xasprintf("its state has format %u, and this zkfs reads format %d",
                                      headers[0].version, RECORD_VERSION)
                      : err ? xasprintf("cannot read its state: %s", strerror(-err))
-                           : find_obstacle(&headers[0], &headers[1]);
+                           : find_obstacle(&headers[0], &headers[1], shown);
     free(headers);
     return obstacle;
 }
@@ -191,14 +202,20 @@ char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, b
 
 /* ---- the log of a running daemon --------------------------------------------------------------------------------------- */
 
-/* The text points into the log. */
-static const char *find_settings(const struct buf *log)
+/* The fields of RECORD_SETTINGS; all 0 without one. */
+struct settings {
+    const char *text; /* points into the log */
+    int session_timeout_ms;
+};
+
+static struct settings find_settings(const struct buf *log)
 {
-    const char *settings = NULL;
+    struct settings settings = { NULL, 0 };
     struct record r;
     for (const uint8_t *at = log->data; record_next(&at, log->data + log->len, &r);) {
         if (r.type == RECORD_SETTINGS) {
-            settings = record_text(&r, NULL);
+            settings.text = record_text(&r, NULL);
+            RECORD_FIELD(&r, settings.session_timeout_ms);
         }
     }
     return settings;
@@ -207,7 +224,7 @@ static const char *find_settings(const struct buf *log)
 char *fusefs_read_settings(int state_fd)
 {
     struct buf log = BUF_EMPTY;
-    const char *settings = journal_read_log(state_fd, &log) == 0 ? find_settings(&log) : NULL;
+    const char *settings = journal_read_log(state_fd, &log) == 0 ? find_settings(&log).text : NULL;
     char *copy = settings ? xstrdup(settings) : NULL;
     buf_fini(&log);
     return copy;
@@ -248,10 +265,11 @@ static char *check_cache_dir(const char *settings, const char *dir)
 /* The restored state is appended to the inherited one. */
 static bool fits_file_size_limit(int state_fd, size_t log_bytes)
 {
+    enum { GROWTH_BYTES = 4 << 20 };
     struct rlimit limit;
     struct stat st;
     return getrlimit(RLIMIT_FSIZE, &limit) != 0 || fstat(state_fd, &st) != 0 ||
-           (rlim_t)st.st_size + 2 * log_bytes <= limit.rlim_cur;
+           (rlim_t)st.st_size + 2 * log_bytes + GROWTH_BYTES <= limit.rlim_cur;
 }
 
 char *fusefs_check_change(int state_fd, const struct fusefs_options *options)
@@ -264,12 +282,15 @@ char *fusefs_check_change(int state_fd, const struct fusefs_options *options)
     } else if (!fits_file_size_limit(state_fd, log.len)) {
         obstacle = xstrdup("its state exceeds this process's file size limit");
     } else {
-        const char *settings = find_settings(&log);
-        bool had_posix = settings && strstr(settings, "\nposix=true\n");
-        obstacle = mount_find_conflict(log.data, log.len, options, had_posix);
+        const struct settings settings = find_settings(&log);
+        const struct mount_predecessor known = {
+            .has_posix = settings.text && strstr(settings.text, "\nposix=true\n"),
+            .session_timeout_ms = settings.session_timeout_ms,
+        };
+        obstacle = mount_find_conflict(log.data, log.len, options, &known);
     }
     if (!obstacle && options->cache_dir) {
-        obstacle = check_cache_dir(find_settings(&log), options->cache_dir);
+        obstacle = check_cache_dir(find_settings(&log).text, options->cache_dir);
     }
     buf_fini(&log);
     return obstacle;

@@ -57,7 +57,7 @@ static void daemon_main(void *arg)
                                         .state_fd = inherits ? fusefs_state_fd(m->fs) : -1,
                                         .mountpoint = device,
                                         .window = m->window };
-    char *obstacle = inherits ? fusefs_check_state(setup.state_fd, &options, setup.ensemble) : NULL;
+    char *obstacle = inherits ? fusefs_check_state(setup.state_fd, &options, setup.ensemble, NULL) : NULL;
     if (obstacle) {
         timeline_fail("cannot take over: %s", obstacle);
     }

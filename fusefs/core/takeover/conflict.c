@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Changes of options that a saved state rules out. They are inferred from its objects, because 57638739 saved no options. */
+/* Changes of options and logins that a saved state rules out. They are inferred from its objects, because 57638739 saved no options. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +12,8 @@
 #include "fusefs/core/takeover/load.h"
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
+
+enum { DEPTH_MAX = 4096, CHECKED_DIRS_MAX = 100 };
 
 static struct record node_record(const struct saved_state *s, uint64_t ino, struct node_head *head)
 {
@@ -65,19 +67,21 @@ static bool moves_queue(const struct fusefs_options *options, const char *queue,
 }
 
 static char *check_lock(const struct saved_state *s, const struct fusefs_options *options,
-                        struct record r)
+                        const struct mount_predecessor *known, struct record r)
 {
-    enum { DEPTH_MAX = 4096 };
     struct lock_head head = { 0 };
     struct lock lock = { 0 };
     format_lock_head(&r, &head);
     format_lock(&r, &lock);
-    if (!head.fh || lock.sm.is_dir || !head.queue || head.queue[0] != '/') {
+    if (!head.fh || !head.queue || head.queue[0] != '/') {
         return NULL;
     }
     char *path = path_of(s, head.inode, DEPTH_MAX);
     char *conflict = NULL;
-    if (moves_queue(options, head.queue, path)) {
+    if (options->session_timeout_ms < known->session_timeout_ms / 2) { /* see user.zk.lease */
+        conflict =
+            xasprintf("session_timeout= cannot fall by more than half while %s is locked", path);
+    } else if (!lock.sm.is_dir && moves_queue(options, head.queue, path)) {
         conflict = xasprintf("lock_dir= cannot change while %s is locked, with the queue %s", path,
                              head.queue);
     }
@@ -101,20 +105,95 @@ static bool has_stored_modes(const struct saved_state *s)
 }
 
 char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
-                          bool had_posix)
+                          const struct mount_predecessor *known)
 {
     struct saved_state s;
     char *conflict = NULL;
     if (!saved_state_load(&s, log, len)) {
         conflict = xstrdup("its state is damaged");
-    } else if (options->allow_other && !options->posix && (had_posix || has_stored_modes(&s))) {
+    } else if (options->allow_other && !options->posix &&
+               (known->has_posix || has_stored_modes(&s))) {
         conflict = xstrdup("without posix, allow_other would open its private files to all users");
     }
     for (size_t i = 0; !conflict && i < s.count; i++) {
         if (s.objects[i]->record.type == RECORD_LOCK) {
-            conflict = check_lock(&s, options, s.objects[i]->record);
+            conflict = check_lock(&s, options, known, s.objects[i]->record);
         }
     }
     saved_state_fini(&s);
     return conflict;
+}
+
+/* ---- what a new login must be allowed ---------------------------------------------------------------------------------- */
+
+struct accesses {
+    struct saved_state state;
+    void (*fn)(void *arg, enum mount_access access, const char *path);
+    void *arg;
+    int dirs;
+};
+
+static void report_node(struct accesses *a, enum mount_access access, uint64_t ino)
+{
+    char *path = path_of(&a->state, ino, DEPTH_MAX);
+    a->fn(a->arg, access, path);
+    free(path);
+}
+
+static void report_dir(struct accesses *a, struct record r)
+{
+    struct node_head head = { 0 };
+    format_node_head(&r, &head);
+    if (head.kind == INODE_DIR && !head.is_dead && head.has_perms && (head.perms & ZOO_PERM_READ) &&
+        a->dirs++ < CHECKED_DIRS_MAX) {
+        report_node(a, MOUNT_ACCESS_READ, r.id);
+    }
+}
+
+static void report_file(struct accesses *a, struct record r)
+{
+    struct file_head file = { 0 };
+    struct node_head node;
+    struct node_head dir;
+    format_file_head(&r, &file);
+    node_record(&a->state, file.node, &node);
+    node_record(&a->state, node.parent, &dir);
+    if (node.is_dead || node.kind != INODE_FILE) {
+        return;
+    }
+    if (file.stage == MADE_NONE && file.value && !file.is_writable) {
+        report_node(a, MOUNT_ACCESS_READ, file.node);
+    } else if (file.stage == MADE_HELD && node.stat.ephemeralOwner != 0 &&
+               (!dir.has_perms || (dir.perms & ZOO_PERM_DELETE))) {
+        report_node(a, MOUNT_ACCESS_DELETE, file.node);
+    }
+}
+
+static void report_lock(struct accesses *a, struct record r)
+{
+    struct lock_head head = { 0 };
+    format_lock_head(&r, &head);
+    if (head.fh && head.queue && head.names[LOCK_FORM_KAZOO]) {
+        char *entry = name_join(head.queue, head.names[LOCK_FORM_KAZOO]);
+        a->fn(a->arg, MOUNT_ACCESS_DELETE, entry);
+        free(entry);
+    }
+}
+
+void mount_each_access(const uint8_t *log, size_t len,
+                       void (*fn)(void *arg, enum mount_access access, const char *path), void *arg)
+{
+    struct accesses a = { .fn = fn, .arg = arg };
+    bool is_intact = saved_state_load(&a.state, log, len);
+    for (size_t i = 0; is_intact && i < a.state.count; i++) {
+        const struct record *r = &a.state.objects[i]->record;
+        if (r->type == RECORD_NODE) {
+            report_dir(&a, *r);
+        } else if (r->type == RECORD_FILE) {
+            report_file(&a, *r);
+        } else if (r->type == RECORD_LOCK) {
+            report_lock(&a, *r);
+        }
+    }
+    saved_state_fini(&a.state);
 }

@@ -60,6 +60,7 @@ void format_mount(struct record *r, struct saved_mount *m)
     FIELD(m->session_changes);
     FIELD(m->expired_session_id);
     FIELD(m->is_read_only);
+    FIELD(m->own_names);
 }
 
 void format_bytes(struct record *r, struct saved_bytes *b)

@@ -21,6 +21,7 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/ops/dir_handle.h"
@@ -34,11 +35,13 @@
 #include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/times.h"
+#include "fusefs/options/options.h"
 
 struct restore {
     struct core *core;
     struct saved_state state;
     bool is_damaged;
+    bool has_new_names; /* control_name or dir_data may have changed */
 };
 
 /* Notes a failed check, and returns the condition. */
@@ -256,6 +259,7 @@ static void build_mount(struct restore *x, struct saved_object *o)
     x->core->session_changes = m.session_changes;
     x->core->expired_session_id = m.expired_session_id;
     x->core->is_read_only = m.is_read_only;
+    x->has_new_names = m.own_names != takeover_hash_own_names(x->core);
 }
 
 /* ---- resuming ---------------------------------------------------------------------------------------------------------- */
@@ -337,6 +341,19 @@ static void resume_notifications(struct restore *x)
     }
 }
 
+/* The kernel may have cached the name as absent, for ever. */
+static void invalidate_name(struct core *core, struct inode *dir, const char *name)
+{
+    struct inode_table *t = &core->cache.table;
+    if (!name || inode_find_child(t, dir, name)) {
+        return;
+    }
+    struct inode *child = inode_ref(inode_get_child(t, dir, name, INODE_FILE));
+    inode_kill(t, child);
+    invalidation_add(core, child, STALE_ENTRY);
+    core_unref(core, child);
+}
+
 static void resume_node(struct restore *x, struct saved_object *o)
 {
     struct core *core = x->core;
@@ -348,6 +365,14 @@ static void resume_node(struct restore *x, struct saved_object *o)
     const struct node_head head = head_of(o);
     if (head.is_sweeping) {
         control_forsake(core, inode, NULL, false);
+    }
+    if (x->has_new_names && inode->kind == INODE_DIR && inode->dir.has_negative_entries) {
+        if (!inode->dir.control) {
+            invalidate_name(core, inode, core->options->control_name);
+        }
+        if (!inode->dir.data_file) {
+            invalidate_name(core, inode, core->options->dir_data);
+        }
     }
     tree_watch_note_large(core, inode);
     if (head.arming == SAVED_TO_ARM) {

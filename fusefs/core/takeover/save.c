@@ -24,6 +24,7 @@
 #include "fusefs/core/takeover/format.h"
 #include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/options/options.h"
 
 /* ---- bytes and names --------------------------------------------------------------------------------------------------- */
 
@@ -266,11 +267,20 @@ static void save_gone(struct core *core, struct record_log *log, const struct di
     record_end(&r);
 }
 
+int64_t takeover_hash_own_names(const struct core *core)
+{
+    const struct fusefs_options *o = core->options;
+    const char *control = o->control != FUSEFS_CONTROL_OFF ? o->control_name : "";
+    const char *data = o->dir_data ? o->dir_data : "";
+    return (int64_t)(hash_bytes(data, strlen(data), hash_bytes(control, strlen(control), 0)) | 1);
+}
+
 static void save_mount(struct core *core, struct record_log *log)
 {
     int64_t heard_zxid = core->session.heard_zxid;
     struct saved_mount now = { heard_zxid ? heard_zxid : core->notified_zxid, core->session_changes,
-                               core->expired_session_id, core->is_read_only };
+                               core->expired_session_id, core->is_read_only,
+                               core->takeover->own_names };
     if (memcmp(&now, &core->takeover->saved, sizeof(now)) != 0) {
         struct record r = record_begin(log, RECORD_MOUNT, 0);
         format_mount(&r, &now);
@@ -292,6 +302,7 @@ static void mark_file(struct hlink *link, void *arg)
 void takeover_begin_copy(struct core *core)
 {
     core->takeover->round++;
+    core->takeover->own_names = takeover_hash_own_names(core);
     core->takeover->saved.is_read_only = -1; /* which differs from every state */
     inode_scan_begin(&core->cache.table, SCAN_SAVE);
     struct htable_walk walk;

@@ -29,6 +29,7 @@ struct saved_mount {
     int64_t session_changes;
     int64_t expired_session_id;
     int64_t is_read_only;
+    int64_t own_names; /* see takeover_hash_own_names; 0: unknown */
 };
 
 struct takeover {
@@ -37,8 +38,12 @@ struct takeover {
     uint64_t first_shared;
     uint64_t last_shared;
     bool saves_values; /* of closed files too, see takeover_leave */
+    int64_t own_names; /* of this daemon; 0 until the first save */
     unsigned round; /* counts the copies of the whole state that were begun */
 };
+
+/* Returns a hash of the names that the options add to each directory. */
+int64_t takeover_hash_own_names(const struct core *core);
 
 /* Begins a new copy of the whole state, which the next calls of takeover_save append, a few hundred inodes each. */
 void takeover_begin_copy(struct core *core);

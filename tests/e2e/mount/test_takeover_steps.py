@@ -40,7 +40,7 @@ def run(mount, options, hosts=None):
 
 
 def refusal(mount, options, hosts=None):
-    done = run(mount, f"takeover,{options}", hosts)
+    done = run(mount, ",".join(["takeover", *PATIENT, options]), hosts)
     assert done.returncode == 32 and "its daemon keeps serving" in done.stderr
     assert mount.process.is_running()
     return done.stderr
@@ -139,7 +139,33 @@ def test_wrong_settings_change_nothing(bench, mount, users):
         assert f"{option}={auth}/below" in refusal(mount, f"{option}={auth}/below")
     assert "must be outside the mount" in refusal(mount, f"log_file={mount.path}/log")
     assert "lock_dir= cannot change while /app/job is locked" in refusal(mount, "lock_dir=/locks")
+    assert "session_timeout= cannot fall" in refusal(mount, "session_timeout=100")
+    assert "the servers reject acl=" in refusal(mount, "acl=unknown:bob:cdrwa")
+    for limit, lacking in (("--nofile=20", "too few descriptors"), ("--fsize=5000000", "file size limit")):
+        assert lacking in bench.run(["prlimit", limit, *mount.command(), "-o", "takeover"], check=False).stderr
     users.noticed_nothing()
+
+
+@pytest.mark.parametrize("others, cause", [("a", "may not read /d,"), ("r", "may not delete /d/web,")])
+def test_a_login_that_loses_access_is_refused(bench, new_mount, others, cause):
+    for name in ("right", "wrong"):
+        bench.path(name).write_text(f"digest:bob:{name}\n")
+        bench.path(name).chmod(0o600)
+    options = [*PATIENT, "acl=auth::cdrwa", f"acl=world:anyone:{others}"]
+    mount = new_mount(options=[*options, f"auth_file={bench.path('right')}"])
+    (mount / "d").mkdir()
+    with open(mount / "d/.zk/service/web", "wb", buffering=0) as service:
+        service.write(b"host:80")
+        assert cause in refusal(mount, ",".join([*options, f"auth_file={bench.path('wrong')}"]))
+        take_over(mount, *mount.options)
+        assert mount.read("d/web") == b"host:80"
+
+
+def test_a_control_directory_appears_where_it_was_absent(new_mount):
+    mount = new_mount(options=[*PATIENT, "control=off"])
+    assert os.listdir(mount.path) and not (mount / ".zk").exists()
+    take_over(mount, *PATIENT)
+    wait_for("it is there", (mount / ".zk").exists)
 
 
 def test_a_successor_does_not_share_the_cache_dir_of_another_mount(bench, new_mount):
@@ -247,3 +273,6 @@ def test_a_remount_fails_if_it_cannot_apply_an_option(new_mount):
     with pytest.raises(OSError) as raised:
         mount.write("f", b"2")
     assert raised.value.errno == errno.EROFS
+    take_over(mount, "ro", "noatime")
+    assert run(mount, "remount,rw").returncode == 0
+    mount.write("f", b"3")
