@@ -37,7 +37,10 @@ char *scratch_pattern_origin(const char *name)
 {
     size_t len = strlen(name);
     const char *dot = strrchr(name, '.');
-    if (len > 1 && name[len - 1] == '~') {
+    if (fnmatch("?*.~[0-9]*~", name, 0) == 0 && dot[1] == '~') {
+        return xstrndup(name, (size_t)(dot - name));
+    }
+    if (len > 1 && name[len - 1] == '~' && fnmatch(".?*.un~", name, 0) != 0) {
         return xstrndup(name, len - 1);
     }
     if (len > 2 && name[0] == '#' && name[len - 1] == '#') {

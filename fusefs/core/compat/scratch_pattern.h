@@ -21,8 +21,8 @@
  * matches only what is created as mkstemp does, since any word of six letters would fit. */
 bool scratch_pattern_match(const char *patterns, const char *name, bool is_mkstemp);
 
-/* Returns the name of the file that a scratch file of this name is about, by the habits of those programs: f~, f.tmp,
- * #f#, .f.swp and .f.AbCdEf are about f. The caller frees it. NULL: the name says none. */
+/* Returns the name of the file that a scratch file of this name is about, by the habits of those programs: f~, f.~1~, f.tmp,
+ * #f#, .f.swp, .f.un~ and .f.AbCdEf are about f; the last three may also be about .f. The caller frees it. NULL: the name says none. */
 char *scratch_pattern_origin(const char *name);
 
 #endif

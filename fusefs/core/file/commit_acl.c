@@ -94,10 +94,23 @@ static int prepare_acl(struct acl_write *w, const struct zkc_result *now)
     return w->keeps_metadata ? -acl_combine(&w->acl, now->acl, &w->acl) : 0;
 }
 
-/* The kernel has checked a chmod or chown. Returns 0 or an errno. */
-static int check_requester(const struct acl_write *w, const struct ACL_vector *now)
+/* The kernel has checked the owner for a chmod or chown. Its ACL is masked only if the mount lacks the admin permission. */
+static void send_acl(struct acl_write *w, const struct zkc_result *now)
 {
-    return w->requester && !w->edit ? access_check_owner(w->requester, acl_metadata(now)) : 0;
+    int err = 0;
+    if (w->requester && !w->edit) {
+        err = access_check_owner(w->requester, acl_metadata(now->acl));
+    }
+    if (!err && perms_are_masked(&w->acl)) {
+        err = w->edit ? EACCES : commit_acl_refuse_masked(w->core, w->path);
+    }
+    if (err) {
+        acl_write_end(w, err);
+        return;
+    }
+    w->aversion = now->stat->aversion;
+    zk_request_set_acl(w->core, w->path, &w->acl, w->aversion, w->requester, zk_write_on_reply,
+                       &w->write);
 }
 
 static void on_acl_read(void *arg, const struct zkc_result *result)
@@ -114,14 +127,8 @@ static void on_acl_read(void *arg, const struct zkc_result *result)
     } else if (acl_has_same_grants(result->acl, &w->acl) &&
                acl_has_same_metadata(result->acl, &w->acl)) {
         fetch_node(w->core, w->inode, on_known, w);
-    } else if ((err = check_requester(w, result->acl)) != 0) {
-        acl_write_end(w, err);
-    } else if (perms_are_masked(&w->acl)) {
-        acl_write_end(w, commit_acl_refuse_masked(w->core, w->path));
     } else {
-        w->aversion = result->stat->aversion;
-        zk_request_set_acl(w->core, w->path, &w->acl, w->aversion, w->requester, zk_write_on_reply,
-                           &w->write);
+        send_acl(w, result);
     }
 }
 

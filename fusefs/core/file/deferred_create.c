@@ -57,6 +57,7 @@ struct deferred_create {
     bool owes_acl;            /* acl is yet to be set, since no create has had it */
     struct zk_write write;
     int tries;
+    int origins;         /* candidates of deferred_create_origin that have been read */
     struct list waiters; /* see wait_queue.h */
 };
 
@@ -384,28 +385,46 @@ static void on_written(void *arg, const struct zk_write_outcome *outcome)
 
 static const struct zk_write_ops create_ops = { create_again, read_back, on_written };
 
-/* Returns the path of the file that this one is a copy of, by its name; NULL: there is none. */
-static char *origin_path(const struct deferred_create *create)
+char *deferred_create_origin(const struct core *core, const struct inode *dir, const char *name,
+                             int index)
 {
-    char *name = create->core->compat->scratch_origin(inode_name(create->inode));
-    char *path = name ? name_join(create->inode->parent->path, name) : NULL;
-    free(name);
+    char *origin = index < 2 ? core->compat->scratch_origin(name) : NULL;
+    if (origin && index == 1) {
+        /* vim and rsync add no second dot to a name that begins with one. */
+        char *dotted = name[0] == '.' && origin[0] != '.' ? xasprintf(".%s", origin) : NULL;
+        free(origin);
+        origin = dotted;
+    }
+    char *path = origin && name_check(origin) == 0 ? name_join(dir->path, origin) : NULL;
+    free(origin);
     return path;
 }
 
-/* A copy is not for more eyes than the original. */
+static char *origin_path(const struct deferred_create *create)
+{
+    return deferred_create_origin(create->core, create->inode->parent, inode_name(create->inode),
+                                  create->origins);
+}
+
+/* A copy is not for more eyes than the original. Of two candidates, the one with the narrower ACL counts. */
 static void on_origin_acl(void *arg, const struct zkc_result *result)
 {
     struct deferred_create *create = arg;
+    struct core *core = create->core;
     int rc = result->rc;
     if (rc == ZOK) {
-        rc = perms_copy_acl(result->acl, &create->acl);
+        bool counts = create->acl.count == 0 || perms_are_within(result->acl, &create->acl) ||
+                      (!perms_protect(core, &create->acl) && perms_are_narrow(core, result->acl));
+        if (counts) {
+            acl_free(&create->acl);
+            rc = perms_copy_acl(result->acl, &create->acl);
+        }
     } else if (rc == ZNONODE) {
         char *path = origin_path(create);
-        rc = path ? former_acl_apply(create->core, path, &create->acl) : ZOK;
+        rc = path ? former_acl_apply(core, path, &create->acl) : ZOK;
         free(path);
     }
-    create->has_acl = rc == ZOK;
+    create->origins++;
     if (rc == ZOK) {
         try_store(create);
     } else {
@@ -413,7 +432,7 @@ static void on_origin_acl(void *arg, const struct zkc_result *result)
     }
 }
 
-/* False: the file is no copy. */
+/* False: there is no further file that this one may be a copy of. */
 static bool read_origin_acl(struct deferred_create *create)
 {
     char *path = origin_path(create);

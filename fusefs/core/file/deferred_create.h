@@ -88,6 +88,11 @@ struct inode *deferred_create_find_untried(struct core *core);
  * perms_copy_acl. */
 int deferred_create_copy_acl(struct core *core, const struct memfile *file, struct ACL_vector *out);
 
+/* Returns the path of a file that a scratch file of this name may be a copy of, or NULL. index counts the candidates from 0. The
+ * caller frees it. */
+char *deferred_create_origin(const struct core *core, const struct inode *dir, const char *name,
+                             int index);
+
 /* Returns what a create with this ACL takes in a request, beyond what a setData of the same value takes. */
 size_t deferred_create_acl_bytes(const struct ACL_vector *acl);
 

@@ -13,6 +13,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/step/zk_request.h"
 
 /* What the allocator and the table take for each block, roughly. */
 enum { BLOCK_OVERHEAD_BYTES = 16 };
@@ -129,6 +130,35 @@ void former_acl_note(struct core *core, const char *path, const struct ACL_vecto
         thread = 0;
     }
     add(core, core->former_acls->last_id + 1, path, &grants, thread);
+}
+
+void former_acl_note_reply(struct core *core, const char *path, const struct zkc_result *result,
+                           pid_t thread)
+{
+    if (result->rc == ZOK || result->rc == ZNOAUTH) {
+        former_acl_note(core, path, result->rc == ZOK ? result->acl : NULL, thread);
+    }
+}
+
+struct acl_read {
+    struct core *core;
+    pid_t thread;
+    char *path; /* owned */
+};
+
+static void on_acl(void *arg, const struct zkc_result *result)
+{
+    struct acl_read *read = arg;
+    former_acl_note_reply(read->core, read->path, result, read->thread);
+    free(read->path);
+    free(read);
+}
+
+void former_acl_read(struct core *core, const char *path, pid_t thread)
+{
+    struct acl_read *read = xmalloc(sizeof(*read));
+    *read = (struct acl_read){ core, thread, xstrdup(path) };
+    zk_request_get_acl(core, path, 0, on_acl, read);
 }
 
 void former_acl_forget(struct core *core, const char *path)

@@ -27,6 +27,7 @@ struct core;
 struct metadata;
 struct record;
 struct record_log;
+struct zkc_result;
 
 enum { FORMER_ACL_BYTES_MAX = 16 << 20 };
 
@@ -54,6 +55,12 @@ void former_acls_fini(struct core *core);
 /* Records that this thread is about to remove the znode at path. shown is its ACL; NULL: that may not be read. */
 void former_acl_note(struct core *core, const char *path, const struct ACL_vector *shown,
                      pid_t thread);
+
+/* Does the same with the reply to a getACL, if that has found a znode. */
+void former_acl_note_reply(struct core *core, const char *path, const struct zkc_result *result,
+                           pid_t thread);
+/* Sends that getACL. Its reply precedes those of later requests, unless the connection is lost. */
+void former_acl_read(struct core *core, const char *path, pid_t thread);
 
 /* Forgets the ACL, since the name has a znode again or its creator is not bound. */
 void former_acl_forget(struct core *core, const char *path);

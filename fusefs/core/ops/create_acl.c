@@ -7,7 +7,9 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/scratch_pattern.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
@@ -30,6 +32,26 @@ static void note_memfile(const struct request *r, uint64_t ino, const char *name
     const struct inode *inode = dir ? inode_find_child(&r->core->cache.table, dir, name) : NULL;
     if (inode && memfile_is(inode) && inode->memfile->acl.count > 0) {
         former_acl_note(r->core, inode->path, &inode->memfile->acl, r->thread);
+    }
+}
+
+/* An editor's swap file is stored when the editor ends. Another host may have removed the edited file by then. */
+static void note_edited(const struct request *r, const struct op *op)
+{
+    struct core *core = r->core;
+    bool is_swap_file = !r->results && core->session.is_connected &&
+                        scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false) &&
+                        scratch_pattern_match(core->options->scratch, op->name, false);
+    const struct inode *dir = is_swap_file ? find_dir(core, op->ino) : NULL;
+    for (int i = 0; dir; i++) {
+        char *path = deferred_create_origin(core, dir, op->name, i);
+        if (!path) {
+            return;
+        }
+        if (core_find_path(core, path)) {
+            former_acl_read(core, path, r->thread);
+        }
+        free(path);
     }
 }
 
@@ -75,6 +97,8 @@ bool create_acl_defers(struct request *r, const struct op *op)
 {
     switch (op->kind) {
     case OP_CREATE:
+        note_edited(r, op);
+        return defers_for_name(r, op, op->ino, op->name);
     case OP_MKNOD:
     case OP_MKDIR:
     case OP_SYMLINK:

@@ -7,7 +7,6 @@
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
-#include "common/xalloc.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
@@ -172,14 +171,6 @@ static void defer_or_delete(struct gone *g)
 
 /* ---- the ACL ------------------------------------------------------------------------------------------------------------- */
 
-static void note_acl(struct core *core, const char *path, const struct zkc_result *result,
-                     pid_t thread)
-{
-    if (result->rc == ZOK || result->rc == ZNOAUTH) {
-        former_acl_note(core, path, result->rc == ZOK ? result->acl : NULL, thread);
-    }
-}
-
 static bool is_unreadable(const struct inode *inode)
 {
     return inode && inode->perms_known && !(inode->perms & (unsigned)ZOO_PERM_READ);
@@ -212,26 +203,12 @@ static void on_dry_run(void *arg, const struct zkc_result *result)
 static void on_acl(void *arg, const struct zkc_result *result)
 {
     struct gone *g = arg;
-    note_acl(g->r.core, g->path, result, g->r.thread);
+    former_acl_note_reply(g->r.core, g->path, result, g->r.thread);
     g->acl_rc = result->rc;
     if (result->rc == ZOK && g->is_replacing && acl_copy(result->acl, &g->acl) != 0) {
         g->acl_rc = ZKC_NO_MEMORY;
     }
     on_checked(g);
-}
-
-struct acl_read {
-    struct core *core;
-    pid_t thread;
-    char *path; /* owned */
-};
-
-static void on_acl_in_burst(void *arg, const struct zkc_result *result)
-{
-    struct acl_read *read = arg;
-    note_acl(read->core, read->path, result, read->thread);
-    free(read->path);
-    free(read);
 }
 
 /* No watch reports a new ACL, so it is always read. If it withheld nothing when it was last read, the delete follows in the same
@@ -242,9 +219,7 @@ static void read_acl_and_delete(void *arg)
     struct core *core = g->r.core;
     const struct inode *inode = g->inode;
     if (inode && inode->perms_known && !is_unreadable(inode) && !(inode->perms & PERMS_NARROW)) {
-        struct acl_read *read = xmalloc(sizeof(*read));
-        *read = (struct acl_read){ core, g->r.thread, xstrdup(g->path) };
-        zk_request_get_acl(core, g->path, 0, on_acl_in_burst, read);
+        former_acl_read(core, g->path, g->r.thread);
         gone_send(g);
     } else {
         g->pending = 1;

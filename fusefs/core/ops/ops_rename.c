@@ -191,8 +191,9 @@ static bool stays_in_memory(const struct rename *n)
         return true;
     }
     const struct value *v = n->from->value;
-    return v && n->from_acl.count > 0 && open_files_of(n->from)->writers == 0 &&
-           !is_denied(n->from_dir, ZOO_PERM_DELETE) && memfile_has_room(n->r.core, v->len);
+    return v && n->from_acl.count > 0 && !perms_are_masked(&n->from_acl) &&
+           open_files_of(n->from)->writers == 0 && !is_denied(n->from_dir, ZOO_PERM_DELETE) &&
+           memfile_has_room(n->r.core, v->len);
 }
 
 /* Whether both ACLs are needed, as far as is known: something that has one is renamed over a znode. */

@@ -178,6 +178,36 @@ def test_scratch_file_keeps_the_acl_of_the_znode_that_it_replaces(zk, new_mount)
     assert state(zk, "/f.tmp") == (b"secret", PRIVATE)
 
 
+@pytest.mark.parametrize("name, copies", [("f", [".f.un~", "f.~12~"]), (".env", [".env.swp", ".env.un~", ".env.~1~", ".env.tmp"])])
+def test_copies_of_editors_get_the_acl(zk, new_mount, shell, name, copies):
+    zk.create(f"/{name}", b"secret", acl=PRIVATE)
+    zk.create("/env", b"public")
+    mount = new_mount()
+    for copy in copies:
+        shell(mount, f"cat {name} >$F", copy)
+    wait_for("the copies are stored", lambda: all(zk.exists(f"/{copy}") for copy in copies))
+    assert [copy for copy in copies if state(zk, f"/{copy}") != (b"secret", PRIVATE)] == []
+
+
+def test_swap_file_gets_the_acl_of_a_file_that_another_host_has_removed(bench, zk, mount):
+    zk.create("/f", b"secret", acl=PRIVATE)
+    mount.sync()
+    editor = bench.spawn(["sh", "-c", f"cd {mount.path}; read -r text <f; echo $text >.f.swp; exec sleep 600"], "editor")
+    wait_for("the swap file is there", (mount / ".f.swp").exists)
+    mount.sync()
+    zk.delete("/f")
+    editor.kill9()
+    wait_for("it is stored", lambda: zk.exists("/.f.swp"))
+    assert grants(zk, "/.f.swp") == PRIVATE
+
+
+def test_masked_acl_refuses_a_backup_by_rename_and_a_chmod(zk, new_mount):
+    zk.create("/f", b"old", acl=BOB + READ_ONLY)
+    mount = new_mount(options=["posix"])
+    fails_with(errno.EACCES, os.rename, mount / "f", mount / "f~")
+    fails_with(errno.EACCES, os.chmod, mount / "f", 0o600)
+
+
 def test_mv_does_not_copy_protected_bytes_into_an_open_directory(zk, new_mount, shell):
     zk.create("/f", b"secret", acl=PRIVATE)
     zk.create("/open", None)

@@ -70,6 +70,8 @@ static void test_whose_scratch_file_it_is(void **state)
         { ".app.conf.swp", "app.conf" },
         { ".app.conf.Xy12ab", "app.conf" },
         { "app.conf.tmp", "app.conf" },
+        { "app.conf.~12~", "app.conf" },
+        { ".app.conf.un~", "app.conf" },
         { "config.lock", "config" },
         { "4913", NULL },
         { "sedXy12ab", NULL },
