@@ -8,6 +8,7 @@
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control_create.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/control/control_service.h"
@@ -189,15 +190,17 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
 static void save_file(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct handle *h = list_entry(mark, struct handle, dirty);
+    /* The kernel has the pages of the version that a cached reader has just left, and may never get the reply. */
+    struct value *value = page_cache_may_revert(h) ? h->cached->left : h->value;
     struct file_head head = { .inode = h->inode->ino,
                               .node = h->node->ino,
                               .is_writable = h->is_writable,
                               .is_released = list_is_empty(&h->link),
-                              .mzxid = h->value ? h->value->mzxid : 0,
-                              .version = h->value ? h->value->version : 0,
+                              .mzxid = value ? value->mzxid : 0,
+                              .version = value ? value->version : 0,
                               .sent_guard = h->commit.sent.guard,
                               .stage = control_resume_stage(h) };
-    head.value = save_value(core, log, h->value);
+    head.value = save_value(core, log, value);
     head.sent_value = save_value(core, log, h->commit.sent.value);
     struct value *service_value;
     head.service = control_service_save(h->inode, &service_value);
