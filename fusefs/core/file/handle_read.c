@@ -99,11 +99,24 @@ bool handle_start_over(struct handle *h)
     return handle_is_cached(h);
 }
 
+/* Whether the present version directly follows a writer's, with the same bytes. */
+static bool is_touched(const struct handle *h)
+{
+    const struct value *now = h->node->value;
+    return h->is_writable && h->value && !h->is_text && !h->commit.in_flight && now &&
+           (int64_t)now->version == (int64_t)h->value->version + 1 && now->len == h->value->len &&
+           value_is_prefix(h->value, now);
+}
+
 void handle_outdate_readers(const struct core *core, struct inode *inode)
 {
     core->compat->advance_cached_readers(inode);
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
+        if (is_touched(h)) {
+            handle_advance(
+                h); /* so that its change in place does not conflict with this host's touch */
+        }
         h->reader.pass.is_outdated = true;
         dirty_note(&h->dirty);
     }

@@ -63,7 +63,46 @@ bool handle_has_unstored(const struct handle *h)
 
 bool handle_is_mapped_writer(const struct handle *h)
 {
-    return h->reader.has_filled_pages && handle_has_unstored(h);
+    return (h->reader.has_filled_pages || h->writer.has_pages) && handle_has_unstored(h);
+}
+
+static bool holds_pages(const struct handle *h)
+{
+    return h->writer.has_pages && handle_has_unstored(h);
+}
+
+/* The pages are of the version that was last read for them, or that a lock has brought. */
+struct handle *handle_for_page(struct handle *h)
+{
+    struct handle *holder = handle_find_writer(h->inode, holds_pages);
+    if (holder) {
+        return holder;
+    }
+    struct handle *newest = h;
+    list_for_each (l, &open_files_of(h->inode)->handles) {
+        struct handle *other = list_entry(l, struct handle, link);
+        bool can_take =
+            other->is_writable && other->value && !other->writer.sticky_error &&
+            !writer_writes_at_end(&other->writer) && handle_is_lock_in_order(other) &&
+            (other == h || !handle_has_unstored(other) || other->reader.has_filled_pages);
+        if (can_take && handle_guard(other) && !handle_is_old(other)) {
+            return other;
+        }
+        bool may_be_mapped = other->reader.has_filled_pages || other->writer.has_pages;
+        if (can_take && may_be_mapped &&
+            (!newest->value || other->value->mzxid > newest->value->mzxid)) {
+            newest = other;
+        }
+    }
+    return newest;
+}
+
+struct handle *handle_find_page_holder(const struct handle *h)
+{
+    if (!h->is_writable || handle_has_unstored(h) || memfile_is(h->inode)) {
+        return NULL;
+    }
+    return handle_find_writer(h->inode, holds_pages);
 }
 
 static bool has_first_contents(const struct handle *h)

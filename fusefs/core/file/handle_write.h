@@ -53,6 +53,7 @@ struct handle_writer {
     enum write_state state;
     bool any_version;   /* the setData is unconditional */
     bool has_one_write; /* dirty by the last write alone */
+    bool has_pages;     /* it has taken dirty pages of a shared mapping, whoever made that */
     int sticky_error;   /* errno of a failed write, which prevents storing; 0: none */
     pid_t thread;       /* that wrote or truncated last */
     int64_t used_ms;    /* monotonic time of the open, or of the last write */
@@ -96,6 +97,14 @@ bool handle_has_unstored(const struct handle *h);
 /* Whether it has such changes and may be mapped. The kernel's size and pages must then be those of this handle, or the kernel
  * would discard dirty pages. */
 bool handle_is_mapped_writer(const struct handle *h);
+
+/* Returns the handle that takes a dirty page which the kernel sends through h. The kernel uses the open file that mapped last,
+ * whichever process has changed the page. */
+struct handle *handle_for_page(struct handle *h);
+
+/* Returns another handle of the file whose unstored pages may have been changed through h's mapping, or NULL. They are stored
+ * when h is. */
+struct handle *handle_find_page_holder(const struct handle *h);
 
 /* Returns the handle that has created the empty znode and holds its first contents, which are not stored yet; or NULL. This
  * host reads those. */

@@ -149,6 +149,14 @@ void lock_release(struct request *r, const struct lock_spec *spec)
     commit_before(spec->handle, NULL, lock_on_committed, l);
 }
 
+void lock_drop(const struct lock_spec *spec)
+{
+    struct lock *l = lock_find_held(spec);
+    if (l) {
+        lock_take_plain(l, LOCK_ON_LEAVE);
+    }
+}
+
 void lock_drop_owner(struct handle *h, uint64_t owner)
 {
     struct lock *l = lock_find_granted(h->core, h->node, owner, false);

@@ -82,6 +82,8 @@ void lock_acquire(struct request *r, const struct lock_spec *spec);
 
 /* Stores what was written through the handle, gives the owner's lock back, and answers the request. */
 void lock_release(struct request *r, const struct lock_spec *spec);
+/* Gives the lock up, if it is held, without storing or answering. */
+void lock_drop(const struct lock_spec *spec);
 
 /* Answers F_GETLK with the lock that would be in the way. */
 void lock_query(struct request *r, const struct lock_spec *spec);

@@ -3,6 +3,7 @@
  * or emptied is stored by the last close, if /proc shows which that is. RELEASE stores the rest, but cannot report an error. */
 #include <fuse_lowlevel.h>
 
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
@@ -132,6 +133,34 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
     }
 }
 
+static void on_pages_stored(void *arg, int rc)
+{
+    struct deferred_op *deferred = arg;
+    if (rc != ZOK) {
+        reply_err(&deferred->r, errno_of_inode(rc));
+    }
+    deferred_op_resume(deferred);
+}
+
+/* True: the request has been answered, or is restarted once the pages that another handle holds are stored. */
+static bool stores_pages_first(struct request *r, const struct handle *h, const struct op *op)
+{
+    struct handle *holder = handle_find_page_holder(h);
+    if (!holder) {
+        return false;
+    }
+    int err = handle_store_errno(holder);
+    if (err) {
+        reply_err(r, err);
+        return true;
+    }
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_STANDS);
+    if (deferred) {
+        commit_before(holder, NULL, on_pages_stored, deferred);
+    }
+    return true;
+}
+
 void ops_flush(struct request *r, const struct op *op)
 {
     struct handle *h = handle_from_fh(r->core, op->file.fh);
@@ -139,7 +168,7 @@ void ops_flush(struct request *r, const struct op *op)
         reply_err(r, 0);
     } else if (h->ops && h->ops->flush) {
         h->ops->flush(r, h);
-    } else {
+    } else if (!stores_pages_first(r, h, op)) {
         flush_file(r, h, op);
     }
 }
@@ -147,7 +176,11 @@ void ops_flush(struct request *r, const struct op *op)
 void ops_fsync(struct request *r, const struct op *op)
 {
     struct handle *h = handle_from_fh(r->core, op->file.fh);
-    (h->ops && h->ops->flush ? h->ops->flush : commit_handle)(r, h);
+    if (h->ops && h->ops->flush) {
+        h->ops->flush(r, h);
+    } else if (!stores_pages_first(r, h, op)) {
+        commit_handle(r, h);
+    }
 }
 
 static void store_rest(struct handle *h)

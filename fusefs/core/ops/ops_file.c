@@ -286,6 +286,11 @@ void ops_write(struct request *r, const struct op *op)
         h->ops->write(r, h, op);
         return;
     }
+    if (op->file.writepage && !memfile_is(h->inode) && !writer_writes_at_end(&h->writer)) {
+        h = handle_for_page(h);
+        h->writer.has_pages = true;
+        dirty_note(&h->dirty);
+    }
     /* The bytes of a write that a predecessor has begun are in the handle. */
     int err = op->is_begun                 ? h->writer.sticky_error
               : handle_is_lock_in_order(h) ? copy_in(h, op)

@@ -43,11 +43,17 @@ static void yielding_free(struct yielding *y)
     free(y);
 }
 
+/* An unlock gives the lock up whether or not the bytes could be stored. */
 static void on_stored(void *arg, int rc)
 {
     struct yielding *y = arg;
     if (rc != ZOK) {
         reply_err(&y->r, errno_of_inode(rc));
+    }
+    if (y->is_unlock && request_is_open(&y->r)) {
+        lock_release(&y->r, &y->spec);
+    } else if (y->is_unlock) {
+        lock_drop(&y->spec);
     } else if (request_is_open(&y->r)) {
         lock_acquire(&y->r, &y->spec);
     }
@@ -57,25 +63,25 @@ static void on_stored(void *arg, int rc)
 static void on_pages_written(struct core *core, uint64_t id)
 {
     struct yielding *y = (struct yielding *)(uintptr_t)id;
+    struct handle *holder = handle_find_page_holder(y->spec.handle);
     (void)core;
-    if (!y->is_unlock) {
+    if (holder) {
+        commit_before(holder, NULL, on_stored, y);
+    } else if (y->is_unlock) {
+        on_stored(y, ZOK); /* lock_release stores the handle */
+    } else {
         commit_before(y->spec.handle, NULL, on_stored, y);
-        return;
     }
-    if (request_is_open(&y->r)) {
-        lock_release(&y->r, &y->spec);
-    }
-    yielding_free(y);
 }
 
-static bool has_filled_pages(const struct handle *h)
+static bool may_be_mapped(const struct handle *h)
 {
-    return h->reader.has_filled_pages;
+    return h->reader.has_filled_pages || h->writer.has_pages;
 }
 
 static bool may_have_dirty_pages(const struct handle *h)
 {
-    return h->is_writable && handle_find(h->inode, has_filled_pages);
+    return h->is_writable && handle_find(h->inode, may_be_mapped);
 }
 
 /* The kernel writes the dirty pages of a shared mapping before it invalidates them. */

@@ -312,6 +312,7 @@ void format_file(struct record *r, struct handle *h)
     FIELD(made->session_id);
     FIELD(made->cursor);
     FIELD(h->opener.is_shared);
+    FIELD(h->writer.has_pages);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Empty files, new files, renames of open files, and locks: see docs/reference/guarantees.md."""
+import contextlib
 import errno
 import fcntl
 import mmap
@@ -192,3 +193,37 @@ def test_appended_lines_are_tried_again_after_a_refusal(mount, zk):
         wait_for("the mount was refused", lambda: not os.stat(mount / "log").st_mode & 0o200)
         zk.set_acls("/log", [make_acl("world", "anyone", all=True)])
         wait_for("the line is stored", lambda: zk.get("/log")[0] == b"line\n")
+
+
+@pytest.mark.settings("host")
+@pytest.mark.parametrize("how", ["msync", "unlock", "close"])
+def test_mapped_write_is_stored_whichever_open_file_has_mapped_last(mount, zk, how):
+    zk.create("/f", b"0")
+    with contextlib.ExitStack() as stack:
+        files = [stack.enter_context(open(mount / "f", "r+b", buffering=0)) for _ in range(2)]
+        if IS_OLD_KERNEL:
+            fails_with(errno.ENODEV, mmap.mmap, files[0].fileno(), 1)
+            return
+        mappings = [stack.enter_context(mmap.mmap(file.fileno(), 1)) for file in files]
+        for digit, writer in zip(b"1234", (0, 0, 1, 0)):
+            if how == "unlock":
+                fcntl.flock(files[writer], fcntl.LOCK_EX)
+            mappings[writer][0] = digit
+            if how == "unlock":
+                fcntl.flock(files[writer], fcntl.LOCK_UN)
+            elif how == "msync":
+                mappings[writer].flush()
+            else:
+                os.close(os.dup(files[writer].fileno()))
+            assert zk.get("/f")[0] == b"%c" % digit
+
+
+@pytest.mark.settings("host", "page_cache")
+def test_touch_on_the_same_host_is_no_conflict(mount, zk):
+    zk.create("/f", b"old")
+    with open(mount / "f", "r+b", buffering=0) as file:
+        assert file.read() == b"old"
+        os.utime(mount / "f")
+        assert zk.exists("/f").version == 1
+        file.write(b"+new")
+    assert zk.get("/f")[0] == b"old+new"
