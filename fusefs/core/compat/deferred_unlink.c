@@ -139,6 +139,12 @@ bool deferred_unlink_is_pending(const struct core *core, const struct inode *dir
     return is_hidden;
 }
 
+int64_t deferred_unlink_czxid(const struct core *core, const char *path)
+{
+    const struct deferred_unlink *a = find(core, path);
+    return a ? a->czxid : 0;
+}
+
 bool deferred_unlink_cancel(struct core *core, const char *path, const struct metadata *wanted)
 {
     struct deferred_unlink *a = find(core, path);

@@ -14,6 +14,7 @@
  * changed f meanwhile, f reappears.
  */
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "common/list.h"
@@ -42,6 +43,9 @@ void deferred_unlink_add(struct core *core, const char *path, const struct Stat 
 
 /* Whether the name in dir is hidden. */
 bool deferred_unlink_is_pending(const struct core *core, const struct inode *dir, const char *name);
+
+/* Returns the czxid of the znode that is hidden at the path; 0: there is none. */
+int64_t deferred_unlink_czxid(const struct core *core, const char *path);
 
 /* Unhides the znode for a caller that is about to write it. False: it is not hidden, its delete has begun, or its metadata
  * is not that which is wanted, unless that is NULL. */

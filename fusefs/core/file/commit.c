@@ -55,9 +55,6 @@ struct commit {
  * carries that truncation out, which must not erase those bytes afterwards, as in `cmd /dev/stdout > f`. */
 static struct handle *find_earlier_truncation(const struct handle *h)
 {
-    if (h->writer.mode != WRITE_APPEND && !h->writer.any_version) {
-        return NULL; /* it has changed the old contents in place */
-    }
     list_for_each (l, &open_files_of(h->inode)->active_writers) {
         struct handle *other = list_entry(l, struct handle, writer_link);
         if (other != h && other->writer.state == WRITE_DIRTY && writer_is_emptied(&other->writer) &&

@@ -78,7 +78,7 @@ struct handle *handle_for_page(struct handle *h)
     if (holder) {
         return holder;
     }
-    struct handle *newest = h;
+    struct handle *newest = writer_writes_at_end(&h->writer) ? NULL : h;
     list_for_each (l, &open_files_of(h->inode)->handles) {
         struct handle *other = list_entry(l, struct handle, link);
         bool can_take =
@@ -90,11 +90,11 @@ struct handle *handle_for_page(struct handle *h)
         }
         bool may_be_mapped = other->reader.has_filled_pages || other->writer.has_pages;
         if (can_take && may_be_mapped &&
-            (!newest->value || other->value->mzxid > newest->value->mzxid)) {
+            (!newest || !newest->value || other->value->mzxid > newest->value->mzxid)) {
             newest = other;
         }
     }
-    return newest;
+    return newest ? newest : h;
 }
 
 struct handle *handle_find_page_holder(const struct handle *h)

@@ -46,6 +46,7 @@ struct make {
     bool is_in_run; /* see create_run.h */
     /* unlinked or renamed a moment ago: its znode gets the new bytes, see deferred_unlink.h */
     bool was_hidden;
+    int64_t hidden_czxid; /* of that znode, if it is kept; else 0 */
     struct fuse_file_info fi;
     struct metadata metadata;
     struct ACL_vector acl; /* owned; see former_acl.h; empty: that of new znodes */
@@ -100,6 +101,10 @@ static int check_made(const struct make *m, const struct inode *node)
 {
     if (!node || node->kind == INODE_UNKNOWN) {
         return ESTALE; /* deleted by somebody else since; the kernel looks again */
+    }
+    if (m->was_hidden && m->hidden_czxid != 0 && node->stat.czxid != m->hidden_czxid &&
+        m->write.change.kind == IN_DOUBT_CLAIM) {
+        return EEXIST; /* another client has created the name meanwhile */
     }
     if (m->metadata.state == METADATA_VALID && !m->is_new &&
         !posix_is_equivalent(m->r.core, node->metadata.stored, m->metadata)) {
@@ -273,10 +278,15 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
         m->target_len = op->size;
     }
     const struct metadata *wanted = r->core->options->posix ? &m->metadata : NULL;
-    m->was_hidden = kind == INODE_FILE && deferred_unlink_cancel(r->core, m->path, wanted);
+    /* An appender is no editor that saves: it would overwrite what other hosts append to the hidden znode. */
+    bool may_reuse =
+        kind == INODE_FILE && !(m->opens && (m->fi.flags & (O_APPEND | O_TRUNC)) == O_APPEND);
+    int64_t czxid = deferred_unlink_czxid(r->core, m->path);
+    m->was_hidden = may_reuse && deferred_unlink_cancel(r->core, m->path, wanted);
     if (m->was_hidden) {
+        m->hidden_czxid = czxid;
         open_existing(m);
-    } else if (kind != INODE_FILE || m->target_len > 0 ||
+    } else if (!may_reuse || m->target_len > 0 ||
                !deferred_unlink_replace(&m->r, m->path, &m->metadata, on_replaced, m)) {
         deferred_unlink_flush(r->core, m->path, make_send, m);
     }

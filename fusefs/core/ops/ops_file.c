@@ -286,9 +286,9 @@ void ops_write(struct request *r, const struct op *op)
         h->ops->write(r, h, op);
         return;
     }
-    if (op->file.writepage && !memfile_is(h->inode) && !writer_writes_at_end(&h->writer)) {
+    if (op->file.writepage && !memfile_is(h->inode)) {
         h = handle_for_page(h);
-        h->writer.has_pages = true;
+        h->writer.has_pages = !writer_writes_at_end(&h->writer);
         dirty_note(&h->dirty);
     }
     /* The bytes of a write that a predecessor has begun are in the handle. */

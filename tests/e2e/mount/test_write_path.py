@@ -227,3 +227,29 @@ def test_touch_on_the_same_host_is_no_conflict(mount, zk):
         assert zk.exists("/f").version == 1
         file.write(b"+new")
     assert zk.get("/f")[0] == b"old+new"
+
+
+@pytest.mark.settings("host", "page_cache")
+def test_earlier_o_trunc_does_not_erase_a_change_in_place(mount, zk):
+    """As in `(flock 9; edit f) 9> f`."""
+    zk.create("/f", b"old")
+    with open(mount / "f", "wb"), open(mount / "f", "r+b") as file:
+        file.write(b"new")
+    mount.sync()
+    assert zk.get("/f")[0] == b"new"
+
+
+@pytest.mark.settings("host")
+def test_file_that_is_renamed_to_a_scratch_name_keeps_what_others_write(mount, zk):
+    zk.create("/log", b"old\n")
+    zk.create("/pid", b"old")
+    for name in "log", "pid":
+        os.rename(mount / name, mount / f"{name}~")
+    zk.set("/log", b"old\nthere\n")
+    with open(mount / "log", "ab") as log:
+        log.write(b"here\n")
+    assert zk.get("/log")[0] == b"old\nthere\nhere\n"
+    zk.delete("/pid")
+    zk.create("/pid", b"there")
+    fails_with(errno.EEXIST, open, mount / "pid", "x")
+    assert mount.read("pid") == b"there"
