@@ -298,11 +298,24 @@ void daemonise_report(struct daemonise *d, int exit_code)
 
 /* ---- pid file ------------------------------------------------------------------------------- */
 
+/* The rename would destroy a device such as /dev/null. 0 or -errno. */
+static int check_replaceable(const char *path)
+{
+    struct stat st;
+    if (lstat(path, &st) != 0 || S_ISREG(st.st_mode) || S_ISLNK(st.st_mode)) {
+        return 0;
+    }
+    return S_ISDIR(st.st_mode) ? -EISDIR : -EEXIST;
+}
+
 int pid_file_write(const char *path)
 {
+    int err = check_replaceable(path);
+    if (err != 0) {
+        return err;
+    }
     /* Under another name first, so that a reader never finds an empty file. */
     char *draft = xasprintf("%s.%d", path, (int)getpid());
-    int err = 0;
     int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd < 0) {
         err = -errno;
@@ -327,12 +340,12 @@ out:
 
 int pid_file_check(const char *path)
 {
-    struct stat st;
-    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
-        return -EISDIR;
+    int err = check_replaceable(path);
+    if (err != 0) {
+        return err;
     }
     char *trial = xasprintf("%s.trial-%d", path, (int)getpid());
-    int err = pid_file_write(trial);
+    err = pid_file_write(trial);
     pid_file_remove(trial);
     free(trial);
     return err;
@@ -340,7 +353,7 @@ int pid_file_check(const char *path)
 
 void pid_file_remove(const char *path)
 {
-    FILE *file = fopen(path, "re");
+    FILE *file = check_replaceable(path) == 0 ? fopen(path, "re") : NULL;
     if (file == NULL) {
         return;
     }

@@ -69,7 +69,7 @@ int pid_file_check(const char *path);
 /* Whether the log file can be opened; it is created. 0 or -errno. */
 int daemonise_check_log(const char *path);
 
-/* Writes this process's id. 0 or -errno. */
+/* Writes this process's id. 0, -EEXIST if a device, fifo or socket is there, or -errno. */
 int pid_file_write(const char *path);
 /* Removes the file if it still names this process. */
 void pid_file_remove(const char *path);

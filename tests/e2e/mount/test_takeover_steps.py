@@ -161,6 +161,16 @@ def test_a_login_that_loses_access_is_refused(bench, new_mount, others, cause):
         assert mount.read("d/web") == b"host:80"
 
 
+def test_a_pid_file_never_replaces_a_special_file(bench, new_mount):
+    bench.expect_log("WARN +mount cannot write pid file")
+    fifo = bench.path("fifo")
+    os.mkfifo(fifo)
+    mount = new_mount(options=[*PATIENT, f"pid_file={fifo}"])
+    assert f"pid_file={fifo}: File exists" in refusal(mount, f"pid_file={fifo}")
+    assert mount.unmount() == 0
+    assert fifo.is_fifo()
+
+
 def test_a_control_directory_appears_where_it_was_absent(new_mount):
     mount = new_mount(options=[*PATIENT, "control=off"])
     assert os.listdir(mount.path) and not (mount / ".zk").exists()
