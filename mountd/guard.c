@@ -60,7 +60,7 @@ struct guard {
     int socket_fd;
     struct order order; /* for a replacement, as the next; path is empty until it is armed */
     struct holder_fds
-        fds; /* owned; the device and the state only, since the daemon listens nowhere */
+        fds; /* borrowed; the device and the state only, since the daemon listens nowhere */
     int64_t replaced_ms; /* monotonic */
     int replacements;    /* since then */
 };
@@ -410,17 +410,6 @@ static int send_order(struct guard *g, int listener, int connection)
     return errno == EPIPE || errno == ECONNRESET ? 0 : -errno;
 }
 
-static int keep_fds(struct guard *g, const struct holder_fds *fds)
-{
-    for (int i = 0; fds->fd[HOLDER_LISTENER] >= 0 && i < HOLDER_LISTENER; i++) {
-        g->fds.fd[i] = fcntl(fds->fd[i], F_DUPFD_CLOEXEC, 0);
-        if (g->fds.fd[i] < 0) {
-            return -errno;
-        }
-    }
-    return 0;
-}
-
 int guard_arm(struct guard *g, const struct guard_orders *orders)
 {
     struct order *order = &g->order;
@@ -431,14 +420,18 @@ int guard_arm(struct guard *g, const struct guard_orders *orders)
         order->timeout_ms = orders->timeout_ms;
         order->auto_unmount = orders->auto_unmount;
         order->is_main_process = orders->is_main_process;
-        err = identify(order->path, &order->mount) ? keep_fds(g, &orders->fds) : -ENOENT;
+        err = identify(order->path, &order->mount) ? 0 : -ENOENT;
+    }
+    if (err == 0 && orders->fds.fd[HOLDER_LISTENER] >= 0) {
+        g->fds.fd[HOLDER_DEVICE] = orders->fds.fd[HOLDER_DEVICE];
+        g->fds.fd[HOLDER_STATE] = orders->fds.fd[HOLDER_STATE];
     }
     if (err == 0) {
         err = send_order(g, orders->fds.fd[HOLDER_LISTENER], orders->fds.fd[HOLDER_CONNECTION]);
     }
     if (err != 0) {
         order->path[0] = '\0';
-        holder_close(&g->fds);
+        g->fds = HOLDER_NO_FDS;
         guard_set_deadline(g, -1);
     }
     return err;
@@ -523,7 +516,7 @@ void guard_stop(struct guard *g)
         g->pid = 0;
     }
     if (g != NULL) {
-        holder_close(&g->fds);
+        g->fds = HOLDER_NO_FDS;
     }
 }
 

@@ -20,7 +20,7 @@ struct guard_orders {
     const char *mountpoint; /* absolute */
     int timeout_ms;         /* for a successor */
     bool auto_unmount;
-    /* Borrowed. Without a listener no successor is awaited. The connection is to the predecessor's guard, which is released. */
+    /* Borrowed; the device and the state until guard_stop. Without a listener no successor is awaited. The connection is to the predecessor's guard, which is released. */
     struct holder_fds fds;
     bool is_main_process; /* the daemon is that of a systemd service */
 };

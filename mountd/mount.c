@@ -490,10 +490,11 @@ static void arm_guard(struct mount *m)
                                    m->options->auto_unmount, m->inherited,
                                    is_main_process(m->options) };
     int listener = -1;
+    orders.fds.fd[HOLDER_DEVICE] = fusefs_device_fd(m->fs);
+    orders.fds.fd[HOLDER_STATE] = fusefs_state_fd(m->fs);
     if (!m->is_inherited && fusefs_state_fd(m->fs) >= 0) {
         listener = holder_listen(m->mountpoint);
-        orders.fds = (struct holder_fds){ { fusefs_device_fd(m->fs), fusefs_state_fd(m->fs),
-                                            listener, -1 } };
+        orders.fds.fd[HOLDER_LISTENER] = listener;
     }
     int err = m->state == MOUNT_MOUNT ? guard_arm(m->guard, &orders) : 0;
     if (listener >= 0) {

@@ -315,7 +315,8 @@ def test_without_a_successor_calls_fail_and_the_mount_stays(bench, new_mount):
 
 
 def state_of(mount):
-    return next(fd for fd in Path(f"/proc/{mount.process.pid}/fd").iterdir() if "zkfs-state" in os.readlink(fd))
+    (fd,) = [fd for fd in Path(f"/proc/{mount.process.pid}/fd").iterdir() if "zkfs-state" in os.readlink(fd)]
+    return fd
 
 
 def set_format(mount, version):
