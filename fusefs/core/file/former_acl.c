@@ -169,6 +169,32 @@ void former_acl_forget(struct core *core, const char *path)
     }
 }
 
+/* A copy can displace any older record, so the paths are collected first. */
+void former_acl_copy_below(struct core *core, const char *from, const char *to)
+{
+    size_t from_len = strlen(from);
+    char **paths = xcalloc(core->former_acls->by_path.count + 1, sizeof(*paths));
+    size_t count = 0;
+    list_for_each (l, &core->former_acls->all) {
+        const char *path = list_entry(l, struct former_acl, link)->path;
+        if (strncmp(path, from, from_len) == 0 && path[from_len] == '/') {
+            paths[count++] = xstrdup(path);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct former_acl *former = find(core, paths[i]);
+        char *path = xasprintf("%s%s", to, paths[i] + from_len);
+        if (former && !find(core, path)) {
+            struct ACL_vector grants = { 0, NULL };
+            (void)acl_combine(&former->grants, NULL, &grants); /* else it cannot be kept */
+            add(core, core->former_acls->last_id + 1, path, &grants, former->remover);
+        }
+        free(path);
+        free(paths[i]);
+    }
+    free(paths);
+}
+
 const struct former_acl *former_acl_find(const struct core *core, const char *path)
 {
     return find(core, path);

@@ -65,6 +65,9 @@ void former_acl_read(struct core *core, const char *path, pid_t thread);
 /* Forgets the ACL, since the name has a znode again or its creator is not bound. */
 void former_acl_forget(struct core *core, const char *path);
 
+/* Remembers the names below a renamed directory under its new path too. */
+void former_acl_copy_below(struct core *core, const char *from, const char *to);
+
 /* Returns what is remembered of the path, or NULL. */
 const struct former_acl *former_acl_find(const struct core *core, const char *path);
 

@@ -76,8 +76,10 @@ int rename_plan_acls(struct rename *n);
 /* rename_acl.c: records the ACLs of the names that n->tree leaves, and gives its znodes the former ACLs of their new names
  * (former_acl.h). Returns 0 or an errno. */
 int rename_plan_tree_acls(struct rename *n);
-/* rename_acl.c: forgets those former ACLs, once the rename is done. */
-void rename_forget_acls(const struct rename *n);
+/* rename_acl.c: returns the first new path that has a former ACL, or NULL. The caller frees it. */
+char *rename_find_former_acl(const struct rename *n);
+/* rename_acl.c: forgets those former ACLs once the rename is done. Those of the names below the source follow it. */
+void rename_update_former_acls(const struct rename *n);
 /* rename_acl.c: answers a rename to the data file of dir: with EXDEV, so that mv copies, unless that would expose the bytes. */
 void rename_to_data_file(struct request *r, struct inode *from, const struct inode *dir);
 

@@ -164,8 +164,23 @@ int rename_plan_tree_acls(struct rename *n)
     return err;
 }
 
-void rename_forget_acls(const struct rename *n)
+char *rename_find_former_acl(const struct rename *n)
 {
+    for (size_t i = 0; n->tree && i < n->tree->count; i++) {
+        char *path = new_path(n, n->tree->nodes[i]);
+        if (former_acl_find(n->r.core, path)) {
+            return path;
+        }
+        free(path);
+    }
+    return NULL;
+}
+
+void rename_update_former_acls(const struct rename *n)
+{
+    if (n->is_dir && n->tree) {
+        former_acl_copy_below(n->r.core, n->tree->nodes[0]->path, n->to->path);
+    }
     former_acl_forget(n->r.core, n->to->path);
     for (size_t i = 1; n->tree && i < n->tree->count; i++) {
         char *path = new_path(n, n->tree->nodes[i]);

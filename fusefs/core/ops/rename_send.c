@@ -124,7 +124,7 @@ static void read_moved(struct core *core, struct renamed *rn)
 static void rename_apply(struct rename *n)
 {
     struct core *core = n->r.core;
-    rename_forget_acls(n);
+    rename_update_former_acls(n);
     if (n->r.is_given_up) {
         rename_end(n, 0); /* the watches tell */
         return;
@@ -245,6 +245,12 @@ int rename_too_large(const struct rename *n)
     }
     if (n->tree && n->tree->loss != SUBTREE_LOSES_NOTHING) {
         return refuse(n, EFBIG, losses[n->tree->loss], n->tree->loss_path);
+    }
+    char *kept = rename_find_former_acl(n); /* mv would give its copy the source's ACL */
+    if (kept) {
+        int err = refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], kept);
+        free(kept);
+        return err;
     }
     if (n->replaces_to || perms_are_lost_by_copy(n->r.core, &n->from_acl)) {
         return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->from->path);

@@ -97,6 +97,24 @@ def test_tree_keeps_its_acls(zk, new_mount, shell, script):
     assert [grants(zk, path) for path in ("/d", "/d/f", "/d/g")] == [PRIVATE, PRIVATE + BOB, OPEN_ACL_UNSAFE]
 
 
+def test_large_tree_is_not_copied_over_protected_names(zk, new_mount):
+    zk.create("/d", None)
+    zk.create("/d/f", b"old", acl=PRIVATE)
+    for name in "fg":
+        zk.create(f"/copy/{name}", b"x" * 600_000, makepath=True)
+    mount = new_mount()
+    os.rename(mount / "d", mount / "old")
+    fails_with(errno.EFBIG, os.rename, mount / "copy", mount / "d")
+    fails_with(errno.EXDEV, os.rename, mount / "copy", mount / "other")
+
+
+def test_removed_name_follows_its_directory(zk, new_mount, shell):
+    zk.create("/d", None)
+    zk.create("/d/f", b"old", acl=PRIVATE)
+    shell(new_mount(), 'rm d/f; mv d e; mkdir d; cp "$NEW" d/f; cp "$NEW" e/f')
+    assert state(zk, "/d/f") == state(zk, "/e/f") == (b"secret", PRIVATE)
+
+
 def test_wider_acl_is_not_inherited(zk, new_mount, shell):
     zk.create("/f", b"old")
     shell(new_mount(options=["acl=ip:127.0.0.1:cdrwa"]), REPLACEMENTS["rm"])
