@@ -455,7 +455,9 @@ void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *st
     bool is_changed = inode->stat_known && stat->czxid == inode->stat.czxid &&
                       stat->aversion > inode->stat.aversion;
     bool is_same = inode->stat_known && stat->czxid == inode->stat.czxid;
-    if (c->has_metadata && (!is_same || changes_type(inode, stat))) {
+    /* A wider mode must not apply to older bytes, which an outage would keep readable. */
+    bool has_newer_bytes = is_changed && stat->mzxid > inode->stat.mzxid;
+    if (c->has_metadata && (!is_same || has_newer_bytes || changes_type(inode, stat))) {
         /* The next read of the znode applies it. */
         if (is_same) {
             watch_state_step(&inode->watch, WATCH_DATA_FIRED);

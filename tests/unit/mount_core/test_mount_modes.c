@@ -120,11 +120,33 @@ static void test_rename_after_a_setattr_needs_no_retry(void **state)
     assert_int_equal(open_as(OTHER), 0);
 }
 
+static void test_new_mode_waits_for_the_bytes_that_were_set_before_it(void **state)
+{
+    (void)state;
+    struct inode *inode = inode_find(&core->cache.table, file);
+    struct Stat stat = inode->stat;
+    stat.mzxid++;
+    stat.aversion++;
+    struct inode_next_acl acl = { .metadata = inode->metadata.stored,
+                                  .czxid = stat.czxid,
+                                  .aversion = stat.aversion,
+                                  .perms = ZOO_PERM_ALL };
+    acl.metadata.mode = 0644;
+    core->cache.has_metadata = true;
+    cache_expect_acl(inode, &acl);
+    cache_learn_acl(&core->cache, inode, &stat, ZOO_PERM_ALL);
+    assert_int_equal(inode->metadata.stored.mode, 0640);
+    cache_learn_value(&core->cache, inode, &stat, "new text", stat.dataLength, 0);
+    assert_int_equal(inode->metadata.stored.mode, 0644);
+    catch_up();
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up_modes, world_end)
     const struct CMUnitTest tests[] = {
         TEST(test_owner_and_root_open_at_once),
+        TEST(test_new_mode_waits_for_the_bytes_that_were_set_before_it),
         TEST(test_group_member_opens_on_the_retry),
         TEST(test_concurrent_retries_both_succeed),
         TEST(test_discarded_attributes_do_not_count),
