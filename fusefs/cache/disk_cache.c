@@ -59,7 +59,8 @@ struct disk_cache {
     size_t bytes;
     int64_t stop_ms; /* deadline of the last pass; 0: not stopping */
     bool was_connected;
-    bool is_loaded; /* the first attempt to open the database has ended */
+    bool is_loaded;   /* the first attempt to open the database has ended */
+    bool is_verified; /* whether there is a copy is known */
     bool is_committing;
     bool is_stopped;
 
@@ -182,6 +183,7 @@ static void publish_copy(struct disk_cache *c)
     c->synced_ms = synced_ms;
     c->can_serve = synced_ms > 0 && !is_refused;
     c->is_loaded = true;
+    c->is_verified = c->db || c->has_open_warning;
     c->is_committing = false;
     unlock_and_wake(c);
 }
@@ -300,6 +302,9 @@ static void seed_mirror(struct disk_cache *c)
     }
     pthread_mutex_lock(&c->lock);
     mirror_end_seed(c->mirror);
+    if (c->bytes == 0 && c->synced_ms > 0) {
+        c->bytes = mirror_bytes(c->mirror);
+    }
     pthread_mutex_unlock(&c->lock);
 }
 
@@ -711,6 +716,9 @@ static const char *state_name_locked(const struct disk_cache *c)
     const struct zkc_state state = session_state(c);
     if (disk_cache_is_serving(c, &state)) {
         return "serving";
+    }
+    if (!c->is_verified) {
+        return "updating";
     }
     if (c->synced_ms == 0) {
         return "none";

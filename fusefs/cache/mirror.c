@@ -55,6 +55,17 @@ struct visit {
     struct record record; /* so far; its data are owned */
 };
 
+/* A reply to the core that came before the seed was complete. */
+struct observation {
+    struct list link;
+    int rc;
+    bool has_stat;
+    bool has_names;
+    struct Stat stat;
+    struct String_vector names; /* owned */
+    char path[];
+};
+
 struct mirror {
     const char *paths;
     size_t max_bytes;
@@ -67,6 +78,7 @@ struct mirror {
     struct list changes;     /* struct mirror_change */
     struct list withdrawals; /* struct mirror_change */
     struct list withdrawn;   /* struct node */
+    struct list early;       /* struct observation */
     size_t visits;
     size_t outstanding;
     size_t path_bytes;
@@ -675,9 +687,59 @@ static void withdraw_unlisted(struct mirror *m, struct node *dir, const struct S
     }
 }
 
+/* False without memory; to is then to be freed all the same. */
+static bool copy_names(struct String_vector *to, const struct String_vector *from)
+{
+    to->data = try_calloc((size_t)from->count + 1, sizeof(*to->data));
+    while (to->data && to->count < from->count) {
+        const char *name = from->data[to->count];
+        to->data[to->count] = try_strndup(name, strlen(name));
+        if (!to->data[to->count]) {
+            return false;
+        }
+        to->count++;
+    }
+    return to->data != NULL;
+}
+
+static void keep_observation(struct mirror *m, const char *path, const struct zkc_result *result)
+{
+    size_t path_bytes = strlen(path) + 1;
+    struct observation *o = xcalloc(1, sizeof(*o) + path_bytes);
+    memcpy(o->path, path, path_bytes);
+    o->rc = result->rc;
+    list_push_back(&m->early, &o->link);
+    if (result->rc == ZOK && result->stat) {
+        o->has_stat = true;
+        o->stat = *result->stat;
+    }
+    if (result->rc == ZOK && result->names) {
+        o->has_names = copy_names(&o->names, result->names);
+        if (!o->has_names) {
+            mirror_withdraw(m, path, false); /* any of its children may be gone */
+        }
+    }
+}
+
+static void free_observations(struct mirror *m)
+{
+    for (struct list *l = list_pop_front(&m->early); l; l = list_pop_front(&m->early)) {
+        struct observation *o = list_entry(l, struct observation, link);
+        for (int i = 0; i < o->names.count; i++) {
+            free(o->names.data[i]);
+        }
+        free(o->names.data);
+        free(o);
+    }
+}
+
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result)
 {
-    struct node *n = m->is_seeded ? find(m, path) : NULL;
+    if (!m->is_seeded) {
+        keep_observation(m, path, result);
+        return;
+    }
+    struct node *n = find(m, path);
     if (!n || n->record_bytes == 0) {
         return;
     }
@@ -711,6 +773,7 @@ void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals)
         schedule(&m->dirty, n, NEED_VISIT);
     }
     m->has_untaken = false;
+    free_observations(m); /* without a seed there is no copy to compare them with */
 }
 
 /* ---- the whole --------------------------------------------------------------------------------------------------------- */
@@ -727,6 +790,7 @@ struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed)
     list_init(&m->changes);
     list_init(&m->withdrawals);
     list_init(&m->withdrawn);
+    list_init(&m->early);
     for (const char *top = paths; *top;) {
         size_t len = strcspn(top, ":");
         pin(m, top, len);
@@ -759,6 +823,14 @@ void mirror_end_seed(struct mirror *m)
         const struct mirror_change *early = list_entry(l, struct mirror_change, link);
         mirror_withdraw(m, early->path, buf_readable(&early->record) == 0);
     }
+    list_for_each (l, &m->early) {
+        const struct observation *o = list_entry(l, struct observation, link);
+        mirror_observe(m, o->path,
+                       &(struct zkc_result){ .rc = o->rc,
+                                             .stat = o->has_stat ? &o->stat : NULL,
+                                             .names = o->has_names ? &o->names : NULL });
+    }
+    free_observations(m);
 }
 
 void mirror_free(struct mirror *m)
@@ -775,6 +847,7 @@ void mirror_free(struct mirror *m)
     }
     mirror_free_changes(&m->changes);
     mirror_free_changes(&m->withdrawals);
+    free_observations(m);
     htable_fini(&m->nodes);
     free(m);
 }

@@ -70,6 +70,7 @@ void mirror_free(struct mirror *m);
 
 /* Takes a record of the existing copy, and its encoding. Parents come before their children. */
 void mirror_seed(struct mirror *m, const char *path, const struct record *r, struct slice bytes);
+/* Also applies the withdrawals and observations that have come meanwhile. */
 void mirror_end_seed(struct mirror *m);
 
 enum mirror_state mirror_state(const struct mirror *m);

@@ -334,7 +334,7 @@ def test_new_mount_waits_for_an_earlier_daemon_of_its_mount_point(host, bench):
         bench.run(["umount", "-l", point])
         told = bench.run(command).stderr
         wait_for("the warning", lambda: "still in use by an earlier daemon" in told + log.read_text())
-        assert "cache none\n" in (point / ".zk/session").read_text()
+        wait_for("it has no copy", lambda: "cache none\n" in (point / ".zk/session").read_text())
     wait_for("it has the copy", lambda: "cache current\n" in (point / ".zk/session").read_text())
     bench.run(["umount", point])
     wait_for("the daemons end", lambda: not bench.pids_of("zkfs"))

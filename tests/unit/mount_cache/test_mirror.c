@@ -250,11 +250,9 @@ static void assert_nothing_withdrawn(const struct world *w, int i)
     }
 }
 
-/* Replaces an idle mirror with one that is seeded from the copy, and has no watches. */
-static void restart(struct world *w, size_t max_bytes)
+/* Seeds a new mirror, which has no watches, from the copy. */
+static void seed_mirror(struct world *w)
 {
-    mirror_free(w->mirror);
-    w->mirror = mirror_new(w->paths, max_bytes, 7);
     for (int i = 0; i < PLACES; i++) {
         struct znode *z = &w->znodes[i];
         struct record r;
@@ -267,6 +265,13 @@ static void restart(struct world *w, size_t max_bytes)
         }
     }
     mirror_end_seed(w->mirror);
+}
+
+static void restart(struct world *w, size_t max_bytes)
+{
+    mirror_free(w->mirror);
+    w->mirror = mirror_new(w->paths, max_bytes, 7);
+    seed_mirror(w);
 }
 
 static void world_init(struct world *w, const char *paths, size_t max_bytes, uint64_t seed)
@@ -423,6 +428,42 @@ static void test_tree_above_the_limit_gives_no_changes(void **state)
     world_fini(&w);
 }
 
+/* The core lists every directory while the copy is still being verified. */
+static void test_replies_before_the_seed_count(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 500; seed++) {
+        struct world w;
+        world_init_filled(&w, seed);
+        for (int i = 0; i < 5; i++) {
+            change_something(&w);
+        }
+        mirror_free(w.mirror);
+        w.mirror = mirror_new(w.paths, 1 << 20, seed);
+        for (int i = 0; i < PLACES; i++) {
+            char *names[PLACES];
+            struct String_vector listing = { 0, names };
+            for (int k = 0; k < PLACES; k++) {
+                if (places[k].parent == i && w.znodes[k].exists) {
+                    names[listing.count++] = (char *)name_base(places[k].path);
+                }
+            }
+            const struct zkc_result result = { .stat = &w.znodes[i].stat, .names = &listing };
+            if (w.znodes[i].exists) {
+                mirror_observe(w.mirror, places[i].path, &result);
+            }
+        }
+        seed_mirror(&w);
+        store_withdrawals(&w);
+        for (int i = 0; i < PLACES; i++) {
+            assert_nothing_withdrawn(&w, i);
+        }
+        settle(&w);
+        assert_complete(&w);
+        world_fini(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -430,6 +471,7 @@ int main(void)
         cmocka_unit_test(test_start_rewrites_only_what_differs),
         cmocka_unit_test(test_withdrawals_reach_a_copy_above_its_limit),
         cmocka_unit_test(test_withdrawals_need_no_server),
+        cmocka_unit_test(test_replies_before_the_seed_count),
         cmocka_unit_test(test_pass_ends_while_a_znode_keeps_changing),
         cmocka_unit_test(test_tree_above_the_limit_gives_no_changes),
     };
