@@ -19,6 +19,7 @@
  * and after it has become a daemon.
  */
 #include <stdbool.h>
+#include <sys/types.h>
 
 struct event_helper;
 struct fusefs;
@@ -53,6 +54,8 @@ char *fusefs_check_state(int state_fd, const struct fusefs_options *options, con
 char *fusefs_check_change(int state_fd, const struct fusefs_options *options);
 /* The same for the flags of a remount, which may change ro and noexec only. Unless is_complete, a flag that is not given stays. */
 char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, bool is_complete);
+/* Returns the process id of the running daemon, which is the parent of its event helper; 0 if that is unknown. */
+pid_t fusefs_find_daemon(int state_fd);
 /* Returns the daemon's fusefs_setup.settings, for the caller to free; NULL if it has saved none. */
 char *fusefs_read_settings(int state_fd);
 /* As fusefs_connect, in a temporary session that may use the members which the daemon has learned. stop_fd ends the wait when it

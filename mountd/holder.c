@@ -14,8 +14,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/clock.h"
+#include "common/log.h"
+
 /* GREETING_MS: another successor may be ahead, and wait for its session. DYING_MS: from kill(2) to the daemon's end. */
-enum { NAME_BYTES = 96, BACKLOG = 64, GREETING_MS = 60000, DYING_MS = 500 };
+enum { NAME_BYTES = 96, BACKLOG = 64, GREETING_MS = 60000, DYING_MS = 500, SILENCE_MS = 3000 };
 
 /* ---- messages ------------------------------------------------------------------------------- */
 
@@ -170,11 +173,21 @@ int holder_accept(int listener)
     return keep_if_same_user(accept4(listener, NULL, NULL, SOCK_CLOEXEC));
 }
 
-static enum holder_message greet(const char *name, struct holder_fds *out)
+static enum holder_message greet(const char *name, int64_t deadline_ms, struct holder_fds *out)
 {
     *out = HOLDER_NO_FDS;
     int fd = keep_if_same_user(open_socket(name, connect_to));
-    enum holder_message message = fd >= 0 ? hear(fd, GREETING_MS, out) : HOLDER_NONE;
+    enum holder_message message = HOLDER_NONE;
+    if (fd >= 0) {
+        if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, SILENCE_MS) == 0) {
+            log_info(
+                "takeover",
+                "the mount's guard is stopped, or busy with another daemon; waiting up to %d s",
+                GREETING_MS / 1000);
+        }
+        int64_t left_ms = deadline_ms - clock_now_ms();
+        message = hear(fd, left_ms > 0 ? (int)left_ms : 0, out);
+    }
     out->fd[HOLDER_CONNECTION] = fd;
     /* An unmounted file system may have had the same device number. */
     bool is_usable = out->fd[HOLDER_LISTENER] >= 0 &&
@@ -193,10 +206,13 @@ enum holder_message holder_connect(const char *mountpoint, struct holder_fds *ou
     char *line = NULL;
     size_t cap = 0;
     *out = HOLDER_NO_FDS;
-    while (sockets != NULL && message == HOLDER_NONE && getline(&line, &cap, sockets) >= 0) {
+    /* Each connection that waits has a line with the same name. */
+    int64_t deadline_ms = clock_now_ms() + GREETING_MS;
+    while (sockets != NULL && message == HOLDER_NONE && clock_now_ms() < deadline_ms &&
+           getline(&line, &cap, sockets) >= 0) {
         line[strcspn(line, "\n")] = '\0';
         const char *name = strstr(line, prefix);
-        message = name != NULL ? greet(name, out) : HOLDER_NONE;
+        message = name != NULL ? greet(name, deadline_ms, out) : HOLDER_NONE;
     }
     free(line);
     if (sockets != NULL) {

@@ -492,7 +492,7 @@ static void arm_guard(struct mount *m)
     int listener = -1;
     orders.fds.fd[HOLDER_DEVICE] = fusefs_device_fd(m->fs);
     orders.fds.fd[HOLDER_STATE] = fusefs_state_fd(m->fs);
-    if (!m->is_inherited && fusefs_state_fd(m->fs) >= 0) {
+    if (orders.fds.fd[HOLDER_LISTENER] < 0 && fusefs_state_fd(m->fs) >= 0) {
         listener = holder_listen(m->mountpoint);
         orders.fds.fd[HOLDER_LISTENER] = listener;
     }

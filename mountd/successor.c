@@ -13,6 +13,7 @@
 #include "common/clock.h"
 #include "common/hosts.h"
 #include "common/log.h"
+#include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "fusefs/fusefs.h"
 #include "mountd/daemonise.h"
@@ -32,6 +33,7 @@ enum {
         3000, /* a shorter takeover_timeout would kill healthy successors on a busy host */
     TRIAL_MS_MIN = 10000, /* mount_timeout may be too short to get past one dead server */
     VACANCY_MS = 30000,   /* the other guard kills a daemon that has not left after 15 s */
+    LEAVING_MS = 10000,   /* what a daemon takes to leave, at most */
     VACANCY_CHECK_MS = 200,
     STATE_BYTES_PER_MS = 2000, /* far below the rate of a busy host */
 };
@@ -278,20 +280,52 @@ static char *check_running(const struct successor *s, enum holder_message *found
 
 /* ---- the commit ------------------------------------------------------------------------------- */
 
-/* False if the guard has hung up, or does not answer. */
-static bool take(const struct successor *s, int connection)
+/* Whether the descriptor has become readable in that time. */
+static bool await_readable(const struct successor *s, int fd, int timeout_ms)
 {
-    int64_t deadline_ms = clock_now_ms() + VACANCY_MS;
-    struct pollfd answer = { .fd = connection, .events = POLLIN };
-    extend_deadline(s, 0);
-    if (!holder_say(connection, HOLDER_TAKE)) {
-        return false;
-    }
-    successor_begin_step(s, "wait until the daemon has left", 0);
-    while (poll(&answer, 1, VACANCY_CHECK_MS) <= 0 && clock_now_ms() < deadline_ms) {
+    int64_t deadline_ms = clock_now_ms() + timeout_ms;
+    while (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, VACANCY_CHECK_MS) <= 0) {
+        if (clock_now_ms() >= deadline_ms) {
+            return false;
+        }
         extend_deadline(s, 0);
     }
-    return holder_hear(connection, 0) == HOLDER_VACANT;
+    return true;
+}
+
+/* The guard was killed after the request. If the daemon leaves all the same, only this process has the mount's descriptors. If it
+ * stays, it has started another guard, through which it may leave for another successor. */
+static bool take_without_guard(const struct successor *s, struct holder_fds *fds, int daemon_fd)
+{
+    close(fds->fd[HOLDER_LISTENER]);
+    fds->fd[HOLDER_LISTENER] = -1;
+    if (daemon_fd < 0 || !await_readable(s, daemon_fd, LEAVING_MS)) {
+        return false;
+    }
+    struct holder_fds others;
+    bool is_alone = holder_connect(s->mountpoint, &others) == HOLDER_NONE;
+    holder_close(&others);
+    return is_alone && poll(&(struct pollfd){ .fd = fds->fd[HOLDER_DEVICE] }, 1, 0) == 0;
+}
+
+/* False if the mount has ended, or its daemon has not left. */
+static bool take(const struct successor *s, enum holder_message found, struct holder_fds *fds)
+{
+    int connection = fds->fd[HOLDER_CONNECTION];
+    pid_t daemon = found == HOLDER_SERVED ? fusefs_find_daemon(fds->fd[HOLDER_STATE]) : 0;
+    int daemon_fd = daemon > 0 ? sys_pidfd_open(daemon) : -1;
+    bool is_taken = false;
+    extend_deadline(s, 0);
+    if (holder_say(connection, HOLDER_TAKE)) {
+        successor_begin_step(s, "wait until the daemon has left", 0);
+        is_taken =
+            await_readable(s, connection, VACANCY_MS) &&
+            (holder_hear(connection, 0) == HOLDER_VACANT || take_without_guard(s, fds, daemon_fd));
+    }
+    if (daemon_fd >= 0) {
+        close(daemon_fd);
+    }
+    return is_taken;
 }
 
 static int refuse(const struct successor *s, enum holder_message found, const char *obstacle,
@@ -323,7 +357,7 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
         log_warn(MODULE, "cannot take over %s: %s; mounting anew, so its open files fail",
                  s->mountpoint, obstacle);
         successor_release(out);
-    } else if (!take(s, out->fd[HOLDER_CONNECTION])) {
+    } else if (!take(s, found, out)) {
         guard_set_deadline(s->guard, -1);
         if (was_served) {
             err = refuse(s, HOLDER_NONE, "its guard has ended, or does not answer", out);

@@ -392,7 +392,8 @@ size_t mount_inode_count(const struct core *core)
 
 bool mount_is_changing(const struct core *core)
 {
-    return core->pending_changes > 0 || !list_is_empty(&core->unlinks->waiters);
+    return core->pending_changes > 0 || !list_is_empty(&core->unlinks->waiters) ||
+           control_deferred_is_in_flight(core);
 }
 
 bool mount_is_withdrawing(const struct core *core)

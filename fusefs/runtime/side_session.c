@@ -10,6 +10,7 @@
 #include "client/zkc/zkc.h"
 #include "fusefs/fusefs.h"
 #include "fusefs/runtime/runtime.h"
+#include "fusefs/runtime/takeover_check.h"
 
 /* A smaller state is restored in a few milliseconds, which is less than another connection costs. */
 enum { LARGE_STATE_BYTES = 1 << 20, RENEWAL_WAIT_MS = 1000, RENEWAL_CHECK_MS = 2 };
@@ -77,6 +78,8 @@ struct question {
 struct trial {
     struct zkc *zkc;
     struct list questions;
+    /* The login is known to differ. Otherwise a refused read may be one that the daemon has not noticed yet. */
+    bool asks_reads;
 };
 
 static void on_answer(void *arg, const struct zkc_result *result)
@@ -99,6 +102,9 @@ static void ask_access(void *arg, enum mount_access access, const char *path)
 {
     struct trial *t = arg;
     bool reads = access == MOUNT_ACCESS_READ;
+    if (reads && !t->asks_reads) {
+        return;
+    }
     struct question *q = add_question(t, ZNOAUTH,
                                       xasprintf("the new login may not %s %s, which the mount uses",
                                                 reads ? "read" : "delete", path));
@@ -155,7 +161,9 @@ int fusefs_try_connection(const struct fusefs_options *options, int state_fd, in
     if (err == 0 && options->acl && !options->ro) {
         ask_acl(&t);
     }
-    if (err == 0 && log.len > 0) {
+    int64_t login = log.len > 0 ? takeover_check_find_login(&log) : 0;
+    t.asks_reads = login != 0;
+    if (err == 0 && log.len > 0 && login != takeover_check_hash_login(options)) {
         mount_each_access(log.data, log.len, ask_access, &t);
     }
     buf_fini(&log);

@@ -134,11 +134,12 @@ static void save_session(struct takeover_io *t)
     record_end(&r);
 }
 
-static void save_settings(struct takeover_io *t, int session_timeout_ms)
+static void save_settings(struct takeover_io *t, const struct fusefs_options *options)
 {
     struct record r = record_begin(&t->journal.log, RECORD_SETTINGS, 0);
     record_text(&r, t->settings);
-    record_number(&r, session_timeout_ms);
+    record_number(&r, options->session_timeout_ms);
+    record_number(&r, takeover_check_hash_login(options));
     record_end(&r);
 }
 
@@ -207,7 +208,7 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
         save_session(t);
     }
     if (is_whole || begins_copy) {
-        save_settings(t, fs->options.session_timeout_ms);
+        save_settings(t, &fs->options);
         inflight_save_all(&t->inflight, &j->log);
     }
     if (atomic_load(&t->is_leaving) && ev->kind == MOUNT_ON_REPLY &&
@@ -401,9 +402,8 @@ static bool is_notifying(struct fusefs *fs)
     return fs->notifying > 0;
 }
 
-static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs))
+static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs), int64_t deadline_ms)
 {
-    int64_t deadline_ms = clock_now_ms() + LEAVE_STEP_MS;
     while (is_busy(fs) && clock_now_ms() < deadline_ms) {
         wait_briefly(fs, QUIET_CHECK_MS);
     }
@@ -414,9 +414,18 @@ static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs))
 void fusefs_leave(struct fusefs *fs)
 {
     pthread_mutex_lock(&fs->lock);
-    wait_while(fs, has_changes);
-    fs->takeover.is_notifier_stopped = fs->is_notifier_held = true;
-    wait_while(fs, is_notifying);
+    int64_t deadline_ms = clock_now_ms() + LEAVE_STEP_MS;
+    for (;;) {
+        wait_while(fs, has_changes, deadline_ms);
+        bool was_held = fs->is_notifier_held;
+        fs->takeover.is_notifier_stopped = fs->is_notifier_held = true;
+        wait_while(fs, is_notifying, clock_now_ms() + LEAVE_STEP_MS);
+        if (was_held || !has_changes(fs) || clock_now_ms() >= deadline_ms) {
+            break;
+        }
+        fs->takeover.is_notifier_stopped = fs->is_notifier_held = false; /* one began meanwhile */
+        pthread_cond_broadcast(&fs->notifier_wake);
+    }
     atomic_store(&fs->takeover.is_leaving, true);
     pthread_mutex_unlock(&fs->lock);
 
@@ -425,7 +434,7 @@ void fusefs_leave(struct fusefs *fs)
         disk_cache_stop(fs->cache, LAST_PASS_MS); /* the copy gets the last deletions and modes */
     }
     pthread_mutex_lock(&fs->lock);
-    wait_while(fs, has_unsettled_changes);
+    wait_while(fs, has_unsettled_changes, clock_now_ms() + LEAVE_STEP_MS);
 }
 
 int fusefs_state_fd(const struct fusefs *fs)

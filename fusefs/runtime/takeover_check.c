@@ -10,6 +10,8 @@
 
 #include "common/buf.h"
 #include "common/hosts.h"
+#include "common/htable.h"
+#include "common/process.h"
 #include "common/xalloc.h"
 #include "fusefs/cache/cache_db.h"
 #include "fusefs/core/mount.h"
@@ -140,12 +142,17 @@ static bool is_same_tree(const char *a, const char *b)
     return shares_server && strcmp(hosts_chroot(a), hosts_chroot(b)) == 0;
 }
 
+static bool agree_on(const char *a, const char *b, const char *word)
+{
+    return has_effect(a, word, strlen(word)) == has_effect(b, word, strlen(word));
+}
+
 /* Whether the options differ only by what a remount has already changed. */
 static bool was_remounted(const char *theirs, const char *ours, const char *shown)
 {
     return shown && is_equivalent(theirs, ours, "ro,noexec") &&
-           has_effect(ours, "ro", 2) == has_effect(shown, "ro", 2) &&
-           has_effect(ours, "noexec", 6) == has_effect(shown, "noexec", 6);
+           (agree_on(ours, theirs, "ro") || agree_on(ours, shown, "ro")) &&
+           (agree_on(ours, theirs, "noexec") || agree_on(ours, shown, "noexec"));
 }
 
 static char *find_obstacle(const struct journal_header *theirs, const struct journal_header *ours,
@@ -182,6 +189,23 @@ char *fusefs_check_state(int state_fd, const struct fusefs_options *options, con
     return obstacle;
 }
 
+pid_t fusefs_find_daemon(int state_fd)
+{
+    struct journal_header *header = xcalloc(1, sizeof(*header));
+    pid_t helper = 0;
+    if (journal_read_header(state_fd, header) == 0) {
+        helper = header->helpers[(header->next_helper - 1) % JOURNAL_HELPERS];
+    }
+    free(header);
+    char stat[128];
+    int parent = 0;
+    if (helper <= 0 || !process_read(helper, "stat", stat, sizeof(stat)) ||
+        sscanf(stat, "%*d (zkfs-events) %*c %d", &parent) != 1) {
+        return 0;
+    }
+    return parent;
+}
+
 char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, bool is_complete)
 {
     struct journal_header *headers = xcalloc(2, sizeof(*headers));
@@ -206,19 +230,42 @@ char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, b
 struct settings {
     const char *text; /* points into the log */
     int session_timeout_ms;
+    int64_t login;
 };
 
 static struct settings find_settings(const struct buf *log)
 {
-    struct settings settings = { NULL, 0 };
+    struct settings settings = { .text = NULL };
     struct record r;
     for (const uint8_t *at = log->data; record_next(&at, log->data + log->len, &r);) {
         if (r.type == RECORD_SETTINGS) {
             settings.text = record_text(&r, NULL);
             RECORD_FIELD(&r, settings.session_timeout_ms);
+            RECORD_FIELD(&r, settings.login);
         }
     }
     return settings;
+}
+
+static uint64_t hash_text(uint64_t hash, const char *text)
+{
+    return text ? hash_bytes(text, strlen(text), hash) : hash_u64(hash, 0);
+}
+
+int64_t takeover_check_hash_login(const struct fusefs_options *options)
+{
+    const struct security *s = &options->security;
+    uint64_t hash = hash_text(s->has_kerberos, s->principal);
+    hash = hash_text(hash_text(hash, s->keytab), s->files.key_store.location);
+    for (size_t i = 0; i < s->auths.count; i++) {
+        hash = hash_text(hash_text(hash, s->auths.entry[i].scheme), s->auths.entry[i].credentials);
+    }
+    return (int64_t)(hash | 1);
+}
+
+int64_t takeover_check_find_login(const struct buf *log)
+{
+    return find_settings(log).login;
 }
 
 char *fusefs_read_settings(int state_fd)

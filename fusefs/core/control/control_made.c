@@ -104,6 +104,17 @@ static void control_deferred_cancel(const struct handle *h)
     }
 }
 
+bool control_deferred_is_in_flight(const struct core *core)
+{
+    list_for_each (l, &core->creates->control) {
+        const struct control_deferred *create = list_entry(l, struct control_deferred, link);
+        if (create->is_sent && !create->is_shown && !create->has_predecessor) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void control_deferred_stop(struct core *core)
 {
     list_for_each_safe (l, next, &core->creates->control) {

@@ -87,6 +87,9 @@ struct control_deferred {
     struct list lookers;   /* of control_deferred_wait */
 };
 
+/* Whether one has been sent and has no result yet, unless it waits for another session's znode to expire. */
+bool control_deferred_is_in_flight(const struct core *core);
+
 /* Cancels all that have not been sent. */
 void control_deferred_stop(struct core *core);
 

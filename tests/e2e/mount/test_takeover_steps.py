@@ -6,6 +6,7 @@ import os
 import signal
 
 import pytest
+from kazoo.security import make_digest_acl
 
 from harness.bench import BROKEN_LINE, ZKFS
 from harness.servers import NEVER_MS
@@ -161,6 +162,14 @@ def test_a_login_that_loses_access_is_refused(bench, new_mount, others, cause):
         assert mount.read("d/web") == b"host:80"
 
 
+def test_the_same_login_is_not_refused_for_access_that_it_has_lost_already(mount, zk):
+    zk.create("/d/f", makepath=True)
+    mount.shows("d/f")
+    (mount / "d/new").mkdir()
+    zk.set_acls("/d", [make_digest_acl("bob", "secret", all=True)])
+    take_over(mount, *PATIENT)
+
+
 def test_a_pid_file_never_replaces_a_special_file(bench, new_mount):
     bench.expect_log("WARN +mount cannot write pid file")
     fifo = bench.path("fifo")
@@ -263,6 +272,20 @@ def test_a_guard_that_was_killed_is_replaced(bench, mount):
         leader.write(b"me")
 
 
+def test_a_takeover_completes_if_the_guard_is_killed_while_the_daemon_leaves(bench, mount):
+    (guard,) = bench.pids_of("zkfs-guard")
+    session, old = mount.session_id(), mount.process
+    old.signal(signal.SIGSTOP)
+    wait_for("it is stopped", old.stands_still)
+    mount.process = held_at(mount, "step: wait until the daemon has left")
+    os.kill(guard, signal.SIGKILL)
+    old.kill9()  # for the successor the same as an exit that was under way
+    mount.process.release()
+    wait_for(mount.process.log, mount.answers)
+    assert mount.session_id() == session
+    replace(mount, "kill")
+
+
 # ---- remount -------------------------------------------------------------------------------------
 
 
@@ -284,5 +307,6 @@ def test_a_remount_fails_if_it_cannot_apply_an_option(new_mount):
         mount.write("f", b"2")
     assert raised.value.errno == errno.EROFS
     take_over(mount, "ro", "noatime")
-    assert run(mount, "remount,rw").returncode == 0
+    assert run(mount, "remount,rw,noexec").returncode == 0
+    take_over(mount, "rw", "noatime")
     mount.write("f", b"3")
