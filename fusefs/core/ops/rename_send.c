@@ -236,6 +236,8 @@ int rename_too_large(const struct rename *n)
     static const char *const losses[] = {
         [SUBTREE_LOSES_DATA] = "too large for one request, and a copy would lose the data of",
         [SUBTREE_LOSES_ACL] = "too large for one request, and a copy would lose the ACL of",
+        [SUBTREE_LOSES_OWNER] =
+            "too large for one request, and a copy could change the owner or mode of",
         [SUBTREE_LOSES_COUNTER] =
             "too large for one request, and a copy would reset the sequence counter of",
         [SUBTREE_LOSES_NAME] = "too large for one request, and a copy would lose the name of",
@@ -254,6 +256,9 @@ int rename_too_large(const struct rename *n)
     }
     if (n->replaces_to || perms_are_lost_by_copy(n->r.core, &n->from_acl)) {
         return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->from->path);
+    }
+    if (subtree_copy_loses_owner(&n->r, &n->from_acl)) {
+        return refuse(n, EFBIG, losses[SUBTREE_LOSES_OWNER], n->from->path);
     }
     if (n->to_exists && !n->is_dir && perms_are_lost_by_copy(n->r.core, &n->to_acl)) {
         return refuse(n, EFBIG, losses[SUBTREE_LOSES_ACL], n->to->path);
@@ -427,7 +432,7 @@ static void move_tree(struct rename *n)
     size_t from_len = strlen(n->from->path);
     size_t to_len = strlen(n->to->path);
     size_t longer = to_len > from_len ? to_len - from_len : 0;
-    subtree_read(n->r.core, n->from->path, longer, on_tree, n);
+    subtree_read(&n->r, n->from->path, longer, on_tree, n);
 }
 
 void rename_free_queues(struct rename *n)

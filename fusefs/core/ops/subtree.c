@@ -6,6 +6,7 @@
 
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
+#include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
@@ -13,6 +14,7 @@
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/perms.h"
+#include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/listing.h"
@@ -24,6 +26,7 @@ enum { MOVE_OVERHEAD_BYTES = 64, ACL_OVERHEAD_BYTES = 16 };
 
 struct reading {
     struct core *core;
+    const struct request *mover;
     struct subtree *tree;
     size_t longer;
     size_t limit;
@@ -127,11 +130,24 @@ static size_t acl_bytes(const struct ACL_vector *acl)
     return bytes;
 }
 
+bool subtree_copy_loses_owner(const struct request *mover, const struct ACL_vector *acl)
+{
+    if (!mover->core->options->posix || acl->count == 0) {
+        return false;
+    }
+    const struct metadata m = acl_metadata(acl);
+    return m.state != METADATA_VALID ||
+           (mover->uid != 0 && (m.uid != mover->uid || m.gid != mover->gid));
+}
+
 static void learn_acl(struct reading *r, struct subtree_node *node, const struct ACL_vector *acl)
 {
     r->tree->bytes += acl_bytes(acl);
     if (perms_are_lost_by_copy(r->core, acl)) {
         note_loss(r, SUBTREE_LOSES_ACL, node->path);
+    } else if (subtree_copy_loses_owner(r->mover, acl) &&
+               !lock_name_is_queue(name_base(node->path))) {
+        note_loss(r, SUBTREE_LOSES_OWNER, node->path);
     }
     if (perms_are_masked(acl)) {
         note_failure(r, ZNOAUTH, node->path);
@@ -237,11 +253,13 @@ static void read_node(struct reading *r, const char *path)
     zk_request_children(r->core, path, flags, on_names, node_read_new(r, node));
 }
 
-void subtree_read(struct core *core, const char *path, size_t longer, subtree_done_fn done,
-                  void *arg)
+void subtree_read(const struct request *mover, const char *path, size_t longer,
+                  subtree_done_fn done, void *arg)
 {
+    struct core *core = mover->core;
     struct reading *r = xcalloc(1, sizeof(*r));
     r->core = core;
+    r->mover = mover;
     r->tree = xcalloc(1, sizeof(*r->tree));
     r->longer = longer;
     r->limit = core_value_limit(core, "");

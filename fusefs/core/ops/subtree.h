@@ -16,7 +16,8 @@
 
 #include <zookeeper/zookeeper.h>
 
-struct core;
+struct ACL_vector;
+struct request;
 struct zkc_step;
 
 struct subtree_node {
@@ -33,6 +34,7 @@ enum subtree_loss {
     SUBTREE_LOSES_NOTHING,
     SUBTREE_LOSES_DATA,
     SUBTREE_LOSES_ACL,
+    SUBTREE_LOSES_OWNER,
     SUBTREE_LOSES_COUNTER,
     SUBTREE_LOSES_NAME, /* one that is shown as an alias, or not at all */
 };
@@ -52,10 +54,13 @@ struct subtree {
  * as it is; else libzookeeper's. The tree is the callee's; its nodes are complete only with ZOK. */
 typedef void (*subtree_done_fn)(void *arg, int rc, struct subtree *take_tree);
 
+/* Whether the caller's copy of a znode with this ACL may get another owner or group, or a mode where the znode has none. */
+bool subtree_copy_loses_owner(const struct request *mover, const struct ACL_vector *acl);
+
 /* Reads what is at path and below, for a move to a path that is longer by so many bytes. If that does not fit one request, it
- * reads on without the data until it finds a loss. */
-void subtree_read(struct core *core, const char *path, size_t longer, subtree_done_fn done,
-                  void *arg);
+ * reads on without the data until it finds a loss. The request must outlive the reading. */
+void subtree_read(const struct request *mover, const char *path, size_t longer,
+                  subtree_done_fn done, void *arg);
 /* Frees the tree. NULL is fine. */
 void subtree_free(struct subtree *t);
 

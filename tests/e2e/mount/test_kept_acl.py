@@ -108,6 +108,16 @@ def test_large_tree_is_not_copied_over_protected_names(zk, new_mount):
     fails_with(errno.EXDEV, os.rename, mount / "copy", mount / "other")
 
 
+def test_large_tree_is_not_copied_if_that_changes_owners_or_modes(zk, new_mount, shell):
+    for name in "fg":
+        zk.create(f"/foreign/{name}", b"x" * 600_000, makepath=True)
+    mount = new_mount(options=POSIX)
+    fails_with(errno.EFBIG, os.rename, mount / "foreign", mount / "moved")
+    shell(mount, "chmod 777 .; cp -r foreign d; chown -R 1000:1000 d; chmod 777 d")
+    assert "File too large" in shell(mount, "mv d e", user=MEMBER, check=False).stderr
+    shell(mount, "mv d e", user=OWNER)
+
+
 def test_removed_name_follows_its_directory(zk, new_mount, shell):
     zk.create("/d", None)
     zk.create("/d/f", b"old", acl=PRIVATE)
