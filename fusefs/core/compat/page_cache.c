@@ -315,7 +315,7 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
         return h;
     }
     bool is_kept =
-        is_reading ? continues_at(h, at) : keeps_version(subject, at, subject->core->now.ms);
+        is_reading ? continues_at(subject, at) : keeps_version(subject, at, subject->core->now.ms);
     return is_kept ? subject : NULL;
 }
 
