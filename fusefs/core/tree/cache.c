@@ -475,6 +475,7 @@ void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *st
 
 struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode)
 {
+    drop_value(c, inode); /* an outage would serve it again */
     if (inode->stat_known && inode->kind == INODE_UNKNOWN) {
         return apply_kind(c, inode, INODE_FILE);
     }

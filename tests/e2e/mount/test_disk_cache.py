@@ -259,6 +259,26 @@ def test_revoked_access_reaches_the_copy(host, zk):
     fails_with(errno.EACCES, mount.read, "secret")
 
 
+@pytest.mark.slow
+def test_refused_value_is_not_served_from_memory_in_an_outage(host, zk):
+    zk.create("/secret", b"v")
+    mount = host.online("recheck_time=0.1", SHORT_SESSION, SHORT_TIMEOUT)
+    assert mount.read("secret") == b"v"
+    zk.set_acls("/secret", [make_digest_acl("bob", "password", all=True)])
+
+    def is_refused():
+        try:
+            return not mount.read("secret")
+        except PermissionError:
+            return True
+
+    wait_for("the mount refuses it", is_refused)
+    host.bench.expect_log(SERVING)
+    host.tap.cut()
+    wait_for("it is noticed", lambda: not mount.stats()["zkfs_connected"])
+    assert is_refused()
+
+
 def test_unusable_copy_is_ignored_and_replaced(host, bench, zk):
     auth = bench.path("auth")
     auth.touch(0o600)
