@@ -635,10 +635,14 @@ static void on_write_reply(struct disk_cache *c, const struct zk_request *a, int
         invalidate(c, withdraw_acl, a->path);
     } else if (a->kind == ZK_REQUEST_DELETE && rc == ZOK) {
         invalidate(c, withdraw_deleted, a->path);
+    } else if (a->kind == ZK_REQUEST_CREATE && rc == ZOK) {
+        invalidate(c, mirror_note_created, a->path);
     } else if (a->kind == ZK_REQUEST_MULTI && rc == ZOK) {
         for (int i = 0; i < a->count; i++) {
             if (a->steps[i].type == ZKC_STEP_DELETE) {
                 invalidate(c, withdraw_deleted, a->steps[i].path);
+            } else if (a->steps[i].type == ZKC_STEP_CREATE) {
+                invalidate(c, mirror_note_created, a->steps[i].path);
             }
         }
     }
@@ -668,7 +672,9 @@ bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
 
 void disk_cache_on_watch(struct disk_cache *c, int type, const char *path)
 {
-    if (c) {
+    if (c && type == ZOO_CREATED_EVENT) {
+        invalidate(c, mirror_note_created, path);
+    } else if (c) {
         bool is_deleted = type == ZOO_DELETED_EVENT && !session_state(c).is_read_only;
         invalidate(c, is_deleted ? withdraw_deleted : mirror_invalidate, path);
     }

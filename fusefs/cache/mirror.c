@@ -668,6 +668,15 @@ void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted)
     }
 }
 
+void mirror_note_created(struct mirror *m, const char *path)
+{
+    struct node *n = find(m, path);
+    if (n) {
+        n->is_deleted = false;
+        schedule(&m->dirty, n, NEED_VISIT);
+    }
+}
+
 static void withdraw_unlisted(struct mirror *m, struct node *dir, const struct String_vector *names)
 {
     for (int i = 0; i < names->count; i++) {
@@ -675,6 +684,7 @@ static void withdraw_unlisted(struct mirror *m, struct node *dir, const struct S
         struct node *child = find(m, path);
         if (child) {
             child->is_listed = true;
+            child->is_deleted = false;
         }
         free(path);
     }
@@ -751,6 +761,9 @@ void mirror_observe(struct mirror *m, const char *path, const struct zkc_result 
         withdraw_node(m, n, false);
     } else if (result->rc == ZOK && !(n->parts & RECORD_STAT)) {
         schedule(&m->dirty, n, NEED_VISIT); /* it has become readable */
+    }
+    if (result->rc == ZOK || result->rc == ZNOAUTH) {
+        n->is_deleted = false; /* at most replaced, and then it must not look absent */
     }
     if (stat && result->names && stat->pzxid != n->stat.pzxid) {
         withdraw_unlisted(m, n, result->names);

@@ -88,6 +88,8 @@ void mirror_invalidate_dir(struct mirror *m, const char *path);
 void mirror_invalidate_all(struct mirror *m);
 /* The znode is known to be deleted, or else to have a new ACL. */
 void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted);
+/* The znode exists. If it was withdrawn as deleted, it has been replaced, and counts as one with a new ACL. */
+void mirror_note_created(struct mirror *m, const char *path);
 /* Takes the reply to a read of the core, which may reveal a deletion or a new ACL. No watch reports the latter. */
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result);
 /* Has the next pass compare the Stats of the next count znodes, in rotation. */

@@ -391,9 +391,16 @@ static void test_withdrawals_need_no_server(void **state)
                 w.mirror, places[i].path,
                 &(struct zkc_result){ .rc = z->exists ? ZOK : ZNONODE, .stat = &z->stat });
         }
+        bool was_stored[PLACES];
+        for (int i = 0; i < PLACES; i++) {
+            was_stored[i] = w.znodes[i].stored.len > 0;
+        }
         store_withdrawals(&w);
         for (int i = 0; i < PLACES; i++) {
             assert_nothing_withdrawn(&w, i);
+            if (was_stored[i] && w.znodes[i].exists) {
+                assert_true(w.znodes[i].stored.len > 0); /* a replaced one does not look absent */
+            }
         }
         settle(&w);
         assert_complete(&w);
