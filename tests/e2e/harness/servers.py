@@ -10,6 +10,7 @@ from collections import namedtuple
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError, NotEmptyError
+from kazoo.security import OPEN_ACL_UNSAFE
 
 from . import rawzk
 from .bench import BROKEN_LINE, REPO, ZKSERVER
@@ -222,6 +223,8 @@ class Server:
         for child in client.get_children("/"):
             if child != "zookeeper":
                 _delete_tree(client, f"/{child}")
+        if client.get_acls("/")[0] != OPEN_ACL_UNSAFE:  # as after a chmod of a mount's root
+            client.set_acls("/", OPEN_ACL_UNSAFE)
         self.close_clients()
 
 
