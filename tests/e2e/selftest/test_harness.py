@@ -22,6 +22,7 @@ from harness.waiting import NO_FILE, OFFLINE, TIMEOUT, NotComing, wait_for
 def spoilt(scratch):
     """A bench of its own, to be left in a bad state."""
     bench = Bench("spoilt", scratch / f"spoilt{sum(1 for _ in scratch.iterdir())}")
+    bench.kept = bench.folder.with_suffix(".kept")  # a bench of the same name in another worker clears the default
     yield bench
     bench.close()
     shutil.rmtree(bench.folder)
