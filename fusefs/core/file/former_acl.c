@@ -112,7 +112,7 @@ static void add(struct core *core, uint64_t id, const char *path, struct ACL_vec
 static bool binds_everybody(const struct core *core, const struct ACL_vector *shown)
 {
     return shown && (perms_of_mount(core, shown) & (unsigned)ZOO_PERM_ADMIN) &&
-           !perms_are_masked(shown) && perms_are_within(shown, core->new_acl);
+           !perms_are_masked(shown) && perms_are_within_default(core, shown);
 }
 
 void former_acl_note(struct core *core, const char *path, const struct ACL_vector *shown,

@@ -289,6 +289,10 @@ void ops_getxattr(struct request *r, const struct op *op)
         xattr_data_get(r, op, inode);
     } else if (!bearer || !attribute) {
         reply_err(r, ENODATA);
+    } else if (inode->kind == INODE_CONTROL_DATA && strcmp(attribute, "kind") == 0) {
+        struct buf text = BUF_EMPTY;
+        buf_append_str(&text, "file"); /* or cp -a would turn its copy into a directory */
+        xattr_reply(r, 0, &text, op->size);
     } else if (memfile_is(bearer) && !bearer->dead) {
         get_from_memory(r, bearer->memfile, attribute, op->size);
     } else {

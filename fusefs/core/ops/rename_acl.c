@@ -240,8 +240,29 @@ static void on_source_acl(void *arg, const struct zkc_result *result)
     }
 }
 
+/* Whether a user who may not read the file may be able to read the directory's data. */
+static bool is_data_mode_wider(const struct core *core, const struct inode *file,
+                               const struct inode *dir)
+{
+    const struct metadata from = posix_shown(core, file);
+    const struct metadata to = posix_shown(core, dir);
+    unsigned readers = to.mode & 0444U & (to.mode & 0111U) << 2;
+    if (!core->options->posix || (from.mode & 0044) == 0044) {
+        return false;
+    }
+    return (readers & ~from.mode & 0044) || (to.uid != 0 && to.uid != from.uid) ||
+           ((readers & 0044) && to.gid != from.gid);
+}
+
 void rename_to_data_file(struct request *r, struct inode *from, const struct inode *dir)
 {
+    if (is_data_mode_wider(r->core, from, dir)) {
+        action_log(r->core, LOG_INFO, "rename",
+                   "cannot rename a file to the data of path=%s: the directory's mode is wider",
+                   dir->path);
+        reply_err(r, EACCES);
+        return;
+    }
     struct data_rename *d = request_keep(r, sizeof(*d), REQUEST_READS);
     if (!d) {
         return;

@@ -152,18 +152,30 @@ static bool is_shown_as(const struct core *core, const struct ACL *sent, const s
     return is_same_id(&sent->id, id);
 }
 
+static size_t count_identities(const struct core *core)
+{
+    const struct auth_list *auths = &core->options->security.auths;
+    size_t count = (size_t)core->identity.has_login + (core->identity.subject[0] != '\0');
+    for (size_t i = 0; i < auths->count; i++) {
+        count += strcmp(auths->entry[i].scheme, "sasl") != 0; /* that is the login */
+    }
+    return count;
+}
+
 /* Whether shown has all that the entry stands for: "auth" becomes one entry for each identity. */
 static bool has_entry(const struct core *core, const struct ACL *sent,
                       const struct ACL_vector *shown)
 {
     size_t wanted = 1;
     if (strcmp(sent->id.scheme, "auth") == 0) {
-        wanted = core->options->security.auths.count + core->identity.has_login +
-                 (core->identity.subject[0] != '\0');
+        wanted = count_identities(core);
     }
     size_t found = 0;
     for (int i = 0; i < shown->count; i++) {
-        found += is_shown_as(core, sent, &shown->data[i]);
+        if (is_shown_as(core, sent, &shown->data[i])) {
+            /* The ACL of a file in memory still has "auth" itself. */
+            found += strcmp(shown->data[i].id.scheme, "auth") == 0 ? wanted : 1;
+        }
     }
     return found >= wanted;
 }
@@ -193,6 +205,23 @@ bool perms_are_narrow(const struct core *core, const struct ACL_vector *shown)
         }
     }
     return false;
+}
+
+bool perms_are_within_default(const struct core *core, const struct ACL_vector *shown)
+{
+    for (int k = 0; k < shown->count; k++) {
+        struct ACL rest = shown->data[k];
+        for (int i = 0; i < core->new_acl->count; i++) {
+            const struct ACL *sent = &core->new_acl->data[i];
+            if (is_shown_as(core, sent, &(struct ACL){ sent->perms, rest.id })) {
+                rest.perms &= ~sent->perms;
+            }
+        }
+        if (!perms_are_within(&(struct ACL_vector){ 1, &rest }, core->new_acl)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool perms_follow_bytes(const struct core *core, const struct ACL_vector *shown)

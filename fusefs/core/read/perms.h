@@ -42,6 +42,8 @@ bool perms_are_within(const struct ACL_vector *acl, const struct ACL_vector *lim
 bool perms_protect(const struct core *core, const struct ACL_vector *shown);
 /* Whether the ACL may withhold something that the option acl= grants. */
 bool perms_are_narrow(const struct core *core, const struct ACL_vector *shown);
+/* Whether it grants nothing that the option does not. */
+bool perms_are_within_default(const struct core *core, const struct ACL_vector *shown);
 /* Whether its grants have to stay with its bytes, or it has metadata. */
 bool perms_follow_bytes(const struct core *core, const struct ACL_vector *shown);
 /* Whether the copy that mv makes on this mount would lose one of the two. */

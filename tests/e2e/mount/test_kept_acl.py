@@ -79,6 +79,29 @@ def test_name_keeps_its_acl(zk, new_mount, shell, options):
     assert {name: state(zk, f"/{name}") for name in REPLACEMENTS} == dict.fromkeys(REPLACEMENTS, (b"secret", PRIVATE))
 
 
+@pytest.mark.parametrize("logins", [["bob"], ["bob", "eve"]], ids=",".join)
+def test_name_keeps_its_acl_with_auth_in_the_default(bench, zk, new_mount, shell, logins):
+    auth = bench.path("auth")
+    auth.touch(0o600)
+    auth.write_text("".join(f"digest:{login}:pw\n" for login in logins))
+    zk.add_auth("digest", "bob:pw")
+    scripts = {name: REPLACEMENTS[name] for name in ("rm", "rm-mv", "aside")} | {"sed": 'sed -i s/old/secret/ "$F"'}
+    for name in scripts:
+        zk.create(f"/{name}", b"old", acl=BOB)
+    mount = new_mount(options=["posix", f"auth_file={auth}", "acl=auth::cdrwa", "acl=world:anyone:r"])
+    for name, script in scripts.items():
+        shell(mount, script, name)
+    assert {name: state(zk, f"/{name}") for name in scripts} == dict.fromkeys(scripts, (b"secret", BOB))
+
+
+def test_copy_of_the_data_of_a_directory_is_a_file(zk, new_mount, shell):
+    zk.create("/d", b"secret", acl=PRIVATE)
+    zk.create("/d/child")
+    mount = new_mount()
+    shell(mount, "cp -a d/.zk/data f")
+    assert mount.read("f") == b"secret" and grants(zk, "/f") == PRIVATE
+
+
 def test_acl_that_no_watch_has_reported_is_kept(zk, new_mount, shell):
     zk.create("/f", b"old")
     mount = new_mount()
@@ -241,6 +264,13 @@ def test_mv_does_not_copy_protected_bytes_into_an_open_directory(zk, new_mount, 
     zk.create("/open", None)
     zk.create("/closed", None, acl=PRIVATE)
     mount = new_mount(options=["dir_data=_data"])
+    fails_with(errno.EACCES, os.rename, mount / "f", mount / "open/_data")
+    fails_with(errno.EXDEV, os.rename, mount / "f", mount / "closed/_data")
+
+
+def test_mv_does_not_copy_a_private_file_into_a_readable_directory(new_mount, shell):
+    mount = new_mount(options=["posix", "dir_data=_data"])
+    shell(mount, "mkdir open; umask 077; mkdir closed; echo secret >f")
     fails_with(errno.EACCES, os.rename, mount / "f", mount / "open/_data")
     fails_with(errno.EXDEV, os.rename, mount / "f", mount / "closed/_data")
 

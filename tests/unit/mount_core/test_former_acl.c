@@ -5,6 +5,7 @@
 #include "client/base/acl_text.h"
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/read/perms.h"
+#include "client/auth_file.h"
 
 enum { OTHER_THREAD = THREAD + 1 };
 
@@ -77,6 +78,23 @@ static void test_protected_file_stays_if_its_acl_is_not_read(void **state)
     expect_silence();
 }
 
+static void test_auth_stands_for_a_sasl_login_once(void **state)
+{
+    (void)state;
+    char scheme[] = "sasl";
+    char credentials[] = "alice:password";
+    struct auth login = { .scheme = scheme, .credentials = credentials };
+    struct ACL_vector shown;
+    assert_int_equal(acl_parse("sasl:alice:cdrwa", strlen("sasl:alice:cdrwa"), &shown), 0);
+    options.security.auths = (struct auth_list){ &login, 1 };
+    core->identity = (struct identity){ .has_login = true, .name = "alice" };
+    core->new_acl = &ZOO_CREATOR_ALL_ACL;
+    bool is_plain = !perms_protect(core, &shown) && !perms_are_narrow(core, &shown);
+    options.security.auths = (struct auth_list){ NULL, 0 };
+    acl_free(&shown);
+    assert_true(is_plain);
+}
+
 static void test_oldest_names_are_forgotten(void **state)
 {
     (void)state;
@@ -99,6 +117,7 @@ int main(void)
         TEST(test_removal_of_a_plain_file_ends_the_record),
         TEST(test_plain_file_is_deleted_in_one_round_trip),
         TEST(test_protected_file_stays_if_its_acl_is_not_read),
+        TEST(test_auth_stands_for_a_sasl_login_once),
         TEST(test_oldest_names_are_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
