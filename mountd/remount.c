@@ -44,20 +44,53 @@ static bool has_word(const char *list, const char *word)
     return false;
 }
 
+static struct mount_attr attr_of(bool is_read_only, bool is_noexec)
+{
+    struct mount_attr attr = { 0 };
+    *(is_noexec ? &attr.attr_set : &attr.attr_clr) |= MOUNT_ATTR_NOEXEC;
+    *(is_read_only ? &attr.attr_set : &attr.attr_clr) |= MOUNT_ATTR_RDONLY;
+    return attr;
+}
+
+static bool wants_noexec(const struct fusefs_options *o)
+{
+    const char *last = NULL;
+    for (const char *at = o->mount_options; (at = strstr(at, "exec")) != NULL; at++) {
+        if (at[4] == ',' || at[4] == '\0') {
+            last = at;
+        }
+    }
+    return has_word(o->mount_options, "noexec") && last != NULL && last[-1] == 'o';
+}
+
+const char *remount_find_lifted(const struct fusefs_options *o, const char *shown)
+{
+    if (o->ro && !has_word(shown, "ro")) {
+        return "ro";
+    }
+    return wants_noexec(o) && !has_word(shown, "noexec") ? "noexec" : NULL;
+}
+
 /* 0 or -errno. */
 static int change(const struct fusefs_options *o, const char *mountpoint)
 {
-    struct mount_attr attr = { 0 };
-    *(has_word(o->mount_options, "noexec") ? &attr.attr_set : &attr.attr_clr) |= MOUNT_ATTR_NOEXEC;
-    *(o->ro ? &attr.attr_set : &attr.attr_clr) |= MOUNT_ATTR_RDONLY;
+    char *shown = remount_find_in_table("/proc/self/mounts", mountpoint);
+    if (shown == NULL) {
+        return -ENOENT;
+    }
+    struct mount_attr before = attr_of(has_word(shown, "ro"), has_word(shown, "noexec"));
+    struct mount_attr attr = attr_of(o->ro, wants_noexec(o));
+    free(shown);
     int err = o->ro ? 0 : make_file_system_writable(mountpoint);
     if (err == 0 && sys_mount_setattr(AT_FDCWD, mountpoint, 0, &attr) != 0) {
         err = -errno;
     }
     /* The daemon refuses changes too if it was started with -o ro. */
-    bool is_refused =
-        err == 0 && !o->ro && setxattr(mountpoint, FUSEFS_WRITABLE_ATTRIBUTE, "", 0, 0) != 0;
-    return is_refused ? -errno : err;
+    if (err == 0 && !o->ro && setxattr(mountpoint, FUSEFS_WRITABLE_ATTRIBUTE, "", 0, 0) != 0) {
+        err = -errno;
+        sys_mount_setattr(AT_FDCWD, mountpoint, 0, &before);
+    }
+    return err;
 }
 
 /* ---- the other options ------------------------------------------------------------------------ */

@@ -6,7 +6,11 @@
  * `mount -o remount,ro` and its like: mount(8) calls us with the words of fstab or of the mount table, and `remount` among
  * them. Of a mount that is there, ro, rw, exec and noexec can be changed. Any other change fails, and changes nothing.
  */
+struct fusefs_options;
 struct mountd_options;
+
+/* Returns "ro" or "noexec" if the options have it and the flags in the mount table do not; else NULL. */
+const char *remount_find_lifted(const struct fusefs_options *o, const char *shown);
 
 /* Returns the options as `name=value` lines, which a daemon saves for a remount to compare. The caller frees them. */
 char *remount_print_settings(const struct mountd_options *o);

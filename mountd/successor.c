@@ -101,10 +101,15 @@ int successor_state_ms(int state_fd)
 /* ---- while the daemon serves: each check returns an obstacle, or NULL ------------------------- */
 
 /* The table does not show that an ordinary user's mount is read-only. */
-static char *check_header(const struct successor *s, int state_fd)
+static char *check_header(const struct successor *s, int state_fd, bool is_served)
 {
     char *shown = geteuid() == 0 ? remount_find_in_table("/proc/self/mounts", s->mountpoint) : NULL;
     char *obstacle = fusefs_check_state(state_fd, &s->options->fs, s->ensemble, shown);
+    const char *lifted =
+        is_served && shown != NULL ? remount_find_lifted(&s->options->fs, shown) : NULL;
+    if (obstacle == NULL && lifted != NULL) {
+        obstacle = xasprintf("a remount has lifted %s; remount with it, or leave it out", lifted);
+    }
     free(shown);
     return obstacle;
 }
@@ -236,7 +241,7 @@ static char *check_ensemble(const struct successor *s, int state_fd)
 static char *check_host(const struct successor *s, int state_fd)
 {
     log_debug(MODULE, "step: check the options and files");
-    char *obstacle = check_header(s, state_fd);
+    char *obstacle = check_header(s, state_fd, true);
     if (obstacle == NULL) {
         obstacle = check_independence(s);
     }
@@ -273,7 +278,7 @@ static char *check_running(const struct successor *s, enum holder_message *found
         return xstrdup("it was unmounted meanwhile, or its guard does not answer");
     }
     successor_begin_step(s, "check the state", successor_state_ms(fds->fd[HOLDER_STATE]));
-    obstacle = check_header(s, fds->fd[HOLDER_STATE]);
+    obstacle = check_header(s, fds->fd[HOLDER_STATE], true);
     return obstacle != NULL ? obstacle
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
@@ -345,7 +350,7 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
     }
     bool was_served = found == HOLDER_SERVED;
     char *obstacle =
-        was_served ? check_running(s, &found, out) : check_header(s, out->fd[HOLDER_STATE]);
+        was_served ? check_running(s, &found, out) : check_header(s, out->fd[HOLDER_STATE], false);
     int err = 0;
     log_debug(MODULE, "step: commit, or refuse");
     if (poll(&(struct pollfd){ .fd = s->signal_fd, .events = POLLIN }, 1, 0) > 0) {

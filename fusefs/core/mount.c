@@ -278,6 +278,7 @@ static void take_event(struct core *core, const struct mount_event *ev)
         on_start(core);
         break;
     case MOUNT_ON_RESTORE:
+        core->takeover->has_other_login = ev->saved->has_other_login;
         ev->saved->is_restored = takeover_restore(core, ev->saved->log, ev->saved->len);
         break;
     case MOUNT_ON_MOUNTED:

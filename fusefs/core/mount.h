@@ -333,6 +333,7 @@ struct mount_saved {
     const uint8_t *log;
     size_t len;
     bool is_restored; /* set by the step; false: the log is damaged, and the mount must not serve */
+    bool has_other_login; /* than the predecessor, so its cached values are not for this mount */
 };
 
 struct mount_event {
@@ -395,16 +396,23 @@ size_t mount_inode_count(const struct core *core);
 /* What is known of a daemon's options; all 0 if it has saved none. */
 struct mount_predecessor {
     bool has_posix;
+    bool has_other_acl; /* than the successor */
     int session_timeout_ms;
+    int max_data;
 };
 
 /* Returns why a mount that has saved this log cannot continue with these options, for the caller to free; NULL if it can. */
 char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
                           const struct mount_predecessor *known);
 
-enum mount_access { MOUNT_ACCESS_READ, MOUNT_ACCESS_DELETE };
+enum mount_access {
+    MOUNT_ACCESS_READ,
+    MOUNT_ACCESS_WRITE,
+    MOUNT_ACCESS_CREATE, /* of a child */
+    MOUNT_ACCESS_DELETE,
+};
 
-/* Calls fn for what that mount depends on: open files, some directories that it may read, and the znodes of its locks and services. */
+/* Calls fn for what that mount depends on: open and unstored files, some directories that it may read, and the znodes of its locks and services. */
 void mount_each_access(const uint8_t *log, size_t len,
                        void (*fn)(void *arg, enum mount_access access, const char *path), void *arg);
 

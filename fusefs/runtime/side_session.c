@@ -8,6 +8,7 @@
 #include "common/clock.h"
 #include "common/xalloc.h"
 #include "client/zkc/zkc.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/fusefs.h"
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/takeover_check.h"
@@ -78,8 +79,8 @@ struct question {
 struct trial {
     struct zkc *zkc;
     struct list questions;
-    /* The login is known to differ. Otherwise a refused read may be one that the daemon has not noticed yet. */
-    bool asks_reads;
+    /* The login is known to differ. Otherwise a refusal may be one that the daemon has not noticed yet. */
+    bool has_other_login;
 };
 
 static void on_answer(void *arg, const struct zkc_result *result)
@@ -97,21 +98,37 @@ static struct question *add_question(struct trial *t, int refusal, char *take_me
     return q;
 }
 
-/* A server checks the permission before the version. */
+/* A server checks the permission before the version, and undoes a multi whose last step fails. */
 static void ask_access(void *arg, enum mount_access access, const char *path)
 {
+    enum { WRONG_VERSION = -2 };
+    static const char *const verbs[] = { [MOUNT_ACCESS_READ] = "read",
+                                         [MOUNT_ACCESS_WRITE] = "write",
+                                         [MOUNT_ACCESS_CREATE] = "create in",
+                                         [MOUNT_ACCESS_DELETE] = "delete" };
     struct trial *t = arg;
-    bool reads = access == MOUNT_ACCESS_READ;
-    if (reads && !t->asks_reads) {
+    if (access != MOUNT_ACCESS_DELETE && !t->has_other_login) {
         return;
     }
-    struct question *q = add_question(t, ZNOAUTH,
-                                      xasprintf("the new login may not %s %s, which the mount uses",
-                                                reads ? "read" : "delete", path));
-    if (reads) {
+    struct question *q = add_question(
+        t, ZNOAUTH,
+        xasprintf("the new login may not %s %s, which the mount uses", verbs[access], path));
+    if (access == MOUNT_ACCESS_READ) {
         zkc_get(t->zkc, path, ZKC_MANY, on_answer, q);
+    } else if (access == MOUNT_ACCESS_WRITE) {
+        zkc_set(t->zkc, path, "", 0, WRONG_VERSION, 0, on_answer, q);
+    } else if (access == MOUNT_ACCESS_DELETE) {
+        zkc_delete(t->zkc, path, WRONG_VERSION, 0, on_answer, q);
     } else {
-        zkc_delete(t->zkc, path, INT32_MAX, 0, on_answer, q);
+        char *child = name_join(path, ".zkfs-trial");
+        char *absent = name_join(child, "absent/absent");
+        const struct zkc_step steps[] = {
+            { .type = ZKC_STEP_CREATE, .path = child, .len = -1, .mode = ZOO_EPHEMERAL },
+            { .type = ZKC_STEP_DELETE, .path = absent, .version = WRONG_VERSION },
+        };
+        zkc_multi(t->zkc, steps, 2, 0, on_answer, q);
+        free(absent);
+        free(child);
     }
 }
 
@@ -162,7 +179,7 @@ int fusefs_try_connection(const struct fusefs_options *options, int state_fd, in
         ask_acl(&t);
     }
     int64_t login = log.len > 0 ? takeover_check_find_login(&log) : 0;
-    t.asks_reads = login != 0;
+    t.has_other_login = login != 0;
     if (err == 0 && log.len > 0 && login != takeover_check_hash_login(options)) {
         mount_each_access(log.data, log.len, ask_access, &t);
     }

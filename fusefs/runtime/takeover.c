@@ -314,11 +314,14 @@ int takeover_load(struct fusefs *fs)
 {
     struct takeover_io *t = &fs->takeover;
     struct journal *j = &t->journal;
-    struct mount_saved saved = { j->log.bytes + j->start, j->log.len - j->start, false };
+    struct mount_saved saved = { .log = j->log.bytes + j->start, .len = j->log.len - j->start };
     takeover_read_session(saved.log, saved.len, &t->session);
     zkc_resume(fs->zkc, &t->session.id);
     zkc_resume_learned(fs->zkc, &(struct zkc_learned){ t->session.members, t->session.anchors });
     struct side_session *keeper = side_session_keep_alive(fs);
+    int64_t login =
+        takeover_check_find_login(&(struct buf){ .data = j->log.bytes + j->start, .len = saved.len });
+    saved.has_other_login = login != 0 && login != takeover_check_hash_login(&fs->options);
     repeat_init(fs);
     inflight_load(&t->inflight, j, fuse_session_fd(fs->se));
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_RESTORE, .saved = &saved });

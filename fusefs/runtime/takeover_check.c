@@ -277,15 +277,40 @@ char *fusefs_read_settings(int state_fd)
     return copy;
 }
 
+/* Returns the value after a key such as "\nacl=", which ends with its line; NULL if it is unknown. */
+static const char *find_setting(const char *settings, const char *key)
+{
+    const char *line = settings ? strstr(settings, key) : NULL;
+    return line ? line + strlen(key) : NULL;
+}
+
+static struct mount_predecessor describe_predecessor(const struct settings *settings,
+                                                     const struct fusefs_options *options)
+{
+    struct buf text = BUF_EMPTY;
+    fusefs_options_print(options, &text);
+    char *ours = buf_take_str(&text);
+    const char *our_acl = find_setting(ours, "\nacl=");
+    const char *acl = find_setting(settings->text, "\nacl=");
+    const char *max_data = find_setting(settings->text, "\nmax_data=");
+    const struct mount_predecessor known = {
+        .has_posix = find_setting(settings->text, "\nposix=true") != NULL,
+        .has_other_acl = acl && our_acl && strncmp(acl, our_acl, strcspn(acl, "\n") + 1) != 0,
+        .session_timeout_ms = settings->session_timeout_ms,
+        .max_data = max_data ? (int)strtol(max_data, NULL, 10) : 0,
+    };
+    free(ours);
+    return known;
+}
+
 /* Whether the daemon with these settings is known to have another cache_dir, or none. */
 static bool has_other_cache_dir(const char *settings, const char *dir)
 {
-    static const char key[] = "\ncache_dir=";
-    const char *line = settings ? strstr(settings, key) : NULL;
+    const char *line = find_setting(settings, "\ncache_dir=");
     if (!line) {
         return false;
     }
-    char *theirs = xstrndup(line + strlen(key), strcspn(line + strlen(key), "\n"));
+    char *theirs = xstrndup(line, strcspn(line, "\n"));
     struct stat a;
     struct stat b;
     bool is_same =
@@ -330,10 +355,7 @@ char *fusefs_check_change(int state_fd, const struct fusefs_options *options)
         obstacle = xstrdup("its state exceeds this process's file size limit");
     } else {
         const struct settings settings = find_settings(&log);
-        const struct mount_predecessor known = {
-            .has_posix = settings.text && strstr(settings.text, "\nposix=true\n"),
-            .session_timeout_ms = settings.session_timeout_ms,
-        };
+        const struct mount_predecessor known = describe_predecessor(&settings, options);
         obstacle = mount_find_conflict(log.data, log.len, options, &known);
     }
     if (!obstacle && options->cache_dir) {

@@ -89,6 +89,34 @@ static char *check_lock(const struct saved_state *s, const struct fusefs_options
     return conflict;
 }
 
+/* A file in memory gets acl= when it is stored, unless it has an ACL of its own. */
+static char *check_unstored(const struct saved_state *s, const struct fusefs_options *options,
+                            const struct mount_predecessor *known, const struct saved_object *o)
+{
+    uint64_t ino = o->record.id;
+    if (o->record.type == RECORD_FILE) {
+        struct record r = o->record;
+        struct file_head file = { 0 };
+        format_file_head(&r, &file);
+        ino = file.node;
+    }
+    struct node_head head;
+    node_record(s, ino, &head);
+    const char *change = NULL;
+    if (known->has_other_acl && head.has_memfile && !head.acl) {
+        change = "acl= cannot change";
+    } else if (known->max_data > options->max_data && o->bytes.len > (size_t)options->max_data) {
+        change = "max_data= cannot fall";
+    }
+    if (!change || head.is_dead) {
+        return NULL;
+    }
+    char *path = path_of(s, ino, DEPTH_MAX);
+    char *conflict = xasprintf("%s while %s has unstored bytes", change, path);
+    free(path);
+    return conflict;
+}
+
 /* Only a mount with -o posix reads the modes that are stored in the ensemble. */
 static bool has_stored_modes(const struct saved_state *s)
 {
@@ -116,7 +144,10 @@ char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_op
         conflict = xstrdup("without posix, allow_other would open its private files to all users");
     }
     for (size_t i = 0; !conflict && i < s.count; i++) {
-        if (s.objects[i]->record.type == RECORD_LOCK) {
+        enum record_type type = s.objects[i]->record.type;
+        if (type == RECORD_NODE || type == RECORD_FILE) {
+            conflict = check_unstored(&s, options, known, s.objects[i]);
+        } else if (type == RECORD_LOCK) {
             conflict = check_lock(&s, options, known, s.objects[i]->record);
         }
     }
@@ -140,12 +171,14 @@ static void report_node(struct accesses *a, enum mount_access access, uint64_t i
     free(path);
 }
 
-static void report_dir(struct accesses *a, struct record r)
+static void report_inode(struct accesses *a, struct record r)
 {
     struct node_head head = { 0 };
     format_node_head(&r, &head);
-    if (head.kind == INODE_DIR && !head.is_dead && head.has_perms && (head.perms & ZOO_PERM_READ) &&
-        a->dirs++ < CHECKED_DIRS_MAX) {
+    if (head.has_memfile && !head.is_dead) {
+        report_node(a, MOUNT_ACCESS_CREATE, head.parent);
+    } else if (head.kind == INODE_DIR && !head.is_dead && head.has_perms &&
+               (head.perms & ZOO_PERM_READ) && a->dirs++ < CHECKED_DIRS_MAX) {
         report_node(a, MOUNT_ACCESS_READ, r.id);
     }
 }
@@ -161,7 +194,9 @@ static void report_file(struct accesses *a, struct record r)
     if (node.is_dead || node.kind != INODE_FILE) {
         return;
     }
-    if (file.stage == MADE_NONE && file.value && !file.is_writable) {
+    if (file.stage == MADE_NONE && file.is_writable) {
+        report_node(a, MOUNT_ACCESS_WRITE, file.node);
+    } else if (file.stage == MADE_NONE && file.value) {
         report_node(a, MOUNT_ACCESS_READ, file.node);
     } else if (file.stage == MADE_HELD && node.stat.ephemeralOwner != 0 &&
                (!dir.has_perms || (dir.perms & ZOO_PERM_DELETE))) {
@@ -188,7 +223,7 @@ void mount_each_access(const uint8_t *log, size_t len,
     for (size_t i = 0; is_intact && i < a.state.count; i++) {
         const struct record *r = &a.state.objects[i]->record;
         if (r->type == RECORD_NODE) {
-            report_dir(&a, *r);
+            report_inode(&a, *r);
         } else if (r->type == RECORD_FILE) {
             report_file(&a, *r);
         } else if (r->type == RECORD_LOCK) {

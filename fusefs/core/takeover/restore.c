@@ -159,7 +159,10 @@ static void build_node(struct restore *x, struct saved_object *o)
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
     }
-    inode->value = get_value(x, head.value);
+    /* An open file has its own reference, and a deleted one is reached only through its descriptors. */
+    if (!x->core->takeover->has_other_login || head.is_dead) {
+        inode->value = get_value(x, head.value);
+    }
     if (inode->value) {
         inode->value->mzxid = head.stat.mzxid;
         inode->value->version = head.stat.version;

@@ -39,6 +39,7 @@ struct takeover {
     uint64_t last_shared;
     bool saves_values; /* of closed files too, see takeover_leave */
     int64_t own_names; /* of this daemon; 0 until the first save */
+    bool has_other_login; /* see mount_saved */
     unsigned round; /* counts the copies of the whole state that were begun */
 };
 

@@ -162,6 +162,26 @@ def test_a_login_that_loses_access_is_refused(bench, new_mount, others, cause):
         assert mount.read("d/web") == b"host:80"
 
 
+def test_a_takeover_is_refused_if_unstored_bytes_would_be_lost_or_exposed(bench, new_mount, zk):
+    bench.path("auth").write_text("digest:bob:secret\n")
+    bench.path("auth").chmod(0o600)
+    login, acl = f"auth_file={bench.path('auth')}", "acl=auth::cdrwa,acl=world:anyone:r"
+    mount = new_mount(options=[*PATIENT, login, acl])
+    (mount / "d").mkdir()
+    mount.write("d/f", b"1")
+    with open(mount / "d/f", "wb", buffering=0) as file:
+        file.write(b"x" * 5000)
+        assert "may not write /d/f," in refusal(mount, "rw")
+        assert "max_data= cannot fall while /d/f" in refusal(mount, f"{login},{acl},max_data=2048")
+    mount.write("d/.f.swp", b"secret")
+    assert "may not create in /d," in refusal(mount, "rw")
+    assert "acl= cannot change while /d/.f.swp" in refusal(mount, login)
+    bench.path("auth").write_text("digest:bob:secret\ndigest:bob:next\n")
+    take_over(mount, *mount.options)
+    os.unlink(mount / "d/.f.swp")
+    assert (zk.get_children("/d"), zk.get("/d/f")[0]) == (["f"], b"x" * 5000)
+
+
 def test_the_same_login_is_not_refused_for_access_that_it_has_lost_already(mount, zk):
     zk.create("/d/f", makepath=True)
     mount.shows("d/f")
@@ -236,6 +256,12 @@ def test_during_an_outage_a_takeover_is_refused_and_a_restart_keeps_the_values(b
     mount.options += ["session_timeout=0.2"]  # how long the successor waits for a server
     replace(mount, "restart")
     assert mount.read("app/config") == b"1"
+    bench.path("auth").write_text("digest:another:login\n")
+    bench.path("auth").chmod(0o600)
+    mount.options += [f"auth_file={bench.path('auth')}"]
+    replace(mount, "restart")
+    with pytest.raises(OSError):
+        mount.read("app/config")
 
 
 def test_calls_that_were_never_sent_do_not_fail(bench, new_mount, tap, zk):
@@ -308,5 +334,6 @@ def test_a_remount_fails_if_it_cannot_apply_an_option(new_mount):
     assert raised.value.errno == errno.EROFS
     take_over(mount, "ro", "noatime")
     assert run(mount, "remount,rw,noexec").returncode == 0
+    assert "a remount has lifted ro" in refusal(mount, "ro,noatime")
     take_over(mount, "rw", "noatime")
     mount.write("f", b"3")

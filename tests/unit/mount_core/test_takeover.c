@@ -28,7 +28,7 @@ static bool grow(struct record_log *log, size_t cap)
 /* Replaces the core by one that is restored from the log, and frees that. */
 static void restore(uint8_t *log, size_t len)
 {
-    struct mount_saved saved = { log, len, false };
+    struct mount_saved saved = { .log = log, .len = len };
     close_session();
     world_end(NULL);
     world_begin(NULL);
