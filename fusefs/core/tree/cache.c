@@ -189,7 +189,9 @@ static void apply_acl(struct inode *inode, bool is_outdated)
         now.device = m->stored.device;
     }
     if (is_acl_of(&m->next, &inode->stat) || m->next.is_refused) {
-        now = m->next.is_refused ? now : m->next.metadata;
+        if (!m->next.is_refused) {
+            now = m->next.metadata;
+        }
         inode->perms = m->next.perms;
         inode->perms_known = true;
         m->next = (struct inode_next_acl){ 0 };
