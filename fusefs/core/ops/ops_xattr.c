@@ -289,10 +289,6 @@ void ops_getxattr(struct request *r, const struct op *op)
         xattr_data_get(r, op, inode);
     } else if (!bearer || !attribute) {
         reply_err(r, ENODATA);
-    } else if (inode->kind == INODE_CONTROL_DATA && strcmp(attribute, "kind") == 0) {
-        struct buf text = BUF_EMPTY;
-        buf_append_str(&text, "file"); /* or cp -a would turn its copy into a directory */
-        xattr_reply(r, 0, &text, op->size);
     } else if (memfile_is(bearer) && !bearer->dead) {
         get_from_memory(r, bearer->memfile, attribute, op->size);
     } else {
@@ -316,6 +312,9 @@ void ops_listxattr(struct request *r, const struct op *op)
     /* Linux lets nobody read the user.* attributes of a special file, and copies fail on one that lists any. */
     bool has_attributes = bearer_of(inode) && !memfile_is(inode) && !inode_is_special(inode);
     for (int i = 0; has_attributes && i < ATTRIBUTE_COUNT; i++) {
+        if (inode->kind == INODE_CONTROL_DATA && strcmp(attributes[i], "kind") == 0) {
+            continue; /* or cp -a would turn its copy into a directory */
+        }
         buf_append_str(&names, prefix);
         buf_append(&names, attributes[i], strlen(attributes[i]) + 1);
     }
