@@ -138,7 +138,8 @@ $(B)/bin/zkworker: LIBS = -lzookeeper_mt
 
 # zkfs, whose allocations a test can make fail, and whose threads it can hold up.
 $(B)/bin/zkfs-faults: $(B)/obj/mountd/main.o $(B)/obj/tests/lib/alloc_fault.o $(B)/obj/tests/e2e/pauses.o $(MOUNT_A)
-$(B)/bin/zkfs-faults: LIBS = -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,--wrap=writev $(MOUNT_LIBS)
+$(B)/bin/zkfs-faults: LIBS = -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,--wrap=writev,--wrap=fuse_session_process_buf $(MOUNT_LIBS)
+$(B)/obj/tests/e2e/pauses.o: CPPFLAGS_ALL += $(FUSE_CFLAGS)
 
 test: ## install what is missing, build, run the quick tests; about ten minutes on two cores
 	@scripts/deps build run test

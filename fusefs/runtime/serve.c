@@ -43,6 +43,7 @@ struct worker {
     uint32_t caller; /* the thread whose request it had last */
     int slot;        /* of the journal, which is its buffer */
     struct fuse_buf buf;
+    size_t interrupts; /* an upper bound of those that libfuse still keeps from this worker */
 };
 
 static void worker_end(void *arg)
@@ -89,6 +90,34 @@ static void call_if_busy(struct worker *w)
     }
 }
 
+/* libfuse keeps a FUSE_INTERRUPT whose request is already answered, and frees one of them with each other request. */
+static void count_interrupts(struct worker *w)
+{
+    const struct fuse_in_header *request = w->buf.mem;
+    if (request->opcode == FUSE_INTERRUPT) {
+        w->interrupts++;
+    } else if (w->interrupts > 0) {
+        w->interrupts--;
+    }
+}
+
+/* fuse_session_destroy does not free them, so this passes requests that have no handler. The kernel knows no request with this
+ * id, and drops the reply. */
+static void free_interrupts(struct worker *w)
+{
+    struct {
+        struct fuse_in_header header;
+        struct fuse_bmap_in body;
+    } request = { .header = { .len = sizeof(request),
+                              .opcode = FUSE_BMAP,
+                              .unique = UINT64_MAX - 1,
+                              .uid = geteuid() } };
+    for (; w->interrupts > 0; w->interrupts--) {
+        fuse_session_process_buf(w->server->fs->se,
+                                 &(struct fuse_buf){ .mem = &request, .size = sizeof(request) });
+    }
+}
+
 static void *worker_main(void *arg)
 {
     struct worker *w = arg;
@@ -100,6 +129,7 @@ static void *worker_main(void *arg)
         int got = receive(w);
         if (got > 0) {
             call_if_busy(w);
+            count_interrupts(w);
             takeover_dispatch(s->fs, &w->buf, w->slot);
             serve_allow_next(s->fs); /* libfuse may have answered without a step */
         } else if (got != -EINTR) {
@@ -151,6 +181,7 @@ static int serve_with_workers(struct server *s, int stop_fd, void (*wind_down)(v
     }
     for (int i = 0; i < count; i++) {
         pthread_join(workers[i].thread, NULL);
+        free_interrupts(&workers[i]);
     }
     return count > 0 ? s->error : -EAGAIN;
 }

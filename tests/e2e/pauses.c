@@ -2,11 +2,15 @@
 /*
  * Holds threads up where they take or have given back a mutex, and where they have answered the kernel, as a busy host does
  * at any place: two threads then meet in an order that an idle machine shows once in a million times. ZKFS_PAUSES=N: at N of
- * 1,000 places, for up to 32 ms. A program takes part that is linked with --wrap of each function here.
+ * 1,000 places, for up to 32 ms. ZKFS_LATE_INTERRUPTS=1 delays each FUSE_INTERRUPT by a second, and says so.
+ * A program takes part that is linked with --wrap of each function here.
  */
 #include <errno.h>
+#include <fuse_lowlevel.h>
+#include <linux/fuse.h>
 #include <pthread.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -23,6 +27,8 @@ int __wrap_pthread_mutex_lock(pthread_mutex_t *mutex);
 int __wrap_pthread_mutex_unlock(pthread_mutex_t *mutex);
 ssize_t __real_writev(int fd, const struct iovec *iov, int count);
 ssize_t __wrap_writev(int fd, const struct iovec *iov, int count);
+void __real_fuse_session_process_buf(struct fuse_session *se, const struct fuse_buf *buf);
+void __wrap_fuse_session_process_buf(struct fuse_session *se, const struct fuse_buf *buf);
 
 static uint64_t per_mille;
 
@@ -69,4 +75,14 @@ ssize_t __wrap_writev(int fd, const struct iovec *iov, int count)
     pause_perhaps();
     errno = err;
     return written;
+}
+
+void __wrap_fuse_session_process_buf(struct fuse_session *se, const struct fuse_buf *buf)
+{
+    const struct fuse_in_header *header = buf->mem;
+    if (header->opcode == FUSE_INTERRUPT && getenv("ZKFS_LATE_INTERRUPTS")) {
+        fputs("delaying an interrupt\n", stderr);
+        sleep(1);
+    }
+    __real_fuse_session_process_buf(se, buf);
 }

@@ -14,6 +14,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from harness import rawzk as z
+from harness.bench import BIN
 from harness.curator import Curator, compile_curator
 from harness.files import LIMIT, fails_with
 from harness.mounts import metric
@@ -390,6 +391,23 @@ def test_killed_holder_gives_way_at_once(bench, hosts, opened):
     assert try_lock(there, fcntl.LOCK_EX) == errno.EWOULDBLOCK
     process.kill9()
     wait_for("it is free", lambda: try_lock(there, fcntl.LOCK_EX) == 0)
+
+
+def test_interrupt_after_the_last_reply_is_freed(bench, new_mount, zk, opened):
+    """libfuse keeps such a FUSE_INTERRUPT until the next request. LeakSanitizer checks the exit."""
+    zk.create("/f", b"value")
+    here = new_mount("here", program=BIN / "zkfs-faults", env={"ZKFS_LATE_INTERRUPTS": "1"})
+    there = opened(new_mount("there") / "f")
+    fcntl.flock(there, fcntl.LOCK_EX)
+    waiter = python(bench, "signal.signal(signal.SIGUSR1, print);" + HOLD + "time.sleep(600)", here / "f")
+    wait_for("the waiter is queued", lambda: len(queue_of(zk)) == 2)
+    os.kill(waiter.pid, signal.SIGUSR1)
+    says(here.process, "delaying an interrupt")
+    fcntl.flock(there, fcntl.LOCK_UN)
+    says(waiter, "held")
+    os.kill(here.process.pid, signal.SIGTERM)
+    assert here.process.wait() == 0
+    waiter.kill9()
 
 
 @pytest.mark.slow
