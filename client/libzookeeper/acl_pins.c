@@ -202,7 +202,7 @@ static void add_common_modes_locked(struct acl_pins *p, const struct ACL_vector 
     add_waiting(&p->due, acl, &m);
 }
 
-/* NONODE follows a refusal of PIN_ROOT, unless somebody has deleted that. */
+/* NONODE follows a refusal of PIN_ROOT, unless another client has deleted that. */
 static bool is_refusal_locked(const struct acl_pins *p, int rc)
 {
     return rc == ZNOAUTH || (rc == ZNONODE && p->is_root_refused);

@@ -3,7 +3,7 @@
 #define FUSEFS_CORE_FILE_ACCESS_H
 
 /*
- * The permission checks that the kernel does not make. It lets whoever may write a file set its user.* attributes, and needs no
+ * The permission checks that the kernel does not make. It lets any writer of a file set its user.* attributes, and needs no
  * search permission for those of a directory. With these checks an attribute and its file in .zk need the same right.
  *
  * The kernel also checks a path's directories before the daemon sees the open, perhaps against a mode that another host has

@@ -53,7 +53,7 @@ struct handle_writer {
     enum write_state state;
     bool any_version;   /* the setData is unconditional */
     bool has_one_write; /* dirty by the last write alone */
-    bool has_pages;     /* it has taken dirty pages of a shared mapping, whoever made that */
+    bool has_pages;     /* it has taken dirty pages of a shared mapping of any process */
     int sticky_error;   /* errno of a failed write, which prevents storing; 0: none */
     pid_t thread;       /* that wrote or truncated last */
     int64_t used_ms;    /* monotonic time of the open, or of the last write */

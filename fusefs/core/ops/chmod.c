@@ -214,7 +214,7 @@ static void on_stored(void *arg, int err)
     notify_mounts(c);
 }
 
-/* Another client's znode is shown as a file while it has no children, like a service without instances. Whoever changes only
+/* Another client's znode is shown as a file while it has no children, like a service without instances. A user who changes only
  * its owner, or the mode of an empty one, does not mean to take the x bits from the directory that it may become. */
 static bool may_be_parent(const struct metadata *stored, const struct op *op,
                           const struct Stat *stat)
@@ -232,7 +232,7 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
     bool is_dir = c->inode->kind == INODE_DIR;
     const struct metadata stored = acl_metadata(now->acl);
     if (c->is_for_write && !posix_privilege_bits(stored.mode)) {
-        return -acl_combine(now->acl, now->acl, out); /* somebody else has cleared them */
+        return -acl_combine(now->acl, now->acl, out); /* another client has cleared them */
     }
     c->wanted = posix_effective(c->core, stored, is_dir);
     if (c->is_for_write) {

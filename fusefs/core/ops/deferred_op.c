@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/base/errno_map.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
@@ -55,6 +56,15 @@ void deferred_op_resume(struct deferred_op *take)
         action_free_poll(take->r.core, take->op.poll);
     }
     free(take);
+}
+
+void deferred_op_on_stored(void *take, int rc)
+{
+    struct deferred_op *deferred = take;
+    if (rc != ZOK) {
+        reply_err(&deferred->r, errno_of_inode(rc));
+    }
+    deferred_op_resume(deferred);
 }
 
 static void on_queried(void *arg, const struct proc_query *p)

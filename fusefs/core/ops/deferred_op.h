@@ -36,6 +36,9 @@ struct deferred_op *deferred_op_new(struct request *r, const struct op *op, enum
 /* Runs the operation again unless its request has been answered or given up, and frees it. */
 void deferred_op_resume(struct deferred_op *take);
 
+/* The callback for a write that the operation waits for. It resumes the operation, or fails it with the write's error. */
+void deferred_op_on_stored(void *take, int rc);
+
 /* Returns true if the result of this query about the caller is known, and stores it in *found, which may be NULL. Otherwise
  * defers the operation, which has to return now. The query's thread is filled in here. */
 bool deferred_op_query(struct request *r, const struct op *op, struct proc_query question,

@@ -3,7 +3,6 @@
  * or emptied is stored by the last close, if /proc shows which that is. RELEASE stores the rest, but cannot report an error. */
 #include <fuse_lowlevel.h>
 
-#include "client/base/errno_map.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
@@ -133,15 +132,6 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
     }
 }
 
-static void on_pages_stored(void *arg, int rc)
-{
-    struct deferred_op *deferred = arg;
-    if (rc != ZOK) {
-        reply_err(&deferred->r, errno_of_inode(rc));
-    }
-    deferred_op_resume(deferred);
-}
-
 /* True: the request has been answered, or is restarted once the pages that another handle holds are stored. */
 static bool stores_pages_first(struct request *r, const struct handle *h, const struct op *op)
 {
@@ -156,7 +146,7 @@ static bool stores_pages_first(struct request *r, const struct handle *h, const 
     }
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_STANDS);
     if (deferred) {
-        commit_before(holder, NULL, on_pages_stored, deferred);
+        commit_before(holder, NULL, deferred_op_on_stored, deferred);
     }
     return true;
 }

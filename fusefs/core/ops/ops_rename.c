@@ -425,15 +425,6 @@ static bool holds_contents(const struct handle *h)
     return h->writer.sticky_error || writer_is_dirty(&h->writer) || h->commit.in_flight;
 }
 
-static void on_source_stored(void *arg, int rc)
-{
-    struct deferred_op *deferred = arg;
-    if (rc != ZOK) {
-        reply_err(&deferred->r, errno_of_inode(rc));
-    }
-    deferred_op_resume(deferred);
-}
-
 /* True: the request has been answered, or is restarted once a writer's bytes are stored. The kernel holds the file's lock, so no
  * write comes in between. source may be NULL. */
 static bool stores_first(struct request *r, const struct op *op, const struct inode *source)
@@ -457,7 +448,7 @@ static bool stores_first(struct request *r, const struct op *op, const struct in
     }
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);
     if (deferred) {
-        commit_before(h, &deferred->r, on_source_stored, deferred);
+        commit_before(h, &deferred->r, deferred_op_on_stored, deferred);
     }
     return true;
 }

@@ -319,7 +319,7 @@ bool inode_is_text(const struct inode *inode);
 
 /* Returns the record of local writes, which is all zero if there were none. */
 const struct inode_local_writes *inode_local(const struct inode *inode);
-/* Returns it for a change. */
+/* Returns it for a change, and marks the inode for the next save of the takeover state. */
 struct inode_local_writes *inode_need_local(struct inode *inode);
 /* Records that another client has written the data or the entries. */
 void inode_note_remote_write(struct inode *inode);

@@ -79,7 +79,7 @@ bool times_set(const struct inode_table *t, struct inode *inode, const struct ti
 /* Keeps the shown times through the znode's next setData, which is to store len bytes and changes nothing that a program has
  * not changed before now. */
 void times_span_write(struct inode *inode, int32_t len);
-/* That setData has failed, so the next version is somebody else's. */
+/* That setData has failed, so the next version is another client's. */
 void times_cancel_span(struct inode *inode);
 bool times_is_set(const struct inode *inode);
 /* Fills the three times of a znode. */
