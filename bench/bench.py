@@ -6,7 +6,7 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds capacity metrics mounts walks trips fleet
-                                                    sizing follow secured ensembles; all without one
+                                                    sizing follow secured tree ensembles; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
 The machine must be idle before and after each part, or that part is not saved."""
@@ -35,6 +35,7 @@ from secured import bench_secured
 from sizing import bench_sizing
 from trips import bench_trips
 from walks import bench_walks
+from whole_tree import bench_whole_tree
 from harness.bench import REPO
 from harness.servers import Server
 
@@ -79,6 +80,7 @@ PARTS = {
     "sizing": bench_sizing,
     "follow": bench_follow,
     "secured": bench_secured,
+    "tree": bench_whole_tree,
     "ensembles": bench_ensembles,
 }
 

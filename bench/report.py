@@ -6,6 +6,7 @@ import matplotlib
 
 from follow import describe_follow
 from markdown_table import table
+from whole_tree import describe_whole_tree
 
 matplotlib.use("svg")
 import matplotlib.pyplot as plt
@@ -270,6 +271,7 @@ SECTIONS = [
     ("sizing", "Large mounts", sizing_text),
     ("follow", "From a save to the reload", describe_follow),
     ("secured", "What TLS and SASL cost a client", secured_text),
+    ("tree", "Export, import and verify", describe_whole_tree),
 ]
 
 
