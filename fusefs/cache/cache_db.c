@@ -209,7 +209,7 @@ static bool check_version(struct cache_db *db)
 {
     int64_t version = query_number(db, "PRAGMA user_version");
     if (query_number(db, "PRAGMA application_id") != APPLICATION_ID) {
-        return fail(db, "damaged: empty, or not a disk cache of zkfs");
+        return fail(db, "damaged: not a disk cache of zkfs");
     }
     return version == FORMAT_VERSION || fail(db, "format version %lld, and this release reads %d",
                                              (long long)version, FORMAT_VERSION);
@@ -300,8 +300,10 @@ static bool load(struct cache_db *db)
     if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & (S_IRWXG | S_IRWXO))) {
         return fail(db, "not a regular file of uid %d with mode 0600", (int)geteuid());
     }
-    return open_sql(db) && check_version(db) && check_structure(db) && load_meta(db) &&
-           check_owner(db) && check_records(db) && prepare_all(db);
+    /* A crash before the first commit leaves a file without pages. That is no copy, and no fault. */
+    return open_sql(db) && query_number(db, "PRAGMA page_count") > 0 && check_version(db) &&
+           check_structure(db) && load_meta(db) && check_owner(db) && check_records(db) &&
+           prepare_all(db);
 }
 
 /* ---- the directory ----------------------------------------------------------------------------------------------------- */

@@ -210,12 +210,27 @@ static void test_commit_is_atomic(void **state)
     assert_true(writes > 5);
 }
 
+static void test_crash_in_the_first_commit_leaves_no_copy(void **state)
+{
+    (void)state;
+    int writes = 0;
+    for (bool is_done = false; !is_done; writes++) {
+        is_done = commit_with_crash(writes);
+        struct cache_db *db = open_for(HOSTS, NULL);
+        assert_int_equal(cache_db_synced_ms(db), is_done ? 2 : 0);
+        cache_db_close(db);
+    }
+    assert_true(writes > 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_unusable_copies, make_dir, remove_dir),
         cmocka_unit_test_setup_teardown(test_damage_is_detected_or_harmless, make_dir, remove_dir),
         cmocka_unit_test_setup_teardown(test_commit_is_atomic, make_dir, remove_dir),
+        cmocka_unit_test_setup_teardown(test_crash_in_the_first_commit_leaves_no_copy, make_dir,
+                                        remove_dir),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
