@@ -105,6 +105,17 @@ class Cluster:
         self.client, self.stranger = self.server.raw(timeout=NEVER_MS), self.server.raw(timeout=NEVER_MS)
         assert self.client.auth("digest", LOGIN.encode()).err == 0
 
+    def _restart_server(self):
+        """Apache's server may never answer a connection that it accepts while starting. With these long sessions a mount
+        would wait minutes for that, so the mounts connect only once the server serves."""
+        self.server.stop()
+        for tap in self.taps.values():
+            tap.cut()
+        self.server.start()
+        for tap in self.taps.values():
+            tap.mend()
+        self._connect()
+
     def barrier(self, acting):
         """Returns when both mounts show all that the acting host has done."""
         for host in acting, other(acting):
@@ -129,8 +140,7 @@ class Cluster:
             mount.start()
             assert old.wait() == 0
         elif kind == "server-restart":
-            self.server.restart()
-            self._connect()
+            self._restart_server()
         else:
             assert kind == "reconnect", f"no such outage: {kind}"
         try:

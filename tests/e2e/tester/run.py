@@ -65,11 +65,22 @@ class Held:
         self.creations = []  # the steps that have created a file of that name since
         self.fetched = 0  # the index of the version that the host has read last while the name was that of the inode
         self.empty_reads = 0  # by a poller
+        self.is_cached = False  # the host has read the znode's present bytes, and had no outage since
+        self.is_deleted = False  # that znode is gone, so is_cached is final
         self.displaced_by = None  # the step after which the holder's host no longer has the inode at `name`
 
     def fetched_versions(self):
         """Returns the versions that can be the last one that the host has fetched."""
         return self.versions[self.fetched :]
+
+    def note_read(self):
+        self.is_cached |= not self.is_deleted
+
+    def note_change(self, step, is_changed, is_deleted):
+        has_outage = step.outage == "server-restart" or (step.outage and step.host != self.step.host)
+        if not self.is_deleted and (has_outage or (is_changed and not is_deleted)):
+            self.is_cached = False
+        self.is_deleted |= is_deleted
 
 
 class Run:
@@ -106,6 +117,10 @@ class Run:
             if step.outage:
                 self.counts[f"outage {step.outage}"] += 1
             if step.kind in READS or step.kind == "look":
+                for held in self.held:
+                    is_same_file = (step.host, step.f) == (held.step.host, held.name) and not held.displaced_by
+                    if succeeded and is_same_file and KINDS[step.kind].has("data"):
+                        held.note_read()
                 self._check_secrets(step)
                 continue
             self.hosts.barrier(step.host)
@@ -261,6 +276,8 @@ class Run:
             self._report("look", step, expected, got, held=held)
         elif got.succeeded and not held.displaced_by:
             held.fetched = len(held.versions) - 1
+        if got.succeeded:
+            held.note_read()
         return expected.succeeded
 
     def _follow(self, held, step, before):
@@ -273,6 +290,11 @@ class Run:
         version = path.read_text(errors="replace") if path.is_file() else None
         if version is not None and path.stat().st_ino not in before.values() and not KINDS[step.kind].has("renames"):
             held.creations.append(step)
+        # A rename by another host can be a setData. Any other new inode is a new znode.
+        is_set = KINDS[step.kind].has("renames") and step.host != held.step.host and version is not None
+        is_new = held.name in before and self.inodes.get(held.name) != before[held.name]
+        is_renamed_here = bool(names) and not held.displaced_by
+        held.note_change(step, held.versions[-1:] != [version] or is_new, is_new and not is_set and not is_renamed_here)
         held.versions.append(version)
 
     # ---- the tree -------------------------------------------------------------------------------

@@ -51,7 +51,7 @@ class Kind(NamedTuple):
 
     def has(self, tag):
         """posix: needs that option. directory: $F and $G are directories. exclusive: creates with O_EXCL.
-        renames: gives $F its new inode by a rename. copies-acl: from $G to $F."""
+        renames: gives $F its new inode by a rename. copies-acl: from $G to $F. data: reads the bytes of $F."""
         return tag in self.tags.split()
 
 
@@ -99,9 +99,9 @@ CHANGES = {
 }
 
 READS = {
-    "read": Kind('fileop "$WAY" "$F"'),
-    "cat": Kind('cat "$F"'),
-    "busybox-cat": Kind('busybox cat "$F"'),
+    "read": Kind('fileop "$WAY" "$F"', "data"),
+    "cat": Kind('cat "$F"', "data"),
+    "busybox-cat": Kind('busybox cat "$F"', "data"),
     "stat": Kind('stat -L -c "%F %s" "$F"'),
     "ls": Kind('ls -A "$F"', "directory"),
     "find": Kind(r"find . -type f -printf '%p %s\n' -o -printf '%p %y %l\n' | sort"),

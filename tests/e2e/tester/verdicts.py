@@ -103,6 +103,12 @@ EXCUSES = [
         lambda f: holds(f, "descriptor", "bind") and is_displaced_remotely(f.held) and shows_another_version(f),
     ),
     Excuse(
+        "bind-mount-of-uncached-bytes",
+        "reference/guarantees.md",
+        "Bytes that the mount has not cached, as of a file that was not read since its last change: ESTALE.",
+        lambda f: holds(f, "bind") and f.held.displaced_by and not f.held.is_cached and failed_with(f, errno.ESTALE),
+    ),
+    Excuse(
         "directory-removed-remotely",
         "dev/mount.md",
         "A request for a deleted znode gets ESTALE",
