@@ -18,6 +18,9 @@
 
 /* ---- POSIX ----------------------------------------------------------------------------------- */
 
+/* Snapshots and logs hold every znode, whatever its ACL. */
+enum { FILE_MODE = 0640 };
+
 static int posix_open(void *ctx, const char *path, enum fs_mode mode)
 {
     static const int flags_of[] = {
@@ -29,7 +32,7 @@ static int posix_open(void *ctx, const char *path, enum fs_mode mode)
     (void)ctx;
     int fd;
     do {
-        fd = open(path, flags_of[mode] | O_CLOEXEC, 0644);
+        fd = open(path, flags_of[mode] | O_CLOEXEC, FILE_MODE);
     } while (fd < 0 && errno == EINTR);
     if (fd < 0) {
         return -errno;

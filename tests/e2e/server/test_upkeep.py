@@ -2,6 +2,7 @@
 """What an operator does with a server's data: back it up, restore it, clean up, begin anew; and what zkserver
 refuses, so that nothing is lost."""
 import json
+import os
 import re
 import shutil
 import signal
@@ -43,6 +44,22 @@ def tool(bench, ours):
 
 def names(server):
     return set(server.client().get_children("/"))
+
+
+def test_other_users_cannot_read_data_files(ours, tool):
+    umask = os.umask(0)
+    try:
+        ours.start()
+        put(ours, "/secret")
+        ours.close_clients()
+        ours.stop()
+        status, path = tool("snapshot")
+        assert status == 0, path
+        assert tool("restore", path.strip())[0] == 0
+    finally:
+        os.umask(umask)
+    files = [*ours.folder.rglob("log.*"), *ours.folder.rglob("snapshot.*")]
+    assert len(files) >= 3 and {file.stat().st_mode & 0o777 for file in files} == {0o640}
 
 
 def test_backup_and_restore(ours, tool, bench):
