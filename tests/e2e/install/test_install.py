@@ -32,6 +32,19 @@ def content(folder):
     }
 
 
+def leave_out(tree, prefix):
+    lines = (tree / "contents").read_text().splitlines(keepends=True)
+    (tree / "contents").write_text("".join(line for line in lines if not line.startswith(prefix)))
+
+
+def stage(bench, tree):
+    """Returns an unpacked tarball."""
+    tree.mkdir(parents=True)
+    bench.run([REPO / "scripts/stage", "build/rel/bin", tree])
+    leave_out(tree, "share/doc/zkfs/docs/")  # for speed
+    return tree
+
+
 @INSTALLS
 def test_uninstall_leaves_what_was_there_before(bench):
     root = bench.path("root")
@@ -57,20 +70,32 @@ def test_uninstall_leaves_what_was_there_before(bench):
 
 @INSTALLS
 def test_install_keeps_the_configuration_and_drops_outdated_files(bench):
-    root, tree = bench.path("a root"), bench.path("tree")
-    tree.mkdir()
-    bench.run([REPO / "scripts/stage", "build/rel/bin", tree])
-    bench.run(["rm", "-r", tree / "share/doc/zkfs/docs"])  # for speed
-    (tree / "share/doc/zkfs/outdated.md").write_text("")
+    root, tree = bench.path("a root"), stage(bench, bench.path("tree"))
     bench.run([tree / "install"], env={"DESTDIR": str(root)})
-    assert (root / "usr/local/share/doc/zkfs/outdated.md").exists()
+    assert (root / "usr/local/share/doc/zkfs/README.md").exists()
+    (root / "etc/zkserver/zoo.cfg").unlink()
+    leave_out(tree, "share/doc/zkfs/README.md")
+    bench.run([tree / "install"], env={"DESTDIR": str(root)})
+    assert not (root / "usr/local/share/doc/zkfs/README.md").exists()
+    assert not (root / "etc/zkserver/zoo.cfg").exists()
     (root / "etc/zkserver/zoo.cfg").write_text("dataDir=/srv\n")
-    (tree / "share/doc/zkfs/outdated.md").unlink()
     bench.run([tree / "install"], env={"DESTDIR": str(root)})
-    assert not (root / "usr/local/share/doc/zkfs/outdated.md").exists()
     bench.run([tree / "install", "--uninstall"], env={"DESTDIR": str(root)})
     assert sorted(content(root)) == ["etc", "etc/zkserver", "etc/zkserver/zoo.cfg"]
     assert (root / "etc/zkserver/zoo.cfg").read_text() == "dataDir=/srv\n"
+
+
+@INSTALLS
+@pytest.mark.parametrize("unpacked_in", ["usr/local", "opt"])
+def test_install_takes_only_its_own_files(bench, unpacked_in):
+    root = bench.path("root")
+    tree = stage(bench, root / unpacked_in)
+    (tree / "bin/private").touch(0o700)
+    for arguments in [], ["--uninstall"]:
+        bench.run([tree / "install", *arguments], env={"DESTDIR": str(root)})
+        private = {path: mode for path, mode in content(root).items() if path.endswith("/private")}
+        assert private == {f"{unpacked_in}/bin/private": "-rwx------"}
+        assert (root / "usr/local/bin/zkfs").exists() == (not arguments)
 
 
 def test_embedded_server_says_where_it_listens(bench):
