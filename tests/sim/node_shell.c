@@ -56,6 +56,14 @@ static void see_handover(struct world *w, const struct zab *z)
     }
 }
 
+/* A server that is handed the lead and then loses its disk is no replica. Voters leave it silently; the others report
+ * it, because nobody yields to them. */
+static bool refuses_emptied_leader(const struct zab *z, const struct node *other)
+{
+    return !ensemble_is_self_voter(&z->ensemble) && other->has_other_disk &&
+           other->durable_zxid == 0;
+}
+
 void node_on_action(struct node *n, const struct zab *z, const struct zab_action *a)
 {
     struct world *w = (struct world *)((char *)(n - n->index) - offsetof(struct world, nodes));
@@ -118,7 +126,8 @@ void node_on_action(struct node *n, const struct zab *z, const struct zab_action
         node_discard_later(w, n);
         break;
     case ZAB_DO_TELL_UNRELATED:
-        if (w->sights[SEEN_STRANGER] == 0 && !w->truth.is_over) {
+        if (w->sights[SEEN_STRANGER] == 0 && !w->truth.is_over &&
+            !refuses_emptied_leader(z, &w->nodes[a->sid - 1])) {
             sim_fail(w, "server %d refuses server %d, a replica", n->index + 1, (int)a->sid);
         }
         break;
