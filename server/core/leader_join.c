@@ -154,7 +154,11 @@ static bool may_be_unrelated(const struct zab *z, const struct handler *h)
     if (id == 0) {
         id = identity_of_origin(z->tree->origin);
     }
-    return id != 0 && id != h->origin_id;
+    if (id != 0) {
+        return id != h->origin_id;
+    }
+    const struct lineage own = lineage_of(z->tree, &z->history);
+    return lineage_lacks(&own, 0, h->origin_id);
 }
 
 static struct sync_plan choose(const struct zab *z, const struct handler *h)

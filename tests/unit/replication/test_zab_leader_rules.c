@@ -2,6 +2,7 @@
 /*
  * The same as test_zab_follower_rules.c, for 3 as the leader of 1 and 2.
  */
+#include "server/core/identity.h"
 #include "tests/unit/zab_world.h"
 
 static void test_E1_the_leader_saves_the_epoch_before_it_tells(void **state)
@@ -119,6 +120,30 @@ static void test_S14_a_diverged_follower_counts_unless_it_is_ahead(void **state)
                      (struct slice){ data.data, (int32_t)data.len });
         assert_int_equal(f.z.role, STATE_LEADING);
         assert_int_equal(find(&f, ZAB_DO_SNAP_SEND) >= 0, cases[i].counts);
+        buf_fini(&data);
+        fini(&f);
+    }
+}
+
+/* The leader has never had a znode, so a learner that has one has other txns under the same zxids. */
+static void test_I6_a_leader_without_an_id_does_not_continue_other_data(void **state)
+{
+    (void)state;
+    for (int has_znode = 0; has_znode <= 1; has_znode++) {
+        struct fixture f;
+        struct buf data = BUF_EMPTY;
+        const struct origin origin = { has_znode ? 0x400000003 : 0, UINT64_MAX };
+        lead_to_broadcast(&f);
+        learner_info_encode(&data, &(struct learner_info){ 2, ZAB_PROTOCOL_VERSION, 0 });
+        put_int(&data, ZAB_HAS_NO_ID);
+        put_long(&data, 0); /* the votes in its file */
+        put_long(&data, identity_of_origin(origin));
+        step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = -2 });
+        receive_from(&f, -2, ZAB_FOLLOWERINFO, zxid_make(4, 0),
+                     (struct slice){ data.data, (int32_t)data.len });
+        ack_epoch(&f, -2, 4, 0x40000000a);
+        assert_int_equal(sends(&f, ZAB_SNAP), has_znode);
+        assert_int_equal(sends(&f, ZAB_DIFF), !has_znode);
         buf_fini(&data);
         fini(&f);
     }
@@ -546,6 +571,7 @@ int main(void)
         cmocka_unit_test(test_E2_an_ack_before_that_of_newleader_does_not_count_yet),
         cmocka_unit_test(test_E5_a_leader_steps_aside_for_a_follower_that_is_ahead),
         cmocka_unit_test(test_S14_a_diverged_follower_counts_unless_it_is_ahead),
+        cmocka_unit_test(test_I6_a_leader_without_an_id_does_not_continue_other_data),
         cmocka_unit_test(test_E5_the_start_of_an_epoch_is_not_ahead),
         cmocka_unit_test(test_E6_nothing_is_served_before_a_quorum_acked_newleader),
         cmocka_unit_test(test_S6_a_learner_gets_history_newleader_and_everything_after),
