@@ -281,8 +281,9 @@ class Run:
         return expected.succeeded
 
     def _follow(self, held, step, before):
-        names = [name for name, inode in self.inodes.items() if inode == held.inode]
-        if names and step.host == held.step.host and held.step.kind != "poller" and not held.displaced_by:
+        names = [name for name, inode in self.inodes.items() if inode == before.get(held.name)]
+        is_followed = bool(names) and step.host == held.step.host and held.step.kind != "poller" and not held.is_deleted
+        if is_followed:
             held.name = names[0]
         if self.inodes.get(held.name) != held.inode:
             held.displaced_by = held.displaced_by or step
@@ -293,8 +294,7 @@ class Run:
         # A rename by another host can be a setData. Any other new inode is a new znode.
         is_set = KINDS[step.kind].has("renames") and step.host != held.step.host and version is not None
         is_new = held.name in before and self.inodes.get(held.name) != before[held.name]
-        is_renamed_here = bool(names) and not held.displaced_by
-        held.note_change(step, held.versions[-1:] != [version] or is_new, is_new and not is_set and not is_renamed_here)
+        held.note_change(step, held.versions[-1:] != [version] or is_new, is_new and not is_set and not is_followed)
         held.versions.append(version)
 
     # ---- the tree -------------------------------------------------------------------------------
