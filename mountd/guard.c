@@ -492,6 +492,11 @@ bool guard_replace(struct guard *g)
     return true;
 }
 
+pid_t guard_pid(const struct guard *g)
+{
+    return g->pid;
+}
+
 int guard_fd(const struct guard *g)
 {
     return g->socket_fd;

@@ -11,6 +11,7 @@
  * whether the mount is dead when its pipe ends, which can be just before /dev/fuse is closed, and then leaves the mount for good.
  */
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "mountd/holder.h"
 
@@ -31,6 +32,9 @@ int guard_start(struct guard **out);
 /* The program of a replacement, which is started under this name so that it holds no copy of a large daemon's memory. */
 #define GUARD_PROGRAM "zkfs-guard"
 _Noreturn void guard_main(void);
+
+/* 0 after guard_stop. */
+pid_t guard_pid(const struct guard *g);
 
 /* Has the guard kill the daemon unless this is called again, or guard_arm, within that time. -1: never. */
 void guard_set_deadline(struct guard *g, int timeout_ms);

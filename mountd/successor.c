@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -313,6 +315,51 @@ static bool take_without_guard(const struct successor *s, struct holder_fds *fds
     return is_alone && poll(&(struct pollfd){ .fd = fds->fd[HOLDER_DEVICE] }, 1, 0) == 0;
 }
 
+/* Returns the process's control group if that is a systemd mount unit's in cgroup v2, or NULL. The caller frees it. */
+static char *find_mount_unit(pid_t pid)
+{
+    char *path = xasprintf("/proc/%d/cgroup", (int)pid);
+    FILE *file = fopen(path, "re");
+    free(path);
+    if (file == NULL) {
+        return NULL;
+    }
+    char *group = NULL;
+    char *line = NULL;
+    size_t size = 0;
+    while (group == NULL && getline(&line, &size, file) > 0) {
+        line[strcspn(line, "\n")] = '\0';
+        if (fnmatch("0::/*.mount", line, 0) == 0) {
+            group = xstrdup(line + strlen("0::"));
+        }
+    }
+    free(line);
+    fclose(file);
+    return group;
+}
+
+/* A successor starts in the control group of its caller, such as an upgrade job, and systemd would end it with that caller. So
+ * it moves to the mount unit of its predecessor, with its guard. In the foreground it belongs to its caller. */
+static void join_mount_unit(const struct successor *s, pid_t daemon)
+{
+    char *group = daemon > 0 && !s->options->foreground ? find_mount_unit(daemon) : NULL;
+    if (group == NULL) {
+        return;
+    }
+    char *path = xasprintf("/sys/fs/cgroup%s/cgroup.procs", group);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || dprintf(fd, "%d", (int)guard_pid(s->guard)) < 0 ||
+        dprintf(fd, "%d", (int)getpid()) < 0) {
+        log_warn(MODULE, "cannot join the control group %s: %s; the mount may end with its caller",
+                 group, strerror(errno));
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    free(path);
+    free(group);
+}
+
 /* False if the mount has ended, or its daemon has not left. */
 static bool take(const struct successor *s, enum holder_message found, struct holder_fds *fds)
 {
@@ -320,6 +367,7 @@ static bool take(const struct successor *s, enum holder_message found, struct ho
     pid_t daemon = found == HOLDER_SERVED ? fusefs_find_daemon(fds->fd[HOLDER_STATE]) : 0;
     int daemon_fd = daemon > 0 ? sys_pidfd_open(daemon) : -1;
     bool is_taken = false;
+    join_mount_unit(s, daemon);
     extend_deadline(s, 0);
     if (holder_say(connection, HOLDER_TAKE)) {
         successor_begin_step(s, "wait until the daemon has left", 0);

@@ -86,6 +86,16 @@ def test_install_keeps_the_configuration_and_drops_outdated_files(bench):
 
 
 @INSTALLS
+def test_install_does_not_hide_the_configuration_of_a_replaced_apache_server(bench):
+    root = bench.path("root")
+    for folder in "etc/zkserver", "etc/zookeeper/conf":
+        (root / folder).mkdir(parents=True)
+    (root / "etc/zookeeper/conf/zoo.cfg").touch()
+    bench.run([stage(bench, bench.path("tree")) / "install"], env={"DESTDIR": str(root)})
+    assert not (root / "etc/zkserver/zoo.cfg").exists()
+
+
+@INSTALLS
 @pytest.mark.parametrize("unpacked_in", ["usr/local", "opt"])
 def test_install_takes_only_its_own_files(bench, unpacked_in):
     root = bench.path("root")
