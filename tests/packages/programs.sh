@@ -16,15 +16,6 @@ is_not_mounted() { ! grep " $1 " /proc/self/mountinfo; }
 count_processes() { grep -lx "$1" /proc/[0-9]*/comm 2>/dev/null | wc -l; }
 has_processes() { [ "$(count_processes "$1")" = "$2" ]; }
 
-# is_in_unit UNIT NAME...: the unit's control group has a process of each name.
-is_in_unit() {
-    local unit=$1 name
-    shift
-    for name; do
-        xargs -I{} cat /proc/{}/comm <"/sys/fs/cgroup$(systemctl show -P ControlGroup "$unit")/cgroup.procs" | grep -x "$name" || return
-    done
-}
-
 # The ephemeral znodes of the registration and the lock, which a new session or a new attempt would change.
 list_ephemerals() { printf dump | timeout 10 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2181; cat >&3; cat <&3' | grep '^\s*/' | sort; }
 

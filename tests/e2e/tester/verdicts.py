@@ -68,6 +68,16 @@ def was_being_changed(finding):
     return age_s < 0.3 or any(held.step.host == host and held is not finding.held for held in finding.run.held)
 
 
+def maps_an_older_version(finding):
+    """The descriptor's offset is at the end of a version that it has read. So it is in the middle of a longer one."""
+    if not ("page_cache" in finding.setup.options and holds(finding, "descriptor") and finding.step.way.startswith("mmap")):
+        return False
+    versions = [version for version in finding.held.versions if version is not None]
+    return any(
+        len(version) > min(map(len, versions[:at])) and version != versions[-1] for at, version in enumerate(versions) if at
+    )
+
+
 def polled_empty(finding, is_cause):
     """Each creation excuses one empty read."""
     return finding.check == "poll" and finding.got == 0 and finding.held.empty_reads <= sum(map(is_cause, finding.held.creations))
@@ -93,6 +103,12 @@ EXCUSES = [
         "reference/guarantees.md",
         "for reading, while the file is not being changed; otherwise ENODEV",
         lambda f: is_refused_mapping(f, "page_cache") and was_being_changed(f),
+    ),
+    Excuse(
+        "page_cache-reader-maps-an-older-version",
+        "reference/guarantees.md",
+        "or while a [`page_cache`](#read-modes) reader is in an older version, only `read` is exact",
+        maps_an_older_version,
     ),
     Excuse(
         "remote-rename-is-a-change-in-place",
