@@ -81,6 +81,9 @@ int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms)
     if ((is_open && scratch_is_session(s->inode)) || (s->has_maker && waits_for_maker(s))) {
         return SESSION_POLL_MS;
     }
+    if (s->is_in_rename) {
+        return POLL_MS;
+    }
     bool is_own = is_makers_own(s);
     int64_t idle_ms = is_own && !s->has_maker ? 0 : IDLE_MS;
     int64_t due_ms = is_open ? s->made_ms + OPEN_MS : closed_due_ms(s, idle_ms);

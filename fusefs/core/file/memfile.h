@@ -42,6 +42,7 @@ struct memfile {
     bool is_new;                    /* an ordinary new file, see deferred_create_add */
     bool is_complete;               /* ... and has been closed, or synced */
     bool appends;                   /* ... and was opened with O_APPEND */
+    bool is_in_rename;              /* it is an end of a rename in progress */
     int error;           /* why it can never be stored; 0: it can, or was deleted on this host */
     int write_error;     /* errno of a failed write; such a file is not stored or renamed */
     bool has_own_length; /* O_TRUNC or truncate(2) has said where it ends */

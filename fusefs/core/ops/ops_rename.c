@@ -50,9 +50,21 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 
+/* The multi has no delete for a scratch file, so no timer may store one while the rename waits for the ensemble. */
+static void mark_scratch_files(const struct rename *n, bool is_in_rename)
+{
+    if (n->from->memfile) {
+        n->from->memfile->is_in_rename = is_in_rename;
+    }
+    if (n->to->memfile) {
+        n->to->memfile->is_in_rename = is_in_rename;
+    }
+}
+
 void rename_end(struct rename *n, int err)
 {
     struct core *core = n->r.core;
+    mark_scratch_files(n, false);
     /* A scratch file has no znode to show that a lost multi was not done: its target may have come and gone. */
     reply_err(&n->r, err && n->was_resent && n->from_scratch ? EIO : err);
     core_unref(core, n->from);
@@ -409,6 +421,7 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     n->flags = op->flags;
     n->maker = (pid_t)maker;
     n->to_has_scratch_name = has_scratch_name;
+    mark_scratch_files(n, true);
     /* A directory cannot take the place of its znode: that is settled first. */
     n->to_was_hidden = from->kind != INODE_DIR && deferred_unlink_cancel(core, n->to->path, NULL);
     deferred_unlink_flush(core, from->path, on_source_settled, n);

@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 from kazoo.security import make_acl
 
+from harness import rawzk as z
 from harness.files import fails_with
 from harness.mounts import metric
 from harness.txnlog import read_changes
@@ -597,3 +598,21 @@ def test_options(new_mount, zk):
         assert sorted(set(zk.get_children("/"))) == ["x~", "y~", "zookeeper"]
         os.rename(mine / "x.part", mine / "x")
     assert zk.get("/x")[0] == b"1"
+
+
+@pytest.mark.slow
+def test_slow_rename_leaves_no_copy(new_mount, tap, zk):
+    """The scratch file becomes due while its rename waits for the target's value."""
+    mount = new_mount(hosts=tap.hosts)
+    zk.create("/f", b"old")
+    mount.shows("f")
+    zk.set("/f", b"not cached")
+    mount.sync()
+    os.stat(mount / "f")
+    with open(os.open(mount / "sedAb12Cd", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+        file.write(b"new")
+    delays = [1.5]
+    tap.on_request = lambda asked: time.sleep(delays.pop() if delays and asked == (z.GET_DATA, "/f") else 0)
+    os.rename(mount / "sedAb12Cd", mount / "f")
+    mount.sync()
+    assert zk.get("/f")[0] == b"new" and zk.exists("/sedAb12Cd") is None
