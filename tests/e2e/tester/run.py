@@ -291,8 +291,8 @@ class Run:
         version = path.read_text(errors="replace") if path.is_file() else None
         if version is not None and path.stat().st_ino not in before.values() and not KINDS[step.kind].has("renames"):
             held.creations.append(step)
-        # A rename by another host can be a setData. Any other new inode is a new znode.
-        is_set = KINDS[step.kind].has("renames") and step.host != held.step.host and version is not None
+        # Another host's rename can be a setData, and so can the unlink and create of one process (replacers=).
+        is_set = step.kind != "rm-cp" and step.host != held.step.host and version is not None
         is_new = held.name in before and self.inodes.get(held.name) != before[held.name]
         held.note_change(step, held.versions[-1:] != [version] or is_new, is_new and not is_set and not is_followed)
         held.versions.append(version)

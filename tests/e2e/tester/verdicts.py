@@ -68,14 +68,22 @@ def was_being_changed(finding):
     return age_s < 0.3 or any(held.step.host == host and held is not finding.held for held in finding.run.held)
 
 
-def maps_an_older_version(finding):
-    """The descriptor's offset is at the end of a version that it has read. So it is in the middle of a longer one."""
-    if not ("page_cache" in finding.setup.options and holds(finding, "descriptor") and finding.step.way.startswith("mmap")):
-        return False
-    versions = [version for version in finding.held.versions if version is not None]
-    return any(
+def is_in_an_older_version(held):
+    """A descriptor's offset is at the end of a version that it has read. So it is in the middle of a longer one."""
+    versions = [version for version in held.versions if version is not None]
+    return held.step.kind == "descriptor" and any(
         len(version) > min(map(len, versions[:at])) and version != versions[-1] for at, version in enumerate(versions) if at
     )
+
+
+def reads_pages_beside_an_older_version(finding):
+    step = finding.step
+    if "page_cache" not in finding.setup.options or step.way not in ("sendfile", "splice", "mmap", "mmap-shared"):
+        return False
+    if finding.check == "look":
+        return is_in_an_older_version(finding.held)
+    same_file = [held for held in finding.run.held if (held.step.host, held.name) == (step.host, step.f)]
+    return finding.check == "step" and step.kind == "read" and any(map(is_in_an_older_version, same_file))
 
 
 def polled_empty(finding, is_cause):
@@ -105,10 +113,10 @@ EXCUSES = [
         lambda f: is_refused_mapping(f, "page_cache") and was_being_changed(f),
     ),
     Excuse(
-        "page_cache-reader-maps-an-older-version",
+        "page_cache-reader-in-an-older-version",
         "reference/guarantees.md",
         "or while a [`page_cache`](#read-modes) reader is in an older version, only `read` is exact",
-        maps_an_older_version,
+        reads_pages_beside_an_older_version,
     ),
     Excuse(
         "remote-rename-is-a-change-in-place",
