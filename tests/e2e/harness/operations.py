@@ -62,6 +62,8 @@ def a_session_moves(ensemble):
     conn.ok(z.CREATE, z.create_body("/watched"))
     for server in others:
         old, conn = conn, server.tcp()
+        # As in real clients. A lagging follower of Apache's takes a commit for the reply to a request with the same xid.
+        conn.xid = old.xid
         back = conn.connect(session=session.session, password=session.password, timeout=SESSION_MS)
         assert back and back.session == session.session
         assert conn.call(z.SYNC, z.jstr("/")).err == 0

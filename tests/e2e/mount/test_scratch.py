@@ -601,7 +601,7 @@ def test_options(new_mount, zk):
 
 
 @pytest.mark.slow
-def test_slow_rename_leaves_no_copy(new_mount, tap, zk):
+def test_slow_rename_leaves_no_copy(tap, new_mount, zk):
     """The scratch file becomes due while its rename waits for the target's value."""
     mount = new_mount(hosts=tap.hosts)
     zk.create("/f", b"old")
