@@ -75,6 +75,7 @@ def a_voter_with_a_write_that_nobody_else_has(ensemble, voter, path):
     assert ensemble.leader() is voter
     others[1].start()
     lonely = voter.raw(timeout=60000)  # its end would be a txn of the next leader
+    lonely.ok(z.CREATE, z.create_body("/first"))  # a leader that has never had a znode would send SNAP (I6)
     freeze(*others)
     lonely.request(z.CREATE, z.create_body(path))
     wait_for("the write reaches its log", lambda: path.encode() in log_bytes(voter))
