@@ -428,13 +428,14 @@ def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk, setting):
     for number in range(2):
         zk.set("/f", b"another, and shorter %d" % number)
     wait_for("it is here", lambda: mount.read("f") == b"another, and shorter 1")
-    wait_for_invalidations(mount, setting)
     for file, part in zip(files, parts):
+        wait_for_invalidations(mount, setting)
         while more := file.read(3000):
             part += more
         assert part == old
         file.seek(0)
-        assert file.read() == b"another, and shorter 1"
+        # Without a size, Python calls fstat first, whose invalidation can overlap the read.
+        assert file.read(3000) == b"another, and shorter 1"
         file.close()
 
 
