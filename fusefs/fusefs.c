@@ -191,6 +191,11 @@ int fusefs_start_helper(struct event_helper **out)
     return event_helper_start(out);
 }
 
+pid_t fusefs_helper_pid(const struct event_helper *helper)
+{
+    return event_helper_pid(helper);
+}
+
 void fusefs_stop_helper(struct event_helper *take)
 {
     event_helper_stop(take);

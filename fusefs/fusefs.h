@@ -64,6 +64,7 @@ int fusefs_try_connection(const struct fusefs_options *options, int state_fd, in
                           int stop_fd, char **trouble);
 /* Forks the event helper ahead of fusefs_new. 0 or -errno. */
 int fusefs_start_helper(struct event_helper **out);
+pid_t fusefs_helper_pid(const struct event_helper *helper);
 void fusefs_stop_helper(struct event_helper *take);
 
 /* ---- the mount ---- */

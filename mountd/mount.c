@@ -402,8 +402,10 @@ static bool inherit(struct mount *m)
         fail_to_start(m, err);
         return false;
     }
-    m->successor = (struct successor){ m->options, m->mountpoint, m->ensemble, m->guard,
-                                       m->daemon->signal_fd };
+    m->successor = (struct successor){
+        m->options,          m->mountpoint, m->ensemble, m->guard, fusefs_helper_pid(m->helper),
+        m->daemon->signal_fd
+    };
     err = successor_inherit(&m->successor, &m->inherited);
     if (err != 0) {
         fail(m, err == -EINTR ? EXIT_INTERRUPTED : EXIT_MOUNT_FAILED);

@@ -339,7 +339,7 @@ static char *find_mount_unit(pid_t pid)
 }
 
 /* A successor starts in the control group of its caller, such as an upgrade job, and systemd would end it with that caller. So
- * it moves to the mount unit of its predecessor, with its guard. In the foreground it belongs to its caller. */
+ * it moves to the mount unit of its predecessor, with its guard and event helper. In the foreground it belongs to its caller. */
 static void join_mount_unit(const struct successor *s, pid_t daemon)
 {
     char *group = daemon > 0 && !s->options->foreground ? find_mount_unit(daemon) : NULL;
@@ -348,8 +348,12 @@ static void join_mount_unit(const struct successor *s, pid_t daemon)
     }
     char *path = xasprintf("/sys/fs/cgroup%s/cgroup.procs", group);
     int fd = open(path, O_WRONLY | O_CLOEXEC);
-    if (fd < 0 || dprintf(fd, "%d", (int)guard_pid(s->guard)) < 0 ||
-        dprintf(fd, "%d", (int)getpid()) < 0) {
+    const pid_t processes[] = { guard_pid(s->guard), s->helper, getpid() };
+    bool has_joined = fd >= 0;
+    for (size_t i = 0; has_joined && i < sizeof(processes) / sizeof(processes[0]); i++) {
+        has_joined = dprintf(fd, "%d", (int)processes[i]) > 0;
+    }
+    if (!has_joined) {
         log_warn(MODULE, "cannot join the control group %s: %s; the mount may end with its caller",
                  group, strerror(errno));
     }

@@ -7,6 +7,7 @@
  * daemon is asked to leave only when every check has passed.
  */
 #include <stdbool.h>
+#include <sys/types.h>
 
 struct guard;
 struct holder_fds;
@@ -17,6 +18,7 @@ struct successor {
     const char *mountpoint; /* absolute */
     const char *ensemble;   /* see successor_name_ensemble */
     struct guard *guard;    /* this process's own, not armed yet */
+    pid_t helper;           /* this process's event helper */
     int signal_fd;          /* readable when the user interrupts */
 };
 
