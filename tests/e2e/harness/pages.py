@@ -27,11 +27,11 @@ PAGES = [
 
 # How a command begins that no transcript runs, the file that runs it, and how it stands there.
 ELSEWHERE = {
-    "curl -OJ -H 'Authorization: digest": (
+    "curl -fOJ -H 'Authorization: digest": (
         "tests/e2e/server/test_upkeep.py",
-        "curl -OJ -H 'Authorization: digest",
+        "curl -fOJ -H 'Authorization: digest",
     ),
-    "curl -H 'Authorization: digest": (
+    "curl --fail-with-body -H 'Authorization: digest": (
         "tests/e2e/server/test_restore.py",
         'get("/commands/restore", method="POST"',
     ),
@@ -40,7 +40,7 @@ ELSEWHERE = {
     "make run": ("tests/e2e/mount/test_life.py", "bench.run(MAKE_RUN"),
     "make stop": ("tests/e2e/mount/test_life.py", '["make", "stop"'),
     "export PATH=": ("tests/e2e/harness/machines.py", '"PATH": '),
-        "apt install ./build/deb": ("tests/packages/story", "dpkg -i ./*.deb"),
+    "apt install ./build/deb": ("tests/packages/story", "dpkg -i ./*.deb"),
     "make install": ("tests/e2e/install/test_install.py", 'make("install"'),
     "tar xzf zkfs-": ("tests/packages/glibc", "-xzf zkfs-"),
     "zkfs-0.2.0/install": ("tests/packages/installed", "tree/install"),

@@ -492,9 +492,11 @@ def test_backup_from_elsewhere(ours, tool, bench):
     folder.mkdir()
 
     def ask(user, where="snapshot?streaming=true"):
-        curl = "curl -OJ -H 'Authorization: digest"
+        curl = "curl -fOJ -H 'Authorization: digest"
         told = "-s --clobber -w '%{http_code} %header{last_zxid}'"
-        return bench.sh(f"{curl} {user}' {port.url}/commands/{where} {told}", cwd=folder).split()
+        done = bench.run(f"{curl} {user}' {port.url}/commands/{where} {told}", cwd=folder, shell=True, check=False)
+        assert (done.returncode == 0) == done.stdout.startswith("200")
+        return done.stdout.split()
 
     refused = port.get("/commands/snapshot")
     assert refused.status == 401 and refused.headers["WWW-Authenticate"].startswith("Basic ")
