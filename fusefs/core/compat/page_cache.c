@@ -8,6 +8,7 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
+#include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
@@ -156,8 +157,15 @@ void page_cache_note_write(struct inode *inode)
     }
 }
 
+/* New pages end page_cache_may_revert for every reader of the inode, and that decides which version save_file records. */
 void page_cache_note_new_pages(struct inode *inode)
 {
+    list_for_each (l, &open_files_of(inode)->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (page_cache_may_revert(h)) {
+            dirty_note(&h->dirty);
+        }
+    }
     inode->pages->reads++;
 }
 
@@ -196,7 +204,7 @@ void page_cache_note_read(struct handle *h, off_t offset)
     bool is_first = offset == 0 && !handle_find(inode, page_cache_is_stale);
     h->cached->paged_ms = h->core->now.ms;
     h->cached->poll_reports = 0;
-    inode->pages->reads++;
+    page_cache_note_new_pages(inode);
     if (inode->pages->mzxid != h->value->mzxid) {
         inode->pages->mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
     }

@@ -283,6 +283,27 @@ static void test_so_he_does_if_the_new_version_has_not_been_read(void **state)
     handle_release(h);
 }
 
+/* A successor gets the version that a reader has left only until any reader fetches new pages. */
+static void test_new_pages_mark_another_reader_that_could_revert(void **state)
+{
+    (void)state;
+    struct fuse_file_info fi;
+    struct handle *idle = open_reader(&fi, NOW_MS);
+    struct handle *reading = open_reader(&fi, NOW_MS);
+    change("other", 2, NOW_MS);
+    grow_old(idle);
+    grow_old(reading);
+    assert_false(continues_at(idle, 0));
+    assert_false(continues_at(reading, 0));
+    assert_true(page_cache_may_revert(idle));
+    list_remove(&idle->dirty.link); /* as a save does */
+    assert_reads(reading, 0, "other");
+    assert_false(page_cache_may_revert(idle));
+    assert_false(list_is_empty(&idle->dirty.link));
+    handle_release(reading);
+    handle_release(idle);
+}
+
 /* The kernel's pages are one reader's, then the other's. */
 static void test_new_readers_are_direct_while_one_may_be_at_an_old_version(void **state)
 {
@@ -522,6 +543,7 @@ int main(void)
         TEST(test_overtaken_cached_reader_ends_its_pass_first),
         TEST(test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version),
         TEST(test_so_he_does_if_the_new_version_has_not_been_read),
+        TEST(test_new_pages_mark_another_reader_that_could_revert),
         TEST(test_new_readers_are_direct_while_one_may_be_at_an_old_version),
         TEST(test_cached_reader_who_has_read_nothing_gets_what_he_opened),
         TEST(test_cached_reader_who_starts_over_or_asks_for_more_gets_the_present),
