@@ -303,8 +303,8 @@ enum way { DIRECTLY, AT_ONCE, IN_PIECES };
 /* When the machine can have heard of the file's last change: of those during an outage it does at the end of that. */
 static int64_t heard_us(const struct entry *e)
 {
-    int64_t connected_us = zkc_model_connected_us(process_current()->machine->fs->zkc);
-    return e->changed_us > connected_us ? e->changed_us : connected_us;
+    int64_t resumed_us = zkc_model_resumed_us(process_current()->machine->fs->zkc);
+    return e->changed_us > resumed_us ? e->changed_us : resumed_us;
 }
 
 /* Whether the file has changed, or somebody here has tried to change it, while others may still be in the middle of the old

@@ -68,7 +68,7 @@ static void on_up(void *arg)
     watcher_end(&z->trees);
     watcher_begin(&z->trees, NULL, NULL);
     z->is_connected = true;
-    z->connected_us = timeline_now_us();
+    z->resumed_us = timeline_now_us();
     z->is_offline = false;
     watches_restore(z);
     tell_state(z, is_new ? ZKC_NEW_SESSION : ZKC_CONNECTED);
@@ -257,9 +257,9 @@ void zkc_model_each_watch(struct zkc *z, void (*fn)(void *arg, const char *path,
     watcher_each(&z->server, fn, arg);
 }
 
-int64_t zkc_model_connected_us(const struct zkc *z)
+int64_t zkc_model_resumed_us(const struct zkc *z)
 {
-    return z->connected_us;
+    return z->resumed_us;
 }
 
 /* ---- life -------------------------------------------------------------------------------------- */

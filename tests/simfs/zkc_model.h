@@ -18,8 +18,8 @@ void zkc_model_break(struct zkc *z, int64_t us);
 bool zkc_model_is_cut_off(const struct zkc *z);
 /* Another number for each connection; 0: there is none. */
 uint64_t zkc_model_connection(const struct zkc *z);
-/* When the last one began. */
-int64_t zkc_model_connected_us(const struct zkc *z);
+/* When the last one began or, if that is later, when the client had restored its watches on it. Requests wait until then. */
+int64_t zkc_model_resumed_us(const struct zkc *z);
 /* Calls fn for each watch that the server has of the connection; kinds as in ensemble.h. */
 void zkc_model_each_watch(struct zkc *z, void (*fn)(void *arg, const char *path, int kinds), void *arg);
 

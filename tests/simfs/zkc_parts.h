@@ -118,7 +118,7 @@ struct zkc {
     bool is_away;        /* the daemon has been killed, and no successor has started */
     bool has_no_watches; /* a successor has not been connected yet */
     bool is_coming_back; /* the outage will end by itself */
-    int64_t connected_us;
+    int64_t resumed_us;
     int64_t lost_us; /* when the client has noticed */
 };
 

@@ -51,6 +51,7 @@ static void on_reply(void *arg)
         }
         send_window(z);
         if (watch_restore_is_done(&z->restore)) {
+            z->resumed_us = timeline_now_us();
             send_parked(z);
         }
     }
