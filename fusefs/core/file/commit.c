@@ -368,7 +368,7 @@ static void look_around(const struct commit *c, struct commit_event *ev)
 {
     const struct handle *h = c->handle;
     ev->has_data = c->node->value != NULL;
-    ev->is_gone = c->node->dead;
+    ev->is_gone = c->node->dead || (h && h->writer.sticky_error == ESTALE);
     ev->is_change = h ? h->writer.mode == WRITE_APPEND : c->edit != NULL;
     if (h) {
         ev->is_busy = h->commit.in_flight;
@@ -521,6 +521,9 @@ static void on_resumed(void *arg, int rc)
     inode_need_local(h->node)->closing--;
     if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
         h->writer.sticky_error = EIO;
+    } else if (rc == ZNONODE && h->writer.mode != WRITE_APPEND) {
+        /* The cache may not know of the deletion yet. The repeated close must not send the bytes to a new file of that name. */
+        h->writer.sticky_error = ESTALE;
     }
     if (rc != ZOK && list_is_empty(&h->link) && list_is_empty(&h->commit.waiters)) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));

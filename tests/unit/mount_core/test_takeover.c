@@ -132,6 +132,20 @@ static void test_append_in_flight_is_not_repeated(void **state)
     assert_null(find_request("set /f"));
 }
 
+/* A second setData could overwrite a new file that another client has given the name. */
+static void test_rewrite_in_flight_of_a_deleted_file_is_not_repeated(void **state)
+{
+    (void)state;
+    struct fuse_file_info fi = open_file(O_WRONLY | O_TRUNC);
+    call_on(OP_WRITE, file, fi, "new");
+    call_on(OP_FLUSH, file, fi, NULL);
+    replace_daemon();
+    repeat_flush(fi);
+    answer_request(find_request("data /f"), &(struct zkc_result){ .rc = ZNONODE, .value_len = -1 });
+    assert_null(find_request("set /f"));
+    assert_int_equal(reply, ESTALE);
+}
+
 static void test_unfinished_rescan_is_saved(void **state)
 {
     (void)state;
@@ -163,6 +177,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_append_survives_between_a_conflict_and_its_retry),
         TEST(test_append_in_flight_is_not_repeated),
+        TEST(test_rewrite_in_flight_of_a_deleted_file_is_not_repeated),
         TEST(test_unfinished_rescan_is_saved),
         TEST(test_state_of_version_1_is_read),
     };
