@@ -40,6 +40,7 @@ struct commit {
     struct inode *node;    /* referenced */
     struct handle *handle; /* referenced; what has been written through it; NULL: see edit */
     size_t sent;           /* how much of its data is in this setData */
+    uint64_t last_fh;      /* of the newest open when the commit took that data */
     commit_edit_fn edit;   /* makes the value; NULL: it is given */
     int64_t param;
     bool truncates; /* it keeps nothing of the present value, unless the handle's buffer has that */
@@ -51,14 +52,16 @@ struct commit {
 
 /* ---- the setData ------------------------------------------------------------------------------------------------------- */
 
-/* Returns another open of the file whose O_TRUNC is not stored, and came before what h has written; or NULL. The store of h
- * carries that truncation out, which must not erase those bytes afterwards, as in `cmd /dev/stdout > f`. */
-static struct handle *find_earlier_truncation(const struct handle *h)
+/* Returns another open of the file whose O_TRUNC is not stored, and came before what the commit stores; or NULL. The commit
+ * carries that truncation out, which must not erase those bytes afterwards, as in `cmd /dev/stdout > f`. An open that follows
+ * the setData is later, even within the same millisecond. */
+static struct handle *find_earlier_truncation(const struct commit *c)
 {
+    const struct handle *h = c->handle;
     list_for_each (l, &open_files_of(h->inode)->active_writers) {
         struct handle *other = list_entry(l, struct handle, writer_link);
         if (other != h && other->writer.state == WRITE_DIRTY && writer_is_emptied(&other->writer) &&
-            !other->opener.is_written && !other->commit.in_flight &&
+            !other->opener.is_written && !other->commit.in_flight && other->fh <= c->last_fh &&
             other->writer.used_ms <= h->writer.used_ms) {
             return other;
         }
@@ -72,7 +75,8 @@ static int take_written(struct commit *c)
     struct handle *h = c->handle;
     const struct value *base = h->writer.mode == WRITE_APPEND ? c->node->value : NULL;
     const struct value *replaced = base || h->writer.any_version ? base : h->value; /* NULL: any */
-    size_t at = base && !find_earlier_truncation(h) ? base->len : 0;
+    c->last_fh = c->core->last_fh;
+    size_t at = base && !find_earlier_truncation(c) ? base->len : 0;
     c->truncates = at == 0;
     if ((base || handle_guard(h)) && at + h->writer.buffer.len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
@@ -165,8 +169,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     /* The watch has told of it, or the server has forgotten that: docs/reference/files.md. */
     watch_state_step(&c->node->watch, WATCH_DATA_FIRED);
     if (c->handle) {
-        for (struct handle *other;
-             c->truncates && (other = find_earlier_truncation(c->handle)) != NULL;) {
+        for (struct handle *other; c->truncates && (other = find_earlier_truncation(c)) != NULL;) {
             writer_step(&other->writer, WRITE_ON_SENT);
             dirty_note(&other->dirty);
         }

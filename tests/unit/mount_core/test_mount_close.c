@@ -131,6 +131,22 @@ static void test_the_last_close_stores_a_bare_o_trunc(void **state)
     call_on(OP_RELEASE, file, fi, NULL);
 }
 
+/* The test's clock stands still, so the write and the second open have the same time. */
+static void test_a_store_in_flight_does_not_replace_a_later_o_trunc(void **state)
+{
+    (void)state;
+    const struct fuse_file_info first = write_as_child();
+    answer_acl("acl /f", &old);
+    call_on(OP_RELEASE, file, first, NULL);
+    const struct fuse_file_info second = open_file(O_WRONLY | O_TRUNC);
+    expect_stored("new");
+    query_results[PROC_QUERY_HAS_WRITER] = false;
+    call_on(OP_FLUSH, file, second, NULL);
+    assert_int_equal(reply, NO_REPLY);
+    expect_stored("");
+    call_on(OP_RELEASE, file, second, NULL);
+}
+
 static void test_a_close_that_may_be_the_last_checks_the_acl(void **state)
 {
     (void)state;
@@ -233,6 +249,7 @@ int main(void)
         TEST(test_a_bare_o_trunc_is_stored_at_release),
         TEST(test_a_truncation_after_the_close_of_the_opener_is_stored_at_release),
         TEST(test_the_last_close_stores_a_bare_o_trunc),
+        TEST(test_a_store_in_flight_does_not_replace_a_later_o_trunc),
         TEST(test_a_close_that_may_be_the_last_checks_the_acl),
         TEST(test_a_truncate_by_pid_0_leaves_other_descriptors_alone),
         TEST(test_an_unmount_stores_what_was_closed_and_not_released),
