@@ -127,6 +127,9 @@ static int set_attr(struct vnode *v, const struct fuse_setattr_in *in)
 {
     struct fuse_attr_out out;
     int rc = ask(v, FUSE_SETATTR, in, sizeof(*in), NULL, &out, sizeof(out));
+    if (rc >= 0 && (size_t)rc != sizeof(out)) {
+        timeline_fail("the answer to a SETATTR has %d bytes", rc);
+    }
     if (rc >= 0) {
         vnode_take_over(v, &out);
     }

@@ -195,6 +195,17 @@ void chmod_resume(struct core *core, struct inode *inode)
 
 /* ---- storing it ---------------------------------------------------------------------------------------------------------- */
 
+/* The kernel raises no event for a call that fails with EINTR, so the mount reports the stored change as another host's. */
+static void on_given_up_after_store(struct request *r)
+{
+    const struct deferred_op *deferred = (const struct deferred_op *)r;
+    struct cache *cache = &r->core->cache;
+    struct inode *inode = inode_find(&cache->table, deferred->op.ino);
+    if (inode && !inode->dead) {
+        cache->on_change(cache->owner, CHANGE_ACL, inode);
+    }
+}
+
 static void on_stored(void *arg, int err)
 {
     struct chmod *c = arg;
@@ -209,7 +220,7 @@ static void on_stored(void *arg, int err)
         if (!c->inode->perms_known) {
             c->inode->metadata.stored = c->wanted; /* it could not be read back */
         }
-        c->deferred->r.is_done = !c->is_for_write;
+        c->deferred->r.on_given_up = on_given_up_after_store;
     }
     notify_mounts(c);
 }

@@ -2,6 +2,7 @@
 /* After a chmod on another host, no open succeeds that the kernel may have checked against the old mode. */
 #include "tests/unit/mount_calls.h"
 
+#include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/tree/cache.h"
 
@@ -141,6 +142,27 @@ static void test_new_mode_waits_for_the_bytes_that_were_set_before_it(void **sta
     catch_up();
 }
 
+/* The kernel rejects a successful reply to a SETATTR that has no attributes. */
+static void test_caller_killed_after_the_set_acl_gets_eintr(void **state)
+{
+    (void)state;
+    struct Stat stat = inode_find(&core->cache.table, file)->stat;
+    drain_notifier();
+    const uint64_t events = core->stats.events[EVENT_ATTRIB];
+    call((struct op){
+        .kind = OP_SETATTR, .ino = file, .flags = FUSE_SET_ATTR_MODE, .attr.st_mode = 0600 });
+    answer_acl("acl /f", &stat);
+    stat.aversion++;
+    answer_stat("set acl /f", &stat);
+    answer_acl("acl /f", &stat);
+    answer_data("data /f", &stat, "old text");
+    assert_string_equal(text_of(next_question()), "multi /f/" LOCK_NAME_TRANSIENT);
+    now_ms += 5000;
+    signal_caller(CALLER_DIES);
+    assert_int_equal(reply, EINTR);
+    assert_int_equal(count_events(EVENT_ATTRIB), events + 1);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up_modes, world_end)
@@ -152,6 +174,7 @@ int main(void)
         TEST(test_discarded_attributes_do_not_count),
         TEST(test_attributes_of_the_previous_mode_do_not_count),
         TEST(test_rename_after_a_setattr_needs_no_retry),
+        TEST(test_caller_killed_after_the_set_acl_gets_eintr),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
