@@ -173,12 +173,13 @@ static void set_step(struct step *s, enum zkc_step_type type, const char *path, 
     }
 }
 
+/* As in zkc, a call does not overtake parked ones. send_parked can be preempted, and sends this call too. */
 static void submit(struct call *c)
 {
     struct zkc *z = c->z;
     if (z->is_stopping) {
         call_answer(c, ZCLOSING);
-    } else if (z->is_connected && watch_restore_is_done(&z->restore)) {
+    } else if (z->is_connected && watch_restore_is_done(&z->restore) && list_is_empty(&z->parked)) {
         line_send(z, c);
     } else if (z->is_offline && !(c->flags & ZKC_PATIENT)) {
         call_answer(c, ZKC_OFFLINE);
