@@ -434,7 +434,8 @@ def test_pass_sees_one_version_and_the_next_one_the_present(mount, zk, setting):
             part += more
         assert part == old
         file.seek(0)
-        # Without a size, Python calls fstat first, whose invalidation can overlap the read.
+        assert os.fstat(file.fileno()).st_size == len(b"another, and shorter 1")
+        wait_for_invalidations(mount, setting)
         assert file.read(3000) == b"another, and shorter 1"
         file.close()
 
