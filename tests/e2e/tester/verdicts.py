@@ -76,6 +76,15 @@ def is_in_an_older_version(held):
     )
 
 
+def is_cut_or_padded(finding):
+    """The read has returned the start of a version of the file and then only zeros, or has touched a mapping past its end."""
+    if not finding.got.succeeded:
+        return finding.step.way.startswith("mmap") and "Bus error" in finding.got.error
+    versions = [finding.expected.output, *(finding.held.versions if finding.held else [])]
+    start = finding.got.output.rstrip("\0")
+    return any(version is not None and version.startswith(start) for version in versions)
+
+
 def reads_pages_beside_an_older_version(finding):
     step = finding.step
     if "page_cache" not in finding.setup.options or step.way not in ("sendfile", "splice", "mmap", "mmap-shared"):
@@ -116,7 +125,7 @@ EXCUSES = [
         "page_cache-reader-in-an-older-version",
         "reference/guarantees.md",
         "or while a [`page_cache`](#read-modes) reader is in an older version, only `read` is exact",
-        reads_pages_beside_an_older_version,
+        lambda f: reads_pages_beside_an_older_version(f) and is_cut_or_padded(f),
     ),
     Excuse(
         "remote-rename-is-a-change-in-place",
