@@ -121,7 +121,7 @@ bool caller_read_call(const char *syscall)
     return false;
 }
 
-static bool read_syscall(pid_t thread, char *text, size_t size)
+bool caller_get_syscall(pid_t thread, char *text, size_t size)
 {
     enum { WAIT_US_MIN = 50, WAIT_US_MAX = 30000 };
     bool is_read = process_read(thread, "syscall", text, size);
@@ -137,11 +137,11 @@ static bool read_syscall(pid_t thread, char *text, size_t size)
 bool caller_only_reads(pid_t thread)
 {
     char text[256];
-    return read_syscall(thread, text, sizeof(text)) && caller_read_call(text);
+    return caller_get_syscall(thread, text, sizeof(text)) && caller_read_call(text);
 }
 
 bool caller_is_truncating(pid_t thread)
 {
     char text[256];
-    return read_syscall(thread, text, sizeof(text)) && strtol(text, NULL, 10) == SYS_truncate;
+    return caller_get_syscall(thread, text, sizeof(text)) && strtol(text, NULL, 10) == SYS_truncate;
 }

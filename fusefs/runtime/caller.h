@@ -8,6 +8,7 @@
  * kernel's fs/fuse/dev.c), but they stay pending while the system call lasts, and proc(5) shows them.
  */
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -17,6 +18,9 @@
 enum caller caller_read(const char *status);
 /* The thread with this number in our PID namespace. One that cannot be seen is taken to ask: it had a signal. */
 enum caller caller_look(pid_t thread);
+
+/* Reads /proc/TID/syscall, and waits up to 50 ms for a thread that has not gone to sleep yet. False: it cannot be seen. */
+bool caller_get_syscall(pid_t thread, char *text, size_t size);
 
 /* Whether it only looks at what it has FUSE look up: from the text of
  * /proc/TID/syscall, while it waits for the answer. Who is about to watch a directory is in another call; and who could

@@ -9,6 +9,7 @@
 #include <sys/syscall.h>
 
 #include "common/process.h"
+#include "fusefs/runtime/caller.h"
 
 /* Descriptors of a process that are searched for a reader's offset, which is rarely needed. */
 enum { SEARCHED_MAX = 4096 };
@@ -52,7 +53,7 @@ static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
     char text[256];
     long number = 0;
     unsigned long args[CALL_ARGS];
-    if (!process_read(thread, "syscall", text, sizeof(text)) ||
+    if (!caller_get_syscall(thread, text, sizeof(text)) ||
         sscanf(text, "%ld %lx %lx %lx %lx %lx %lx", &number, &args[0], &args[1], &args[2], &args[3],
                &args[4], &args[5]) != 1 + CALL_ARGS) {
         return d;
