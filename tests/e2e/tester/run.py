@@ -67,6 +67,7 @@ class Held:
         self.empty_reads = 0  # by a poller
         self.is_cached = False  # the host has read the znode's present bytes, and had no outage since
         self.is_deleted = False  # that znode is gone, so is_cached is final
+        self.has_lost_parent = False  # another host has removed or renamed the directory of `name`
         self.displaced_by = None  # the step after which the holder's host no longer has the inode at `name`
 
     def fetched_versions(self):
@@ -287,6 +288,8 @@ class Run:
             held.name = names[0]
         if self.inodes.get(held.name) != held.inode:
             held.displaced_by = held.displaced_by or step
+        parent = os.path.dirname(held.name)
+        held.has_lost_parent |= step.host != held.step.host and parent in before and parent not in self.inodes
         path = self.oracle / held.name
         version = path.read_text(errors="replace") if path.is_file() else None
         if version is not None and path.stat().st_ino not in before.values() and not KINDS[step.kind].has("renames"):

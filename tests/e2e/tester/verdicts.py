@@ -148,6 +148,12 @@ EXCUSES = [
         lambda f: holds(f, "cwd") and is_displaced_remotely(f.held) and failed_with(f, errno.ESTALE),
     ),
     Excuse(
+        "path-through-a-directory-removed-remotely",
+        "reference/guarantees.md",
+        "A call whose path leads through the directory during that removal can fail with ESTALE instead of ENOENT.",
+        lambda f: f.check == "poll" and f.got == -errno.ESTALE and f.held.has_lost_parent,
+    ),
+    Excuse(
         "exclusive-create-is-empty-first",
         "reference/guarantees.md",
         "**`cp` to a new name creates an empty file first**, as does every open with O_EXCL.",
