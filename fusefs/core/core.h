@@ -125,6 +125,7 @@ struct core {
     struct access_retries *access_retries;
     struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
     struct writeback_timer *writeback;
+    unsigned closing;        /* the sum of that count of all inodes; an unmount waits for 0 */
     bool has_warned_of_mode; /* posix.h */
 
     /* compat/ */

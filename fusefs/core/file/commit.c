@@ -508,10 +508,22 @@ void commit_log_lost(struct core *core, const struct inode *inode, int err)
                inode->path, strerror(err));
 }
 
+static void begin_closing(struct handle *h)
+{
+    inode_need_local(h->node)->closing++;
+    h->core->closing++;
+}
+
+static void end_closing(struct handle *h)
+{
+    inode_need_local(h->node)->closing--;
+    h->core->closing--;
+}
+
 static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
-    inode_need_local(h->node)->closing--;
+    end_closing(h);
     bool is_moot = rc == ZNONODE && writer_is_emptied(&h->writer); /* no bytes are lost */
     if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
@@ -521,7 +533,7 @@ static void on_released(void *arg, int rc)
 static void on_resumed(void *arg, int rc)
 {
     struct handle *h = arg;
-    inode_need_local(h->node)->closing--;
+    end_closing(h);
     if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
         h->writer.sticky_error = EIO;
     } else if (rc == ZNONODE && h->writer.mode != WRITE_APPEND) {
@@ -554,7 +566,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
         h->node->open->is_appending = true;
     }
     inode_need_local(h->node)->writing++;
-    inode_need_local(h->node)->closing++;
+    begin_closing(h);
     h->commit.in_flight = true;
     zk_write_on_reply(&c->write, &(struct zkc_result){ .rc = ZCONNECTIONLOSS });
 }
@@ -562,7 +574,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
 void commit_release(struct handle *h)
 {
     if (h->writer.state == WRITE_DIRTY && !h->writer.sticky_error) {
-        inode_need_local(h->node)->closing++;
+        begin_closing(h);
         commit_start(commit_of(h, NULL, on_released, h));
     }
 }

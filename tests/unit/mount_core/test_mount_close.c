@@ -198,6 +198,19 @@ static void test_an_unmount_stores_what_was_closed_and_not_released(void **state
     expect_stored("new");
 }
 
+static void test_an_unmount_waits_for_a_store_after_the_last_close(void **state)
+{
+    (void)state;
+    const struct fuse_file_info fi = write_as_child();
+    answer_acl("acl /f", &old);
+    call_on(OP_RELEASE, file, fi, NULL);
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_DETACHED });
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_STOP });
+    assert_false(is_settled);
+    expect_stored("new");
+    assert_true(is_settled);
+}
+
 static void test_an_unmount_stores_no_file_that_is_still_being_written(void **state)
 {
     (void)state;
@@ -253,6 +266,7 @@ int main(void)
         TEST(test_a_close_that_may_be_the_last_checks_the_acl),
         TEST(test_a_truncate_by_pid_0_leaves_other_descriptors_alone),
         TEST(test_an_unmount_stores_what_was_closed_and_not_released),
+        TEST(test_an_unmount_waits_for_a_store_after_the_last_close),
         TEST(test_an_unmount_stores_no_file_that_is_still_being_written),
         TEST(test_a_read_keeps_its_version_and_a_page_fill_gets_the_present_one),
     };
