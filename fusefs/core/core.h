@@ -125,8 +125,8 @@ struct core {
     struct access_retries *access_retries;
     struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
     struct writeback_timer *writeback;
-    unsigned closing;        /* the sum of that count of all inodes; an unmount waits for 0 */
-    bool has_warned_of_mode; /* posix.h */
+    unsigned unattended_commits; /* those without a requester; an unmount waits for them */
+    bool has_warned_of_mode;     /* posix.h */
 
     /* compat/ */
     struct deferred_unlinks *unlinks;

@@ -271,6 +271,7 @@ static void commit_end(struct commit *c, int rc)
     if (h) {
         open_files_unref(c->node);
     }
+    c->core->unattended_commits -= !c->requester;
     handle_unref(h);
     core_unref(c->core, c->node);
     value_unref(c->value);
@@ -411,6 +412,7 @@ static struct commit *commit_new(struct core *core, struct inode *node, struct r
         .core = core, .node = inode_ref(node), .requester = requester, .done = done, .arg = arg
     };
     c->write = (struct zk_write){ .core = core, .ops = &set_ops, .arg = c };
+    core->unattended_commits += !requester;
     return c;
 }
 
@@ -508,22 +510,10 @@ void commit_log_lost(struct core *core, const struct inode *inode, int err)
                inode->path, strerror(err));
 }
 
-static void begin_closing(struct handle *h)
-{
-    inode_need_local(h->node)->closing++;
-    h->core->closing++;
-}
-
-static void end_closing(struct handle *h)
-{
-    inode_need_local(h->node)->closing--;
-    h->core->closing--;
-}
-
 static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
-    end_closing(h);
+    inode_need_local(h->node)->closing--;
     bool is_moot = rc == ZNONODE && writer_is_emptied(&h->writer); /* no bytes are lost */
     if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
@@ -533,7 +523,7 @@ static void on_released(void *arg, int rc)
 static void on_resumed(void *arg, int rc)
 {
     struct handle *h = arg;
-    end_closing(h);
+    inode_need_local(h->node)->closing--;
     if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
         h->writer.sticky_error = EIO;
     } else if (rc == ZNONODE && h->writer.mode != WRITE_APPEND) {
@@ -566,7 +556,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
         h->node->open->is_appending = true;
     }
     inode_need_local(h->node)->writing++;
-    begin_closing(h);
+    inode_need_local(h->node)->closing++;
     h->commit.in_flight = true;
     zk_write_on_reply(&c->write, &(struct zkc_result){ .rc = ZCONNECTIONLOSS });
 }
@@ -574,7 +564,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
 void commit_release(struct handle *h)
 {
     if (h->writer.state == WRITE_DIRTY && !h->writer.sticky_error) {
-        begin_closing(h);
+        inode_need_local(h->node)->closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }
 }

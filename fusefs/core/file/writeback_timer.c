@@ -116,7 +116,7 @@ void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 void writeback_timer_drain(struct core *core)
 {
     do_due(core);
-    if (core->closing == 0 && !deferred_create_find_untried(core) &&
+    if (core->unattended_commits == 0 && !deferred_create_find_untried(core) &&
         list_is_empty(&core->creates->sent) && !core->compat->has_pending(core)) {
         core->phase = CORE_DRAINED;
         action_add(core, &(struct action){ .kind = ACTION_DRAINED });

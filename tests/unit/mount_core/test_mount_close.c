@@ -211,6 +211,19 @@ static void test_an_unmount_waits_for_a_store_after_the_last_close(void **state)
     assert_true(is_settled);
 }
 
+static void test_an_unmount_waits_for_a_store_of_appended_lines(void **state)
+{
+    (void)state;
+    call_on(OP_WRITE, file, open_file(O_WRONLY | O_APPEND), "line\n");
+    pass_time();
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_STOP });
+    assert_false(is_settled);
+    answer_data("data /f", &old, "old text");
+    assert_false(is_settled);
+    expect_stored("old textline\n");
+    assert_true(is_settled);
+}
+
 static void test_an_unmount_stores_no_file_that_is_still_being_written(void **state)
 {
     (void)state;
@@ -267,6 +280,7 @@ int main(void)
         TEST(test_a_truncate_by_pid_0_leaves_other_descriptors_alone),
         TEST(test_an_unmount_stores_what_was_closed_and_not_released),
         TEST(test_an_unmount_waits_for_a_store_after_the_last_close),
+        TEST(test_an_unmount_waits_for_a_store_of_appended_lines),
         TEST(test_an_unmount_stores_no_file_that_is_still_being_written),
         TEST(test_a_read_keeps_its_version_and_a_page_fill_gets_the_present_one),
     };
