@@ -65,9 +65,10 @@ class Held:
         self.creations = []  # the steps that have created a file of that name since
         self.fetched = 0  # the index of the version that the host has read last while the name was that of the inode
         self.empty_reads = 0  # by a poller
+        self.stale_reads = 0  # by a poller: those that failed with ESTALE
         self.is_cached = False  # the host has read the znode's present bytes, and had no outage since
         self.is_deleted = False  # that znode is gone, so is_cached is final
-        self.has_lost_parent = False  # another host has removed or renamed the directory of `name`
+        self.lost_parents = 0  # how often another host has removed or renamed the directory of `name`
         self.displaced_by = None  # the step after which the holder's host no longer has the inode at `name`
 
     def fetched_versions(self):
@@ -266,6 +267,7 @@ class Run:
             with open(held.shells[0].out) as log:
                 seen = [int(line) for line in log if line.endswith("\n")]
             held.empty_reads = seen.count(0)
+            held.stale_reads = seen.count(-errno.ESTALE)
             right = {-errno.ENOENT if version is None else zlib.crc32(version.encode()) for version in held.versions}
             if held.creations:
                 right.add(-errno.ENOENT)  # the oracle had no such file either
@@ -289,7 +291,7 @@ class Run:
         if self.inodes.get(held.name) != held.inode:
             held.displaced_by = held.displaced_by or step
         parent = os.path.dirname(held.name)
-        held.has_lost_parent |= step.host != held.step.host and parent in before and parent not in self.inodes
+        held.lost_parents += step.host != held.step.host and parent in before and parent not in self.inodes
         path = self.oracle / held.name
         version = path.read_text(errors="replace") if path.is_file() else None
         if version is not None and path.stat().st_ino not in before.values() and not KINDS[step.kind].has("renames"):

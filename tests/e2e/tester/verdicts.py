@@ -151,7 +151,7 @@ EXCUSES = [
         "path-through-a-directory-removed-remotely",
         "reference/guarantees.md",
         "A call whose path leads through the directory during that removal can fail with ESTALE instead of ENOENT.",
-        lambda f: f.check == "poll" and f.got == -errno.ESTALE and f.held.has_lost_parent,
+        lambda f: f.check == "poll" and f.got == -errno.ESTALE and f.held.stale_reads <= f.held.lost_parents,
     ),
     Excuse(
         "exclusive-create-is-empty-first",
