@@ -124,7 +124,9 @@ static long by_mapping(int fd, off_t offset, int flags)
     if (count > CHUNK) {
         count = CHUNK;
     }
-    memcpy(chunk, map(count, PROT_READ, flags, fd, offset), count);
+    off_t skipped = offset % sysconf(_SC_PAGESIZE); /* not 0 if the file has grown */
+    const char *pages = map(skipped + count, PROT_READ, flags, fd, offset - skipped);
+    memcpy(chunk, pages + skipped, count);
     return count;
 }
 

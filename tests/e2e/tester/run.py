@@ -55,6 +55,14 @@ class Finding(NamedTuple):
         return self.run.setup
 
 
+def is_link_loop(path):
+    try:
+        path.stat()
+    except OSError as error:
+        return error.errno == errno.ELOOP
+    return False
+
+
 class Held:
     """A held object, and what the oracle says has happened to it."""
 
@@ -66,6 +74,7 @@ class Held:
         self.fetched = 0  # the index of the version that the host has read last while the name was that of the inode
         self.empty_reads = 0  # by a poller
         self.stale_reads = 0  # by a poller: those that failed with ESTALE
+        self.was_link_loop = False  # the name has been a symbolic link that the oracle could not resolve
         self.is_cached = False  # the host has read the znode's present bytes, and had no outage since
         self.is_deleted = False  # that znode is gone, so is_cached is final
         self.lost_parents = 0  # how often another host has removed or renamed the directory of `name`
@@ -271,6 +280,8 @@ class Run:
             right = {-errno.ENOENT if version is None else zlib.crc32(version.encode()) for version in held.versions}
             if held.creations:
                 right.add(-errno.ENOENT)  # the oracle had no such file either
+            if held.was_link_loop:
+                right.add(-errno.ELOOP)
             for checksum in set(seen) - right:
                 self._report("poll", step, "a version of the file", checksum, held=held)
             return True
@@ -294,6 +305,7 @@ class Run:
         held.lost_parents += step.host != held.step.host and parent in before and parent not in self.inodes
         path = self.oracle / held.name
         version = path.read_text(errors="replace") if path.is_file() else None
+        held.was_link_loop |= is_link_loop(path)
         if version is not None and path.stat().st_ino not in before.values() and not KINDS[step.kind].has("renames"):
             held.creations.append(step)
         # Another host's rename can be a setData, and so can the unlink and create of one process (replacers=).
