@@ -30,8 +30,8 @@ struct zkc_state {
      * has. What is asked of the ensemble now is answered after that. */
     bool is_uncertain;
     bool refuses_metadata; /* the servers reject the ACL that new files get with the option posix */
-    int64_t id;      /* of the session that is, or was last, connected */
-    int timeout_ms;  /* of that session, as negotiated */
+    int64_t id;            /* of the session that is, or was last, connected */
+    int timeout_ms;        /* of that session, as negotiated */
     int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */
     /* All changes up to this one have been told by the connection that there is, or was last. */
     int64_t heard_zxid;
@@ -89,6 +89,7 @@ struct zkc_step {
     int version;                  /* -1: any */
     int mode;                     /* of a create: 0 or ZOO_EPHEMERAL ... */
     const struct ACL_vector *acl; /* of a create; NULL: that of new znodes */
+    bool is_lease; /* the only step: it confirms a lock, whose holder has a deadline */
 };
 
 #endif

@@ -51,6 +51,9 @@ static void steps_free(struct zkc_steps *steps)
 
 void zkc_call_free(struct zkc_call *call)
 {
+    if (call->is_lease) {
+        call->zkc->leases--;
+    }
     steps_free(call->steps);
     acl_free(&call->acl);
     free(call->path);
@@ -660,6 +663,18 @@ static bool add_step(const struct zkc *z, struct zkc_steps *steps, const struct 
     return true;
 }
 
+/* The I/O thread times the reply (zkc_silence.h). */
+static void begin_lease(struct zkc *z, struct zkc_call *call)
+{
+    call->is_lease = true;
+    pthread_mutex_lock(&z->lock);
+    if (z->leases++ == 0) {
+        z->lease_ms = clock_now_ms();
+        zkc_io_wake_locked(z);
+    }
+    pthread_mutex_unlock(&z->lock);
+}
+
 void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t errand,
                zkc_done_fn done, void *arg)
 {
@@ -672,6 +687,9 @@ void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t 
     bool is_copied = own->ops && own->results && own->copies;
     for (int i = 0; is_copied && i < count; i++) {
         is_copied = add_step(z, own, &steps[i]);
+    }
+    if (count == 1 && steps[0].is_lease) {
+        begin_lease(z, call);
     }
     submit_copied(z, call, is_copied);
 }

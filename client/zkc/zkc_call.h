@@ -52,7 +52,7 @@ struct zkc_timer;
 
 struct zkc {
     const struct zkc_options *options; /* borrowed */
-    struct ACL_vector acl;                /* owned; of what is created; empty: the open ACL */
+    struct ACL_vector acl;             /* owned; of what is created; empty: the open ACL */
     struct zkc_callbacks callbacks;
     pthread_mutex_t lock; /* a leaf */
     pthread_cond_t wake;  /* of the keeper */
@@ -89,23 +89,25 @@ struct zkc {
     _Atomic int64_t heard_ms;   /* monotonic, of the last packet in a session, or of the start */
     struct zkc_regression history; /* by lock */
     struct zkc_anchors anchors;    /* by lock */
-    uint64_t connections;       /* by lock */
-    int64_t asked_ms;           /* by lock: monotonic, of the last call or ping that was sent */
-    int64_t answered_ms;        /* by lock: monotonic, of the last answer to a call */
-    uint64_t expiries;          /* by lock */
-    struct list parked;         /* by lock: calls not handed over yet */
-    struct list in_flight;      /* by lock: calls that libzookeeper has */
-    struct list abandoned;      /* by lock: those among them that have been answered without it */
-    struct list withdrawn;      /* by lock: called back before they were sent */
-    struct list timed;          /* by lock: parked or in flight, earliest deadline first */
-    struct list overdue;        /* by lock: in flight, and past their deadline */
-    struct htable errands;      /* by lock: parked calls that can be withdrawn */
-    struct zkc_timer *timers;   /* by lock; owned: a binary heap, earliest first */
-    size_t timer_count;         /* by lock */
-    size_t timer_cap;           /* by lock */
-    uint64_t timers_started;    /* by lock */
-    size_t parked_count;        /* by lock */
-    size_t in_flight_count;     /* by lock */
+    uint64_t connections;          /* by lock */
+    int64_t asked_ms;              /* by lock: monotonic, of the last call or ping that was sent */
+    int64_t answered_ms;           /* by lock: monotonic, of the last answer to a call */
+    _Atomic int64_t lease_ms;      /* changed by lock: monotonic, when leases last rose from 0 */
+    atomic_uint leases;            /* calls with is_lease that have not been freed */
+    uint64_t expiries;             /* by lock */
+    struct list parked;            /* by lock: calls not handed over yet */
+    struct list in_flight;         /* by lock: calls that libzookeeper has */
+    struct list abandoned;    /* by lock: those among them that have been answered without it */
+    struct list withdrawn;    /* by lock: called back before they were sent */
+    struct list timed;        /* by lock: parked or in flight, earliest deadline first */
+    struct list overdue;      /* by lock: in flight, and past their deadline */
+    struct htable errands;    /* by lock: parked calls that can be withdrawn */
+    struct zkc_timer *timers; /* by lock; owned: a binary heap, earliest first */
+    size_t timer_count;       /* by lock */
+    size_t timer_cap;         /* by lock */
+    uint64_t timers_started;  /* by lock */
+    size_t parked_count;      /* by lock */
+    size_t in_flight_count;   /* by lock */
     uint64_t requests[ZKC_OP_COUNT]; /* by lock */
 };
 
@@ -131,6 +133,7 @@ struct zkc_call {
     struct list timed_link; /* in timed or overdue, or alone */
     struct hlink by_errand; /* in errands */
     bool is_parked;
+    bool is_lease; /* see struct zkc_step */
     struct zkc *zkc;
     enum zkc_op op;
     unsigned flags;

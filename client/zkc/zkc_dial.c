@@ -5,10 +5,12 @@
 #include "client/zkc/zkc_dial.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "common/buf.h"
@@ -209,8 +211,9 @@ static void on_refused(void *arg)
 static void note_auth_required(struct zkc *z)
 {
     struct zkc_dial *d = &z->dial;
+    const struct zkc_rotation *l = &d->rotation;
     char *why = xasprintf("server %s requires authentication; mount with auth_file= or kerberos",
-                          d->rotation.targets[d->rotation.current].address.host);
+                          l->current < l->count ? l->targets[l->current].address.host : z->server);
     d->is_refused = true;
     zkc_session_note_refused(z, why);
     free(why);
@@ -403,6 +406,90 @@ static void notice_pause(struct zkc *z, zhandle_t *zh)
     }
 }
 
+/* ---- a silent server ------------------------------------------------------------------------------------------- */
+
+/* Only a starting mount and one with a leased lock have a deadline before the session's. The others wait, so that a slow
+ * ensemble gets no probes from them. */
+static struct zkc_silence_input measure_silence(struct zkc *z, zhandle_t *zh, int64_t now_ms)
+{
+    const struct zkc_dial *d = &z->dial;
+    struct zkc_silence_input in = { .since_ms = 0 };
+    if (d->is_retired || (!d->is_trying && z->leases == 0)) {
+        return in;
+    }
+    pthread_mutex_lock(&z->lock);
+    bool is_starting = z->connections == 0;
+    bool has_lease = z->leases > 0 || (z->lease_ms > 0 && now_ms - z->lease_ms < z->timeout_ms);
+    int64_t since_ms = z->lease_ms > z->heard_ms ? z->lease_ms : z->heard_ms;
+    pthread_mutex_unlock(&z->lock);
+    if (d->is_trying && (is_starting || has_lease)) {
+        in.since_ms = d->rotation.since_ms;
+        in.timing = zkc_silence_timing_of_attempt(is_starting && d->rotation.count == 1);
+    } else if (zkc_dial_is_up(zh)) {
+        in.since_ms = since_ms;
+        in.timing = zkc_silence_timing_of_lease(z->timeout_ms);
+        (void)ioctl(z->io.socket, SIOCOUTQ, &in.unsent_bytes);
+    }
+    return in;
+}
+
+/* Learned members may be unreachable, and given ones may all be the silent server, so each turn tries one of both. */
+static void probe_alternatives(struct zkc *z)
+{
+    struct zkc_dial *d = &z->dial;
+    struct zkc_evidence evidence;
+    zkc_session_get_evidence(z, &evidence);
+    if (d->silence.probes == 1) {
+        zkc_discovery_discard_quorum(d->discovery);
+    }
+    /* The rotation lacks the members that were learned on this connection. */
+    if (!d->is_trying && d->silence.probes == 1) {
+        zkc_discovery_fill_rotation(d->discovery, &d->rotation);
+    }
+    for (int is_learned = 0; is_learned < 2; is_learned++) {
+        const struct address *address =
+            zkc_rotation_find_alternative(&d->rotation, is_learned, d->silence.probes);
+        if (address) {
+            zkc_discovery_probe_quorum(d->discovery, address, &evidence, &d->security, d->tls);
+        }
+    }
+}
+
+static void leave_silent_server(struct zkc *z, zhandle_t *zh)
+{
+    struct zkc_dial *d = &z->dial;
+    log_info("zkc", "leaving a silent server; a quorum answers at server=%s", d->alternative);
+    if (has_socket(zh)) {
+        hang_up(z, zh, z->io.socket, ETIMEDOUT);
+    } else {
+        zkc_discovery_end_verification(d->discovery);
+        note_failed(z, ETIMEDOUT);
+    }
+    zkc_rotation_prefer(&d->rotation, d->alternative);
+}
+
+/* Returns the time until it must be called again, or -1. It returns 0 after leaving. */
+static int watch_silence(struct zkc *z, zhandle_t *zh)
+{
+    struct zkc_dial *d = &z->dial;
+    int64_t now_ms = clock_now_ms();
+    int wait_ms;
+    struct zkc_silence_input in = measure_silence(z, zh, now_ms);
+    in.is_overtaken =
+        d->silence.probes > 0 && zkc_discovery_take_quorum(d->discovery, d->alternative);
+    switch (zkc_silence_step(&d->silence, &in, now_ms, &wait_ms)) {
+    case ZKC_SILENCE_PROBE:
+        probe_alternatives(z);
+        break;
+    case ZKC_SILENCE_LEAVE:
+        leave_silent_server(z, zh);
+        return 0;
+    case ZKC_SILENCE_WAIT:
+        break;
+    }
+    return wait_ms;
+}
+
 /* ---- from turn to turn --------------------------------------------------------------------------------------- */
 
 void zkc_dial_begin(struct zkc *z)
@@ -439,6 +526,13 @@ static struct zkc_wait plan_wait(struct zkc *z, zhandle_t *zh)
     return ask_library(z, zh);
 }
 
+void zkc_wait_limit(struct zkc_wait *w, int most_ms)
+{
+    if (most_ms >= 0 && (w->timeout_ms < 0 || w->timeout_ms > most_ms)) {
+        w->timeout_ms = most_ms;
+    }
+}
+
 struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh)
 {
     notice_pause(z, zh);
@@ -447,8 +541,13 @@ struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh)
         look_up(&z->dial, clock_now_ms()); /* an old ticket cannot be renewed */
     }
     struct zkc_wait w = plan_wait(z, zh);
-    int most_ms = zoo_recv_timeout(zh) / 3;
-    w.timeout_ms = w.timeout_ms < 0 || w.timeout_ms > most_ms ? most_ms : w.timeout_ms;
+    z->io.socket = w.fd;
+    int silence_ms = watch_silence(z, zh);
+    if (!has_socket(zh)) {
+        z->io.socket = w.fd = -1;
+    }
+    zkc_wait_limit(&w, silence_ms);
+    zkc_wait_limit(&w, zoo_recv_timeout(zh) / 3);
     return w;
 }
 

@@ -23,6 +23,7 @@
 #include "client/zkc/zkc_expiry.h"
 #include "client/zkc/zkc_members.h"
 #include "client/zkc/zkc_rotation.h"
+#include "client/zkc/zkc_silence.h"
 #include "client/reply_headers.h"
 #include "client/first_reply.h"
 #include "client/login_files.h"
@@ -41,10 +42,12 @@ struct zkc_dial {
     struct zkc_rotation rotation;
     struct zkc_members members;
     struct zkc_discovery *discovery; /* owned */
-    bool is_trying;          /* an attempt is under way */
-    bool is_retired;         /* the handle is about to be closed, and must not connect */
-    bool is_listed_twice;    /* the address that the library has: see give_address */
-    int64_t looked_up_ms;    /* when name resolution last started; 0: never */
+    struct zkc_silence silence;
+    char alternative[ADDRESS_BYTES]; /* where a probe of the silence has last succeeded */
+    bool is_trying;                  /* an attempt is under way */
+    bool is_retired;                 /* the handle is about to be closed, and must not connect */
+    bool is_listed_twice;            /* the address that the library has: see give_address */
+    int64_t looked_up_ms;            /* when name resolution last started; 0: never */
     /* When connection attempts began to fail; 0: they have not. */
     int64_t troubled_ms;
     int64_t logged_ms;    /* when the failures were last logged; 0: not since the last connection */
@@ -58,6 +61,9 @@ struct zkc_wait {
     short events;
     int timeout_ms; /* -1: none */
 };
+
+/* Shortens the wait to most_ms, unless that is -1. */
+void zkc_wait_limit(struct zkc_wait *w, int most_ms);
 
 void zkc_dial_init(struct zkc *z);
 void zkc_dial_fini(struct zkc *z);

@@ -54,6 +54,8 @@ struct zkc_discovery {
     enum zkc_verification verification;                        /* by lock */
     uint64_t verifications_ended; /* by lock; a job of an earlier one is abandoned */
     int verification_error;       /* by lock */
+    char quorum[ADDRESS_BYTES];   /* by lock; where a probe has found one; "": nowhere */
+    uint64_t quorum_discards;     /* by lock; a job from before the last one is ignored */
 };
 
 static void leave_locked(struct zkc_discovery *s)
@@ -170,7 +172,8 @@ struct job {
     struct security security;    /* owned; for questions, as all that follows */
     struct connection_plan plan; /* the TLS context is the thread's own */
     struct zkc_evidence evidence;
-    uint64_t verification; /* verifications_ended when it started */
+    uint64_t verification;    /* verifications_ended when it started */
+    uint64_t quorum_discards; /* when it started */
 };
 
 /* False: there is no thread, and nothing of the job is used. */
@@ -331,6 +334,7 @@ static bool start_probe(struct zkc_discovery *s, void *(*run)(void *job),
 {
     struct job e = { .discovery = s,
                      .verification = s->verifications_ended,
+                     .quorum_discards = s->quorum_discards,
                      .address = *address,
                      .plan = { .tls = tls ? tls_context_ref(tls) : NULL, .may_wait = true } };
     if (evidence) {
@@ -496,6 +500,58 @@ bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES
     s->writable[0] = '\0';
     pthread_mutex_unlock(&s->lock);
     return out[0] != '\0';
+}
+
+static void on_quorum(void *arg)
+{
+    const struct job *e = arg;
+    struct zkc_discovery *s = e->discovery;
+    pthread_mutex_lock(&s->lock);
+    if (e->quorum_discards == s->quorum_discards && s->on_result) {
+        memcpy(s->quorum, e->address.text, sizeof(s->quorum));
+        s->on_result(s->owner);
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void *ask_quorum(void *arg)
+{
+    struct job e;
+    take_probe(arg, &e);
+    zkc_probe_quorum(&e.address, &e.plan, e.discovery->chroot, &e.evidence, on_quorum, &e);
+    end_probe(&e);
+    pthread_mutex_lock(&e.discovery->lock);
+    leave_locked(e.discovery);
+    return NULL;
+}
+
+void zkc_discovery_probe_quorum(struct zkc_discovery *s, const struct address *address,
+                                const struct zkc_evidence *evidence,
+                                const struct security *security, struct tls_context *tls)
+{
+    pthread_mutex_lock(&s->lock);
+    start_probe(s, ask_quorum, address, evidence, security, tls);
+    pthread_mutex_unlock(&s->lock);
+}
+
+bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES])
+{
+    pthread_mutex_lock(&s->lock);
+    bool is_found = s->quorum[0] != '\0';
+    if (is_found) {
+        memcpy(out, s->quorum, sizeof(s->quorum));
+        s->quorum[0] = '\0';
+    }
+    pthread_mutex_unlock(&s->lock);
+    return is_found;
+}
+
+void zkc_discovery_discard_quorum(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->quorum_discards++;
+    s->quorum[0] = '\0';
+    pthread_mutex_unlock(&s->lock);
 }
 
 static void *ask_zxid(void *arg)

@@ -63,6 +63,15 @@ void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct zkc_evide
 /* Whether one was found since the last call: its address. */
 bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
 
+/* Starts zkc_probe_quorum. Several may be under way. */
+void zkc_discovery_probe_quorum(struct zkc_discovery *s, const struct address *address,
+                                const struct zkc_evidence *evidence,
+                                const struct security *security, struct tls_context *tls);
+/* Whether one has succeeded since the last call: its address. */
+bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
+/* Ignores the results of those that have been started. */
+void zkc_discovery_discard_quorum(struct zkc_discovery *s);
+
 /* Starts zkc_probe_zxid with the current credentials. One probe at a time. */
 void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *address,
                               const struct security *security, struct tls_context *tls);

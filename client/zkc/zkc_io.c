@@ -110,7 +110,6 @@ static void *io_main(void *arg)
     bool has_input = false; /* which poll cannot see */
     for (;;) {
         struct zkc_wait w = zkc_dial_next_wait(z, zh);
-        z->io.socket = w.fd;
         bool is_sent = zkc_watches_send(z);
         if (!transport_flush(w.fd) || !is_sent) {
             w.events |= POLLOUT;

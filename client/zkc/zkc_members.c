@@ -59,6 +59,8 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     if (strcmp(list, m->list ? m->list : "") != 0) {
         log_info("zkc", "members of the ensemble: %s", list[0] ? list : "unknown");
         zkc_discovery_set_members(z->dial.discovery, list);
+        zkc_discovery_look_up(
+            z->dial.discovery); /* a probe of a silent server cannot wait for it */
         m->is_unreported = true;
     }
     free(m->list);

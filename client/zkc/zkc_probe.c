@@ -14,7 +14,7 @@
 #include "common/proto/zk_err.h"
 #include "common/xalloc.h"
 
-enum { WAIT_S = 2 };
+enum { WAIT_S = 2, FRAME_BYTES = 256 };
 
 static struct connection_plan plan_for(const struct address *address,
                                        const struct connection_plan *plan)
@@ -53,18 +53,19 @@ static int sync_root(struct sync_session *s, int64_t *zxid)
     return err == ZK_OK ? 0 : -EACCES;
 }
 
+static const struct sync_session_settings brief_session = { .session_timeout_ms = 4000,
+                                                            .reply_timeout_ms = WAIT_S * 1000,
+                                                            .frame_bytes_max = FRAME_BYTES };
+
 int zkc_probe_zxid(const struct address *address, const struct connection_plan *plan, int64_t *zxid)
 {
-    static const struct sync_session_settings settings = { .session_timeout_ms = 4000,
-                                                           .reply_timeout_ms = WAIT_S * 1000,
-                                                           .frame_bytes_max = 64 };
     int fd = probe_connection_dial(address->text, WAIT_S);
     if (fd < 0) {
         return fd;
     }
     const struct connection_plan own = plan_for(address, plan);
     struct sync_session s;
-    sync_session_init(&s, &settings);
+    sync_session_init(&s, &brief_session);
     int err = sync_session_open(&s, fd, &own) ? sync_root(&s, zxid) : -EIO;
     sync_session_fini(&s);
     return err;
@@ -73,14 +74,14 @@ int zkc_probe_zxid(const struct address *address, const struct connection_plan *
 /* ---- is it our ensemble? --------------------------------------------------------------------- */
 
 /* The caller has a shorter timeout of its own. */
-enum { VERIFY_REPLY_MS = 30000, VERIFY_FRAME_BYTES = 256 };
+enum { VERIFY_REPLY_MS = 30000 };
 
 static void init_session(struct sync_session *s, const struct zkc_evidence *evidence)
 {
     const struct sync_session_settings settings = {
         .session_timeout_ms = evidence->session_timeout_ms,
         .reply_timeout_ms = VERIFY_REPLY_MS,
-        .frame_bytes_max = VERIFY_FRAME_BYTES,
+        .frame_bytes_max = FRAME_BYTES,
         .allows_read_only = evidence->allows_read_only,
     };
     sync_session_init(s, &settings);
@@ -171,4 +172,24 @@ int zkc_probe_session(int fd, const struct address *address, const struct connec
     sync_session_abort(&s, NULL);
     sync_session_fini(&s);
     return error;
+}
+
+void zkc_probe_quorum(const struct address *address, const struct connection_plan *plan,
+                      const char *chroot, const struct zkc_evidence *evidence,
+                      void (*on_success)(void *arg), void *arg)
+{
+    int fd = probe_connection_dial(address->text, WAIT_S);
+    if (fd < 0) {
+        return;
+    }
+    const struct connection_plan own = plan_for(address, plan);
+    struct sync_session s;
+    int64_t zxid;
+    sync_session_init(&s, &brief_session);
+    if (sync_session_open(&s, fd, &own) && add_identities(&s, plan->security) &&
+        sync_root(&s, &zxid) == 0 &&
+        (!address->is_learned || find_anchor(&s, chroot, &evidence->anchors) == 0)) {
+        on_success(arg);
+    }
+    sync_session_fini(&s);
 }

@@ -42,4 +42,10 @@ int zkc_probe_anchors(int fd, const struct address *address, const struct connec
 int zkc_probe_session(int fd, const struct address *address, const struct connection_plan *plan,
                       const struct zkc_evidence *evidence);
 
+/* Checks that a quorum serves at the address: a temporary session syncs with the leader. A learned server must also have one
+ * of the anchors. Calls on_success before it closes the session, which takes another transaction. */
+void zkc_probe_quorum(const struct address *address, const struct connection_plan *plan,
+                      const char *chroot, const struct zkc_evidence *evidence,
+                      void (*on_success)(void *arg), void *arg);
+
 #endif

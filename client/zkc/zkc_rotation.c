@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/zkc/zkc_rotation.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -57,6 +58,7 @@ void zkc_rotation_prefer(struct zkc_rotation *l, const char *address)
     struct zkc_target *target = find_target(l, address);
     if (target) {
         target->failed = 0;
+        target->error = 0;
         /* The rest of the round is this one alone, so that no given address precedes a learned one. */
         for (size_t i = 0; target->address.is_learned && i < l->count; i++) {
             l->targets[i].is_tried = true;
@@ -89,6 +91,9 @@ static void end_round(struct zkc_rotation *l, int64_t now_ms)
 
 static bool comes_before(const struct zkc_target *a, const struct zkc_target *b)
 {
+    if ((a->error == ETIMEDOUT) != (b->error == ETIMEDOUT)) {
+        return b->error == ETIMEDOUT;
+    }
     if (a->address.is_learned != b->address.is_learned) {
         return b->address.is_learned;
     }
@@ -200,6 +205,28 @@ void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error)
             begin_rest(&l->targets[l->current], now_ms);
         }
     }
+}
+
+static bool is_alternative(const struct zkc_rotation *l, size_t index, bool is_learned)
+{
+    const struct zkc_target *target = &l->targets[index];
+    return index != l->current && target->address.is_learned == is_learned && target->refused == 0;
+}
+
+const struct address *zkc_rotation_find_alternative(const struct zkc_rotation *l, bool is_learned,
+                                                    unsigned turn)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < l->count; i++) {
+        count += is_alternative(l, i, is_learned);
+    }
+    for (size_t i = 0, seen = 0; i < l->count && count > 0; i++) {
+        if (is_alternative(l, i, is_learned) && seen++ == turn % count) {
+            return &l->targets[i].address;
+        }
+    }
+    bool is_given = l->current < l->count && !l->targets[l->current].address.is_learned;
+    return is_given && !is_learned ? &l->targets[l->current].address : NULL;
 }
 
 const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l)

@@ -6,7 +6,8 @@
  * Server rotation with backoff: selects the next address, sets the timeout of the attempt, and records why each failed.
  * Pure: time is an argument. Private to zkc*.c.
  *
- *      round           tries each address once: given before learned ones, then least recently failed first
+ *      round           tries each address once: given before learned ones, then least recently failed first;
+ *                      those that last timed out come after all others
  *      round backoff   follows a failed round, and grows with each
  *      login backoff   an address whose server rejects the login, or is unverified, is skipped for up to 30 seconds
  *
@@ -64,6 +65,10 @@ void zkc_rotation_note_verified(struct zkc_rotation *l, int64_t now_ms);
 void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
 /* The attempt has failed, or the connection has ended. */
 void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error);
+/* Returns a given or a learned address other than the current one, each in its turn, or NULL. If there is no other given
+ * one, returns the current one, which may be a load balancer's. */
+const struct address *zkc_rotation_find_alternative(const struct zkc_rotation *l, bool is_learned,
+                                                    unsigned turn);
 /* An address whose server has given no session at the last try, NULL: none has. */
 const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l);
 /* Whether nothing else is wrong with any given address than that its server refuses our login. */

@@ -238,7 +238,9 @@ static void get_lease(struct request *r, struct lock *l, size_t size)
     lease->fence = l->sm.fence;
     lease->size = size;
     char *entry = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
-    const struct zkc_step check = { .type = ZKC_STEP_CHECK, .path = entry, .version = -1 };
+    const struct zkc_step check = {
+        .type = ZKC_STEP_CHECK, .path = entry, .version = -1, .is_lease = true
+    };
     zk_request_multi(lease->r.core, &check, 1, NULL, on_lease_checked, lease);
     free(entry);
 }

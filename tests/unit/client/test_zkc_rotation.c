@@ -269,6 +269,32 @@ static void test_the_others_have_their_turns_while_one_rests(void **state)
     assert_int_equal(take_next(f), refusing);
 }
 
+static void test_address_that_timed_out_comes_after_learned_ones(void **state)
+{
+    struct fixture *f = *state;
+    set_addresses(f, "aB");
+    assert_int_equal(take_next(f), 'a');
+    zkc_rotation_note_connected(&f->line, f->now_ms);
+    f->now_ms += 1000;
+    fail_with(f, ETIMEDOUT);
+    assert_int_equal(take_next(f), 'B');
+    fail_with(f, ECONNREFUSED);
+    assert_int_equal(take_next(f), 'a');
+}
+
+static void test_alternatives_take_turns(void **state)
+{
+    struct fixture *f = *state;
+    set_addresses(f, "a");
+    assert_int_equal(take_next(f), 'a');
+    assert_string_equal(zkc_rotation_find_alternative(&f->line, false, 1)->text, "a");
+    assert_null(zkc_rotation_find_alternative(&f->line, true, 1));
+    set_addresses(f, "abcD");
+    assert_string_equal(zkc_rotation_find_alternative(&f->line, false, 1)->text, "c");
+    assert_string_equal(zkc_rotation_find_alternative(&f->line, false, 2)->text, "b");
+    assert_string_equal(zkc_rotation_find_alternative(&f->line, true, 2)->text, "D");
+}
+
 int main(void)
 {
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
@@ -283,6 +309,8 @@ int main(void)
         T(test_new_addresses_go_first),
         T(test_a_slow_server_gets_more_time_each_round),
         T(test_given_addresses_come_before_learned_ones),
+        T(test_address_that_timed_out_comes_after_learned_ones),
+        T(test_alternatives_take_turns),
         T(test_it_says_what_is_wrong),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

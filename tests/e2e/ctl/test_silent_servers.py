@@ -1,0 +1,240 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A member falls silent without resetting its connections: it is frozen, or its host drops off the network.
+
+The lease is a fixed timer, so these tests fail if the machine stalls for seconds."""
+import contextlib
+import signal
+import time
+
+import pytest
+
+from harness.bench import BROKEN_LINE
+from harness.ctl import Ctl
+from harness.disks import give_orders
+from harness.ensemble import freeze
+from harness.mounts import Mount
+from harness.ports import free_port
+from harness.scene import EXPECTED_LOG
+from harness.switch import Weather
+from harness.waiting import wait_for
+
+pytestmark = pytest.mark.slow
+
+SERVERS = ["s1", "s2", "s3"]
+# What docs/reference/outages.md recommends against a silent leader.
+RECOMMENDED = {"tickTime": 500, "initLimit": 40, "syncLimit": 4, "maxSessionTimeout": 40000}
+RECOMMENDED_SESSION_S = 30
+SESSION_S = 16
+LEFT = "leaving a silent server"
+JOB = ["sh", "-c", 'echo "$0" >>started; until [ -e finish ]; do sleep 0.1; done']
+
+
+class Site:
+    """Three members, and the host h of the mounts."""
+
+    def __init__(self, bench, network, ensemble):
+        bench.expect_log(BROKEN_LINE, " WARN +(zkc|zab|net) ", *EXPECTED_LOG)
+        self.bench, self.network, self.ensemble = bench, network, ensemble
+        self.ctl = Ctl(bench)
+        self.mounts, self.proxies = [], []
+
+    def mount(self, hosts, *options):
+        self.mounts.append(Mount(self.bench, hosts, f"m{len(self.mounts)}", options, host=self.network["h"]))
+        return self.mounts[-1].start()
+
+    def mount_on(self, wanted, hosts, *options):
+        """A mount picks one of its addresses at random."""
+        while (mount := self.mount(hosts, *options)).session()["server"] != wanted:
+            mount.unmount()
+        return mount
+
+    def proxy(self, *backends):
+        """Starts haproxy on the test's own host, without health checks. Its first client goes to the first backend."""
+        address = f"{self.network['eye'].address}:{free_port()}"
+        config = self.bench.path(f"haproxy{len(self.proxies)}.cfg")
+        lines = ["global", "nbthread 1", "maxconn 100", "listen zk", "mode tcp", "balance roundrobin", f"bind {address}"]
+        lines += [f"timeout {name} 10m" for name in ("connect", "client", "server")]
+        lines += [f"server s{number} {backend}" for number, backend in enumerate(backends)]
+        config.write_text("\n".join(lines) + "\n")
+        self.proxies.append(self.bench.spawn(["haproxy", "-db", "-f", config], "haproxy"))
+        wait_for("haproxy listens", lambda: address in self.bench.run(["ss", "-Htln"]).stdout)
+        return address
+
+    def silence(self, server, fault):
+        if fault == "frozen":
+            freeze(server)
+        else:
+            self.network.split([server.host.name], [name for name in self.network.hosts if name != server.host.name])
+
+    def start_jobs(self, *commands):
+        """Each command is the words of zkfsctl before the job. Returns the processes once all jobs run."""
+        before = len(self.ctl.lines("started"))
+        jobs = [self.ctl.start(*words, "--", *JOB, words[0]) for words in commands]
+        wait_for("all jobs run", lambda: len(self.ctl.lines("started")) == before + len(jobs))
+        return jobs
+
+    def finish(self, jobs):
+        started = self.ctl.lines("started")
+        assert [job.log() for job in jobs if not job.is_running()] == []
+        self.bench.path("finish").touch()
+        assert [job.wait() for job in jobs] == [0] * len(jobs)
+        assert self.ctl.lines("started") == started
+        assert [m.name for m in self.mounts if m.is_mounted() and m.stats()["zkfs_sessions_expired_total"]] == []
+
+    def close(self):
+        self.network.heal()
+        for server in self.ensemble.running():
+            server.process.signal(signal.SIGCONT)
+        self.ctl.close()
+        for mount in self.mounts:
+            mount.close()
+        for proxy in self.proxies:
+            proxy.terminate()
+
+
+@pytest.fixture
+def new_site(bench, new_network, new_ensemble):
+    with contextlib.ExitStack() as stack:
+
+        def make(kind="zkserver", weather=False, prepare=lambda ensemble: None, **settings):
+            network = new_network([*SERVERS, "h"], weather)
+            ensemble = new_ensemble([kind] * 3, hosts=[network[name] for name in SERVERS], **settings)
+            site = Site(bench, network, ensemble)
+            stack.callback(site.close)
+            prepare(ensemble)
+            ensemble.start()
+            return site
+
+        yield make
+
+
+def outlast_lease(session_s):
+    """A job whose lock is not confirmed again ends within a third of the session timeout."""
+    time.sleep(session_s / 3 + 0.5)
+
+
+def assert_boots_connect(site, hosts, *options):
+    """Without a probe, an attempt at a frozen server takes 2.5 s. Boots until one has met the silent server."""
+
+    def boot():
+        mount = site.mount(hosts, "keep_trying", "mount_timeout=2.4", *options)
+        assert mount.session()["state"] == "connected"
+        (mount / f"boot-{mount.name}").mkdir()
+        mount.unmount()
+        return LEFT in mount.process.log()
+
+    wait_for("a boot meets the silent server", boot)
+
+
+@pytest.mark.parametrize("kind", ["zkserver", "apache"])
+@pytest.mark.parametrize("fault", ["frozen", "black-holed"])
+@pytest.mark.parametrize("role", ["follower", "leader"])
+def test_silent_member_ends_no_job_and_fails_no_boot(bench, new_site, role, fault, kind):
+    session_s = RECOMMENDED_SESSION_S if role == "leader" else SESSION_S
+    site = new_site(kind, **(RECOMMENDED if role == "leader" else {}))
+    hosts, follower = site.ensemble.hosts, site.ensemble.followers()[0]
+    silent = site.ensemble.leader() if role == "leader" else follower
+    mount = site.mount_on(silent.hosts, hosts, f"session_timeout={session_s}")
+    other = site.mount_on(site.ensemble.followers()[1].hosts, hosts, f"session_timeout={session_s}")
+    assert site.ctl.run("enqueue", mount / "queue", stdin="item").returncode == 0
+    jobs = site.start_jobs(
+        ["lock", mount / "lock"],
+        ["lock", other / "other-lock"],
+        ["register", mount / "service", "instance"],
+    )
+    [consumer] = site.start_jobs(["consume", mount / "queue"])
+    site.silence(silent, fault)
+    outlast_lease(session_s)
+    assert mount.session()["server"] not in ("-", silent.hosts)
+    assert (other / "service/instance").exists()
+    assert role == "leader" or other.stats()["zkfs_reconnects_total"] == 0
+    site.finish(jobs)
+    wait_for("the item is done", lambda: not list((other / "queue").glob("[!.]*")))
+    assert site.ctl.lines("started").count("consume") == 1 and consumer.is_running()
+    assert_boots_connect(site, hosts)
+
+
+def test_registration_outlives_the_only_given_server(new_site):
+    """This mount has no lease, so it waits for two thirds of the timeout. It must not try the silent server again first."""
+    site = new_site(prepare=publish_client_ports)
+    silent = site.ensemble.followers()[0]
+    mount = site.mount(silent.hosts, "session_timeout=7")
+    jobs = site.start_jobs(["register", mount / "service", "instance"])
+    wait_for("it is registered", (mount / "service/instance").exists)
+    site.silence(silent, "frozen")
+    wait_for("it has moved", lambda: mount.session()["server"] not in ("-", silent.hosts))
+    site.finish(jobs)
+
+
+def publish_client_ports(ensemble):
+    for server in ensemble.servers:
+        for member in ensemble.servers:
+            server.settings[f"server.{member.sid}"] += f";{member.port}"
+        server.write_config()
+
+
+@pytest.mark.parametrize("fault", ["frozen", "black-holed"])
+def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, authority, fault):
+    secure_port = free_port()
+    tls = ["tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder}/client.pem", "tls_any_name"]
+    stores = authority.stores("ssl", authority.folder / "server.pem")
+    stores["ssl.hostnameVerification"] = "false"
+    site = new_site(weather=True, prepare=publish_client_ports, secureClientPort=secure_port, **stores)
+    slow = Weather(delay_ms=10)
+    site.network.set_weather({way: slow for name in [*SERVERS, "eye"] for way in ((name, "h"), ("h", name))})
+    silent, healthy = site.ensemble.followers()
+    members = [silent, healthy, site.ensemble.leader()]
+    secure = [f"{server.host.address}:{secure_port}" for server in members]
+    proxies = [site.proxy(server.hosts) for server in members]
+    timeout = f"session_timeout={SESSION_S}"
+    balancer = site.proxy(*(server.hosts for server in members))
+    mounts = [
+        site.mount_on(secure[0], ",".join(secure[:2]), timeout, *tls),
+        site.mount_on(proxies[0], ",".join(proxies[:2]), timeout, "no_follow_members"),
+        site.mount(balancer, timeout, "no_follow_members"),
+        site.mount(silent.hosts, timeout),
+        site.mount(proxies[0], timeout),
+    ]
+    jobs = site.start_jobs(*(["lock", mount / f"lock-{mount.name}"] for mount in mounts))
+    site.silence(silent, fault)
+    outlast_lease(SESSION_S)
+    assert [mount.name for mount in mounts if LEFT not in mount.process.log()] == []
+    site.finish(jobs)
+    assert_boots_connect(site, ",".join(secure[:2]), *tls)
+    assert_boots_connect(site, ",".join(proxies[:2]))
+    assert_boots_connect(site, balancer)
+
+
+@pytest.mark.parametrize("kind", ["zkserver", "apache"])
+@pytest.mark.parametrize("stall", ["leader", "disks"])
+def test_stall_moves_no_mount(bench, new_site, stall, kind):
+    """The stall spans a renewal, a probe and the grace period."""
+    session_s = 24
+    site = new_site(kind, prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers])
+    leader, follower = site.ensemble.leader(), site.ensemble.followers()[0]
+    mounts = [site.mount_on(s.hosts, site.ensemble.hosts, f"session_timeout={session_s}") for s in (leader, follower)]
+    jobs = site.start_jobs(*(["lock", mount / f"lock-{mount.name}"] for mount in mounts))
+    disks = site.ensemble.servers if stall == "disks" else []
+    if not disks:
+        freeze(leader)
+    for server in disks:
+        server.order.write_text("hang")
+    time.sleep(session_s * (1 / 10 + 1 / 20 + 1 / 40) + 0.2)
+    for server in disks:
+        server.order.unlink()
+    leader.process.signal(signal.SIGCONT)
+    time.sleep(session_s / 20)
+    site.finish(jobs)
+    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, 0]
+
+
+def test_follower_whose_own_disk_hangs_ends_no_job(bench, new_site):
+    """It replies to no write while the others commit, so to its clients it is a silent server."""
+    site = new_site(prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers])
+    follower = site.ensemble.followers()[0]
+    mount = site.mount_on(follower.hosts, site.ensemble.hosts, f"session_timeout={SESSION_S}")
+    jobs = site.start_jobs(["lock", mount / "lock"])
+    follower.order.write_text("hang")
+    outlast_lease(SESSION_S)
+    follower.order.unlink()
+    site.finish(jobs)

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/zkc/zkc_silence.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+struct row {
+    int64_t now_ms;
+    int64_t since_ms;
+    int unsent_bytes;
+    bool is_overtaken;
+    enum zkc_silence_action action;
+    int wait_ms;
+};
+
+static void play(struct zkc_silence_timing timing, const struct row *rows, size_t count)
+{
+    struct zkc_silence s = { .since_ms = 0 };
+    for (const struct row *r = rows; r < rows + count; r++) {
+        const struct zkc_silence_input in = { r->since_ms, r->unsent_bytes, r->is_overtaken,
+                                              timing };
+        int wait_ms;
+        assert_int_equal(zkc_silence_step(&s, &in, r->now_ms, &wait_ms), r->action);
+        assert_int_equal(wait_ms, r->wait_ms);
+    }
+}
+
+#define PLAY(timing, rows) play(timing, rows, sizeof(rows) / sizeof((rows)[0]))
+
+static const struct zkc_silence_timing lease = { .probe_ms = 500, .grace_ms = 250 };
+
+static void test_server_is_left_after_a_probe_and_the_grace_period(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 900, 0, 0, false, ZKC_SILENCE_WAIT, -1 },
+        { 1000, 1000, 0, false, ZKC_SILENCE_WAIT, 500 },
+        { 1500, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
+        { 1510, 1000, 0, true, ZKC_SILENCE_WAIT, 250 },
+        { 1600, 1000, 0, true, ZKC_SILENCE_WAIT, 160 },
+        { 1760, 1000, 0, false, ZKC_SILENCE_LEAVE, -1 },
+    };
+    PLAY(lease, rows);
+}
+
+static void test_silence_alone_never_moves_the_mount(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 1500, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
+        { 2000, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
+        { 9000, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
+    };
+    PLAY(lease, rows);
+}
+
+static void test_input_from_the_server_voids_a_probe(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 1500, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
+        { 1510, 1000, 0, true, ZKC_SILENCE_WAIT, 250 },
+        { 1760, 1700, 0, true, ZKC_SILENCE_WAIT, 440 },
+        { 2200, 1700, 0, false, ZKC_SILENCE_PROBE, 500 },
+    };
+    PLAY(lease, rows);
+}
+
+static void test_upload_is_no_silence_while_it_advances(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 1500, 1000, 9000, false, ZKC_SILENCE_PROBE, 500 },
+        { 1510, 1000, 9000, true, ZKC_SILENCE_WAIT, 250 },
+        { 1760, 1000, 5000, false, ZKC_SILENCE_WAIT, 500 },
+        { 2260, 1000, 5000, false, ZKC_SILENCE_PROBE, 500 },
+    };
+    PLAY(lease, rows);
+}
+
+static void test_probes_of_an_attempt_back_off(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 1000, 1000, 0, false, ZKC_SILENCE_WAIT, 200 },
+        { 1200, 1000, 0, false, ZKC_SILENCE_PROBE, 200 },
+        { 1400, 1000, 0, false, ZKC_SILENCE_PROBE, 400 },
+        { 1800, 1000, 0, false, ZKC_SILENCE_PROBE, 800 },
+    };
+    PLAY(zkc_silence_timing_of_attempt(false), rows);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_server_is_left_after_a_probe_and_the_grace_period),
+        cmocka_unit_test(test_silence_alone_never_moves_the_mount),
+        cmocka_unit_test(test_input_from_the_server_voids_a_probe),
+        cmocka_unit_test(test_upload_is_no_silence_while_it_advances),
+        cmocka_unit_test(test_probes_of_an_attempt_back_off),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
