@@ -24,7 +24,7 @@ static const struct {
     { ZOPERATIONTIMEOUT, ETIMEDOUT },
     { ZSESSIONEXPIRED, ESTALE },
     { ZUNIMPLEMENTED, EOPNOTSUPP },
-    { ZTHROTTLEDOP, EAGAIN },
+    { ZTHROTTLEDOP, ETIMEDOUT }, /* not EAGAIN, which means that a lock is taken */
     { ZKC_OFFLINE, EHOSTDOWN },
     { ZKC_TOO_LARGE, EFBIG },
     { ZKC_EPHEMERAL, EPERM },

@@ -43,6 +43,7 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
     pthread_mutex_init(&z->lock, NULL);
     clock_cond_init(&z->wake);
     list_init(&z->parked);
+    list_init(&z->throttle.calls);
     list_init(&z->in_flight);
     list_init(&z->abandoned);
     list_init(&z->withdrawn);
@@ -121,6 +122,7 @@ void zkc_stop(struct zkc *z)
     struct list left;
     list_init(&left);
     pthread_mutex_lock(&z->lock);
+    zkc_call_end_throttle_locked(z);
     while (!list_is_empty(&z->parked)) {
         struct zkc_call *call = list_entry(z->parked.next, struct zkc_call, link);
         zkc_call_remove_locked(z, call);

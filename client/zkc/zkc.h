@@ -14,6 +14,7 @@
  *
  * A read is repeated until its deadline. A write is handed to libzookeeper once: if the connection is
  * lost after that, its outcome is unknown and done() gets ZCONNECTIONLOSS; a sync precedes the next call.
+ * A throttled call is sent again until its deadline; only a read without one gets ZTHROTTLEDOP.
  * A server that keeps silent is not waited for
  * beyond the deadline either: ZOPERATIONTIMEOUT. One that goes on answering is: a call may be behind many others.
  *
@@ -46,8 +47,9 @@ struct zkc_options {
     int max_data;           /* the ensemble's jute.maxbuffer */
     const char *auth_file;  /* NULL: none */
     const char *acl;        /* of new znodes, as in acl_text.h; NULL: the open ACL */
-    bool has_metadata;      /* the option posix: pin the ACLs that are read, too (client/libzookeeper/acl_pins.h) */
-    bool probes_metadata;   /* pin the ACL of a new file on each connection */
+    bool
+        has_metadata; /* the option posix: pin the ACLs that are read, too (client/libzookeeper/acl_pins.h) */
+    bool probes_metadata; /* pin the ACL of a new file on each connection */
     struct security security;
 };
 

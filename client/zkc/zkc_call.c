@@ -126,6 +126,142 @@ static void repeat_locked(struct zkc *z, struct zkc_call *call)
     }
 }
 
+/* ---- throttled calls ------------------------------------------------------------------------------- */
+
+enum { THROTTLE_PAUSE_MS = 10, THROTTLE_PAUSE_MS_MAX = 320 };
+
+static bool is_change(const struct zkc_call *call)
+{
+    return is_write(call) && !call->is_lease;
+}
+
+/* Whether they are equal, or one is an ancestor of the other. */
+static bool are_paths_related(const char *a, const char *b)
+{
+    size_t len = 0;
+    while (a[len] && a[len] == b[len]) {
+        len++;
+    }
+    bool is_root = len == 1 && (!a[len] || !b[len]);
+    return is_root || (!a[len] && (!b[len] || b[len] == '/')) || (!b[len] && a[len] == '/');
+}
+
+/* Returns NULL after the last. */
+static const char *path_at(const struct zkc_call *call, int index)
+{
+    if (call->steps) {
+        return index < call->steps->count ? call->steps->copies[index].path : NULL;
+    }
+    return index == 0 ? call->path : NULL;
+}
+
+static bool is_sequential_create(const struct zkc_call *call)
+{
+    return call->op == ZKC_OP_CREATE && (call->mode & ZOO_SEQUENCE);
+}
+
+/* Whether the result of one may depend on the other. Two multis can be too large to compare each pair of steps. */
+static bool are_related(const struct zkc_call *a, const struct zkc_call *b)
+{
+    enum { PAIRS_MAX = 10000 };
+    if (is_sequential_create(a) && is_sequential_create(b)) {
+        return false;
+    }
+    int pairs = 0;
+    for (int i = 0; path_at(a, i); i++) {
+        for (int j = 0; path_at(b, j); j++) {
+            if (++pairs > PAIRS_MAX || are_paths_related(path_at(a, i), path_at(b, j))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool follows_related_locked(const struct zkc *z, const struct zkc_call *call)
+{
+    list_for_each (l, &z->throttle.calls) {
+        if (are_related(list_entry(l, struct zkc_call, link), call)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The caller of a read without a deadline has a backoff of its own, which holds no other call up. */
+static bool must_hold_locked(const struct zkc *z, const struct zkc_call *call, int rc)
+{
+    if (z->stopping) {
+        return false;
+    }
+    if (!zkc_call_is_read(call)) {
+        return is_write(call) && rc == ZTHROTTLEDOP;
+    }
+    /* The znode's delete may be next, and then its ACL cannot be read again. */
+    if (call->op == ZKC_OP_GET_ACL && rc != ZTHROTTLEDOP && !(call->flags & ZKC_WATCH)) {
+        return follows_related_locked(z, call);
+    }
+    return !list_is_empty(&z->throttle.calls) ||
+           (rc == ZTHROTTLEDOP && !(call->flags & ZKC_PATIENT));
+}
+
+static void hold_locked(struct zkc *z, struct zkc_call *call)
+{
+    struct zkc_throttle *t = &z->throttle;
+    if (list_is_empty(&t->calls)) {
+        if (t->pause_ms < THROTTLE_PAUSE_MS_MAX) {
+            t->pause_ms = t->pause_ms == 0 ? THROTTLE_PAUSE_MS : 2 * t->pause_ms;
+        }
+        t->resume_ms = clock_now_ms() + t->pause_ms;
+    }
+    repeat_locked(z, call);
+    list_remove(&call->link);
+    list_push_back(&t->calls, &call->link);
+    t->has_writes = t->has_writes || is_change(call);
+    pthread_cond_signal(&z->wake); /* the keeper minds its deadline */
+}
+
+/* The call will not be sent again. If it is a change, the throttled ones that had to precede it go to out. */
+static void take_overtaken_locked(struct zkc *z, const struct zkc_call *call, struct list *out)
+{
+    if (!z->throttle.has_writes || !is_change(call)) {
+        return;
+    }
+    z->throttle.has_writes = false;
+    list_for_each_safe (l, next, &z->throttle.calls) {
+        struct zkc_call *held = list_entry(l, struct zkc_call, link);
+        if (is_change(held) && !are_related(held, call)) {
+            z->throttle.has_writes = true;
+        } else if (is_change(held)) {
+            zkc_call_remove_locked(z, held);
+            list_push_back(out, &held->link);
+        }
+    }
+}
+
+void zkc_call_end_throttle_locked(struct zkc *z)
+{
+    list_move_all(&z->parked, &z->throttle.calls);
+    list_move_all(&z->throttle.calls, &z->parked);
+    z->throttle.has_writes = false;
+}
+
+int zkc_call_resume_throttled(struct zkc *z)
+{
+    int64_t left_ms = 0;
+    pthread_mutex_lock(&z->lock);
+    if (!list_is_empty(&z->throttle.calls) && z->in_flight_count == 0) {
+        left_ms = z->throttle.resume_ms - clock_now_ms();
+        if (left_ms <= 0) {
+            zkc_call_end_throttle_locked(z);
+        }
+    }
+    pthread_mutex_unlock(&z->lock);
+    return left_ms > 0 ? (int)left_ms : -1;
+}
+
+/* ---- replies --------------------------------------------------------------------------------------- */
+
 void zkc_call_take_back(struct zkc *z)
 {
     struct list left;
@@ -136,6 +272,7 @@ void zkc_call_take_back(struct zkc *z)
         if (zkc_call_is_read(call) && !z->stopping) {
             repeat_locked(z, call);
         } else {
+            take_overtaken_locked(z, call, &left);
             zkc_call_remove_locked(z, call);
             list_push_back(&left, &call->link);
         }
@@ -214,6 +351,12 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
     bool is_unanswered = !is_unknown && is_unanswered_locked(z, result->rc);
     if (!is_unanswered) {
         z->answered_ms = clock_now_ms();
+        if (!is_unknown && must_hold_locked(z, call, result->rc)) {
+            hold_locked(z, call);
+            pthread_mutex_unlock(&z->lock);
+            return;
+        }
+        z->throttle.pause_ms = 0;
         note_anchor_locked(z, call, result);
     }
     if (result->rc == ZOK && !is_unanswered) {
@@ -233,8 +376,12 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
         }
         result->rc = z->stopping ? ZCLOSING : ZCONNECTIONLOSS;
     }
+    struct list overtaken;
+    list_init(&overtaken);
+    take_overtaken_locked(z, call, &overtaken);
     zkc_call_remove_locked(z, call);
     pthread_mutex_unlock(&z->lock);
+    zkc_call_fail_all(&overtaken, ZCONNECTIONLOSS);
     call_answer(call, result);
 }
 

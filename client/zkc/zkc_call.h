@@ -8,6 +8,7 @@
  *
  *      parked     the I/O thread sends it, once there is a connection, or the keeper says that
  *                 it is late
+ *      throttled  as parked, but only after a pause: see struct zkc_throttle
  *      in_flight  libzookeeper's completion, or the keeper if it is late
  *      abandoned  nobody: it was late; its completion only frees it
  *      withdrawn  the keeper
@@ -50,6 +51,19 @@ enum { ZKC_BATCH = 64 };
 
 struct zkc_timer;
 
+/*
+ * A request that the server has throttled was not applied, and is sent again. Callers pipeline requests and rely on their
+ * order. So nothing else is sent meanwhile, and the reads that were sent after it are repeated after it. A later write may have
+ * been applied already. If its path is the same, or an ancestor or a descendant, the throttled write has lost its place: it
+ * fails with ZCONNECTIONLOSS, and its caller reads back and decides.
+ */
+struct zkc_throttle {
+    struct list calls; /* in the order in which they were sent; they count as parked */
+    bool has_writes;   /* there may be some among them */
+    int pause_ms;      /* the last one; 0: the server has served a call since */
+    int64_t resume_ms; /* monotonic */
+};
+
 struct zkc {
     const struct zkc_options *options; /* borrowed */
     struct ACL_vector acl;             /* owned; of what is created; empty: the open ACL */
@@ -64,6 +78,7 @@ struct zkc {
     struct zkc_trees trees;
     struct zkc_watches watches;
     struct acl_pins pins;
+    struct zkc_throttle throttle;          /* by lock */
     uint64_t probed_connection;            /* by lock; see zkc_call_send_pins_locked */
     struct zkc_refusal refusal;            /* the I/O thread's */
     struct zkc_read_only read_only_server; /* the I/O thread's */
@@ -175,6 +190,10 @@ void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call);
 /* Calls in flight of which the library knows nothing any more: reads wait for the next connection, the outcome of
  * writes is unknown. Without the lock. */
 void zkc_call_take_back(struct zkc *z);
+/* Makes the throttled calls the first parked ones. */
+void zkc_call_end_throttle_locked(struct zkc *z);
+/* Does that once their pause is over and nothing is in flight. Returns what is left of the pause, or -1. Without the lock. */
+int zkc_call_resume_throttled(struct zkc *z);
 /* Sends the oldest ZKC_BATCH parked calls; those with which something is wrong go to refused. The handle is the caller's. */
 void zkc_call_send_parked_locked(struct zkc *z, struct list *refused);
 /* Sends the pins that no write waits for. Returns whether there were any. The handle is the caller's. */

@@ -33,8 +33,11 @@ static bool send_parked(struct zkc *z, bool waits_next)
     pthread_mutex_lock(&z->lock);
     bool is_needed = false;
     if (z->connected && zkc_watches_are_restored(z)) {
-        is_needed = zkc_call_send_pins_locked(z) || z->parked_count > 0;
-        zkc_call_send_parked_locked(z, &refused);
+        is_needed = zkc_call_send_pins_locked(z);
+        if (list_is_empty(&z->throttle.calls)) {
+            is_needed = is_needed || z->parked_count > 0;
+            zkc_call_send_parked_locked(z, &refused);
+        }
     }
     z->io.waits = waits_next && !is_needed;
     pthread_mutex_unlock(&z->lock);
@@ -110,6 +113,7 @@ static void *io_main(void *arg)
     bool has_input = false; /* which poll cannot see */
     for (;;) {
         struct zkc_wait w = zkc_dial_next_wait(z, zh);
+        zkc_wait_limit(&w, zkc_call_resume_throttled(z));
         bool is_sent = zkc_watches_send(z);
         if (!transport_flush(w.fd) || !is_sent) {
             w.events |= POLLOUT;
