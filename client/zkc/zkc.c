@@ -144,6 +144,7 @@ void zkc_free(struct zkc *z)
         return;
     }
     zkc_dial_fini(z);
+    zkc_witnesses_clear(&z->history.witnesses);
     zkc_trees_fini(&z->trees);
     acl_pins_fini(&z->pins);
     htable_fini(&z->errands);

@@ -282,14 +282,25 @@ void zkc_call_take_back(struct zkc *z)
 }
 
 /* What a good answer says of znodes. */
-static void note_stats_locked(struct zkc *z, const struct zkc_call *call, const struct Stat *stat)
+static void note_stats_locked(struct zkc *z, const struct zkc_call *call,
+                              const struct zkc_result *result)
 {
-    if (stat && call->path) {
-        zkc_regression_note_locked(z, call->path, stat);
+    if (result->stat && call->path) {
+        zkc_regression_note_locked(z, result->name ? result->name : call->path, result->stat);
     }
     for (int i = 0; call->steps && i < call->steps->count; i++) {
-        zkc_regression_note_locked(z, call->steps->copies[i].path, &call->steps->copies[i].stat);
+        const struct zkc_step_copy *copy = &call->steps->copies[i];
+        if (call->steps->ops[i].type == ZOO_DELETE_OP) {
+            zkc_witnesses_note_deleted(&z->history.witnesses, copy->path);
+        }
+        zkc_regression_note_locked(z, copy->path, &copy->stat);
     }
+}
+
+static void note_deleted_locked(struct zkc *z, const char *path)
+{
+    zkc_anchors_forget(&z->anchors, path);
+    zkc_witnesses_note_deleted(&z->history.witnesses, path);
 }
 
 static void note_anchor_locked(struct zkc *z, const struct zkc_call *call,
@@ -298,7 +309,7 @@ static void note_anchor_locked(struct zkc *z, const struct zkc_call *call,
     bool is_missing = result->rc == ZNONODE && zkc_call_is_read(call);
     bool is_deleted = result->rc == ZOK && call->op == ZKC_OP_DELETE;
     if (is_missing || is_deleted) {
-        zkc_anchors_forget(&z->anchors, call->path);
+        note_deleted_locked(z, call->path);
     } else if (result->rc == ZOK && result->stat) {
         zkc_anchors_note(&z->anchors, result->name ? result->name : call->path, result->stat);
     }
@@ -324,7 +335,7 @@ static void on_watch(zhandle_t *zh, int type, int state, const char *path, void 
     struct zkc *z = context;
     if (type == ZOO_DELETED_EVENT) {
         pthread_mutex_lock(&z->lock);
-        zkc_anchors_forget(&z->anchors, path);
+        note_deleted_locked(z, path);
         pthread_mutex_unlock(&z->lock);
     }
     if (type != ZOO_SESSION_EVENT) {
@@ -360,7 +371,7 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
         note_anchor_locked(z, call, result);
     }
     if (result->rc == ZOK && !is_unanswered) {
-        note_stats_locked(z, call, result->stat);
+        note_stats_locked(z, call, result);
         result->is_covered = call->is_covered;
         if (call->is_covered && call->op != ZKC_OP_CHILDREN) {
             zkc_trees_stand_in(z, call, result->stat, on_watch);

@@ -11,31 +11,20 @@
 #include "client/zkc/zkc_discovery.h"
 #include "client/zkc/zkc_session.h"
 
-static int64_t newest_of(const struct Stat *stat)
-{
-    return stat->mzxid > stat->pzxid ? stat->mzxid : stat->pzxid;
-}
-
 void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat)
 {
     struct zkc_regression *h = &z->history;
-    int64_t zxid = newest_of(stat);
-    if (zxid <= h->zxid) {
-        return;
+    if (zkc_newest_zxid(stat) > h->zxid) {
+        h->zxid = zkc_newest_zxid(stat);
     }
-    h->zxid = zxid;
-    struct zkc_witness *witness = stat->mzxid > stat->czxid ? &h->changed : &h->other;
-    size_t len = strlen(path);
-    if (len < sizeof(witness->path)) {
-        memcpy(witness->path, path, len + 1);
-        witness->zxid = zxid;
-    }
+    zkc_witnesses_note(&h->witnesses, path, stat);
 }
 
 static void give_up_history(struct zkc *z, int64_t theirs, int64_t ours)
 {
     pthread_mutex_lock(&z->lock);
-    memset(&z->history, 0, sizeof(z->history));
+    z->history.zxid = 0;
+    zkc_witnesses_clear(&z->history.witnesses);
     pthread_mutex_unlock(&z->lock);
     log_error("zkc",
               "zxid regression: the ensemble is at zxid 0x%" PRIx64
@@ -79,60 +68,58 @@ void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
     }
 }
 
-/* ---- the witness ------------------------------------------------------------------------------------------ */
+/* ---- the witnesses ---------------------------------------------------------------------------------------- */
 
-struct look {
+struct check {
     struct zkc *zkc;
-    struct zkc_witness witness;
+    int64_t session_id;
+    struct zkc_witnesses witnesses; /* as they were at the reconnect, the newest first */
+    size_t at;
 };
 
 static void on_witness(void *arg, const struct zkc_result *result);
 
-static void look_at(struct look *l)
+static void read_witness(struct check *c)
 {
-    zkc_exists(l->zkc, l->witness.path, ZKC_PATIENT, on_witness, l);
-}
-
-/* Whoever deletes a znode changes its directory: what is gone has left a later zxid there. */
-static bool go_up(struct look *l)
-{
-    char *path = l->witness.path;
-    char *slash = strrchr(path, '/');
-    if (strcmp(path, "/") == 0) {
-        return false;
+    if (c->at < c->witnesses.count) {
+        zkc_exists(c->zkc, c->witnesses.entries[c->at].path, ZKC_PATIENT, on_witness, c);
+    } else {
+        zkc_witnesses_clear(&c->witnesses);
+        free(c);
     }
-    slash[slash == path] = '\0';
-    return true;
 }
 
 static void on_witness(void *arg, const struct zkc_result *result)
 {
-    struct look *l = arg;
-    if (result->rc == ZNONODE && go_up(l)) {
-        look_at(l);
-        return;
+    struct check *c = arg;
+    struct zkc_witness *witness = &c->witnesses.entries[c->at];
+    enum zkc_testimony testimony = ZKC_TESTIMONY_OVERWRITTEN;
+    if (result->rc == ZOK) {
+        testimony = zkc_witness_compare(witness, result->stat);
     }
-    if (result->rc == ZOK && newest_of(result->stat) < l->witness.zxid) {
-        give_up_history(l->zkc, newest_of(result->stat), l->witness.zxid);
+    if (result->rc == ZCLOSING || c->zkc->session_id != c->session_id ||
+        testimony == ZKC_TESTIMONY_INTACT) {
+        c->at = c->witnesses.count;
+    } else if (testimony == ZKC_TESTIMONY_LOST) {
+        const struct Stat *now = result->stat;
+        bool is_data = now->mzxid <= witness->mzxid;
+        give_up_history(c->zkc, is_data ? now->mzxid : now->pzxid, witness->zxid);
+        c->at = c->witnesses.count;
+    } else if (result->rc == ZNONODE && strcmp(witness->path, "/") != 0) {
+        zkc_witness_move_up(witness);
+    } else if (result->rc != ZTHROTTLEDOP) {
+        c->at++;
     }
-    free(l);
-}
-
-static void ask_for(struct zkc *z, const struct zkc_witness *witness)
-{
-    if (witness->zxid > 0) {
-        struct look *l = xcalloc(1, sizeof(*l));
-        l->zkc = z;
-        l->witness = *witness;
-        look_at(l);
-    }
+    read_witness(c);
 }
 
 void zkc_regression_check(struct zkc *z)
 {
+    struct check *c = xcalloc(1, sizeof(*c));
+    c->zkc = z;
     pthread_mutex_lock(&z->lock);
-    struct zkc_regression known = z->history;
+    c->session_id = z->session_id;
+    zkc_witnesses_copy_sorted(&z->history.witnesses, &c->witnesses);
     pthread_mutex_unlock(&z->lock);
-    ask_for(z, &known.changed);
-    ask_for(z, &known.other);
+    read_witness(c);
 }

@@ -8,8 +8,8 @@
  *
  * A lagging server proves nothing. The evidence is one of:
  *
- *      reconnected       the newest change that the mount has seen is missing. A server never accepts a session that
- *                        is ahead of it
+ *      reconnected       a recent change that the mount has seen is missing (zkc_witnesses.h). A server never accepts
+ *                        a session that is ahead of it
  *      session refused   a quorum commits a new transaction with a zxid below the highest that the mount has seen
  *
  * A new session always trusts what it reads: see zxid_regression.h. Private to zkc*.c.
@@ -17,20 +17,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/zkc/zkc_witnesses.h"
+
 struct Stat;
 struct zkc;
 
-enum { ZKC_WITNESS_BYTES = 256 };
-
-struct zkc_witness {
-    int64_t zxid;                 /* of its newest change; 0: there is none */
-    char path[ZKC_WITNESS_BYTES]; /* of the znode */
-};
-
 struct zkc_regression {
-    int64_t zxid;               /* highest seen in an answer */
-    struct zkc_witness changed; /* last znode that got other data: it was there before */
-    struct zkc_witness other;   /* last znode that was new, or got or lost a child */
+    int64_t zxid;                   /* highest seen in an answer */
+    struct zkc_witnesses witnesses; /* of this session */
 };
 
 /* State of the probing while servers refuse the session. */
@@ -41,7 +35,8 @@ struct zkc_refusal {
 
 /* Records the Stat of a reply. */
 void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat);
-/* After a reconnect, checks that the recorded changes still exist. The reply arrives on the I/O thread. */
+/* After a reconnect, checks that the recorded changes still exist. That takes one read, and one more for each witness that
+ * has changed since. The replies arrive on the I/O thread. */
 void zkc_regression_check(struct zkc *z);
 /* A server refuses, without giving a reason, a client whose zxid is ahead of its own. It may only be lagging, and then
  * another server accepts the client. If none has for a whole session timeout, a fresh session probes the ensemble's zxid:

@@ -48,6 +48,7 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
     if (is_new) {
         z->needs_sync = true;
         acl_pins_reset(&z->pins);
+        zkc_witnesses_clear(&z->history.witnesses);
     }
     z->has_no_watches = false;
     z->trees.is_unsupported = z->trees.is_unsupported && !is_new;

@@ -113,6 +113,33 @@ def test_older_copy(bench, server, mount, zk, who_is_ahead):
     assert server.client().get("/changed")[0] == b"newer"
 
 
+@pytest.mark.parametrize("session_s", [600])
+@pytest.mark.parametrize("beats", [1, 20])
+def test_restore_is_noticed_behind_rewritten_znodes(bench, server, mount, zk, beats):
+    """Heartbeats are the last changes that the mount has seen, and are written again before it reconnects."""
+    hearts = [f"heart{number}" for number in range(beats)]
+    for name in ["setting", *hearts]:
+        zk.create(f"/{name}", b"old")
+    server.close_clients()
+    server.stop()
+    copy = bench.path("copy")
+    shutil.copytree(server.data, copy)
+    server.start()
+    zk = server.client()
+    for name in ["setting", *hearts]:
+        zk.set(f"/{name}", b"new")
+    for name in [*hearts, "setting"]:
+        shows(mount, name, b"new")
+    server.close_clients()
+    with paused(mount):
+        replace_data(server, copy)
+        zk = server.client()
+        for name in hearts * 10:
+            zk.set(f"/{name}", b"newer")
+    wait_for("the mount notices", lambda: re.search(WENT_BACK, mount.process.log()))
+    shows(mount, "setting", b"old")
+
+
 def test_tree_built_anew(server, mount, zk):
     """By the same script, so that each znode has the number of another one."""
     for name in ("a", "b", "c"):
