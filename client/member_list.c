@@ -41,23 +41,29 @@ static bool is_wildcard(const char *host)
     return is_one_of(host, names);
 }
 
-/* Takes "server.N=HOST:PORT:PORT[:ROLE];[HOST:]PORT". Returns its client address as hosts_parse does, or NULL. */
-static char *parse_line(const char *line, const struct member_list_rules *rules)
+/* Takes "server.N=HOST:PORT:PORT[:ROLE];[[HOST:]PORT][;[HOST:]TLS-PORT]", which it changes. Returns its client address as
+ * hosts_parse does, or NULL. */
+static char *parse_line(char *line, const struct member_list_rules *rules)
 {
-    const char *equals = has_prefix(line, "server.") ? strchr(line, '=') : NULL;
-    const char *semicolon = equals ? strchr(equals, ';') : NULL;
-    if (!semicolon) {
+    char *equals = has_prefix(line, "server.") ? strchr(line, '=') : NULL;
+    char *secure = equals ? strchr(equals, ';') : NULL;
+    if (!secure) {
         return NULL;
     }
-    const char *client = semicolon + 1;
+    secure++;
+    const char *client = strsep(&secure, ";");
+    const char *other_port = rules->port;
+    if (rules->port && secure && secure[0]) {
+        client = secure;
+        other_port = NULL;
+    }
     bool has_host = client[host_len(client)] == ':';
     const char *host = has_host && !is_wildcard(client) ? client : equals + 1;
     const char *port = has_host ? client + host_len(client) + 1 : client;
     if (is_wildcard(host) || (member_list_is_loopback(host) && !rules->is_local)) {
         return NULL;
     }
-    char *written =
-        xasprintf("%.*s:%s", (int)host_len(host), host, rules->port ? rules->port : port);
+    char *written = xasprintf("%.*s:%s", (int)host_len(host), host, other_port ? other_port : port);
     char *address = NULL;
     char *error = NULL;
     if (!strpbrk(written, ",/") && hosts_parse(written, &address, &error) != 0) {
@@ -73,7 +79,7 @@ char *member_list_parse(const char *text, size_t len, const struct member_list_r
     char *lines = xstrndup(text, len);
     char *rest = NULL;
     int count = 0;
-    for (const char *line = strtok_r(lines, "\r\n", &rest); line && count < MEMBER_LIST_MAX;
+    for (char *line = strtok_r(lines, "\r\n", &rest); line && count < MEMBER_LIST_MAX;
          line = strtok_r(NULL, "\r\n", &rest)) {
         char *address = parse_line(line, rules);
         if (address) {

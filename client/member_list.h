@@ -9,7 +9,7 @@
 enum { MEMBER_LIST_MAX = 64 };
 
 struct member_list_rules {
-    /* If not NULL, it replaces each client port. The text has no secureClientPort. */
+    /* Not NULL if the mount uses TLS: the port of a member whose line names no TLS port. */
     const char *port;
     /* The ensemble runs on this host. Otherwise a loopback address would lead to another server, and is skipped. */
     bool is_local;

@@ -319,8 +319,8 @@ int takeover_load(struct fusefs *fs)
     zkc_resume(fs->zkc, &t->session.id);
     zkc_resume_learned(fs->zkc, &(struct zkc_learned){ t->session.members, t->session.anchors });
     struct side_session *keeper = side_session_keep_alive(fs);
-    int64_t login =
-        takeover_check_find_login(&(struct buf){ .data = j->log.bytes + j->start, .len = saved.len });
+    int64_t login = takeover_check_find_login(
+        &(struct buf){ .data = j->log.bytes + j->start, .len = saved.len });
     saved.has_other_login = login != 0 && login != takeover_check_hash_login(&fs->options);
     repeat_init(fs);
     inflight_load(&t->inflight, j, fuse_session_fd(fs->se));
@@ -416,6 +416,10 @@ static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs), in
  * successor, and this process could not exit. Creates below .zk need it, so it stops when no change is in flight, if possible. */
 void fusefs_leave(struct fusefs *fs)
 {
+    /* The copy gets the last deletions and modes while calls are still served, since its disk may be slow. */
+    if (!atomic_exchange(&fs->takeover.is_cache_stopped, true)) {
+        disk_cache_stop(fs->cache, LAST_PASS_MS);
+    }
     pthread_mutex_lock(&fs->lock);
     int64_t deadline_ms = clock_now_ms() + LEAVE_STEP_MS;
     for (;;) {
@@ -433,9 +437,6 @@ void fusefs_leave(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_LEAVE });
-    if (!atomic_exchange(&fs->takeover.is_cache_stopped, true)) {
-        disk_cache_stop(fs->cache, LAST_PASS_MS); /* the copy gets the last deletions and modes */
-    }
     pthread_mutex_lock(&fs->lock);
     wait_while(fs, has_unsettled_changes, clock_now_ms() + LEAVE_STEP_MS);
 }

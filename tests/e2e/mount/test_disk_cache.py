@@ -6,8 +6,10 @@ import os
 import re
 import sqlite3
 import stat
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from kazoo.security import make_acl, make_digest_acl
@@ -16,7 +18,7 @@ from harness import disks
 from harness.bench import ZKFS
 from harness.files import fails_with
 from harness.mounts import forget_everything
-from harness.takeover import replace
+from harness.takeover import PATIENT, prepare_successor, replace
 from harness.timeouts import LONG_SESSION, SHORT_SESSION, SHORT_TIMEOUT, expire, long_sessions
 from harness.waiting import wait_for
 
@@ -540,3 +542,27 @@ def test_service_is_written_in_an_outage_that_its_session_outlasts(host, zk):
         wait_for("it is stored", lambda: services_of(mount) == (1, 0))
         value, stat = zk.get("/s")
         assert (value, stat.czxid) == (b"new", czxid)
+
+
+def test_calls_are_served_while_a_takeover_waits_for_the_disk(bench, new_mount, zk):
+    disk = disks.give_orders(bench, SimpleNamespace(name="cache"))
+    mount = new_mount(options=[f"cache_dir={bench.path('cache')}", *PATIENT], env=disk.environment)
+    wait_until_current(mount)
+    old = mount.process
+    mount.options.append("takeover")
+    start = prepare_successor(mount)
+    disk.order.write_text("hang")
+    zk.create("/changed")
+    mount.shows("changed")
+    with ThreadPoolExecutor(1) as pool:
+        taken_over = pool.submit(start)
+        try:
+            wait_for("it is asked to leave", lambda: "to a new daemon" in old.log())
+            for number in range(20):
+                (mount / f"d{number}").mkdir()
+            assert old.is_running()
+        finally:
+            disk.order.unlink()
+        assert taken_over.result()
+    assert old.wait() == 0
+    wait_until_current(mount)

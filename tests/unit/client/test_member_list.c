@@ -57,6 +57,17 @@ static void test_port_is_replaced(void **state)
     expect("server.1=zk1:1:2;2181", (struct member_list_rules){ .port = "2281" }, "zk1:2281");
 }
 
+static void test_tls_port_is_used_with_tls_only(void **state)
+{
+    (void)state;
+    const char *text = "server.1=zk1:1:2:participant;0.0.0.0:2181;0.0.0.0:2281\n"
+                       "server.2=zk2:1:2;2182;tls2:2282\nserver.3=zk3:1:2;;2283\n"
+                       "server.4=zk4:1:2;2184;\nserver.5=zk5:1:2;2185;[fd00::5]:2285";
+    expect(text, plain, "zk1:2181,zk2:2182,zk4:2184,zk5:2185");
+    expect(text, (struct member_list_rules){ .port = "9" },
+           "zk1:2281,tls2:2282,zk3:2283,zk4:9,fd00::5:2285");
+}
+
 static void test_length_is_limited(void **state)
 {
     (void)state;
@@ -77,6 +88,7 @@ int main(void)
         cmocka_unit_test(test_unusable_lines_are_skipped),
         cmocka_unit_test(test_loopback_only_for_a_local_ensemble),
         cmocka_unit_test(test_port_is_replaced),
+        cmocka_unit_test(test_tls_port_is_used_with_tls_only),
         cmocka_unit_test(test_length_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
