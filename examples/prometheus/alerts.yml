@@ -49,6 +49,30 @@ groups:
         annotations:
           summary: The daemon of the mount {{ $labels.path }} on {{ $labels.instance }} has ended, or does not answer.
           description: Programs hang or fail there. Mount it again.
+      - alert: ZkfsUnavailable
+        expr: zkfs_mount_health{state="unavailable"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Programs cannot use the mount {{ $labels.path }} on {{ $labels.instance }}.
+          description: It is not mounted, or its chroot is missing. zkfsctl status with that path says which.
+      - alert: ZkfsRootDenied
+        expr: zkfs_root_denied == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The ACL of its root denies the mount {{ $labels.path }} on {{ $labels.instance }}.
+          description: Programs cannot list it, or get an old listing. Correct the ACL, or the mount's login.
+      - alert: ZkfsNoReply
+        expr: zkfs_mount_health{state="stale"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The mount {{ $labels.path }} on {{ $labels.instance }} gets no reply to a request.
+          description: It keeps reconnecting, or its server is overloaded or has no quorum.
       - alert: ZkfsSessionLost
         expr: increase(zkfs_sessions_expired_total[15m]) > 0
         labels:

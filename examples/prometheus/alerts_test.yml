@@ -25,6 +25,27 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="ZkfsDaemonDead",alertstate="firing"})', eval_time: 2m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="ZkfsDaemonDead",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZkfsUnavailable
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_mount_health{path="/mnt/zk",state="unavailable"}', values: 0 1 0 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsUnavailable",alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsUnavailable",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZkfsRootDenied
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_root_denied{path="/mnt/zk"}', values: 0 1 0 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsRootDenied",alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsRootDenied",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZkfsNoReply
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_mount_health{path="/mnt/zk",state="stale"}', values: 0 1 0 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsNoReply",alertstate="firing"})', eval_time: 6m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsNoReply",alertstate="firing"})', eval_time: 9m, exp_samples: [{value: 1}]}
   - name: ZkfsSessionLost
     interval: 1m
     input_series:

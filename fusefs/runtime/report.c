@@ -92,16 +92,23 @@ static const char *const op_names[STATS_OP_COUNT] = {
     [STATS_HELPER] = "helper",
 };
 
-static void print_metric(struct buf *out, const char *name, const char *type, uint64_t value)
+static void print_header(struct buf *out, const char *name, const char *type, const char *help)
 {
-    buf_printf(out, "# TYPE %s %s\n%s %" PRIu64 "\n", name, type, name, value);
+    buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+}
+
+static void print_metric(struct buf *out, const char *name, const char *type, const char *help,
+                         uint64_t value)
+{
+    print_header(out, name, type, help);
+    buf_printf(out, "%s %" PRIu64 "\n", name, value);
 }
 
 /* One series for each state, so that a rule needs no knowledge of absent series. states ends with NULL. */
-static void print_states(struct buf *out, const char *name, const char *const *states,
-                         const char *current)
+static void print_states(struct buf *out, const char *name, const char *help,
+                         const char *const *states, const char *current)
 {
-    buf_printf(out, "# TYPE %s gauge\n", name);
+    print_header(out, name, "gauge", help);
     for (; *states; states++) {
         buf_printf(out, "%s{state=\"%s\"} %d\n", name, *states, strcmp(*states, current) == 0);
     }
@@ -112,28 +119,34 @@ static void print_health(const struct zkc_info *info, const struct stats *stats,
 {
     static const char *const states[] = { "connected", "read-only", "connecting",
                                           "expired",   "offline",   NULL };
-    print_metric(out, "zkfs_connected", "gauge", strcmp(info->state, "connected") == 0);
-    print_states(out, "zkfs_connection_state", states, info->state);
+    print_metric(out, "zkfs_connected", "gauge", "1 while connected to a server that has a quorum.",
+                 strcmp(info->state, "connected") == 0);
+    print_states(out, "zkfs_connection_state", "1 for the state of the connection.", states,
+                 info->state);
     print_metric(out, "zkfs_last_contact_age_seconds", "gauge",
+                 "Time since a server last sent anything.",
                  (uint64_t)(clock_now_ms() - info->heard_ms) / 1000);
-    print_metric(out, "zkfs_locks_lost_total", "counter", stats->locks_lost);
-    print_metric(out, "zkfs_services", "gauge", g->services);
-    print_metric(out, "zkfs_services_unregistered", "gauge", g->unregistered_services);
+    print_metric(out, "zkfs_locks_lost_total", "counter", "Locks lost while a process held them.",
+                 stats->locks_lost);
+    print_metric(out, "zkfs_services", "gauge", "Open files in the service directory.",
+                 g->services);
+    print_metric(out, "zkfs_services_unregistered", "gauge",
+                 "Services whose znode is missing or outdated.", g->unregistered_services);
 }
 
 static void print_requests(struct zkc *zkc, const struct stats *stats, struct buf *out)
 {
-    buf_append_str(out, "# TYPE zkfs_fuse_requests_total counter\n");
+    print_header(out, "zkfs_fuse_requests_total", "counter", "Requests from the kernel.");
     for (int i = 0; i < STATS_OP_COUNT; i++) {
         buf_printf(out, "zkfs_fuse_requests_total{op=\"%s\"} %" PRIu64 "\n", op_names[i],
                    stats->ops[i]);
     }
-    buf_append_str(out, "# TYPE zkfs_zookeeper_requests_total counter\n");
+    print_header(out, "zkfs_zookeeper_requests_total", "counter", "Requests to the ensemble.");
     for (int i = 0; zkc_request_name(i); i++) {
         buf_printf(out, "zkfs_zookeeper_requests_total{op=\"%s\"} %" PRIu64 "\n",
                    zkc_request_name(i), zkc_request_count(zkc, i));
     }
-    buf_append_str(out, "# TYPE zkfs_events_raised_total counter\n");
+    print_header(out, "zkfs_events_raised_total", "counter", "Remote changes reported to inotify.");
     for (int i = 0; i < EVENT_KIND_COUNT; i++) {
         buf_printf(out, "zkfs_events_raised_total{kind=\"%s\"} %" PRIu64 "\n", event_kind_name(i),
                    stats->events[i]);
@@ -146,30 +159,45 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     struct zkc_info info;
     zkc_get_info(zkc, &info);
     print_requests(zkc, stats, out);
-    print_metric(out, "zkfs_events_failed_total", "counter", stats->events_failed);
+    print_metric(out, "zkfs_events_failed_total", "counter",
+                 "Remote changes that could not be reported.", stats->events_failed);
     /* Obsolete; the two names were released. */
-    print_metric(out, "zkfs_head_starts_total", "counter", 0);
-    print_metric(out, "zkfs_head_starts_refused_total", "counter", 0);
-    print_metric(out, "zkfs_invalidations_total", "counter", stats->invalidations);
-    print_metric(out, "zkfs_watches_fired_total", "counter", stats->watches_fired);
-    print_metric(out, "zkfs_partially_watched_directories_total", "counter", stats->partial_dirs);
-    print_metric(out, "zkfs_inodes", "gauge", g->inodes);
-    print_metric(out, "zkfs_open_files", "gauge", g->handles);
-    print_metric(out, "zkfs_cached_value_bytes", "gauge", g->value_bytes);
-    print_metric(out, "zkfs_scratch_files", "gauge", g->scratch_files);
-    print_metric(out, "zkfs_scratch_bytes", "gauge", g->scratch_bytes);
-    print_metric(out, "zkfs_data_watches", "gauge", g->data_watches);
-    print_metric(out, "zkfs_child_watches", "gauge", g->child_watches);
-    print_metric(out, "zkfs_pending_events", "gauge", g->notifications);
-    print_metric(out, "zkfs_pending_requests", "gauge", g->requests);
-    print_metric(out, "zkfs_requests_in_flight", "gauge", info.in_flight);
-    print_metric(out, "zkfs_requests_waiting_for_connection", "gauge", info.parked);
-    print_metric(out, "zkfs_reconnects_total", "counter", info.reconnects);
-    print_metric(out, "zkfs_sessions_expired_total", "counter", info.expiries);
+    print_metric(out, "zkfs_head_starts_total", "counter", "Always 0.", 0);
+    print_metric(out, "zkfs_head_starts_refused_total", "counter", "Always 0.", 0);
+    print_metric(out, "zkfs_invalidations_total", "counter",
+                 "Cache invalidations sent to the kernel.", stats->invalidations);
+    print_metric(out, "zkfs_watches_fired_total", "counter", "Watch events received.",
+                 stats->watches_fired);
+    print_metric(out, "zkfs_partially_watched_directories_total", "counter",
+                 "Directories found to exceed child_watches.", stats->partial_dirs);
+    print_metric(out, "zkfs_inodes", "gauge", "Known files and directories.", g->inodes);
+    print_metric(out, "zkfs_open_files", "gauge", "Open files.", g->handles);
+    print_metric(out, "zkfs_cached_value_bytes", "gauge", "Size of the cached values.",
+                 g->value_bytes);
+    print_metric(out, "zkfs_scratch_files", "gauge", "Files that exist only in memory.",
+                 g->scratch_files);
+    print_metric(out, "zkfs_scratch_bytes", "gauge", "Size of the files that exist only in memory.",
+                 g->scratch_bytes);
+    print_metric(out, "zkfs_data_watches", "gauge", "Znodes whose data is watched.",
+                 g->data_watches);
+    print_metric(out, "zkfs_child_watches", "gauge", "Znodes whose children are watched.",
+                 g->child_watches);
+    print_metric(out, "zkfs_pending_events", "gauge",
+                 "Invalidations and events that wait for their turn.", g->notifications);
+    print_metric(out, "zkfs_pending_requests", "gauge",
+                 "Requests that are deferred, sent or being handled.", g->requests);
+    print_metric(out, "zkfs_requests_in_flight", "gauge", "Requests that have no reply yet.",
+                 info.in_flight);
+    print_metric(out, "zkfs_requests_waiting_for_connection", "gauge",
+                 "Requests that wait for a server.", info.parked);
+    print_metric(out, "zkfs_reconnects_total", "counter", "Connections made again after a loss.",
+                 info.reconnects);
+    print_metric(out, "zkfs_sessions_expired_total", "counter", "Sessions that have expired.",
+                 info.expiries);
     print_health(&info, stats, g, out);
     if (info.certificate_expiry_s > 0) {
         print_metric(out, "zkfs_certificate_expiry_timestamp_seconds", "gauge",
-                     (uint64_t)info.certificate_expiry_s);
+                     "Expiry of the client certificate.", (uint64_t)info.certificate_expiry_s);
     }
 }
 
@@ -195,10 +223,11 @@ static void print_cache_session(const struct disk_cache_info *info, struct buf *
 static void print_cache_stats(const struct disk_cache_info *info, struct buf *out)
 {
     static const char *const states[] = { "none", "current", "updating", "stale", "serving", NULL };
-    print_states(out, "zkfs_disk_cache_state", states, info->state);
-    print_metric(out, "zkfs_disk_cache_bytes", "gauge", info->bytes);
+    print_states(out, "zkfs_disk_cache_state", "1 for the state of the copy.", states, info->state);
+    print_metric(out, "zkfs_disk_cache_bytes", "gauge", "Size of the copy.", info->bytes);
     if (info->synced_ms > 0) {
-        print_metric(out, "zkfs_disk_cache_age_seconds", "gauge", age_s(info));
+        print_metric(out, "zkfs_disk_cache_age_seconds", "gauge",
+                     "Time since the copy was known to be current.", age_s(info));
     }
 }
 

@@ -3,11 +3,22 @@
 import os
 import re
 
+from kazoo.security import make_acl
+
 from harness.bench import BIN, REPO
 from harness.waiting import wait_for
 
 FOLDER = REPO / "examples/prometheus"
 RULES = (FOLDER / "alerts.yml").read_text()
+
+
+def collect(bench, fstab=""):
+    bench.path("fstab").write_text(fstab)
+    env = {"PATH": f"{BIN}:{os.environ['PATH']}", "LIBMOUNT_FSTAB": str(bench.path("fstab"))}
+    bench.run([FOLDER / "zkfs-metrics", bench.folder], env=env)
+    text = bench.path("zkfs.prom").read_text()
+    bench.run(["promtool", "check", "metrics"], stdin=text)
+    return text
 
 
 def test_each_alert_fires_and_is_silent(bench):
@@ -21,13 +32,32 @@ def test_collected_metrics_are_those_that_the_alerts_use(bench, new_mount):
     cached = new_mount('a "b\\c', options=[f"cache_dir={bench.path('cache')}"])
     plain = new_mount("plain")
     wait_for("there is a copy", lambda: cached.session()["cache"] == "current")
-    bench.run([FOLDER / "zkfs-metrics", bench.folder], env={"PATH": f"{BIN}:{os.environ['PATH']}"})
-    text = bench.path("zkfs.prom").read_text()
-    done = bench.run(["promtool", "check", "metrics"], stdin=text, check=False)
-    assert [line for line in done.stderr.splitlines() if not line.endswith("no help text")] == []
+    text = collect(bench)
+    bench.run(["promtool", "check", "metrics"], stdin=cached.read(".zk/stats").decode())
     assert f'zkfs_connected{{path="{plain.path}"}} 1\n' in text
     label = str(cached.path).replace("\\", "\\\\").replace('"', '\\"')
     used = re.findall(r'(zkfs_\w+)(?:{(state="\w+")})?', " ".join(re.findall(r"expr: (.*)", RULES)))
     for name, state in used:
         if "certificate" not in name:
             assert f'\n{name}{{path="{label}"{"," * bool(state)}{state}}} ' in text
+
+
+def test_each_unusable_mount_has_a_series_that_alerts(bench, server, new_mount, zk):
+    bench.expect_log(" (WARN|ERROR) ")
+    for name in ("healthy", "removed", "denied", "denied-later", "admin-only"):
+        zk.create(f"/{name}")
+    zk.set_acls("/denied", [make_acl("ip", "192.0.2.1", all=True)])
+    zk.set_acls("/admin-only", [make_acl("world", "anyone", admin=True)])
+    mounts = {name: new_mount(name, f"{server.hosts}/{name}") for name in zk.get_children("/") if name != "zookeeper"}
+    assert os.listdir(mounts["denied-later"].path) == []
+    zk.set_acls("/denied-later", [make_acl("ip", "192.0.2.1", all=True)])
+    zk.delete("/removed")
+    bench.path("failed").mkdir()
+    lines = {"healthy/": "defaults", "failed": "_netdev,nofail", "no\\040directory": "nofail", "manual": "noauto"}
+    text = collect(bench, "".join(f"zk1 {bench.folder}/{name} fuse.zkfs {options} 0 0\n" for name, options in lines.items()))
+
+    def paths_with(series):
+        return set(re.findall(series.replace("PATH", f'path="{bench.folder}/([^"]*)"') + " 1$", text, re.M))
+
+    assert paths_with('zkfs_mount_health{PATH,state="unavailable"}') == {"removed", "failed", "no directory"}
+    assert paths_with("zkfs_root_denied{PATH}") == {"denied", "denied-later", "admin-only"}

@@ -455,7 +455,7 @@ def test_stats_are_in_prometheus_format(mount, zk):
     for line in mount.read(".zk/stats").decode().splitlines():
         if line.startswith("# TYPE "):
             types[line.split()[2]] = line.split()[3]
-        else:
+        elif not line.startswith("# HELP "):
             name, value = line.rsplit(" ", 1)
             assert name.split("{")[0] in types, line
             values[name] = float(value)

@@ -553,7 +553,7 @@ def test_calls_are_served_while_a_takeover_waits_for_the_disk(bench, new_mount, 
     start = prepare_successor(mount)
     disk.order.write_text("hang")
     zk.create("/changed")
-    mount.shows("changed")
+    wait_for("a commit has begun", bench.path("cache/tree.db-journal").exists)
     with ThreadPoolExecutor(1) as pool:
         taken_over = pool.submit(start)
         try:
