@@ -6,7 +6,7 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds capacity metrics mounts walks trips fleet
-                                                    sizing follow secured tree ensembles; all without one
+                                                    sizing follow secured tree ensembles outages; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
 The machine must be idle before and after each part, or that part is not saved."""
@@ -29,6 +29,7 @@ from idle import require_idle
 from loads import JVM, Redis, bench_servers
 from metrics import bench_metrics
 from mounts import bench_mounts
+from outages import bench_outages
 from programs import exit_status, scratch_bench
 from report import write_report
 from secured import bench_secured
@@ -82,6 +83,7 @@ PARTS = {
     "secured": bench_secured,
     "tree": bench_whole_tree,
     "ensembles": bench_ensembles,
+    "outages": bench_outages,
 }
 
 

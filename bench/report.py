@@ -6,6 +6,7 @@ import matplotlib
 
 from follow import describe_follow
 from markdown_table import table
+from outages import describe_outages
 from whole_tree import describe_whole_tree
 
 matplotlib.use("svg")
@@ -263,6 +264,7 @@ SECTIONS = [
     ("crowds", "Many clients", crowds_text),
     ("capacity", "A million znodes", capacity_text),
     ("ensembles", "Three servers", ensembles_text),
+    ("outages", "One of three servers fails", describe_outages),
     ("metrics", "What metrics cost", metrics_text),
     ("mounts", "The mount", mounts_text),
     ("walks", "Walks through a mount", walks_text),
