@@ -5,8 +5,8 @@ plain pass-through file system and the raw client, and three of ours beside thre
 one machine. Absolute numbers mean little, the ratio in one run does: rounds alternate between the servers, so
 that a busy moment hits all.
 
-    bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds capacity metrics mounts walks trips fleet
-                                                    sizing follow secured tree ensembles outages; all without one
+    bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity metrics mounts walks trips
+                                                    fleet sizing follow secured tree ensembles outages; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
 The machine must be idle before and after each part, or that part is not saved."""
@@ -26,6 +26,7 @@ from ensembles import bench_ensembles
 from fleet import bench_fleet
 from follow import bench_follow
 from idle import require_idle
+from large_value import bench_large_value
 from loads import JVM, Redis, bench_servers
 from metrics import bench_metrics
 from mounts import bench_mounts
@@ -72,6 +73,7 @@ def on_two_servers(measure):
 PARTS = {
     "server": on_two_servers(bench_single),
     "crowds": on_two_servers(lambda _, servers: bench_crowds(servers)),
+    "readers": bench_large_value,
     "capacity": bench_capacity,
     "metrics": bench_metrics,
     "mounts": on_two_servers(bench_mounts),

@@ -5,6 +5,7 @@ import statistics
 import matplotlib
 
 from follow import describe_follow
+from large_value import describe_large_value
 from markdown_table import table
 from outages import describe_outages
 from whole_tree import describe_whole_tree
@@ -262,6 +263,7 @@ def ensembles_text(result):
 SECTIONS = [
     ("server", "One server", rates_table),
     ("crowds", "Many clients", crowds_text),
+    ("readers", "Many readers of a large value", describe_large_value),
     ("capacity", "A million znodes", capacity_text),
     ("ensembles", "Three servers", ensembles_text),
     ("outages", "One of three servers fails", describe_outages),

@@ -19,6 +19,7 @@ struct client *client_new(uint64_t id, void *conn)
     list_init(&c->revalidating);
     list_init(&c->settled);
     list_init(&c->throttled);
+    list_init(&c->deferred);
     list_init(&c->paused);
     list_init(&c->pending);
     return c;
@@ -30,6 +31,7 @@ void client_free(struct client *c)
     zk_assert(list_is_empty(&c->dirty));
     zk_assert(list_is_empty(&c->paused));
     zk_assert(list_is_empty(&c->throttled));
+    zk_assert(list_is_empty(&c->deferred));
     zk_assert(list_is_empty(&c->watcher.watches));
     struct pending *p;
     while ((p = client_first_pending(c)) != NULL) {
@@ -69,6 +71,8 @@ struct pending *client_push_pending(struct client *c, int32_t xid, int32_t type,
     p->arrived_ms = 0;
     p->wall_ms = 0;
     p->large_bytes = 0;
+    p->reply_bytes = 0;
+    p->reply_offset = c->queued_offset;
     p->bytes = (int32_t)slice_size(body);
     p->body_len = (int32_t)len;
     if (len > 0) {
@@ -85,6 +89,10 @@ void client_drop_pending(struct client *c, struct pending *p)
     list_remove(&p->line);
     c->pending_count--;
     c->held_bytes -= p->bytes;
+    c->answered_offset += p->reply_bytes;
+    if (c->pending_count == 0) {
+        c->write_bytes_max = 0;
+    }
     free(p);
 }
 

@@ -12,6 +12,8 @@
  * may take longer than the next write, and answers keep the order of the requests. With
  * request_throttle_max_requests a write is also held while too many others are in process.
  *
+ * A read is also held while there is no room for its reply (peer_backpressure.c).
+ *
  * Requests that arrive before the session is settled are all held. Thread: the core's. Pure.
  */
 #include <stdbool.h>
@@ -33,6 +35,13 @@ enum client_state {
     CLIENT_CLOSING,  /* out is flushed and the connection closed; nothing more is read */
 };
 
+/* What the read at the head of a client's queue waits for. */
+enum client_wait {
+    CLIENT_WAIT_NONE,
+    CLIENT_WAIT_DRAIN, /* the client's own output to be sent */
+    CLIENT_WAIT_ROOM,  /* room among the replies of all clients */
+};
+
 struct client {
     struct hlink by_id;
     uint64_t id;             /* never reused */
@@ -51,6 +60,7 @@ struct client {
     struct list revalidating; /* in peer.revalidating while the leader is asked */
     struct list settled;     /* in peer.settled while its held requests may start */
     struct list throttled;   /* in peer.throttled while they wait for those of others */
+    struct list deferred;    /* in peer.deferred during CLIENT_WAIT_ROOM */
     struct list paused;      /* the shell's: connections that it has stopped reading */
     void *login;             /* the shell's, too: its SASL login, under way or over; NULL: none */
     struct list pending;     /* struct pending.line */
@@ -58,6 +68,11 @@ struct client {
     int64_t held_bytes;        /* of pending's bodies, also where only replication still has them */
     struct pending *next_held; /* the first write or sync that is not submitted; NULL: none */
     int32_t syncs_submitted; /* of pending; what comes behind one waits for its answer */
+    int32_t submitted_count; /* of pending */
+    enum client_wait wait;
+    int64_t queued_offset;   /* sum of reply_bytes over all requests that were ever pending */
+    int64_t answered_offset; /* the same sum over those that no longer are */
+    int64_t write_bytes_max; /* the largest write since pending was last empty */
     struct client_stats {
         int64_t received;
         int64_t sent;
@@ -83,6 +98,8 @@ struct pending {
     int64_t arrived_ms; /* monotonic */
     int64_t wall_ms;    /* what a txn made of it will carry */
     int64_t large_bytes; /* its share of peer.large_bytes */
+    int64_t reply_bytes;  /* of a read: the expected size of its reply */
+    int64_t reply_offset; /* the client's queued_offset before this request */
     int32_t bytes;       /* of its body */
     int32_t body_len;
     uint8_t body[];     /* only of a held one */

@@ -312,7 +312,8 @@ static void expire_sessions(struct peer *p)
 {
     struct session *s;
     while (p->is_leader && (s = session_next_expired(&p->sessions, p->now_ms)) != NULL) {
-        if (s->client && s->client->pending_count > 0 && !s->closing) {
+        if (s->client && s->client->pending_count > 0 && s->client->wait == CLIENT_WAIT_NONE &&
+            !s->closing) {
             /* It waits for us, and may not be read from as long as the disk is slow. */
             session_touch(&p->sessions, s, p->now_ms);
             continue;
@@ -405,6 +406,12 @@ void peer_step(struct peer *p, const struct peer_event *event)
     case PEER_CLIENT_CLOSED:
         peer_on_client_closed(p, event->client);
         break;
+    case PEER_CLIENT_DRAINED:
+        peer_on_drained(p, event->client);
+        break;
+    case PEER_REPLY_ROOM:
+        peer_on_reply_room(p, event->room_bytes);
+        break;
     case PEER_LOG_SYNCED:
         synced.zxid = event->zxid;
         peer_run_zab(p, &synced);
@@ -446,6 +453,7 @@ struct peer *peer_new(const struct peer_config *config, struct data_tree *tree, 
     htable_init(&p->clients);
     list_init(&p->settled);
     list_init(&p->throttled);
+    list_init(&p->deferred);
     list_init(&p->revalidating);
     reaper_init(&p->reaper, &config->reaper);
     watch_table_init(&p->watches, config->seed);
@@ -535,6 +543,7 @@ void peer_free(struct peer *p)
 {
     zk_assert(p->clients.count == 0);
     zk_assert(p->in_process == 0);
+    zk_assert(p->expected_reply_bytes == 0);
     p->tree->observer = (struct tree_observer){ .arg = NULL };
     if (p->zab.config.ensemble) { /* started */
         zab_fini(&p->zab);

@@ -25,6 +25,8 @@ enum peer_event_type {
     PEER_CLIENT_AUTH,   /* the outcome of an auth packet, which the connection layer checked */
     PEER_CLIENT_SASL,   /* the same of a token of a SASL login */
     PEER_CLIENT_CLOSED, /* the connection is gone: forget and free the client */
+    PEER_CLIENT_DRAINED, /* the output of a client in CLIENT_WAIT_DRAIN has been sent */
+    PEER_REPLY_ROOM,    /* so many bytes of large replies may be built until the next such event */
     PEER_LOG_SYNCED,    /* everything up to zxid is durable in the log */
     PEER_TICK,          /* time has passed; see peer_deadline_ms */
     PEER_ZAB,           /* something of the election or the quorum port, or of the disk */
@@ -56,7 +58,8 @@ struct peer_event {
             struct slice token; /* for the client; null when its login is over */
             struct vec ids;     /* what it has proved by then */
         } sasl;
-        struct client *client; /* PEER_CLIENT_CLOSED */
+        struct client *client; /* PEER_CLIENT_CLOSED, PEER_CLIENT_DRAINED */
+        int64_t room_bytes;    /* PEER_REPLY_ROOM; negative if the limit is exceeded */
         int64_t zxid;          /* PEER_LOG_SYNCED */
         struct zab_event *zab; /* PEER_ZAB; its times are filled in here */
     };
@@ -67,6 +70,13 @@ struct throttle_config {
     int64_t requests_max; /* in process; more wait. 0: none does */
     int64_t wait_ms_max;  /* who has waited for longer gets ZK_THROTTLED_OP; 0: nobody */
     bool drops_older_than_session; /* a request older than its session's time-out closes the connection */
+};
+
+/* Backpressure on replies (peer_backpressure.c). All 0: no read is ever deferred. */
+struct reply_limits {
+    int64_t small_bytes;      /* each client may have so much output, whatever the others have */
+    int64_t client_bytes_max; /* with more output, a client's reads wait */
+    int64_t overdraft_bytes;  /* by which reads that cannot wait may exceed the room */
 };
 
 struct peer_config {
@@ -93,6 +103,7 @@ struct peer_config {
     int64_t large_request_bytes; /* a larger request counts as large; <= 0: none does */
     int64_t large_requests_max;  /* bytes of large ones in process; who asks for more is closed */
     struct throttle_config throttle;
+    struct reply_limits replies;
     int64_t sessions_max;       /* the next one is not begun; 0: no limit, as for the next two */
     int64_t watches_max;        /* of all clients */
     int64_t client_watches_max; /* of one */
@@ -135,6 +146,7 @@ struct peer_stats {
     int64_t reaped; /* container and TTL nodes that were to be deleted */
     int64_t throttled_ops;          /* answered with ZK_THROTTLED_OP */
     int64_t stale_requests_dropped;
+    int64_t replies_refused;        /* clients closed for a read that could neither wait nor fit */
     int64_t sessions_refused;       /* over sessions_max */
     int64_t watches_refused;        /* over a limit */
     int64_t clients_ahead;          /* turned away, as they have seen a later zxid (W5) ... */
@@ -157,6 +169,10 @@ struct peer {
     struct list revalidating; /* clients whose sessions the leader is asked about */
     struct list throttled; /* clients whose next request waits for those of others */
     int64_t in_process;    /* writes and syncs of clients that are submitted and not answered */
+    struct list deferred;  /* clients in CLIENT_WAIT_ROOM, oldest first */
+    const struct client *admitted; /* just taken from there for one reply; else NULL */
+    int64_t reply_room_bytes;      /* what is left of the last PEER_REPLY_ROOM */
+    int64_t expected_reply_bytes;  /* sum of reply_bytes over all pending requests */
     bool is_serving;
     bool is_read_only;       /* not serving, but there are clients that only read */
     int64_t read_only_at_ms; /* from then on; INT64_MAX: it is not looking for a leader */

@@ -70,7 +70,7 @@ static void complete(struct peer *p, struct client *c, struct pending *done)
     peer_count_answer(p, c, done);
     peer_drop_pending(p, c, done);
     peer_mark_dirty(p, c);
-    peer_drain_reads(p, c);
+    peer_continue_client(p, c);
 }
 
 static void answer_origin(struct peer *p, const struct proposal *prop)
@@ -208,8 +208,6 @@ void peer_deliver_sync(struct peer *p, uint64_t origin, int32_t cxid)
         read_request(p, c, done->xid, OP_SYNC, (struct slice){ done->body, done->body_len });
         c->syncs_submitted--;
         complete(p, c, done);
-        list_remove(&c->settled);
-        list_push_back(&p->settled, &c->settled);
     }
 }
 

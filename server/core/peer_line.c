@@ -21,7 +21,9 @@ void peer_close_client(struct peer *p, struct client *c)
     watcher_fini(&p->watches, &c->watcher);
     list_remove(&c->settled);
     list_remove(&c->throttled);
+    list_remove(&c->deferred);
     list_remove(&c->revalidating);
+    c->wait = CLIENT_WAIT_NONE;
     c->state = CLIENT_CLOSING;
     peer_mark_dirty(p, c);
 }
@@ -63,6 +65,8 @@ void peer_drop_pending(struct peer *p, struct client *c, struct pending *w)
 {
     p->large_bytes -= w->large_bytes;
     p->in_process -= w->submitted;
+    c->submitted_count -= w->submitted;
+    p->expected_reply_bytes -= w->reply_bytes;
     client_drop_pending(c, w);
 }
 
@@ -124,6 +128,7 @@ void peer_submit_pending(struct peer *p, struct client *c, const struct pending 
                          struct slice body)
 {
     p->in_process++;
+    c->submitted_count++;
     struct request req = {
         .session_id = c->session_id,
         .cxid = w->xid,
@@ -162,27 +167,48 @@ static void answer_here(struct peer *p, struct client *c, const struct pending *
         answer_identity(p, c, r, body);
         return;
     }
-    bool is_end = r->type == OP_CLOSE_SESSION; /* of a local session */
+    bool is_end = r->type == OP_CLOSE_SESSION; /* of a local or read-only session */
     if (r->refusal != ZK_OK || is_end) {
         reply_header_only(c, r->xid, p->tree->last_zxid, r->refusal);
     } else {
         read_request(p, c, r->xid, r->type, body);
     }
+    peer_charge_reply(p, c);
     peer_count_answer(p, c, r);
     peer_mark_dirty(p, c);
-    if (is_end) {
+    if (is_end && p->is_read_only) {
+        peer_close_client(p, c);
+    } else if (is_end) {
         peer_end_local_session(p, c->session);
     }
 }
 
 /* Answers the held reads that have nothing left to wait for. */
-void peer_drain_reads(struct peer *p, struct client *c)
+static void drain_reads(struct peer *p, struct client *c)
 {
     struct pending *first;
-    while (c->state == CLIENT_READY && (first = client_first_pending(c)) != NULL &&
-           !first->for_leader) {
-        answer_here(p, c, first, (struct slice){ first->body, first->body_len });
-        peer_drop_pending(p, c, first);
+    while (c->state == CLIENT_READY && c->wait == CLIENT_WAIT_NONE &&
+           (first = client_first_pending(c)) != NULL && !first->for_leader) {
+        const struct slice body = { first->body, first->body_len };
+        enum client_wait wait = peer_check_reply(p, c, first, body);
+        if (wait != CLIENT_WAIT_NONE && c->submitted_count == 0) {
+            peer_defer(p, c, wait);
+        } else if (wait != CLIENT_WAIT_NONE && !peer_may_force_reply(p, c, first, body)) {
+            p->stats.replies_refused++;
+            peer_close_client(p, c);
+        } else {
+            answer_here(p, c, first, body);
+            peer_drop_pending(p, c, first);
+        }
+    }
+}
+
+void peer_continue_client(struct peer *p, struct client *c)
+{
+    drain_reads(p, c);
+    if (c->state == CLIENT_READY && c->next_held && list_is_empty(&c->settled) &&
+        list_is_empty(&c->throttled)) {
+        list_push_back(&p->settled, &c->settled);
     }
 }
 
@@ -236,22 +262,23 @@ static void start_next_held(struct peer *p, struct client *c)
     } else {
         submit_held(p, c, w);
     }
-    peer_drain_reads(p, c);
+    drain_reads(p, c);
 }
 
-static bool may_start_held(const struct client *c)
+static bool may_start_held(const struct peer *p, const struct client *c)
 {
-    return c->state == CLIENT_READY && c->syncs_submitted == 0 && c->next_held;
+    return c->state == CLIENT_READY && c->syncs_submitted == 0 && c->next_held &&
+           peer_may_pass_reads(p, c, c->next_held->reply_offset);
 }
 
 void peer_start_throttled(struct peer *p)
 {
     while (!list_is_empty(&p->throttled) && has_room(p)) {
         struct client *c = list_entry(list_take_front(&p->throttled), struct client, throttled);
-        if (may_start_held(c)) {
+        if (may_start_held(p, c)) {
             start_next_held(p, c);
         }
-        if (may_start_held(c)) {
+        if (may_start_held(p, c)) {
             wait_for_room(p, c); /* behind the others */
         }
     }
@@ -260,8 +287,8 @@ void peer_start_throttled(struct peer *p)
 /* The session is settled, or a sync is answered: what was held goes its way, up to the next sync. */
 static void start_held(struct peer *p, struct client *c)
 {
-    peer_drain_reads(p, c);
-    while (may_start_held(c)) {
+    drain_reads(p, c);
+    while (may_start_held(p, c)) {
         if (!has_room(p)) {
             wait_for_room(p, c);
             return;
@@ -308,14 +335,27 @@ static int64_t large_share(const struct peer *p, struct slice body)
     return p->large_bytes + body.len <= c->large_requests_max ? body.len : -1;
 }
 
+static void count_reply(struct peer *p, struct client *c, struct pending *w, struct slice body)
+{
+    w->reply_bytes = peer_expect_reply(p, c, w, body);
+    c->queued_offset += w->reply_bytes;
+    p->expected_reply_bytes += w->reply_bytes;
+    if (w->for_leader && w->bytes > c->write_bytes_max) {
+        c->write_bytes_max = w->bytes;
+    }
+}
+
 /* Puts it into the line, or answers it at once. */
 static void take_request(struct peer *p, struct client *c, const struct pending *r,
                          struct slice body)
 {
     bool ready = c->state == CLIENT_READY;
-    bool is_next = ready && r->for_leader && c->syncs_submitted == 0;
+    bool is_next = ready && r->for_leader && c->syncs_submitted == 0 && !c->next_held &&
+                   peer_may_pass_reads(p, c, c->queued_offset);
     bool submitted = is_next && has_room(p) && list_is_empty(&p->throttled);
-    if (ready && !r->for_leader && (!client_first_pending(c) || MUTANT(W11))) {
+    bool is_due = ready && !r->for_leader && !client_first_pending(c);
+    enum client_wait wait = is_due ? peer_check_reply(p, c, r, body) : CLIENT_WAIT_NONE;
+    if ((is_due && wait == CLIENT_WAIT_NONE) || (ready && !r->for_leader && MUTANT(W11))) {
         answer_here(p, c, r, body);
         return;
     }
@@ -334,6 +374,10 @@ static void take_request(struct peer *p, struct client *c, const struct pending 
     w->wall_ms = p->wall_ms;
     w->large_bytes = large_bytes;
     p->large_bytes += large_bytes;
+    count_reply(p, c, w, body);
+    if (is_due) {
+        peer_defer(p, c, wait);
+    }
     if (submitted) {
         c->syncs_submitted += r->type == OP_SYNC;
         peer_submit_pending(p, c, w, body);
@@ -349,12 +393,11 @@ static void take_request(struct peer *p, struct client *c, const struct pending 
 
 void peer_on_request(struct peer *p, struct client *c, int32_t xid, int32_t type, struct slice body)
 {
-    if (p->is_read_only && peer_answer_read_only(p, c, xid, type)) {
-        return;
-    }
     struct pending r = { .xid = xid, .type = type, .arrived_ms = p->now_ms };
     r.for_leader = type == OP_SYNC || opcode_is_write(type);
-    if (c->session && c->session->is_local) {
+    if (p->is_read_only) {
+        peer_take_read_only_request(&r);
+    } else if (c->session && c->session->is_local) {
         peer_take_local_request(p, c->session, &r, body);
     }
     take_request(p, c, &r, body);

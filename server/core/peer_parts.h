@@ -7,6 +7,7 @@
  *
  *      peer.c          events in, replication's actions out, time, life
  *      peer_line.c     connections, and the line of each one's requests: what waits for what
+ *      peer_backpressure.c  which reads wait, because their replies do not fit
  *      peer_connect.c  how a connection gets its session: a new one, or one that goes on
  *      peer_local.c    sessions that only this server knows of (client-protocol 12)
  *      peer_deliver.c  committed txns: into the tree, watch events and answers out
@@ -50,8 +51,9 @@ void peer_submit(struct peer *p, const struct request *req);
 /* Submits a write or a sync that stands in the client's line. */
 void peer_submit_pending(struct peer *p, struct client *c, const struct pending *w,
                          struct slice body);
-/* Answers the held reads that have nothing left to wait for. */
-void peer_drain_reads(struct peer *p, struct client *c);
+/* Answers the held reads that have nothing left to wait for, and has the client's held writes started at the end of the
+ * step. */
+void peer_continue_client(struct peer *p, struct client *c);
 /* Starts what was held for the clients in p->settled. */
 void peer_start_settled(struct peer *p);
 /* Starts what waits for the requests of others: one of each client in turn, for as long as there is room. */
@@ -66,6 +68,27 @@ void peer_answer_identity(struct peer *p, struct client *c, int32_t xid, enum zk
                           struct slice record);
 /* Answers a request with this error, in its turn. */
 void peer_refuse_request(struct peer *p, struct client *c, int32_t xid, enum zk_err err);
+
+/* ---- peer_backpressure.c ---- */
+
+/* Returns the reply_bytes of a request that is about to be queued. */
+int64_t peer_expect_reply(const struct peer *p, const struct client *c, const struct pending *r,
+                          struct slice body);
+/* Returns what this read must wait for before it is answered. */
+enum client_wait peer_check_reply(const struct peer *p, const struct client *c,
+                                  const struct pending *r, struct slice body);
+/* Has the read at the head of the client's queue wait for that. */
+void peer_defer(struct peer *p, struct client *c, enum client_wait wait);
+/* Deducts the reply that has just been appended from the room. */
+void peer_charge_reply(struct peer *p, const struct client *c);
+/* Whether a read that neither fits nor can wait is answered anyway. */
+bool peer_may_force_reply(const struct peer *p, const struct client *c, const struct pending *r,
+                          struct slice body);
+/* Whether a write or sync with this reply_offset may be submitted before the earlier reads are answered. */
+bool peer_may_pass_reads(const struct peer *p, const struct client *c, int64_t reply_offset);
+/* Handle PEER_CLIENT_DRAINED and PEER_REPLY_ROOM. */
+void peer_on_drained(struct peer *p, struct client *c);
+void peer_on_reply_room(struct peer *p, int64_t bytes);
 
 /* ---- peer_connect.c ---- */
 
@@ -135,7 +158,7 @@ int64_t peer_read_only_deadline_ms(const struct peer *p);
 /* Gives the client a session that lives in its connection only. A new id is nobody else's. One that exists goes on with
  * its password, whether it is still alive or not, which only a leader could say. */
 void peer_connect_read_only(struct peer *p, struct client *c, const struct connect_request *r);
-/* Answers a request that is no read. False: it is one, and goes the usual way. */
-bool peer_answer_read_only(struct peer *p, struct client *c, int32_t xid, int32_t type);
+/* Marks a request that needs a leader as refused. It is answered in its turn, like a read. */
+void peer_take_read_only_request(struct pending *r);
 
 #endif

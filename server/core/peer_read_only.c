@@ -53,17 +53,10 @@ static bool needs_a_leader(int32_t type)
     return (opcode_is_write(type) && !ends_here) || type == OP_SYNC || type == OP_CHECK;
 }
 
-bool peer_answer_read_only(struct peer *p, struct client *c, int32_t xid, int32_t type)
+void peer_take_read_only_request(struct pending *r)
 {
-    if (type == OP_CLOSE_SESSION) {
-        reply_header_only(c, xid, p->tree->last_zxid, ZK_OK);
-        peer_close_client(p, c);
-    } else if (needs_a_leader(type)) {
-        reply_header_only(c, xid, p->tree->last_zxid, ZK_NOT_READ_ONLY);
-        peer_mark_dirty(p, c);
-    } else {
-        return false;
+    r->for_leader = false;
+    if (needs_a_leader(r->type)) {
+        r->refusal = ZK_NOT_READ_ONLY;
     }
-    p->stats.sent++;
-    return true;
 }

@@ -2,7 +2,9 @@
 #include "server/net/channel.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -343,4 +345,10 @@ void channel_close(struct channel *ch)
         ch->check = NULL;
     }
     ch->error = NULL;
+}
+
+int channel_unacknowledged(const struct channel *ch)
+{
+    int bytes;
+    return ioctl(ch->io.fd, SIOCOUTQ, &bytes) == 0 ? bytes : 0;
 }

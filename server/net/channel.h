@@ -81,6 +81,8 @@ int channel_shut(struct channel *ch);
 /* EPOLLIN, EPOLLOUT. */
 void channel_want(struct channel *ch, uint32_t events);
 
+/* Bytes that the kernel has taken and the other side has not acknowledged; 0 if that is unknown. */
+int channel_unacknowledged(const struct channel *ch);
 /* Bytes that channel_send has taken and the kernel has not. */
 static inline size_t channel_backlog(const struct channel *ch)
 {

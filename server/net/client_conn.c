@@ -20,6 +20,9 @@ enum { END_TIMEOUT_MS = 2000 };
 /* Room for answers that a client keeps once all have left. */
 enum { OUT_KEPT_BYTES = 16384 };
 
+/* EPOLLOUT comes only when much of a socket's buffer is free, so it does not show slow progress. */
+enum { PROBE_INTERVAL_MS = 1000 };
+
 /* Of a connect request, which is smaller: nobody gets more memory before it has a session. */
 enum { CONNECT_BYTES_MAX = 4096 };
 
@@ -81,7 +84,7 @@ void client_conn_attach(struct client_conn *conn, void *user, struct buf *out)
     conn->out = out;
 }
 
-/* Its output occupies so many bytes now. That includes the sent part of a buffer, which is freed only with the rest. */
+/* Its output occupies so many bytes now. */
 static void count_output(struct client_conn *conn, size_t bytes)
 {
     conn->env->out_bytes += bytes - conn->out_counted;
@@ -90,6 +93,20 @@ static void count_output(struct client_conn *conn, size_t bytes)
         list_remove(&conn->backlog_link);
     } else if (list_is_empty(&conn->backlog_link)) {
         list_push_back(&conn->env->backlogged, &conn->backlog_link);
+        conn->progress_ms = conn->env->loop->now_ms;
+    }
+}
+
+/* The whole buffer counts, since it is freed only when all of it has been sent. */
+static void recount_output(struct client_conn *conn)
+{
+    count_output(conn, buf_readable(conn->out) > 0 ? conn->out->cap : 0);
+}
+
+static void make_ready(struct client_conn *conn)
+{
+    if (list_is_empty(&conn->ready_link)) {
+        list_push_back(&conn->env->ready, &conn->ready_link);
     }
 }
 
@@ -175,8 +192,8 @@ void client_conn_resume(struct client_conn *conn, enum client_conn_pause reason)
     /* Being paused is not being silent. */
     conn->last_read_ms = conn->env->loop->now_ms;
     update_interest(conn);
-    if (buf_readable(&conn->in) > 0 && list_is_empty(&conn->ready_link)) {
-        list_push_back(&conn->env->ready, &conn->ready_link);
+    if (buf_readable(&conn->in) > 0) {
+        make_ready(conn);
     }
 }
 
@@ -203,22 +220,39 @@ static void prolong_end(struct client_conn *conn)
     }
 }
 
+/* The client is not stalled, so it is counted again at the back of the list. */
+static void note_progress(struct client_conn *conn)
+{
+    count_output(conn, 0);
+    prolong_end(conn);
+}
+
+static void on_socket_full(struct client_conn *conn)
+{
+    int bytes = channel_unacknowledged(&conn->channel);
+    if (bytes < conn->socket_bytes) {
+        note_progress(conn);
+    }
+    conn->socket_bytes = bytes;
+}
+
 static void send_output(struct client_conn *conn)
 {
     struct buf *out = conn->out;
     while (buf_readable(out) > 0) {
         ssize_t sent = channel_send(&conn->channel, buf_head(out), buf_readable(out));
+        if (sent == -EAGAIN) {
+            on_socket_full(conn);
+            return;
+        }
         if (sent < 0) {
-            if (sent != -EAGAIN) {
-                /* The client is gone, which it may. */
-                client_conn_close(conn);
-            }
+            /* The client is gone, which it may. */
+            client_conn_close(conn);
             return;
         }
         conn->env->stats.bytes_sent += sent;
         buf_consume(out, (size_t)sent);
-        count_output(conn, 0); /* it is not stalled, so it is counted again at the back */
-        prolong_end(conn);
+        note_progress(conn);
     }
     /* What a burst has needed is not kept for each client. */
     if (out->cap > OUT_KEPT_BYTES) {
@@ -247,6 +281,17 @@ static void check_output(struct client_conn *conn)
                waiting <= limits->out_pause_bytes / 2) {
         client_conn_resume(conn, CLIENT_CONN_PAUSE_OUTPUT);
     }
+    if (waiting == 0 && conn->awaits_drain) {
+        make_ready(conn);
+    }
+}
+
+void client_conn_await_drain(struct client_conn *conn)
+{
+    conn->awaits_drain = true;
+    if (conn->state == CLIENT_CONN_OPEN && buf_readable(conn->out) == 0) {
+        make_ready(conn);
+    }
 }
 
 void client_conn_flush(struct client_conn *conn)
@@ -258,7 +303,7 @@ void client_conn_flush(struct client_conn *conn)
     if (conn->state == CLIENT_CONN_CLOSED) {
         return;
     }
-    count_output(conn, conn->out->len);
+    recount_output(conn);
     if (conn->state == CLIENT_CONN_DRAINING && buf_readable(conn->out) == 0 &&
         channel_backlog(&conn->channel) == 0) {
         start_linger(conn);
@@ -270,22 +315,52 @@ void client_conn_flush(struct client_conn *conn)
     }
 }
 
-static bool is_over_total(const struct client_conn_env *env)
+static bool is_over_ceiling(const struct client_conn_env *env)
 {
-    return env->out_bytes > env->limits.out_total_max && !list_is_empty(&env->backlogged);
+    return env->out_bytes > env->limits.out_ceiling && !list_is_empty(&env->backlogged);
+}
+
+static struct client_conn *longest_stalled(const struct client_conn_env *env)
+{
+    return list_entry(env->backlogged.next, struct client_conn, backlog_link);
 }
 
 /* A connection is closed only if its socket takes nothing. */
-static void limit_total_output(struct client_conn_env *env)
+static void enforce_ceiling(struct client_conn_env *env)
 {
-    while (is_over_total(env)) {
-        struct client_conn *conn =
-            list_entry(env->backlogged.next, struct client_conn, backlog_link);
+    while (is_over_ceiling(env)) {
+        struct client_conn *conn = longest_stalled(env);
         size_t waiting = buf_readable(conn->out);
         client_conn_flush(conn);
         if (conn->state != CLIENT_CONN_CLOSED && buf_readable(conn->out) == waiting) {
             drop_slow_reader(conn);
         }
+    }
+}
+
+/* A flush moves a connection that has made progress to the back of the list. */
+static void probe_backlogged(struct client_conn_env *env)
+{
+    const struct list *last = env->backlogged.prev;
+    list_for_each_safe (link, next, &env->backlogged) {
+        client_conn_flush(list_entry(link, struct client_conn, backlog_link));
+        if (link == last) {
+            break;
+        }
+    }
+}
+
+static void drop_stalled(struct client_conn_env *env)
+{
+    int64_t now_ms = env->loop->now_ms;
+    if (client_conn_room(env) > 0 || now_ms < env->probe_ms) {
+        return;
+    }
+    env->probe_ms = now_ms + PROBE_INTERVAL_MS;
+    probe_backlogged(env);
+    while (!list_is_empty(&env->backlogged) &&
+           now_ms - longest_stalled(env)->progress_ms >= env->limits.stall_timeout_ms) {
+        drop_slow_reader(longest_stalled(env));
     }
 }
 
@@ -335,8 +410,8 @@ static void deliver(struct client_conn *conn, const uint8_t *body, size_t len)
     if (buf_readable(conn->out) > conn->env->limits.out_pause_bytes) {
         client_conn_pause(conn, CLIENT_CONN_PAUSE_OUTPUT);
     }
-    count_output(conn, conn->out->len);
-    limit_total_output(conn->env);
+    recount_output(conn);
+    enforce_ceiling(conn->env);
 }
 
 static int32_t frame_bytes_max(const struct client_conn *conn)
@@ -503,7 +578,8 @@ static void on_event(void *arg, uint32_t events)
 
 void client_conn_serve_ready(struct client_conn_env *env)
 {
-    limit_total_output(env);
+    enforce_ceiling(env);
+    drop_stalled(env);
     /* Those that become ready meanwhile wait for the next turn. */
     struct list now;
     list_init(&now);
@@ -512,13 +588,20 @@ void client_conn_serve_ready(struct client_conn_env *env)
         list_push_back(&now, link);
     }
     while ((link = list_pop_front(&now)) != NULL) {
-        cut_buffered(list_entry(link, struct client_conn, ready_link));
+        struct client_conn *conn = list_entry(link, struct client_conn, ready_link);
+        if (conn->awaits_drain && buf_readable(conn->out) == 0) {
+            conn->awaits_drain = false;
+            env->ops->on_drained(env->arg, conn);
+        }
+        if (buf_readable(&conn->in) > 0) {
+            cut_buffered(conn);
+        }
     }
 }
 
 bool client_conn_has_ready(const struct client_conn_env *env)
 {
-    return !list_is_empty(&env->ready) || is_over_total(env);
+    return !list_is_empty(&env->ready) || is_over_ceiling(env);
 }
 
 /* ---- time

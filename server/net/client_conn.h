@@ -20,8 +20,10 @@
  * the beginning of a frame that has not come whole is kept, and it grows as bytes arrive, never
  * because of the length that a client announced, and the first one is small. Output belongs to the user
  * (client_conn_attach); a client that does not read it is not read from while more than out_pause_bytes wait,
- * and is closed above out_bytes_max. While all output together exceeds out_total_max, the client whose output has
- * been stalled longest is closed, however little it has.
+ * and is closed above out_bytes_max. The user is to defer large replies while all output together has reached
+ * out_total_max (client_conn_room). Meanwhile a client is closed if it has taken nothing for stall_timeout_ms. What
+ * cannot be deferred, such as watch events, may fill the buffers up to out_ceiling; above that, the client that has
+ * been stalled longest is closed at once.
  *
  * Loop thread only.
  */
@@ -76,6 +78,9 @@ struct client_conn {
     void *user;      /* by client_conn_attach */
     struct buf *out; /* by client_conn_attach; borrowed until on_close */
     size_t out_counted; /* its part of env's out_bytes */
+    int64_t progress_ms; /* while backlogged: when it last took output, or began to have some */
+    int socket_bytes;    /* unacknowledged in the kernel, when the socket last refused output */
+    bool awaits_drain;   /* the user wants on_drained */
 };
 
 /* What becomes of a frame that is larger than frame_bytes_max. */
@@ -102,6 +107,8 @@ struct client_conn_ops {
     /* The beginning of a frame that is larger than frame_bytes_max. */
     enum client_conn_verdict (*on_oversized)(void *arg, struct client_conn *conn,
                                              const uint8_t *body);
+    /* The output is empty, after client_conn_await_drain. */
+    void (*on_drained)(void *arg, struct client_conn *conn);
     /* Once, whoever closed it. User and output are not touched afterwards. */
     void (*on_close)(void *arg, struct client_conn *conn);
 };
@@ -112,6 +119,8 @@ struct client_conn_limits {
     size_t out_pause_bytes;
     size_t out_bytes_max;
     size_t out_total_max; /* of all connections */
+    size_t out_ceiling;   /* likewise; at least out_total_max */
+    int stall_timeout_ms;
 };
 
 /* Since the start. */
@@ -136,9 +145,10 @@ struct client_conn_env {
     struct client_conn_limits limits;
     struct client_conn_stats stats;
     size_t out_bytes;   /* in all output buffers, as of each connection's last frame or flush */
+    int64_t probe_ms;   /* at the limit: when all backlogged sockets are next checked for progress */
     struct list backlogged; /* have output; the one that has been stalled longest comes first */
     struct list open;   /* all but the closed ones */
-    struct list ready;  /* have buffered bytes that may be cut now */
+    struct list ready;  /* have buffered bytes that may be cut now, or are due for on_drained */
     struct list closed; /* wait for client_conn_take_closed */
     uint8_t *scratch;   /* owned; CLIENT_CONN_READ_BYTES */
     struct quiet tls_failures;
@@ -155,7 +165,8 @@ void client_conn_env_fini(struct client_conn_env *env);
 int client_conn_open(struct client_conn_env *env, int fd, const struct peer_address *peer,
                      const struct channel_options *options);
 
-/* Enforces out_total_max, and cuts what resumed connections have buffered. To be called once a turn. */
+/* Closes stalled clients if memory is short, and serves resumed and drained connections. To be called once a turn, and
+ * about once a second at least. */
 void client_conn_serve_ready(struct client_conn_env *env);
 /* Whether client_conn_serve_ready has work, so that the loop must not wait. */
 bool client_conn_has_ready(const struct client_conn_env *env);
@@ -168,6 +179,8 @@ void client_conn_attach(struct client_conn *conn, void *user, struct buf *out);
 /* Sends what is in the output, as far as the socket takes it; the rest follows by itself. Fine in
  * any state. */
 void client_conn_flush(struct client_conn *conn);
+/* Requests one on_drained. */
+void client_conn_await_drain(struct client_conn *conn);
 /* No frame is delivered while a reason holds. */
 void client_conn_pause(struct client_conn *conn, enum client_conn_pause reason);
 void client_conn_resume(struct client_conn *conn, enum client_conn_pause reason);
@@ -183,6 +196,12 @@ void client_conn_complain(struct client_conn *conn, const char *what, const char
 /* As client_conn_close, with such a line. */
 void client_conn_drop(struct client_conn *conn, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* Returns the bytes that are left of out_total_max; negative if it is exceeded. */
+static inline int64_t client_conn_room(const struct client_conn_env *env)
+{
+    return (int64_t)env->limits.out_total_max - (int64_t)env->out_bytes;
+}
 
 static inline bool client_conn_is_reading(const struct client_conn *conn)
 {

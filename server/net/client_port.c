@@ -10,13 +10,13 @@
 
 #include "common/log.h"
 
-/* Replies that wait for a slow client: from the first on it is not read from, at the second it
- * goes. The second leaves room for several listings of the largest directories. The third is for all
- * clients together. */
+/* The limits of client_conn.h. OUT_BYTES_MAX leaves room for several listings of the largest directories. The timeout
+ * outlasts TCP's retransmissions on a congested link. */
 enum {
-    OUT_PAUSE_BYTES = 1024 * 1024,
     OUT_BYTES_MAX = 128 * 1024 * 1024,
     OUT_TOTAL_MAX = 512 * 1024 * 1024,
+    OUT_CEILING = 768 * 1024 * 1024,
+    STALL_TIMEOUT_MS = 30000,
 };
 
 /* Logs, snapshots and other servers need some, too, or this one ends: no client gets the last of them, and of a few
@@ -155,9 +155,11 @@ int client_port_open(struct client_port *port, struct loop *loop,
     const struct client_conn_limits limits = {
         .frame_bytes_max = options->frame_bytes_max,
         .sessionless_timeout_ms = options->sessionless_timeout_ms,
-        .out_pause_bytes = OUT_PAUSE_BYTES,
+        .out_pause_bytes = CLIENT_PORT_PAUSE_BYTES,
         .out_bytes_max = OUT_BYTES_MAX,
         .out_total_max = OUT_TOTAL_MAX,
+        .out_ceiling = OUT_CEILING,
+        .stall_timeout_ms = STALL_TIMEOUT_MS,
     };
     memset(port, 0, sizeof(*port));
     port->cnxns_per_address_max = options->cnxns_per_address_max;
@@ -221,8 +223,7 @@ bool client_port_is_busy(const struct client_port *port)
 void client_port_close(struct client_port *port)
 {
     close_entrances(port);
-    list_for_each_safe(link, next, &port->conns.open)
-    {
+    list_for_each_safe (link, next, &port->conns.open) {
         struct client_conn *conn = list_entry(link, struct client_conn, link);
         client_conn_flush(conn);
         client_conn_close(conn);

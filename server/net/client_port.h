@@ -26,6 +26,9 @@ struct client_entrance_options {
     struct channel_options channel;
 };
 
+/* With more unsent output, a client is not read from. */
+enum { CLIENT_PORT_PAUSE_BYTES = 1024 * 1024 };
+
 struct client_port_options {
     struct client_entrance_options entrances[CLIENT_ENTRANCES];
     int cnxns_per_address_max; /* 0: no limit */

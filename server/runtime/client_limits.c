@@ -11,6 +11,47 @@ static const char module[] = "limits";
 /* What one client may have unanswered before it is not read any more; it goes on at half of that. */
 enum { PENDING_PER_CLIENT_MAX = 2000, HELD_BYTES_PER_CLIENT_MAX = 16 * 1024 * 1024 };
 
+/* Large replies of one loop iteration, so that building them delays other clients by milliseconds at most. */
+enum { REPLY_BYTES_PER_TURN = 4 * 1024 * 1024 };
+
+const struct reply_limits client_limits_replies = {
+    .small_bytes = 16 << 10,
+    .client_bytes_max = CLIENT_PORT_PAUSE_BYTES,
+    .overdraft_bytes = 128 << 20,
+};
+
+/* ---- room for replies ------------------------------------------------------------------------ */
+
+static void report_refused_replies(struct client_limits *s)
+{
+    int64_t count = s->rt->peer->stats.replies_refused;
+    if (count != s->reports.replies_refused &&
+        quiet_may_tell(&s->reports.replies, s->rt->loop.now_ms)) {
+        log_warn(module,
+                 "disconnecting a client: no memory for the reply to a read between two of its "
+                 "writes; disconnected so far: %" PRId64,
+                 count);
+    }
+    s->reports.replies_refused = count;
+}
+
+void client_limits_grant_room(struct client_limits *s)
+{
+    int64_t bytes = client_conn_room(&s->rt->port.conns);
+    if (bytes > REPLY_BYTES_PER_TURN) {
+        bytes = REPLY_BYTES_PER_TURN;
+    }
+    if (bytes != s->rt->peer->reply_room_bytes) {
+        runtime_step(s->rt, &(struct peer_event){ .type = PEER_REPLY_ROOM, .room_bytes = bytes });
+    }
+    report_refused_replies(s);
+}
+
+bool client_limits_has_replies_due(const struct client_limits *s)
+{
+    return !list_is_empty(&s->rt->peer->deferred) && client_conn_room(&s->rt->port.conns) > 0;
+}
+
 /* ---- who is not read from -------------------------------------------------------------------- */
 
 /* globalOutstandingLimit, or more bytes than the disk takes. */
@@ -58,6 +99,9 @@ void client_limits_on_reply(const struct client *c)
         c->pending_count <= PENDING_PER_CLIENT_MAX / 2 &&
         c->held_bytes <= HELD_BYTES_PER_CLIENT_MAX / 2) {
         client_conn_resume(conn, CLIENT_CONN_PAUSE_PENDING);
+    }
+    if (c->wait == CLIENT_WAIT_DRAIN) {
+        client_conn_await_drain(conn);
     }
 }
 

@@ -3,7 +3,8 @@
 #define SERVER_RUNTIME_CLIENT_LIMITS_H
 
 /*
- * Backpressure: stops reading from clients while the server, or one client, has too much outstanding. Also logs, with a rate
+ * Backpressure: stops reading from clients while the server, or one client, has too much outstanding, and tells
+ * the core how much room there is for replies. Also logs, with a rate
  * limit, the sessions, watches and quotas for which the core hit a limit. Loop thread.
  */
 #include "server/runtime/admin/admin.h"
@@ -21,13 +22,21 @@ struct client_limits {
         int64_t sessions_refused;
         int64_t watches_refused;
         int64_t clients_ahead;
+        int64_t replies_refused;
         struct quiet ahead;
+        struct quiet replies;
         struct quiet sessions;
         struct quiet watches;
         struct quiet quota;
     } reports;
 };
 
+extern const struct reply_limits client_limits_replies;
+
+/* Once per iteration: renews the core's room for large replies, which answers deferred reads. */
+void client_limits_grant_room(struct client_limits *s);
+/* Whether deferred reads wait only for the next iteration. */
+bool client_limits_has_replies_due(const struct client_limits *s);
 /* The core has handled a frame from conn. */
 void client_limits_on_request(struct client_limits *s, struct client_conn *conn);
 /* Replies to c were sent. */

@@ -178,6 +178,13 @@ static void on_close(void *arg, struct client_conn *conn)
     runtime_step(&s->rt, &ev);
 }
 
+static void on_drained(void *arg, struct client_conn *conn)
+{
+    struct server *s = arg;
+    struct peer_event ev = { .type = PEER_CLIENT_DRAINED, .client = conn->user };
+    runtime_step(&s->rt, &ev);
+}
+
 /* Answers a request that is too large to be read, if it is one: it has to begin as a session's does. The watches that a
  * client sets again after a reconnect are no error of its: libzookeeper sends all in one request, and goes on without
  * them if that is refused. */
@@ -201,8 +208,8 @@ static enum client_conn_verdict on_oversized(void *arg, struct client_conn *conn
     return CLIENT_CONN_ANSWERED;
 }
 
-static const struct client_conn_ops conn_ops = { on_open,  on_certificate, on_word,
-                                                 on_frame, on_oversized,   on_close };
+static const struct client_conn_ops conn_ops = { on_open,      on_certificate, on_word, on_frame,
+                                                 on_oversized, on_drained,     on_close };
 
 /* ---- events: what the store and the clock say ---------------------------------------------------------- */
 
@@ -275,6 +282,7 @@ static bool on_turn(void *arg)
 {
     struct server *s = arg;
     client_port_turn(&s->rt.port);
+    client_limits_grant_room(&s->limits);
     shutdown_turn(&s->shutdown);
     bool is_sending = replication_turn(&s->replication);
     storage_flush_log(&s->storage);
@@ -287,6 +295,7 @@ static bool on_turn(void *arg)
     client_limits_turn(&s->limits);
     set_tick(s);
     return client_port_is_busy(&s->rt.port) || is_sending || is_storing || is_asked ||
+           client_limits_has_replies_due(&s->limits) ||
            (!runtime_is_standalone(&s->rt) && learner_port_is_busy(&s->replication.learners));
 }
 
@@ -346,6 +355,7 @@ static void make_peer(struct server *s)
         .large_requests_max = cfg->large_requests_max,
         .throttle = { cfg->throttled_requests_max, cfg->throttled_wait_ms_max,
                       cfg->stale_latency_check },
+        .replies = client_limits_replies,
         .sessions_max = cfg->sessions_max,
         .watches_max = cfg->watches_max,
         .client_watches_max = cfg->client_watches_max,

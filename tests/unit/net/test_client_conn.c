@@ -114,8 +114,8 @@ static void on_certificate(void *arg, struct client_conn *conn, X509 *certificat
     fail(); /* nothing here speaks TLS */
 }
 
-static const struct client_conn_ops ops = { on_open,  on_certificate, on_word,
-                                            on_frame, on_oversized,   on_close };
+static const struct client_conn_ops ops = { on_open,      on_certificate, on_word, on_frame,
+                                            on_oversized, NULL,           on_close };
 
 /* As a server's prepare hook: resumed frames, closed connections, output. */
 static bool prepare(void *arg)
@@ -144,6 +144,8 @@ static void fixture_init(struct fixture *f, int sessionless_timeout_ms)
         .out_pause_bytes = OUT_PAUSE,
         .out_bytes_max = OUT_MAX,
         .out_total_max = OUT_TOTAL,
+        .out_ceiling = OUT_TOTAL,
+        .stall_timeout_ms = TEST_TIMEOUT_MS,
     };
     const struct peer_address peer = { "test", 1 };
     int fds[2];

@@ -11,10 +11,12 @@
 #include <cmocka.h>
 
 #include "server/net/client_conn.h"
+#include "tests/unit/fake_clock.h"
 
 /* No single reply is large enough to pause its connection. */
-enum { CLIENTS = 20, REPLY_BYTES = 100000, PAUSE_BYTES = 2 * REPLY_BYTES };
-enum { FITTING = 5, TOTAL_BYTES = FITTING * REPLY_BYTES };
+enum { CLIENTS = 20, REPLY_BYTES = 128 * 1024, PAUSE_BYTES = 2 * REPLY_BYTES };
+enum { FITTING = 5, CEILING_BYTES = FITTING * REPLY_BYTES, TOTAL_BYTES = 2 * REPLY_BYTES };
+enum { STALL_MS = 30000 };
 
 static struct loop loop;
 static struct client_conn_env env;
@@ -25,6 +27,7 @@ static struct client {
 } clients[CLIENTS];
 static int opened;
 static size_t peak_bytes;
+static int drained_count;
 
 static void on_open(void *arg, struct client_conn *conn)
 {
@@ -64,15 +67,23 @@ static void on_frame(void *arg, struct client_conn *conn, const uint8_t *body, s
     reply(conn->user);
 }
 
+static void on_drained(void *arg, struct client_conn *conn)
+{
+    (void)arg;
+    (void)conn;
+    drained_count++;
+}
+
 static int open_clients(void **state)
 {
     (void)state;
-    static const struct client_conn_ops ops = { .on_open = on_open,
-                                                .on_word = on_word,
-                                                .on_frame = on_frame };
+    static const struct client_conn_ops ops = {
+        .on_open = on_open, .on_word = on_word, .on_frame = on_frame, .on_drained = on_drained
+    };
     static const struct channel_options plain = { CHANNEL_PLAIN, NULL };
-    const struct client_conn_limits limits = { 1000, 600000, PAUSE_BYTES, TOTAL_BYTES,
-                                               TOTAL_BYTES };
+    const struct client_conn_limits limits = { 1000,          600000,      PAUSE_BYTES,
+                                               CEILING_BYTES, TOTAL_BYTES, CEILING_BYTES,
+                                               STALL_MS };
     const struct peer_address peer = { "test", 1 };
     const int socket_bytes = 4096;
     opened = 0;
@@ -107,7 +118,7 @@ static int close_clients(void **state)
     return 0;
 }
 
-static void test_requests_of_one_turn_stay_within_the_total(void **state)
+static void test_requests_of_one_turn_stay_within_the_ceiling(void **state)
 {
     (void)state;
     for (int i = 0; i < CLIENTS; i++) {
@@ -115,7 +126,7 @@ static void test_requests_of_one_turn_stay_within_the_total(void **state)
     }
     assert_int_equal(loop_turn(&loop, 0), 0);
     assert_int_equal(env.stats.dropped, CLIENTS - FITTING);
-    assert_int_equal(peak_bytes, TOTAL_BYTES + REPLY_BYTES);
+    assert_int_equal(peak_bytes, CEILING_BYTES + REPLY_BYTES);
 }
 
 static void test_longest_stalled_client_is_closed_first(void **state)
@@ -134,12 +145,62 @@ static void test_longest_stalled_client_is_closed_first(void **state)
     assert_false(client_conn_has_ready(&env));
 }
 
+static void pass_ms(int ms)
+{
+    fake_clock_ms += ms;
+    assert_int_equal(loop_turn(&loop, 0), 0);
+    client_conn_serve_ready(&env);
+}
+
+static void read_some(int index)
+{
+    static char some[REPLY_BYTES];
+    assert_true(read(clients[index].peer, some, sizeof(some)) > 0);
+}
+
+static void test_at_the_limit_only_a_stalled_client_is_closed(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        reply(&clients[i]);
+        client_conn_flush(clients[i].conn);
+    }
+    assert_true(client_conn_room(&env) < 0);
+    for (int ms = 0; ms < 2 * STALL_MS; ms += STALL_MS / 3) {
+        assert_int_equal(env.stats.dropped, ms >= STALL_MS);
+        read_some(0);
+        read_some(2);
+        pass_ms(STALL_MS / 3);
+    }
+    assert_int_equal(clients[1].conn->state, CLIENT_CONN_CLOSED);
+}
+
+static void test_below_the_limit_a_stalled_client_stays(void **state)
+{
+    (void)state;
+    reply(&clients[0]);
+    client_conn_flush(clients[0].conn);
+    client_conn_await_drain(clients[0].conn);
+    pass_ms(2 * STALL_MS);
+    assert_int_equal(env.stats.dropped, 0);
+    while (buf_readable(&clients[0].out) > 0) {
+        assert_int_equal(drained_count, 0);
+        read_some(0);
+        pass_ms(1);
+    }
+    assert_int_equal(drained_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_requests_of_one_turn_stay_within_the_total,
+        cmocka_unit_test_setup_teardown(test_requests_of_one_turn_stay_within_the_ceiling,
                                         open_clients, close_clients),
         cmocka_unit_test_setup_teardown(test_longest_stalled_client_is_closed_first, open_clients,
+                                        close_clients),
+        cmocka_unit_test_setup_teardown(test_at_the_limit_only_a_stalled_client_is_closed,
+                                        open_clients, close_clients),
+        cmocka_unit_test_setup_teardown(test_below_the_limit_a_stalled_client_stays, open_clients,
                                         close_clients),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -68,14 +68,15 @@ static void on_close(void *arg, struct client_conn *conn)
     f->close_count++;
 }
 
-static const struct client_conn_ops ops = { on_open, NULL, on_word, on_frame, NULL, on_close };
+static const struct client_conn_ops ops = {
+    on_open, NULL, on_word, on_frame, NULL, NULL, on_close
+};
 
 static bool prepare(void *arg)
 {
     struct fixture *f = arg;
     client_port_turn(&f->port);
-    list_for_each_safe(link, next, &f->port.conns.open)
-    {
+    list_for_each_safe (link, next, &f->port.conns.open) {
         client_conn_flush(list_entry(link, struct client_conn, link));
     }
     return client_port_is_busy(&f->port);
