@@ -252,6 +252,9 @@ static void tell_of_others(const struct control *c)
                 "But process %d uses %s. Stop it as it was started: `systemctl stop "
                 "zkserver` if it is a service, else `kill %d`\n",
                 (int)pid, c->cfg->data_dir, (int)pid);
+    } else if (process_is_hidden(c->cfg)) {
+        fprintf(stderr, "But a server in another PID namespace uses %s. Stop it there\n",
+                c->cfg->data_dir);
     } else if (process_answers(c->cfg) && probe_find(c->cfg, &target)) {
         fprintf(stderr,
                 "But a server answers at port %d. Stop it as it was started: with its own zoo.cfg, "
@@ -267,6 +270,9 @@ int control_stop(const struct control *c)
     files_init(&files, c->cfg);
     int status = 0;
     pid_t pid = instance_running_pid(files.pid_path);
+    if (pid > 0 && !process_uses(c->cfg, pid) && !process_is_server(pid)) {
+        pid = 0; /* the number has gone to another program */
+    }
     printf("Stopping zookeeper ... ");
     fflush(stdout);
     if (access(files.pid_path, F_OK) < 0 && errno == ENOENT) {
@@ -278,7 +284,8 @@ int control_stop(const struct control *c)
                files.pid_path, c->cfg->data_dir);
         fflush(stdout);
         tell_of_others(c);
-    } else if (pid == 0 && process_find(c->cfg) > 0) {
+    } else if (pid == 0 &&
+               (process_find(c->cfg) > 0 || process_is_hidden(c->cfg) || process_answers(c->cfg))) {
         printf("no zookeeper to stop (%s is stale)\n", files.pid_path);
         fflush(stdout);
         tell_of_others(c);

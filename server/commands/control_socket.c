@@ -56,7 +56,7 @@ static int connect_to(const struct sockaddr_un *address)
     return fd;
 }
 
-int control_socket_send(const char *data_dir, const char *request)
+static int connect_in(const char *data_dir)
 {
     int fd = -ENOENT;
     for (int place = 0; place < CONTROL_SOCKET_PLACES && fd == -ENOENT; place++) {
@@ -65,6 +65,25 @@ int control_socket_send(const char *data_dir, const char *request)
         fd = fd < 0 ? fd : connect_to(&address.un);
         control_address_fini(&address);
     }
+    return fd;
+}
+
+pid_t control_socket_listener(const char *data_dir)
+{
+    int fd = connect_in(data_dir);
+    if (fd < 0) {
+        return fd;
+    }
+    struct ucred peer;
+    socklen_t len = sizeof(peer);
+    pid_t pid = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0 ? peer.pid : 0;
+    close(fd);
+    return pid;
+}
+
+int control_socket_send(const char *data_dir, const char *request)
+{
+    int fd = connect_in(data_dir);
     if (fd < 0) {
         return fd;
     }

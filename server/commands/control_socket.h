@@ -16,6 +16,7 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 #include <sys/un.h>
 
 enum { CONTROL_LINE_BYTES_MAX = 256, CONTROL_SOCKET_PLACES = 2 };
@@ -36,5 +37,7 @@ int control_socket_send(const char *data_dir, const char *request);
 /* Waits for the reply, and copies its TEXT. timeout_ms < 0: no limit. Returns 0 for "ok"; -EREMOTEIO for "error";
  * -ETIMEDOUT, after which it may be called again; or another -errno. */
 int control_socket_receive(int fd, int timeout_ms, char text[CONTROL_LINE_BYTES_MAX]);
+/* Returns the process that listens at the socket; 0 if it is in another PID namespace; or -errno. */
+pid_t control_socket_listener(const char *data_dir);
 
 #endif

@@ -89,8 +89,20 @@ static const char *find_data(const struct config *cfg, const struct data_dirs *d
 static bool is_done(const struct config *cfg, const struct options *options, const char *found)
 {
     int64_t myid = 0;
-    if (options->myid > 0 && (number_file_read(&fsops_posix, cfg->data_dir, "myid", &myid) != 0 ||
-                              myid != options->myid)) {
+    int err = options->myid > 0 ? number_file_read(&fsops_posix, cfg->data_dir, "myid", &myid) : 0;
+    if (err == -ENOENT) {
+        fprintf(stderr,
+                "ZooKeeper data directory already exists at %s, and %s has no myid; --force puts "
+                "the data aside\n",
+                found, cfg->data_dir);
+        return false;
+    }
+    if (err != 0) {
+        fprintf(stderr, "cannot read %s/myid: %s\n", cfg->data_dir,
+                err == -EBADMSG ? "not a number" : strerror(-err));
+        return false;
+    }
+    if (myid != options->myid) {
         fprintf(stderr,
                 "ZooKeeper data directory already exists at %s, with another myid; --force puts it "
                 "aside\n",

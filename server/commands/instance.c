@@ -122,19 +122,18 @@ static pid_t read_pid(const char *path)
     return (pid_t)pid;
 }
 
-/* From /proc/PID/stat, `PID (NAME) STATE ...`. One that has ended and was not waited for is none. */
-bool instance_is_server(pid_t pid)
+/* From /proc/PID/stat, `PID (NAME) STATE ...`. One that has ended and was not waited for does not run. */
+static bool is_running(pid_t pid)
 {
     char *path = xasprintf("/proc/%d/stat", (int)pid);
     FILE *f = fopen(path, "re");
-    char name[64] = "";
-    char state = 'Z';
-    bool is_read = f && fscanf(f, "%*d (%63[^)]) %c", name, &state) == 2;
+    char line[256];
+    const char *name_end = f && fgets(line, sizeof(line), f) ? strrchr(line, ')') : NULL;
     if (f) {
         fclose(f);
     }
     free(path);
-    return is_read && state != 'Z' && (strcmp(name, "zkserver") == 0 || strcmp(name, "java") == 0);
+    return name_end && strncmp(name_end, ") Z", 3) != 0;
 }
 
 pid_t instance_running_pid(const char *pid_path)
@@ -144,7 +143,7 @@ pid_t instance_running_pid(const char *pid_path)
         return pid;
     }
     /* In a container, numbers come again: it may be ours. */
-    return pid != getpid() && instance_is_server(pid) ? pid : 0;
+    return pid != getpid() && is_running(pid) ? pid : 0;
 }
 
 int instance_write_pid(const char *pid_path, pid_t pid)

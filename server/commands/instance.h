@@ -28,12 +28,9 @@ char *instance_log_path(const struct config *cfg);
 /* Makes dir and what is missing above it. 0 or -errno. */
 int instance_make_dir(const char *dir);
 
-/* The process in the pid file, if it runs and is a server, ours or Apache's; 0 if there is none:
- * a number that has gone to another process since does not count. -errno if the file is there and
- * cannot be read. */
+/* The process in the pid file, if it runs; else 0. The number may have gone to another program since: see
+ * process_uses. -errno if the file is there and cannot be read. */
 pid_t instance_running_pid(const char *pid_path);
-/* Whether this process runs and is a server, ours or Apache's, by its name. */
-bool instance_is_server(pid_t pid);
 /* 0 or -errno. */
 int instance_write_pid(const char *pid_path, pid_t pid);
 

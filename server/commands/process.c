@@ -9,8 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/xalloc.h"
+#include "server/commands/control_socket.h"
 #include "server/commands/instance.h"
 #include "server/commands/probe.h"
 
@@ -47,7 +49,7 @@ static pid_t lock_holder(const char *dir)
         /* 1: FLOCK  ADVISORY  WRITE 708 08:01:1234 0 EOF. The device is not always that of stat, and another disk has
          * the same inode numbers. */
         if (sscanf(line, "%*d: FLOCK %*s %*s %d %*x:%*x:%ju", &pid, &inode) == 2 &&
-            inode == (uintmax_t)st.st_ino && instance_is_server(pid) && has_open(pid, &st)) {
+            inode == (uintmax_t)st.st_ino && pid > 0 && pid != getpid() && has_open(pid, &st)) {
             holder = pid;
         }
     }
@@ -57,12 +59,21 @@ static pid_t lock_holder(const char *dir)
     return holder;
 }
 
-static pid_t find_by_lock(const struct config *cfg)
+/* By its lock, or by its control socket where /proc/locks does not show that. */
+static pid_t find_by_data_dir(const struct config *cfg)
 {
     char *dir = xasprintf("%s/version-2", cfg->data_dir);
     pid_t pid = lock_holder(dir);
     free(dir);
-    return pid;
+    if (pid == 0) {
+        pid = control_socket_listener(cfg->data_dir);
+    }
+    return pid > 0 ? pid : 0;
+}
+
+bool process_is_hidden(const struct config *cfg)
+{
+    return control_socket_listener(cfg->data_dir) == 0;
 }
 
 bool process_has_locked(const char *version_dir)
@@ -70,37 +81,66 @@ bool process_has_locked(const char *version_dir)
     return lock_holder(version_dir) != 0;
 }
 
-/* Whether an argument of the process names this file. Apache's server takes no lock. */
-static bool was_started_with(pid_t pid, const char *config_path)
+typedef bool arg_test(pid_t pid, const char *arg, const void *wanted);
+
+static bool has_arg(pid_t pid, arg_test *test, const void *wanted)
 {
-    struct stat wanted;
-    struct stat st;
     char *path = xasprintf("/proc/%d/cmdline", (int)pid);
-    FILE *args = stat(config_path, &wanted) == 0 ? fopen(path, "re") : NULL;
+    FILE *args = fopen(path, "re");
     char *arg = NULL;
     size_t cap = 0;
-    bool was = false;
-    while (args && !was && getdelim(&arg, &cap, '\0', args) > 0) {
-        free(path);
-        path = arg[0] == '/' ? xstrdup(arg) : xasprintf("/proc/%d/cwd/%s", (int)pid, arg);
-        was = stat(path, &st) == 0 && st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino;
+    bool has = false;
+    while (args && !has && getdelim(&arg, &cap, '\0', args) > 0) {
+        has = test(pid, arg, wanted);
     }
     if (args) {
         fclose(args);
     }
     free(arg);
     free(path);
-    return was;
+    return has;
+}
+
+static bool starts_a_server(pid_t pid, const char *arg, const void *wanted)
+{
+    static const char apaches[] = "org.apache.zookeeper.server.";
+    (void)pid;
+    (void)wanted;
+    return strcmp(arg, "start-foreground") == 0 || strncmp(arg, apaches, strlen(apaches)) == 0;
+}
+
+bool process_is_server(pid_t pid)
+{
+    return has_arg(pid, starts_a_server, NULL);
+}
+
+static bool names_file(pid_t pid, const char *arg, const void *wanted)
+{
+    const struct stat *file = wanted;
+    struct stat st;
+    char *path = arg[0] == '/' ? xstrdup(arg) : xasprintf("/proc/%d/cwd/%s", (int)pid, arg);
+    bool names = stat(path, &st) == 0 && st.st_dev == file->st_dev && st.st_ino == file->st_ino;
+    free(path);
+    return names;
+}
+
+/* Apache's server takes no lock, and zkserver only after it has read its configuration. An editor may have the same file
+ * among its arguments. */
+static bool was_started_with(pid_t pid, const char *config_path)
+{
+    struct stat file;
+    return stat(config_path, &file) == 0 && process_is_server(pid) &&
+           has_arg(pid, names_file, &file);
 }
 
 bool process_uses(const struct config *cfg, pid_t pid)
 {
-    return find_by_lock(cfg) == pid || was_started_with(pid, cfg->path);
+    return find_by_data_dir(cfg) == pid || was_started_with(pid, cfg->path);
 }
 
 pid_t process_find(const struct config *cfg)
 {
-    pid_t pid = find_by_lock(cfg);
+    pid_t pid = find_by_data_dir(cfg);
     if (pid != 0) {
         return pid;
     }

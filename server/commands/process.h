@@ -14,8 +14,12 @@
 /* The process that uses its data directory, however it was started, or whose number is in its pid file,
  * which may be Apache's. 0: none is seen. */
 pid_t process_find(const struct config *cfg);
+/* Whether a server runs on its data directory in another PID namespace, such as a container. */
+bool process_is_hidden(const struct config *cfg);
 /* Whether a zkserver runs on this version-2. */
 bool process_has_locked(const char *version_dir);
+/* Whether the arguments of the process are those of a zkserver or of Apache's server. */
+bool process_is_server(pid_t pid);
 /* Whether this server process has locked cfg's data directory or was started with its file. A pid file proves neither:
  * it may have been copied with the directory. */
 bool process_uses(const struct config *cfg, pid_t pid);

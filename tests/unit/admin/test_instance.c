@@ -125,7 +125,7 @@ static void test_pid_and_log_paths(void **state)
     free(path);
 }
 
-static void test_only_a_running_server_counts(void **state)
+static void test_only_a_running_process_counts(void **state)
 {
     (void)state;
     assert_int_equal(instance_running_pid("pid"), 0);
@@ -135,20 +135,9 @@ static void test_only_a_running_server_counts(void **state)
     assert_int_equal(instance_running_pid("pid"), 0);
     make_file("pid", "-1");
     assert_int_equal(instance_running_pid("pid"), 0);
-    /* Some process, and not a server: the number was used again. */
-    pid_t child = fork();
-    if (child == 0) {
-        pause();
-    }
-    assert_int_equal(instance_write_pid("pid", child), 0);
-    assert_int_equal(instance_running_pid("pid"), 0);
-    kill(child, SIGKILL);
-    assert_int_equal(waitpid(child, NULL, 0), child);
-    /* One under the name of a server, which we have, too. */
-    assert_int_equal(pthread_setname_np(pthread_self(), "zkserver"), 0);
     assert_int_equal(instance_write_pid("pid", getpid()), 0);
     assert_int_equal(instance_running_pid("pid"), 0);
-    child = fork();
+    pid_t child = fork();
     if (child == 0) {
         pause();
     }
@@ -174,14 +163,13 @@ static void make_disk(const char *disk)
     free(dir);
 }
 
-/* A process with the name and the lock of a server. */
+/* A process with the lock of a server. */
 static pid_t start_server_on(const char *disk)
 {
     pid_t pid = fork();
     if (pid == 0) {
         char *dir = xasprintf("%s/version-2", disk);
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        prctl(PR_SET_NAME, "zkserver");
         flock(open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), LOCK_EX);
         pause();
     }
@@ -329,7 +317,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_config_search, enter, leave),
         cmocka_unit_test_setup_teardown(test_pid_and_log_paths, enter, leave),
-        cmocka_unit_test_setup_teardown(test_only_a_running_server_counts, enter, leave),
+        cmocka_unit_test_setup_teardown(test_only_a_running_process_counts, enter, leave),
         cmocka_unit_test_setup_teardown(test_servers_on_two_disks_are_told_apart, enter, leave),
         cmocka_unit_test_setup_teardown(test_directories_are_made, enter, leave),
         cmocka_unit_test_setup_teardown(test_ready_line, enter, leave),
