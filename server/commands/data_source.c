@@ -87,8 +87,8 @@ static char *find_live_dir(const char *dir, char **suffix)
     return live;
 }
 
-/* With a dataLogDir, a server sets snapshots and logs aside in two places. After TRUNC it sets aside only the end of
- * the log, which continues what is still in version-2. */
+/* With a dataLogDir, a server sets snapshots and logs aside in two places. A directory without a snapshot has only
+ * the end of a log, which continues what is still in version-2. */
 static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
 {
     char *live_logs = find_paired_log(live);
@@ -169,6 +169,7 @@ static bool take_dirs(const char *data_dir, const char *log_dir, struct replay_f
     char *suffix = NULL;
     char *live = find_live_dir(f->snapshot_dir, &suffix);
     bool ok = true;
+    f->is_set_aside = live != NULL;
     if (live) {
         find_replaced(live, suffix, f);
     } else {

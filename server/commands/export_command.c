@@ -86,6 +86,8 @@ static int scan_txns(void *arg)
     while ((rc = replay_read(r, &txn)) == 1) {
         if (e->since.kind == POINT_NONE || point_precedes(e->since, &txn.hdr)) {
             removal_finder_take(e->finder, r->tree, &txn);
+        } else {
+            e->tool.removal_gap_zxid = -1; /* that gap ended before --since */
         }
         rc = history_tool_apply(&e->tool, &txn, apply_op, r->tree);
         if (rc != 0) {
@@ -125,6 +127,13 @@ static void note_doubts(struct export_run *e, const struct removal *chosen)
     }
 }
 
+/* Whether the removal that would be chosen from a complete history may be in a gap. */
+static bool may_be_hidden(const struct export_run *e, const struct removal *chosen)
+{
+    int64_t gap_zxid = e->tool.removal_gap_zxid;
+    return gap_zxid >= 0 && (!chosen->is_final || gap_zxid >= chosen->zxid);
+}
+
 /* Sets e->at. False after a message. */
 static bool find_removal(struct export_run *e)
 {
@@ -143,6 +152,12 @@ static bool find_removal(struct export_run *e)
             "cannot export %s: its removal may have begun before zxid 0x%" PRIx64
             ", where this history lacks changes; try another member, or --before=0x%" PRIx64,
             t->path, (uint64_t)chosen->zxid, (uint64_t)chosen->zxid);
+    } else if (chosen && may_be_hidden(e, chosen)) {
+        note_removal(t, "a removal", chosen, "");
+        history_tool_note(t,
+                          "cannot export %s: its removal may be in the gap after zxid 0x%" PRIx64
+                          "; try another member, or --before=0x%" PRIx64 " to undo the one above",
+                          t->path, (uint64_t)t->removal_gap_zxid, (uint64_t)chosen->zxid);
     } else if (chosen) {
         note_removal(t, "the removal", chosen, "");
         note_doubts(e, chosen);
@@ -289,6 +304,12 @@ static bool run(struct export_run *e)
     if (past_tree_load(&t->replay, e->at, t->path, &past) != 0) {
         history_tool_note(t, "cannot export %s: %s", t->path, t->replay.error);
         return false;
+    }
+    if (past.is_cut_short) {
+        history_tool_note(t,
+                          "the txns after zxid 0x%" PRIx64 " are left out, because they do not "
+                          "continue this history; zkserver txnlog dump prints them",
+                          (uint64_t)past.zxid);
     }
     const struct znode *top = data_tree_find(t->replay.tree, slice_of_str(t->path));
     if (!top || data_tree_stat(t->replay.tree, top).ephemeral_owner != 0) {

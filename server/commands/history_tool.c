@@ -147,8 +147,10 @@ bool history_tool_walk(struct history_tool *t, struct point since, history_stret
         rc = replay_load(r, --index);
     }
     t->is_after_loss = index == t->oldest && r->snapshots.files[index].zxid > 0;
+    t->removal_gap_zxid = -1;
     for (;;) {
         uint64_t sum = 0;
+        uint64_t deletions = 0;
         if (rc != 0) {
             index++;
         } else if ((rc = fn(arg)) == 0) {
@@ -156,8 +158,11 @@ bool history_tool_walk(struct history_tool *t, struct point since, history_stret
         } else {
             index = replay_count_snapshots(r, r->zxid);
             sum = rc == -ENODATA ? replay_sum_subtree(r, t->path) : 0;
+            deletions = rc == -ENODATA ? replay_sum_deletions(r, t->path, r->zxid) : 0;
         }
+        int64_t gap_zxid = r->zxid;
         if (index == r->snapshots.count) {
+            t->removal_gap_zxid = gap_zxid;
             history_tool_note(t, "changes are missing: %s", r->error);
             return false;
         }
@@ -166,6 +171,9 @@ bool history_tool_walk(struct history_tool *t, struct point since, history_stret
         t->is_after_loss = rc != 0 || sum == 0 || sum != replay_sum_subtree(r, t->path);
         if (t->is_after_loss) {
             is_complete = false;
+            if (rc != 0 || deletions != replay_sum_deletions(r, t->path, gap_zxid)) {
+                t->removal_gap_zxid = gap_zxid;
+            }
             history_tool_note(t, "changes are missing: %s", error);
             history_tool_note(t, "continuing after zxid 0x%" PRIx64,
                               (uint64_t)r->snapshots.files[index].zxid);

@@ -13,6 +13,7 @@ struct history_tool {
     const char *path; /* valid */
     size_t oldest;    /* index of the snapshot at which the history begins */
     bool is_after_loss; /* history_tool_walk: changes of the subtree may be missing just before this stretch */
+    int64_t removal_gap_zxid; /* history_tool_walk: the last txn before the latest gap that hides deletions in the subtree; else -1 */
     int64_t now_ms;
     int64_t oldest_ms; /* the time of the first txn in the history; 0: it has none */
     struct file_progress progress;

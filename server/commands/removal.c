@@ -347,6 +347,7 @@ const struct removal *removal_find_best(struct removal_finder *f, bool has_root)
     }
     struct removal *best = &f->best;
     *best = chosen->removal;
+    best->is_final = !has_root && !f->is_root_reaped;
     f->chosen_zxid = best->zxid;
     for (const struct series *s = f->latest; s && !best->is_cut_short; s = s->earlier) {
         const struct removal *r = &s->removal;

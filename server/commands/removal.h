@@ -26,6 +26,7 @@ struct removal {
     int64_t deleted_count;
     int64_t missing_count; /* of these, not created again */
     int64_t write_count;   /* other changes of the subtree while it ran */
+    bool is_final;         /* it has deleted the subtree's root for good, so no earlier removal competes */
     bool is_cut_short;     /* it may have begun in a gap of the history */
 };
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/clock.h"
 #include "server/store/restore.h"
-#include "server/store/volume.h"
 #include "server/commands/data_dirs.h"
 #include "server/commands/new_file.h"
 #include "server/commands/file_progress.h"
@@ -22,8 +22,7 @@ struct options {
 };
 
 static const struct argp_option option_table[] = {
-    { "epoch", 'e', "N", 0,
-      "the new epoch; needed if clients have seen a later one than the data directory records", 0 },
+    { "epoch", 'e', "N", 0, "the lowest new epoch; needed only if a clock is or was wrong", 0 },
     { 0 },
 };
 
@@ -112,9 +111,8 @@ static bool replace(const struct fsops *fs, const struct config *cfg, const stru
     }
     const struct data_dir *snapshots = &dirs.dirs[0];
     const char *log_dir = dirs.dirs[dirs.count - 1].path;
-    bool was_empty = snapshots->is_blank || volume_is_incomplete(fs, snapshots->path);
-    int64_t epoch = restore_choose_epoch(fs, snapshots->path, log_dir, was_empty, backup->zxid);
-    epoch = epoch > options->epoch ? epoch : options->epoch;
+    int64_t epoch = restore_next_epoch(fs, snapshots->path, log_dir, backup->zxid);
+    epoch = restore_take_epoch(epoch > options->epoch ? epoch : options->epoch);
     bool ok = data_dirs_prepare(&dirs) && fill(fs, cfg, backup, snapshots, epoch) &&
               data_dirs_replace(&dirs);
     if (ok) {
@@ -122,6 +120,19 @@ static bool replace(const struct fsops *fs, const struct config *cfg, const stru
     }
     data_dirs_release(&dirs);
     return ok;
+}
+
+static bool check_clock(const struct options *options, const struct backup_tree *backup)
+{
+    const char *reason = restore_check_clock(backup, clock_wall_ms());
+    if (reason && options->epoch == 0) {
+        fprintf(stderr,
+                "cannot restore: %s, so zxids could go back. Set the clock, or pass an --epoch "
+                "above all that clients have seen\n",
+                reason);
+        return false;
+    }
+    return true;
 }
 
 /* Every byte of the snapshot is read and checked before anything is changed. */
@@ -141,7 +152,7 @@ static bool restore(const struct config *cfg, const struct options *options)
     }
     bool ok = err == 0 || complain(options->path, reason ? reason : strerror(-err));
     if (ok) {
-        ok = replace(&progress.fs, cfg, options, &backup);
+        ok = check_clock(options, &backup) && replace(&progress.fs, cfg, options, &backup);
         backup_tree_fini(&backup);
     }
     file_progress_fini(&progress);

@@ -179,7 +179,7 @@ static int find_latest_epoch(const struct fsops *fs, const char *dir, const stru
                              int64_t *latest)
 {
     const char *const names[] = { active_name, next_name };
-    int64_t epoch = restore_choose_epoch(fs, dir, dir, false, e->last_seen->version) - 1;
+    int64_t epoch = restore_next_epoch(fs, dir, dir, e->last_seen->version) - 1;
     for (size_t i = 0; i < 2; i++) {
         struct record r;
         int err = read_one(fs, dir, names[i], &r);

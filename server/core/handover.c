@@ -231,9 +231,10 @@ static void fall_back(struct zab *z)
     if (!is_roll) {
         election_steer(&z->election, choose_successor(z, false));
     }
-    zab_look(z, !is_roll         ? "asked to let another server lead"
-                : z->leader.next ? "the members change"
-                                 : "the zxids of this epoch are used up");
+    zab_look(z, !is_roll                   ? "asked to let another server lead"
+                : z->leader.next           ? "the members change"
+                : z->leader.late_epoch > 0 ? "a follower has accepted a later epoch"
+                                           : "the zxids of this epoch are used up");
 }
 
 /* ---- what only the leader knows of sessions -------------------------------------------------- */

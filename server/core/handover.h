@@ -88,7 +88,7 @@ void handover_ask_to_leave(struct zab *z);
 /* Lets a learner go that has asked to leave, if the others are a quorum. The new leader calls it whenever another
  * learner has come. */
 void handover_release(struct zab *z);
-/* Has the leader begin a new epoch, because the zxids of this one are used up (E8). */
+/* Has the leader begin a new epoch, because the zxids of this one are used up (E8) or a voter is past it (D8). */
 void handover_roll(struct zab *z);
 /* Whether all is committed, and the leader still waits for learners on their way in, or for the logs of Apache's. That
  * ends by itself within some seconds. */

@@ -36,19 +36,20 @@ static bool creates_pin(const struct txn_op *op)
     return op->kind == TXN_OP_CREATE && pin_path_is(op->path);
 }
 
-static bool has_data(const struct data_tree *t)
+bool identity_has_data(const struct data_tree *t)
 {
     const struct persisted_stat *root = &t->root->stat;
     const struct znode *pins = find_pins(t);
     int64_t pin_count = pins ? 1 + pins->num_descendants : 0;
-    return (int64_t)data_tree_count(t) - pin_count > BUILT_IN_ZNODES || root->version != 0 || root->aversion != 0;
+    return (int64_t)data_tree_count(t) - pin_count > BUILT_IN_ZNODES || root->version != 0 ||
+           root->aversion != 0;
 }
 
 /* The stored cversion counts creations. Without data there are only the built-in znodes and pins to look at. */
 static bool was_used(const struct data_tree *t)
 {
     const struct znode *system = t->root->first_child;
-    if (has_data(t) || t->root->stat.cversion != 0) {
+    if (identity_has_data(t) || t->root->stat.cversion != 0) {
         return true;
     }
     if (!system) {
@@ -194,7 +195,7 @@ struct identity identity_of(const struct data_tree *t, const struct history *h,
     int64_t epoch_start = zxid_make(current_epoch, 0);
     struct identity own = { known_id(t->database_id), IDENTITY_DATA,
                             h->logged_zxid > epoch_start ? h->logged_zxid : epoch_start };
-    if (!has_data(t) && !has_unapplied_writes(t, h)) {
+    if (!identity_has_data(t) && !has_unapplied_writes(t, h)) {
         own.content = was_used(t) ? IDENTITY_EMPTY : IDENTITY_UNUSED;
     }
     return own;

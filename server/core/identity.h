@@ -51,6 +51,8 @@ enum identity_verdict {
     IDENTITY_CONFLICT, /* unrelated, and both have data */
 };
 
+/* Whether the tree has users' znodes. */
+bool identity_has_data(const struct data_tree *t);
 bool identity_is_full(int64_t id);
 /* Returns the full id of this origin, or 0 if that is unknown. */
 int64_t identity_of_origin(struct origin origin);

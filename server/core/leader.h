@@ -54,6 +54,7 @@ struct handler {
     bool is_observer;
     bool understands_handover; /* and so, what our PINGs say */
     bool is_counted;           /* its ACKEPOCH counts towards the quorum of the new epoch */
+    bool is_unused;            /* ZAB_IS_UNUSED */
     bool has_no_id;            /* ZAB_HAS_NO_ID, */
     int64_t origin_id;         /* and the id that its history would get */
     uint64_t wanted_votes;        /* in its file; 0: it does not say */
@@ -91,6 +92,10 @@ struct leader_sync {
 struct leader {
     enum leader_phase phase;
     int64_t epoch;
+    /* D8: voters that have accepted an epoch above old_epoch are kept out until a quorum has accepted one above
+     * late_epoch. 0: none has come. */
+    int64_t late_epoch;
+    int64_t old_epoch;
     struct prep prep; /* if has_prep */
     bool has_prep;
     struct quorum quorum;

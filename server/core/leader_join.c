@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/core/leader_parts.h"
 
+#include "server/core/clock_epoch.h"
 #include "server/core/sync.h"
 #include "server/core/zab_config.h"
 #include "server/core/zab_identity.h"
@@ -38,10 +39,57 @@ static void send_leaderinfo(struct zab *z, struct handler *h)
 /* An epoch further ahead is no election's: it would soon use up all epochs there are. */
 enum { EPOCHS_AHEAD_MAX = 1 << 20 };
 
+/* Elections that may have been held while the leader was away, and that no member of its quorum remembers. */
+enum { EPOCHS_FORGOTTEN_MAX = 1000 };
+
+/* A restore takes its epoch from a clock, which may be any amount ahead of this server's. */
+static bool is_possible_epoch(const struct zab *z, int64_t epoch)
+{
+    return epoch <= CLOCK_EPOCH_MAX || epoch <= z->accepted_epoch + EPOCHS_AHEAD_MAX;
+}
+
 /* Nobody counts on what the others have promised, and anybody may say to be one of them. */
 static bool has_promised_a_vote(const struct zab *z, const struct handler *h)
 {
     return !h->is_observer && ensemble_is_voter(&z->ensemble, h->sid);
+}
+
+/* I6: its zxids may be those of another history, whose sessions no digest would reveal. */
+static bool may_be_unrelated(const struct zab *z, const struct handler *h)
+{
+    if (!h->has_no_id || MUTANT(I6)) {
+        return false;
+    }
+    int64_t id = z->tree->database_id;
+    if (id == 0) {
+        id = identity_of_origin(z->tree->origin);
+    }
+    if (id != 0) {
+        return id != h->origin_id;
+    }
+    const struct lineage own = lineage_of(z->tree, &z->history);
+    return lineage_lacks(&own, 0, h->origin_id);
+}
+
+static bool remembers_epochs(const struct handler *h, const void *arg)
+{
+    return h->state >= HANDLER_INFO && h->accepted_epoch > 0 && !h->is_unused &&
+           !may_be_unrelated(arg, h);
+}
+
+/* D7: a quorum that needs a member with an emptied disk may not know the latest epoch. It skips those that an absent
+ * member may have seen, but does not overtake the clock, on which the next restore relies (D4). */
+static int64_t choose_epoch(const struct zab *z, int64_t highest)
+{
+    if (z->accepted_epoch == 0 || zab_is_unused(z) || MUTANT(D7) ||
+        leader_has_quorum_of(z, z->ensemble.active, remembers_epochs, z)) {
+        return highest + 1;
+    }
+    int64_t by_clock = clock_epoch_at(z->wall_ms);
+    if (by_clock == 0 || by_clock > highest + EPOCHS_FORGOTTEN_MAX) {
+        return highest + EPOCHS_FORGOTTEN_MAX;
+    }
+    return by_clock > highest ? by_clock : highest + 1;
 }
 
 /* A quorum is here: the new epoch is larger than any that one of them has accepted. Ours is durable
@@ -49,14 +97,14 @@ static bool has_promised_a_vote(const struct zab *z, const struct handler *h)
 static void fix_epoch(struct zab *z)
 {
     struct leader *l = &z->leader;
-    int64_t highest = z->accepted_epoch;
+    int64_t highest = z->accepted_epoch > l->late_epoch ? z->accepted_epoch : l->late_epoch;
     list_for_each (it, &l->handlers) {
         const struct handler *h = list_entry(it, struct handler, all);
         if (h->state >= HANDLER_INFO && h->accepted_epoch > highest) {
             highest = h->accepted_epoch;
         }
     }
-    l->epoch = highest + 1;
+    l->epoch = choose_epoch(z, highest);
     l->phase = LEADER_EPOCH;
     z->accepted_epoch = l->epoch;
     zab_add(z, ZAB_DO_SAVE_ACCEPTED_EPOCH)->epoch = l->epoch;
@@ -79,6 +127,31 @@ static void drop_older_links(struct zab *z, const struct handler *newer)
     }
 }
 
+/* D8: a voter that has accepted a later epoch cannot follow this one, and may win an election with a history that lacks
+ * what this quorum has acknowledged. So the quorum first moves to a higher epoch without it. True: it must come again. */
+static bool keep_out(struct zab *z, const struct handler *h)
+{
+    struct leader *l = &z->leader;
+    if (!has_promised_a_vote(z, h)) {
+        return false;
+    }
+    if (l->phase < LEADER_SYNC && l->late_epoch > 0) {
+        return h->accepted_epoch > l->old_epoch && h->accepted_epoch != l->epoch;
+    }
+    if (l->phase != LEADER_BROADCAST || h->accepted_epoch <= l->epoch) {
+        return false;
+    }
+    if (handover_can_roll(z)) {
+        handover_roll(z);
+    }
+    if (!handover_is_holding(z)) {
+        return false;
+    }
+    l->old_epoch = l->epoch;
+    l->late_epoch = h->accepted_epoch > l->late_epoch ? h->accepted_epoch : l->late_epoch;
+    return true;
+}
+
 void leader_on_info(struct zab *z, struct handler *h, const struct quorum_packet *packet)
 {
     struct wire w;
@@ -86,7 +159,7 @@ void leader_on_info(struct zab *z, struct handler *h, const struct quorum_packet
     wire_init(&w, packet->data.data, slice_size(packet->data));
     int64_t accepted_epoch = zxid_epoch(packet->zxid);
     if (h->state != HANDLER_NEW || !learner_info_decode(&w, &info) ||
-        accepted_epoch > z->accepted_epoch + EPOCHS_AHEAD_MAX ||
+        !is_possible_epoch(z, accepted_epoch) ||
         info.config_version > z->ensemble.last_seen->version) {
         leader_drop_handler(z, h);
         return;
@@ -97,11 +170,16 @@ void leader_on_info(struct zab *z, struct handler *h, const struct quorum_packet
     h->understands_handover = (bits & ZAB_UNDERSTANDS_HANDOVER) != 0;
     h->wanted_votes = wire_left(&w) >= 8 ? (uint64_t)wire_long(&w) : 0;
     h->wanted = bits & ZAB_WANTS_NEWS ? zab_read_wish(wire_slice(&w)) : NULL;
+    h->is_unused = (bits & ZAB_IS_UNUSED) != 0;
     h->has_no_id = (bits & ZAB_HAS_NO_ID) != 0;
     h->origin_id = h->has_no_id ? wire_long(&w) : 0;
     h->accepted_epoch = accepted_epoch;
     h->state = HANDLER_INFO;
     drop_older_links(z, h);
+    if (keep_out(z, h)) {
+        leader_drop_handler(z, h);
+        return;
+    }
     if (z->handover.phase == HANDOVER_TOLD) {
         return; /* it is early: it waits for the epoch that comes */
     }
@@ -142,23 +220,6 @@ static void send_history(struct zab *z, const struct handler *h, struct proposal
             leader_send_commit(z, h, p);
         }
     }
-}
-
-/* I6: its zxids may be those of another history, whose sessions no digest would reveal. */
-static bool may_be_unrelated(const struct zab *z, const struct handler *h)
-{
-    if (!h->has_no_id || MUTANT(I6)) {
-        return false;
-    }
-    int64_t id = z->tree->database_id;
-    if (id == 0) {
-        id = identity_of_origin(z->tree->origin);
-    }
-    if (id != 0) {
-        return id != h->origin_id;
-    }
-    const struct lineage own = lineage_of(z->tree, &z->history);
-    return lineage_lacks(&own, 0, h->origin_id);
 }
 
 static struct sync_plan choose(const struct zab *z, const struct handler *h)
@@ -314,6 +375,7 @@ static void begin_sync(struct zab *z)
     z->current_epoch = l->epoch;
     zab_add(z, ZAB_DO_SAVE_CURRENT_EPOCH)->epoch = l->epoch;
     l->phase = LEADER_SYNC;
+    l->late_epoch = 0;
     l->next_ping_ms = z->now_ms + z->config.tick_time_ms / 2;
     leader_choose_members(z);
     synchronise_waiting(z);

@@ -121,6 +121,7 @@ void learner_on_link_up(struct zab *z, int64_t link)
     int64_t origin_id;
     bool has_no_id = zab_may_be_unrelated(z, &origin_id);
     put_int(&data, ZAB_UNDERSTANDS_HANDOVER | (has_no_id ? ZAB_HAS_NO_ID : 0) |
+                       (zab_is_unused(z) ? ZAB_IS_UNUSED : 0) |
                        (ensemble_wants_news(&z->ensemble) ? ZAB_WANTS_NEWS : 0));
     put_long(&data, (int64_t)quorum_config_votes(z->ensemble.wanted));
     if (ensemble_wants_news(&z->ensemble)) {

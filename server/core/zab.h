@@ -133,6 +133,7 @@ enum zab_action_type {
     /* sid, zxid, until_zxid: this voter's log ends at zxid, and it has acked until_zxid (D6) */
     ZAB_DO_TELL_GONE_BACK,
     ZAB_DO_TELL_UNRELATED, /* sid: its database and ours are unrelated, and neither yields (I3) */
+    ZAB_DO_TELL_ONLY_COPY, /* sid: this leader lacks the database in the files that we cannot trust (I7) */
     /* Replace the history by an empty database in epoch 0, for zab.reason. RELOADED follows (I2). */
     ZAB_DO_DISCARD,
 };

@@ -32,6 +32,11 @@ bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id)
            (own.root_changes == 0 || *origin_id != 0);
 }
 
+bool zab_is_unused(const struct zab *z)
+{
+    return own_identity(z).content == IDENTITY_UNUSED;
+}
+
 /* The server takes no part in anything until RELOADED. */
 static void discard(struct zab *z, const char *reason)
 {
@@ -96,10 +101,29 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
     return is_compatible(verdict) || z->role != STATE_LOOKING;
 }
 
+/* I7: a server that abstains announces no identity, but its files may be the only copy of a database. */
+static bool would_lose_doubtful_data(const struct zab *z, const struct identity *leader,
+                                     const struct lineage *lineage)
+{
+    if (z->history.logged_zxid >= 0 || !identity_has_data(z->tree)) {
+        return false;
+    }
+    int64_t id = identity_derive(z->tree, 0);
+    if (identity_is_full(id) && identity_is_full(leader->id)) {
+        return id != leader->id;
+    }
+    return lineage_lacks(lineage, leader->id, id);
+}
+
 bool zab_admit_leader(struct zab *z, struct slice leaderinfo)
 {
     const struct identity leader = identity_parse(leaderinfo);
     const struct lineage lineage = lineage_parse(leaderinfo);
+    if (would_lose_doubtful_data(z, &leader, &lineage)) {
+        zab_add(z, ZAB_DO_TELL_ONLY_COPY)->sid = z->learner.leader_sid;
+        zab_look(z, "the elected leader lacks the database in this server's files");
+        return false;
+    }
     enum identity_verdict verdict = judge(z, &leader, true);
     bool checks_lineage = is_compatible(verdict) && !MUTANT(I1);
     if (checks_lineage && !MUTANT(I5) && lineage_lacks(&lineage, leader.id, own_identity(z).id)) {
@@ -114,7 +138,7 @@ bool zab_admit_leader(struct zab *z, struct slice leaderinfo)
         yield(z);
         return false;
     }
-    if (verdict == IDENTITY_CONFLICT || !ensemble_is_self_voter(&z->ensemble)) {
+    if (verdict == IDENTITY_CONFLICT || !ensemble_is_self_voter(&z->ensemble) || z->wants_snap) {
         tell_unrelated(z, z->learner.leader_sid);
     }
     zab_look(z, "the elected leader has an unrelated database");

@@ -14,6 +14,9 @@ void zab_print_lineage(const struct zab *z, struct buf *out);
  * that it would get; 0 if it never had a znode. */
 bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id);
 
+/* Whether this server's history has never had a user's znode, as after the loss of its disk. */
+bool zab_is_unused(const struct zab *z);
+
 /* Checks the sender of a notification. False: the election must not see it. */
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);
 /* Checks the payload of LEADERINFO, and notes the leader's id. False: the role has ended. */

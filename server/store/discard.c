@@ -10,9 +10,9 @@ int discard_history(const struct fsops *fs, const char *snapshot_dir, const char
 {
     const struct data_tree_config config = { 0 };
     struct data_tree *empty = data_tree_new(&config);
-    int rc = epochs_write_current(fs, snapshot_dir, 0);
+    int rc = replaced_keep_all(fs, snapshot_dir, log_dir, -1);
+    rc = rc != 0 ? rc : epochs_write_current(fs, snapshot_dir, 0);
     rc = rc != 0 ? rc : snapshot_write_tree(fs, snapshot_dir, empty, NULL, 0);
-    rc = rc != 0 ? rc : replaced_move_files(fs, snapshot_dir, log_dir, 0);
     data_tree_free(empty);
-    return rc != 0 ? rc : rebuild_from_snapshot(fs, snapshot_dir, log_dir, 0);
+    return rc != 0 ? rc : rebuild_new_history(fs, snapshot_dir, log_dir, 0);
 }

@@ -104,6 +104,12 @@ static int posix_rename(void *ctx, const char *from, const char *to)
     return rename(from, to) < 0 ? -errno : 0;
 }
 
+static int posix_link(void *ctx, const char *from, const char *to)
+{
+    (void)ctx;
+    return link(from, to) < 0 ? -errno : 0;
+}
+
 static int posix_unlink(void *ctx, const char *path)
 {
     (void)ctx;
@@ -232,6 +238,7 @@ const struct fsops fsops_posix = {
     .truncate = posix_truncate,
     .size = posix_size,
     .rename = posix_rename,
+    .link = posix_link,
     .unlink = posix_unlink,
     .mkdir = posix_mkdir,
     .list_dir = posix_list_dir,

@@ -45,6 +45,7 @@ struct fsops {
     int (*truncate)(void *ctx, int fd, int64_t size); /* shorter, or longer with zeros */
     int (*size)(void *ctx, int fd, int64_t *size);
     int (*rename)(void *ctx, const char *from, const char *to); /* atomic, replaces to */
+    int (*link)(void *ctx, const char *from, const char *to);   /* a second name; to must not exist */
     int (*unlink)(void *ctx, const char *path);                 /* a file, or an empty directory */
     int (*mkdir)(void *ctx, const char *path);
     int (*list_dir)(void *ctx, const char *path, fs_name_fn *fn, void *arg); /* any order */

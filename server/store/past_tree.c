@@ -193,7 +193,7 @@ static int load_from(struct replay *r, size_t index, int64_t zxid, const char *r
     if (rc != 0) {
         return rc;
     }
-    *out = (struct past_tree){ r->zxid, r->time_ms };
+    *out = (struct past_tree){ .zxid = r->zxid, .time_ms = r->time_ms };
     if (r->digest == REPLAY_DIFFERS) {
         return fail_mismatch(r, index);
     }
@@ -265,7 +265,7 @@ static int load_across_gap(struct replay *r, struct point at, const char *root,
     int rc = -ENODATA;
     if (find_gap(r, at, &end_zxid, &index) && replay_load(r, index) == 0) {
         uint64_t sum = replay_sum_subtree(r, root);
-        if (sum != 0 && load_target(r, (struct target){ end_zxid, end_zxid }, root, out) == 0 &&
+        if (load_target(r, (struct target){ end_zxid, end_zxid }, root, out) == 0 &&
             replay_sum_subtree(r, root) == sum) {
             rc = 0;
         }
@@ -274,6 +274,16 @@ static int load_across_gap(struct replay *r, struct point at, const char *root,
         replay_fail(r, rc, "%s", error);
     }
     free(error);
+    return rc;
+}
+
+static int load_confirmed_end(struct replay *r, struct past_tree *out)
+{
+    int64_t zxid = r->snapshots.files[r->snapshots.count - 1].zxid;
+    zxid = r->agreed_zxid > zxid ? r->agreed_zxid : zxid;
+    int rc = replay_load(r, r->snapshots.count - 1);
+    rc = rc != 0 ? rc : replay_to(r, zxid);
+    *out = (struct past_tree){ r->zxid, r->time_ms, true };
     return rc;
 }
 
@@ -287,6 +297,9 @@ int past_tree_load(struct replay *r, struct point at, const char *root, struct p
     rc = rc != 0 ? rc : load_target(r, t, root, out);
     if (rc == -ENODATA && at.kind != POINT_NONE) {
         rc = load_across_gap(r, at, root, out);
+    } else if ((rc == -ENODATA || rc == -ERANGE || rc == -EBADMSG) && at.kind == POINT_NONE &&
+               r->options.files.is_set_aside) {
+        rc = load_confirmed_end(r, out);
     }
     if (rc == 0) {
         data_tree_recovered(r->tree);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "server/store/disk_space.h"
+#include "server/store/replaced.h"
 #include "server/store/snapshot_reader.h"
 #include "server/store/txnlog_time.h"
 
@@ -230,7 +231,9 @@ int purge_for_space(const struct fsops *fs, const char *snapshot_dir, const char
         return 0;
     }
     struct version_list snapshots;
-    int rc = version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &snapshots);
+    int rc =
+        replaced_release_bases(fs, snapshot_dir, log_dir); /* their links would keep the space */
+    rc = rc != 0 ? rc : version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &snapshots);
     if (rc != 0) {
         return rc;
     }

@@ -37,6 +37,17 @@ static int remove_newer(const struct fsops *fs, const char *dir, enum version_ki
     return remove_newer_but(fs, dir, kind, zxid, -1);
 }
 
+/* Some installations let the server write only inside version-2, and it must still be able to rejoin there. */
+static int check_kept(const char *log_dir, int rc)
+{
+    if (rc != -EACCES && rc != -EPERM && rc != -EROFS) {
+        return rc;
+    }
+    log_warn("store", "cannot keep a copy of the history that the leader replaces in %s: %s",
+             log_dir, strerror(-rc));
+    return 0;
+}
+
 /* The zxid of the newest snapshot at or below zxid, or -ENOENT. */
 static int find_base(const struct fsops *fs, const char *dir, int64_t zxid, int64_t *base)
 {
@@ -84,6 +95,10 @@ int rebuild_truncate(const struct fsops *fs, const char *snapshot_dir, const cha
         rc = check_log_leads_to(fs, log_dir, base, zxid, entry_bytes_max);
     }
     if (rc == 0) {
+        rc = check_kept(log_dir,
+                        replaced_keep_branch(fs, snapshot_dir, log_dir, zxid, entry_bytes_max));
+    }
+    if (rc == 0) {
         rc = remove_newer(fs, snapshot_dir, VERSION_SNAPSHOT, zxid);
     }
     if (rc != 0) {
@@ -110,13 +125,11 @@ int rebuild_from_snapshot(const struct fsops *fs, const char *snapshot_dir, cons
     return rc != 0 ? rc : log_pair_begin(fs, snapshot_dir, log_dir);
 }
 
-/* The copy is rarely needed, so a failure does not stop the server. */
-static void check_kept(const char *log_dir, int rc)
+int rebuild_new_history(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                        int64_t zxid)
 {
-    if (rc < 0) {
-        log_warn("store", "cannot keep a copy of the history that the leader replaces in %s: %s",
-                 log_dir, strerror(-rc));
-    }
+    int rc = rebuild_from_snapshot(fs, snapshot_dir, log_dir, zxid);
+    return rc != 0 ? rc : remove_newer_but(fs, snapshot_dir, VERSION_SNAPSHOT, -1, zxid);
 }
 
 /* -ENOENT or -EBADMSG if the log cannot be cut there. */
@@ -129,10 +142,18 @@ static int keep_until(const struct fsops *fs, const char *snapshot_dir, const ch
         rc = remove_newer_but(fs, snapshot_dir, VERSION_SNAPSHOT, shared_zxid, zxid);
     }
     if (rc == 0 && logged_zxid > shared_zxid) {
-        check_kept(log_dir, replaced_copy_txns(fs, log_dir, shared_zxid, entry_bytes_max));
         rc = txnlog_truncate(fs, log_dir, shared_zxid, entry_bytes_max);
     }
     return rc != 0 ? rc : log_pair_begin(fs, snapshot_dir, log_dir);
+}
+
+int rebuild_before_snap(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                        int64_t shared_zxid, size_t entry_bytes_max)
+{
+    int rc = shared_zxid > 0
+                 ? replaced_keep_branch(fs, snapshot_dir, log_dir, shared_zxid, entry_bytes_max)
+                 : replaced_keep_all(fs, snapshot_dir, log_dir, -1);
+    return check_kept(log_dir, rc);
 }
 
 int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
@@ -143,7 +164,10 @@ int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const c
         if (rc != -ENOENT && rc != -EBADMSG) {
             return rc;
         }
+        rc = check_kept(log_dir, replaced_keep_all(fs, snapshot_dir, log_dir, zxid));
+        if (rc != 0) {
+            return rc;
+        }
     }
-    check_kept(log_dir, replaced_move_files(fs, snapshot_dir, log_dir, zxid));
-    return rebuild_from_snapshot(fs, snapshot_dir, log_dir, zxid);
+    return rebuild_new_history(fs, snapshot_dir, log_dir, zxid);
 }

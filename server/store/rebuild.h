@@ -17,7 +17,7 @@
 #include "server/store/fsops.h"
 
 /*
- * Takes everything above zxid off the disk: newer snapshots first, newest to oldest, then the end of the
+ * Sets everything above zxid aside (replaced.h), and removes it: newer snapshots first, newest to oldest, then the end of the
  * log (S10). 0, or -ENOENT: no snapshot and log lead to exactly zxid, so it cannot be done, nothing was
  * changed, and the server needs a SNAP; or another -errno. If the tree in memory is beyond zxid it is to
  * be recovered again afterwards.
@@ -26,9 +26,16 @@ int rebuild_truncate(const struct fsops *fs, const char *snapshot_dir, const cha
                      int64_t zxid, size_t entry_bytes_max);
 
 /*
+ * Sets aside what rebuild_after_snap will remove (replaced.h). It must precede the leader's snapshot: after a crash, recovery
+ * continues from that, and the purge drops the old history. 0 or -errno; may be repeated.
+ */
+int rebuild_before_snap(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                        int64_t shared_zxid, size_t entry_bytes_max);
+
+/*
  * snapshot.<zxid>, the tree that came as SNAP, is durable: makes it the state that recovery finds. Snapshots
  * and txns up to shared_zxid, which is at most zxid, are part of the leader's history and stay (S15). The
- * others are set aside (replaced.h), all of them if shared_zxid is 0. 0 or -errno; may be repeated.
+ * others are removed, all of them if shared_zxid is 0. 0 or -errno; may be repeated.
  */
 int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                        int64_t zxid, int64_t shared_zxid, size_t entry_bytes_max);
@@ -39,5 +46,8 @@ int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const c
  */
 int rebuild_from_snapshot(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                           int64_t zxid);
+/* The same, and then the older snapshots go too, because they are of another history. */
+int rebuild_new_history(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                        int64_t zxid);
 
 #endif

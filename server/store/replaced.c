@@ -16,10 +16,11 @@
 #include "server/store/version_dir.h"
 #include "server/store/volume.h"
 
-enum { KEPT_MS = 7 * 24 * 3600 * 1000, KEPT_COUNT_MAX = 5 };
+enum { KEPT_MS = 7 * 24 * 3600 * 1000, KEPT_COUNT_MAX = 5, COPY_BYTES = 1 << 20 };
 
 static const char module[] = "store";
 static const char time_name[] = "replacedAt";
+static const char branch_name[] = "branchAt";
 
 /* ---- directories ----------------------------------------------------------------------------- */
 
@@ -86,128 +87,277 @@ static int empty_dir(const struct fsops *fs, const char *dir)
     return rc;
 }
 
-/* For what dir has up to zxid. One of an earlier try begins anew. 0 or -errno; the caller frees *out. */
-static int replaced_new(const struct fsops *fs, const char *dir, int64_t zxid, char **out)
+/* The two halves of one history that is set aside; they are equal without a dataLogDir. */
+struct aside {
+    char *snapshot_dir; /* owned */
+    char *log_dir;      /* owned */
+};
+
+static void aside_fini(struct aside *a)
 {
-    char *suffix = xasprintf("replaced-%" PRIx64, (uint64_t)zxid);
-    char *path = volume_aside_path(fs, dir, suffix);
-    free(suffix);
-    int rc = fs_make_dirs(fs, path);
-    rc = rc != 0 ? rc : empty_dir(fs, path);
-    rc = rc != 0 ? rc : number_file_write(fs, path, time_name, clock_wall_ms());
-    if (rc != 0) {
-        free(path);
-        return rc;
-    }
-    log_info(module,
-             "another history takes its place; what was here up to zxid=0x%" PRIx64
-             " is kept for a week in %s",
-             (uint64_t)zxid, path);
-    *out = path;
-    return 0;
+    free(a->snapshot_dir);
+    free(a->log_dir);
 }
 
-/* ---- txns ------------------------------------------------------------------------------------ */
-
-/* The rest of what the reader gives, as far as it can be read; *entry is the first. */
-static int copy_txns(const struct fsops *fs, const char *dir, struct txnlog_reader *reader,
-                     struct txnlog_entry *entry)
+static bool has_logs(const struct fsops *fs, const char *dir)
 {
-    const struct txnlog_options options = { .force_sync = true };
-    struct txnlog *log = txnlog_new(fs, dir, &options, entry->zxid - 1);
-    int rc = 0;
-    do {
-        rc = txnlog_append(log, entry->zxid, entry->data, entry->len);
-        if (rc == 0 && txnlog_batch_is_full(log)) {
-            rc = txnlog_commit(log);
+    struct search logs;
+    int rc = find_entries(fs, dir, "log.", &logs);
+    search_fini(&logs);
+    return rc == 0 && logs.count > 0;
+}
+
+static int make_half(const struct fsops *fs, const char *dir, int64_t branch_zxid)
+{
+    int rc = fs_make_dirs(fs, dir);
+    if (rc == 0 && branch_zxid >= 0) {
+        rc = number_file_write(fs, dir, branch_name, branch_zxid);
+    }
+    return rc != 0 ? rc : number_file_write(fs, dir, time_name, clock_wall_ms());
+}
+
+/* -1: it has a whole history. */
+static int64_t read_branch(const struct fsops *fs, const char *dir)
+{
+    int64_t zxid;
+    return number_file_read(fs, dir, branch_name, &zxid) == 0 ? zxid : -1;
+}
+
+/* For a history up to zxid. The directory of an earlier attempt is completed. One with another branch_zxid may have the
+ * only copy of other txns, so the new one gets a number. 0 or -errno; call aside_fini in any case. */
+static int aside_init(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                      int64_t zxid, int64_t branch_zxid, struct aside *out)
+{
+    for (int number = 1;; number++) {
+        char *suffix = number == 1 ? xasprintf("replaced-%" PRIx64, (uint64_t)zxid)
+                                   : xasprintf("replaced-%" PRIx64 "-%d", (uint64_t)zxid, number);
+        *out = (struct aside){ volume_aside_path(fs, snapshot_dir, suffix),
+                               volume_aside_path(fs, log_dir, suffix) };
+        free(suffix);
+        if (!has_logs(fs, out->log_dir) || read_branch(fs, out->log_dir) == branch_zxid) {
+            break;
         }
-    } while (rc == 0 && txnlog_reader_next(reader, entry) == 1);
-    rc = rc != 0 ? rc : txnlog_commit(log);
-    txnlog_free(log);
-    return rc;
-}
-
-int replaced_copy_txns(const struct fsops *fs, const char *log_dir, int64_t zxid,
-                       size_t entry_bytes_max)
-{
-    struct txnlog_reader *reader;
-    struct txnlog_entry entry;
-    int rc = txnlog_reader_open(fs, log_dir, zxid, entry_bytes_max, &reader);
-    if (rc != 0) {
-        return rc;
+        aside_fini(out);
     }
-    if (txnlog_reader_next(reader, &entry) == 1) {
-        char *dir = NULL;
-        int64_t last = entry.zxid;
-        /* Of a damaged log as far as it goes. */
-        txnlog_find_last(fs, log_dir, entry_bytes_max, &last);
-        rc = replaced_new(fs, log_dir, last, &dir);
-        rc = rc != 0 ? rc : copy_txns(fs, dir, reader, &entry);
-        free(dir);
+    int rc = make_half(fs, out->snapshot_dir, branch_zxid);
+    if (rc == 0 && strcmp(out->snapshot_dir, out->log_dir) != 0) {
+        rc = make_half(fs, out->log_dir, branch_zxid);
     }
-    txnlog_reader_close(reader);
+    if (rc == 0) {
+        log_info(module,
+                 "another history takes its place; what was here up to zxid=0x%" PRIx64
+                 " is kept for a week in %s",
+                 (uint64_t)zxid, out->snapshot_dir);
+    }
     return rc;
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-/* Those of one kind but for that of keep_zxid, newest first. */
-static int move_kind(const struct fsops *fs, const char *dir, enum version_kind kind,
-                     int64_t keep_zxid, const char *to_dir)
+/* The files of one kind whose names have a zxid in a range. */
+struct selection {
+    const char *dir;
+    enum version_kind kind;
+    int64_t from_zxid;
+    int64_t until_zxid;
+    int64_t spared_zxid; /* -1: none */
+};
+
+enum file_action { FILE_KEEP, FILE_REMOVE };
+
+static bool is_selected(const struct selection *s, int64_t zxid)
+{
+    return zxid >= s->from_zxid && zxid <= s->until_zxid && zxid != s->spared_zxid;
+}
+
+static int copy_bytes(const struct fsops *fs, int from, int to)
+{
+    uint8_t *bytes = xmalloc(COPY_BYTES);
+    int64_t offset = 0;
+    ssize_t got;
+    int rc = 0;
+    while (rc == 0 && (got = fs_read_full(fs, from, bytes, COPY_BYTES, offset)) != 0) {
+        rc = got < 0 ? (int)got : fs_write_full(fs, to, bytes, (size_t)got, offset);
+        offset += got;
+    }
+    free(bytes);
+    return rc != 0 ? rc : fs->fdatasync(fs->ctx, to);
+}
+
+static int copy_file(const struct fsops *fs, const char *from_path, const char *to_path)
+{
+    int from = fs->open(fs->ctx, from_path, FS_READ);
+    if (from < 0) {
+        return from;
+    }
+    int to = fs->open(fs->ctx, to_path, FS_CREATE_NEW);
+    int rc = to;
+    if (to >= 0) {
+        rc = copy_bytes(fs, from, to);
+        fs->close(fs->ctx, to);
+        if (rc != 0) {
+            fs->unlink(fs->ctx, to_path);
+        }
+    }
+    fs->close(fs->ctx, from);
+    return rc;
+}
+
+/* By a hard link, or by a copy where the file system has none. */
+static int keep_file(const struct fsops *fs, const char *from, const char *to)
+{
+    int rc = fs->link(fs->ctx, from, to);
+    if (rc == -EPERM || rc == -EOPNOTSUPP || rc == -ENOSYS || rc == -EXDEV) {
+        rc = copy_file(fs, from, to);
+    }
+    return rc == -EEXIST ? 0 : rc;
+}
+
+static int act_on_file(const struct fsops *fs, const char *dir, const char *name,
+                       enum file_action action, const char *to_dir)
+{
+    char *from = fs_join(dir, name);
+    char *to = fs_join(to_dir, name);
+    int rc = action == FILE_KEEP ? keep_file(fs, from, to) : fs->unlink(fs->ctx, from);
+    free(from);
+    free(to);
+    return rc;
+}
+
+/* Newest first, durably. to_dir is the directory that changes. */
+static int act_on(const struct fsops *fs, struct selection s, enum file_action action,
+                  const char *to_dir)
 {
     struct version_list list;
-    int rc = version_list_read(fs, dir, kind, &list);
+    int rc = version_list_read(fs, s.dir, s.kind, &list);
     if (rc != 0) {
         return rc;
     }
     for (size_t i = list.count; rc == 0 && i > 0; i--) {
-        const struct version_file *file = &list.files[i - 1];
-        if (file->zxid != keep_zxid) {
-            char *from = fs_join(dir, file->name);
-            char *to = fs_join(to_dir, file->name);
-            rc = fs->rename(fs->ctx, from, to);
-            free(from);
-            free(to);
+        if (is_selected(&s, list.files[i - 1].zxid)) {
+            rc = act_on_file(fs, s.dir, list.files[i - 1].name, action, to_dir);
         }
     }
     version_list_fini(&list);
-    rc = rc != 0 ? rc : fs->fsync_dir(fs->ctx, to_dir);
-    return rc != 0 ? rc : fs->fsync_dir(fs->ctx, dir);
+    return rc != 0 ? rc : fs->fsync_dir(fs->ctx, to_dir);
 }
 
-static int64_t newest_snapshot_but(const struct fsops *fs, const char *dir, int64_t zxid)
+/* Leaves *zxid alone if no file is selected. */
+static int find_newest(const struct fsops *fs, struct selection s, int64_t *zxid)
 {
     struct version_list list;
-    int64_t newest = 0;
-    if (version_list_read(fs, dir, VERSION_SNAPSHOT, &list) == 0) {
-        for (size_t i = 0; i < list.count; i++) {
-            newest = list.files[i].zxid != zxid ? list.files[i].zxid : newest;
-        }
-        version_list_fini(&list);
+    int rc = version_list_read(fs, s.dir, s.kind, &list);
+    if (rc != 0) {
+        return rc;
     }
-    return newest;
+    for (size_t i = 0; i < list.count; i++) {
+        if (is_selected(&s, list.files[i].zxid)) {
+            *zxid = list.files[i].zxid;
+        }
+    }
+    version_list_fini(&list);
+    return 0;
 }
 
-int replaced_move_files(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
-                        int64_t zxid)
+/* The end of the history, without the leader's snapshot; of a damaged log, the start of its last file. */
+static int find_end(const struct fsops *fs, struct selection snapshots, const char *log_dir,
+                    size_t entry_bytes_max, int64_t *end)
 {
     int64_t logged = 0;
-    txnlog_find_last(fs, log_dir, 0, &logged); /* of a damaged log, as far as it goes */
-    int64_t saved = newest_snapshot_but(fs, snapshot_dir, zxid);
-    int64_t last = logged > saved ? logged : saved;
-    if (last == 0) {
-        return 0;
+    int rc = txnlog_find_last(fs, log_dir, entry_bytes_max, &logged);
+    if (rc == -ENODATA || rc == -EBADMSG) {
+        rc = find_newest(fs, (struct selection){ log_dir, VERSION_LOG, 0, INT64_MAX, -1 }, &logged);
     }
-    char *to_dir = NULL;
-    int rc = replaced_new(fs, log_dir, last, &to_dir);
-    rc = rc != 0 ? rc : move_kind(fs, log_dir, VERSION_LOG, -1, to_dir);
-    if (rc == 0 && strcmp(snapshot_dir, log_dir) != 0) {
-        free(to_dir);
-        to_dir = NULL;
-        rc = replaced_new(fs, snapshot_dir, last, &to_dir);
+    rc = rc != 0 ? rc : find_newest(fs, snapshots, end);
+    *end = logged > *end ? logged : *end;
+    return rc;
+}
+
+int replaced_keep_all(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                      int64_t spared_zxid)
+{
+    const struct selection snapshots = { snapshot_dir, VERSION_SNAPSHOT, 0, INT64_MAX,
+                                         spared_zxid };
+    const struct selection logs = { log_dir, VERSION_LOG, 0, INT64_MAX, -1 };
+    int64_t end = 0;
+    int rc = find_end(fs, snapshots, log_dir, 0, &end);
+    if (rc != 0 || end == 0) {
+        return rc;
     }
-    rc = rc != 0 ? rc : move_kind(fs, snapshot_dir, VERSION_SNAPSHOT, zxid, to_dir);
-    free(to_dir);
+    struct aside to;
+    rc = aside_init(fs, snapshot_dir, log_dir, end, -1, &to);
+    rc = rc != 0 ? rc : act_on(fs, snapshots, FILE_KEEP, to.snapshot_dir);
+    rc = rc != 0 ? rc : act_on(fs, logs, FILE_KEEP, to.log_dir);
+    aside_fini(&to);
+    return rc;
+}
+
+/* ---- branches -------------------------------------------------------------------------------- */
+
+/* Copies the txns after *zxid, as far as they can be read without a gap, and advances *zxid to the last. */
+static int copy_txns(const struct fsops *fs, const char *log_dir, const char *to_dir,
+                     size_t entry_bytes_max, int64_t *zxid)
+{
+    struct txnlog_reader *reader;
+    struct txnlog_entry entry;
+    int rc = txnlog_reader_open(fs, log_dir, *zxid, entry_bytes_max, &reader);
+    if (rc != 0) {
+        return rc;
+    }
+    const struct txnlog_options options = { .force_sync = true };
+    struct txnlog *log = txnlog_new(fs, to_dir, &options, *zxid);
+    int got = 0;
+    while (rc == 0 && (got = txnlog_reader_next(reader, &entry)) == 1) {
+        *zxid = entry.zxid;
+        rc = txnlog_append(log, entry.zxid, entry.data, entry.len);
+        if (rc == 0 && txnlog_batch_is_full(log)) {
+            rc = txnlog_commit(log);
+        }
+    }
+    if (rc == 0 && got != -ENODATA && got != -EBADMSG) {
+        rc = got;
+    }
+    rc = rc != 0 ? rc : txnlog_commit(log);
+    txnlog_free(log);
+    txnlog_reader_close(reader);
+    return rc;
+}
+
+/* The txns after zxid are copied, because their first file is about to be truncated in place. */
+static int keep_log_after(const struct fsops *fs, const char *log_dir, int64_t zxid,
+                          size_t entry_bytes_max, const char *to_dir)
+{
+    struct selection later = { to_dir, VERSION_LOG, zxid + 1, INT64_MAX, -1 };
+    int rc = act_on(fs, later, FILE_REMOVE, to_dir); /* of an earlier attempt */
+    rc = rc != 0 ? rc : copy_txns(fs, log_dir, to_dir, entry_bytes_max, &zxid);
+    later.dir = log_dir;
+    later.from_zxid = zxid + 1;
+    return rc != 0 ? rc : act_on(fs, later, FILE_KEEP, to_dir);
+}
+
+int replaced_keep_branch(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                         int64_t zxid, size_t entry_bytes_max)
+{
+    struct selection snapshots = { snapshot_dir, VERSION_SNAPSHOT, 0, INT64_MAX, -1 };
+    struct selection base = { log_dir, VERSION_LOG, 0, zxid, -1 };
+    int64_t end = 0;
+    int rc = find_end(fs, snapshots, log_dir, entry_bytes_max, &end);
+    if (rc != 0 || end <= zxid) {
+        return rc;
+    }
+    const struct selection older = { snapshot_dir, VERSION_SNAPSHOT, 0, zxid, -1 };
+    rc = find_newest(fs, older, &snapshots.from_zxid);
+    const struct selection first = { log_dir, VERSION_LOG, 0, snapshots.from_zxid + 1, -1 };
+    rc = rc != 0 ? rc : find_newest(fs, first, &base.from_zxid);
+    if (rc != 0) {
+        return rc;
+    }
+    struct aside to;
+    rc = aside_init(fs, snapshot_dir, log_dir, end, zxid, &to);
+    rc = rc != 0 ? rc : keep_log_after(fs, log_dir, zxid, entry_bytes_max, to.log_dir);
+    rc = rc != 0 ? rc : act_on(fs, base, FILE_KEEP, to.log_dir);
+    rc = rc != 0 ? rc : act_on(fs, snapshots, FILE_KEEP, to.snapshot_dir);
+    aside_fini(&to);
     return rc;
 }
 
@@ -221,7 +371,32 @@ static bool is_old(const struct fsops *fs, const char *dir)
            clock_wall_ms() - since_ms > KEPT_MS;
 }
 
-static int purge_kept(const struct fsops *fs, const char *dir)
+/* later_count: of the directories that went further. */
+typedef int kept_fn(const struct fsops *fs, const char *dir, size_t later_count);
+
+static int purge_one(const struct fsops *fs, const char *dir, size_t later_count)
+{
+    if (later_count < KEPT_COUNT_MAX && !is_old(fs, dir)) {
+        return 0;
+    }
+    int rc = empty_dir(fs, dir);
+    return rc != 0 ? rc : fs->unlink(fs->ctx, dir);
+}
+
+static int release_base(const struct fsops *fs, const char *dir, size_t later_count)
+{
+    int64_t zxid = read_branch(fs, dir);
+    (void)later_count;
+    if (zxid < 0) {
+        return 0;
+    }
+    const struct selection snapshots = { dir, VERSION_SNAPSHOT, 0, zxid, -1 };
+    const struct selection logs = { dir, VERSION_LOG, 0, zxid, -1 };
+    int rc = act_on(fs, snapshots, FILE_REMOVE, dir);
+    return rc != 0 ? rc : act_on(fs, logs, FILE_REMOVE, dir);
+}
+
+static int for_each_beside(const struct fsops *fs, const char *dir, kept_fn *fn)
 {
     char *stem = volume_aside_path(fs, dir, "replaced-");
     const char *slash = strrchr(stem, '/');
@@ -231,10 +406,7 @@ static int purge_kept(const struct fsops *fs, const char *dir)
     int rc = find_entries(fs, parent, prefix, &found);
     for (size_t i = 0; rc == 0 && i < found.count; i++) {
         char *path = fs_join(parent, found.entries[i].name);
-        if (i + KEPT_COUNT_MAX < found.count || is_old(fs, path)) {
-            rc = empty_dir(fs, path);
-            rc = rc != 0 ? rc : fs->unlink(fs->ctx, path);
-        }
+        rc = fn(fs, path, found.count - 1 - i);
         free(path);
     }
     search_fini(&found);
@@ -243,8 +415,19 @@ static int purge_kept(const struct fsops *fs, const char *dir)
     return rc == -ENOENT ? 0 : rc; /* somebody else is removing them */
 }
 
+static int for_each_kept(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                         kept_fn *fn)
+{
+    int rc = for_each_beside(fs, snapshot_dir, fn);
+    return rc != 0 || strcmp(snapshot_dir, log_dir) == 0 ? rc : for_each_beside(fs, log_dir, fn);
+}
+
 int replaced_purge(const struct fsops *fs, const char *snapshot_dir, const char *log_dir)
 {
-    int rc = purge_kept(fs, snapshot_dir);
-    return rc != 0 || strcmp(snapshot_dir, log_dir) == 0 ? rc : purge_kept(fs, log_dir);
+    return for_each_kept(fs, snapshot_dir, log_dir, purge_one);
+}
+
+int replaced_release_bases(const struct fsops *fs, const char *snapshot_dir, const char *log_dir)
+{
+    return for_each_kept(fs, snapshot_dir, log_dir, release_base);
 }

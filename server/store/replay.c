@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/proto/path.h"
 #include "common/xalloc.h"
 #include "server/store/snapshot_tree.h"
 #include "server/store/txnlog_time.h"
@@ -93,9 +94,51 @@ int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid)
     return rc;
 }
 
+/* The stored cversion counts the creations of children. */
+static uint64_t sum_own_deletions(const struct znode *n, int64_t gap_zxid)
+{
+    uint64_t count = (uint32_t)n->stat.cversion - (uint32_t)n->num_children;
+    return n->stat.czxid > gap_zxid ? count
+                                    : count + hash_bytes(&n->stat.czxid, sizeof(int64_t), 1);
+}
+
+static const struct znode *find_nearest(const struct data_tree *tree, const char *path)
+{
+    struct slice at = slice_of_str(path);
+    const struct znode *n;
+    struct slice name;
+    while ((n = data_tree_find(tree, at)) == NULL && path_split(at, &at, &name)) {
+    }
+    return n ? n : tree->root;
+}
+
+/* Where the subtree's root is missing or new, only its ancestors show whether an earlier one was deleted. */
+uint64_t replay_sum_deletions(const struct replay *r, const char *path, int64_t gap_zxid)
+{
+    const struct znode *top = data_tree_find(r->tree, slice_of_str(path));
+    uint64_t sum = 0;
+    for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
+        sum += sum_own_deletions(n, gap_zxid);
+    }
+    if (top && top->stat.czxid <= gap_zxid) {
+        return sum;
+    }
+    for (const struct znode *n = top ? top->parent : find_nearest(r->tree, path); n;
+         n = n->parent) {
+        sum += sum_own_deletions(n, gap_zxid);
+        if (n->stat.czxid <= gap_zxid) {
+            break;
+        }
+    }
+    return sum;
+}
+
 uint64_t replay_sum_subtree(const struct replay *r, const char *path)
 {
     const struct znode *top = data_tree_find(r->tree, slice_of_str(path));
+    if (!top) {
+        return replay_sum_deletions(r, path, INT64_MAX);
+    }
     uint64_t sum = 0;
     for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
         const struct persisted_stat *s = &n->stat;
@@ -241,6 +284,7 @@ int replay_check(struct replay *r, const struct txn *txn)
                          !r->options.files.ignores_digests;
     if (is_comparable && (uint64_t)txn->digest.digest == r->tree->digest) {
         r->digest = REPLAY_AGREES;
+        r->agreed_zxid = r->zxid > r->agreed_zxid ? r->zxid : r->agreed_zxid;
         return 0;
     }
     if (begins_epoch && skips_snapshot(r)) {

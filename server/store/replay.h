@@ -20,6 +20,7 @@ struct replay_files {
     const struct version_file *backup; /* NULL, or the only file of snapshot_dir to be read */
     /* NULL, or a directory with txns that were cut off the log (replaced.h). They take the place of all later ones. */
     char *branch_dir;
+    bool is_set_aside;      /* version-2.replaced-* or version-2.before-* */
     size_t frame_bytes_max; /* jute.maxbuffer */
     bool ignores_digests;   /* digest.enabled=false */
 };
@@ -57,6 +58,7 @@ struct replay {
     struct data_tree *tree;
     struct snapshot_info info; /* of the loaded snapshot */
     enum replay_digest digest;
+    int64_t agreed_zxid; /* the latest txn whose digest has agreed, since replay_init; 0: none */
     struct txnlog_reader *reader;
     int64_t zxid;           /* of the last txn read; at first, where reading starts */
     int64_t time_ms;        /* of that txn; 0: none was read */
@@ -81,9 +83,13 @@ size_t replay_find_oldest(struct replay *r, int64_t *time_ms);
 /* As txnlog_find_file_at, for these files. */
 int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid);
 
-/* Returns a checksum of the Stats of the subtree at path; 0 if there is none. Every change in the subtree alters a
- * Stat for good, so equal sums on both sides of a gap prove that the missing txns did not touch it. */
+/* Returns a checksum of the Stats of the subtree at path; without one, of the deletions that would show that there was
+ * one. Every change in the subtree alters a Stat for good, so equal sums on both sides of a gap prove that the missing
+ * txns did not touch it. */
 uint64_t replay_sum_subtree(const struct replay *r, const char *path);
+/* Returns a checksum that only a deletion in the subtree alters. gap_zxid is the last txn before the gap, on both sides
+ * of it. */
+uint64_t replay_sum_deletions(const struct replay *r, const char *path, int64_t gap_zxid);
 
 /* Fills the tree from a snapshot; reading continues after it. */
 int replay_load(struct replay *r, size_t index);

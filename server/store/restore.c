@@ -2,16 +2,25 @@
 #include "server/store/restore.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 
+#include "common/clock.h"
+#include "server/core/clock_epoch.h"
 #include "server/core/zxid.h"
 #include "server/store/epoch_file.h"
 #include "server/store/number_file.h"
 #include "server/store/version_dir.h"
+#include "server/tree/data_tree.h"
 #include "server/tree/mutant.h"
 
-/* Elections that may have been held since a backup, where nothing tells of them. */
-enum { EPOCHS_SINCE_BACKUP = 1000, RECORD_BYTES_MAX = 1 << 20 };
+enum { RECORD_BYTES_MAX = 1 << 20 };
+
+/* By so much a backup may be ahead of a clock that is taken for right. */
+enum { CLOCK_SKEW_S_MAX = 60 };
+
+/* A longer wait for the clock would delay a recovery. */
+enum { WAIT_S_MAX = 5 };
 
 /* ---- the new epoch --------------------------------------------------------------------------- */
 
@@ -39,8 +48,8 @@ static int64_t read_epoch(const struct fsops *fs, const char *dir, const char *n
 }
 
 /* What it has promised to later leaders holds on, too (E3). */
-int64_t restore_choose_epoch(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
-                             bool was_empty, int64_t zxid)
+int64_t restore_next_epoch(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                           int64_t zxid)
 {
     int64_t here = larger(newest_epoch(fs, snapshot_dir, VERSION_SNAPSHOT),
                           newest_epoch(fs, log_dir, VERSION_LOG));
@@ -49,7 +58,42 @@ int64_t restore_choose_epoch(const struct fsops *fs, const char *snapshot_dir, c
     if (MUTANT(D4)) {
         here = 0;
     }
-    return larger(here, zxid_epoch(zxid)) + (was_empty ? EPOCHS_SINCE_BACKUP : 1);
+    return larger(here, zxid_epoch(zxid)) + 1;
+}
+
+static int64_t newest_change_ms(const struct data_tree *tree)
+{
+    int64_t newest_ms = 0;
+    for (const struct znode *n = tree->root; n; n = znode_next_below(tree->root, n)) {
+        newest_ms = larger(newest_ms, n->stat.mtime_ms);
+    }
+    return newest_ms;
+}
+
+const char *restore_check_clock(const struct backup_tree *backup, int64_t wall_ms)
+{
+    int64_t epoch = clock_epoch_at(wall_ms);
+    if (epoch == 0) {
+        return "the clock of this host is not between 2024 and 2058";
+    }
+    if ((newest_change_ms(backup->tree) - wall_ms) / 1000 > CLOCK_SKEW_S_MAX) {
+        return "the clock of this host is behind the last change in the snapshot";
+    }
+    if (zxid_epoch(backup->zxid) - epoch > CLOCK_SKEW_S_MAX) {
+        return "the clock of this host is behind the epoch of the snapshot";
+    }
+    return NULL;
+}
+
+int64_t restore_take_epoch(int64_t next_epoch)
+{
+    int64_t now_ms = clock_wall_ms();
+    int64_t epoch = larger(next_epoch, clock_epoch_at(now_ms) + 1);
+    int64_t wait_ms = CLOCK_EPOCH_ORIGIN_MS + epoch * 1000 - now_ms;
+    if (wait_ms > 0 && wait_ms <= (int64_t)WAIT_S_MAX * 1000) {
+        poll(NULL, 0, (int)wait_ms);
+    }
+    return epoch;
 }
 
 /* ---- the new directory ----------------------------------------------------------------------- */

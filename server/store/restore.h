@@ -4,8 +4,8 @@
 
 /*
  * What `zkserver restore' makes of a backup: a directory version-2 with which a new history begins. The sessions of the
- * backup are over (backup_tree.h). An ensemble begins an epoch behind all that its members have promised, so that its
- * zxids are beyond all that a client can have seen (D4): all members are restored, from the same snapshot.
+ * backup are over (backup_tree.h). The new epoch comes from the clock, so that its zxids exceed all that a client can
+ * have seen, whatever the disk remembers (D4). All members of an ensemble are restored, from the same snapshot.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,10 +13,14 @@
 #include "server/store/backup_tree.h"
 #include "server/store/fsops.h"
 
-/* The epoch that follows all that the files of a server tell of, and zxid, that of the backup. was_empty: they tell of
- * nothing, and any number of elections may have been held since the backup. */
-int64_t restore_choose_epoch(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
-                             bool was_empty, int64_t zxid);
+/* Returns the lowest epoch that exceeds all in a server's files, and that of zxid. */
+int64_t restore_next_epoch(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                           int64_t zxid);
+/* Returns why a clock that shows wall_ms cannot give the epoch of a restore, as static text; NULL if it can. */
+const char *restore_check_clock(const struct backup_tree *backup, int64_t wall_ms);
+/* Returns next_epoch or the epoch of the clock (core/clock_epoch.h), whichever is larger. Blocks for a few seconds at
+ * most, until the clock has reached the result, so that the next restore gets a larger one on any host. */
+int64_t restore_take_epoch(int64_t next_epoch);
 /* Fills new_dir, an empty directory that is to take the place of old_dir. Who the members are does not change with the
  * data (config/member_record.h). 0 or -errno. */
 int restore_write(const struct fsops *fs, const struct backup_tree *backup, const char *old_dir,

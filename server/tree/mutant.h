@@ -15,6 +15,7 @@ enum zab_mutant {
     MUTANT_D3,  /* a disk that hangs is waited for */
     MUTANT_D4,  /* a restored ensemble goes on in the epoch of its backup */
     MUTANT_D5,  /* ephemerals are restored */
+    MUTANT_D7,  /* a quorum that needs an emptied member takes the next epoch, which may be in use */
     MUTANT_E1,  /* an accepted epoch is not saved */
     MUTANT_E2,  /* currentEpoch is saved when NEWLEADER comes, before the history is durable */
     MUTANT_E3,  /* the names of the epoch files are not durable */

@@ -400,6 +400,23 @@ static int fake_rename(void *ctx, const char *from, const char *to)
     return leave(f, rc);
 }
 
+static int fake_link(void *ctx, const char *from, const char *to)
+{
+    struct fake_fs *f = ctx;
+    int rc = enter_change(f);
+    struct name *n = table_find(&f->now, from);
+    if (rc == 0 && n == NULL) {
+        rc = -ENOENT;
+    }
+    if (rc == 0 && table_find(&f->now, to) != NULL) {
+        rc = -EEXIST;
+    }
+    if (rc == 0) {
+        table_set(&f->now, to, n->inode);
+    }
+    return leave(f, rc);
+}
+
 static int fake_unlink(void *ctx, const char *path)
 {
     struct fake_fs *f = ctx;
@@ -509,6 +526,7 @@ struct fake_fs *fake_fs_new(void)
         .truncate = fake_truncate,
         .size = fake_size,
         .rename = fake_rename,
+        .link = fake_link,
         .unlink = fake_unlink,
         .mkdir = fake_mkdir,
         .list_dir = fake_list_dir,

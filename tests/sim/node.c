@@ -18,6 +18,9 @@ enum {
 
 static const int64_t WALL_MS = 1700000000000;
 
+/* Only a reply without a record is small. No client is closed. */
+static const struct reply_limits tight_limits = { 96, 400, INT32_MAX };
+
 int64_t node_now_ms(const struct world *w, const struct node *n)
 {
     return n->clock_base_ms + w->now_us * (1000000 + n->clock_ppm) / 1000000 / 1000;
@@ -82,6 +85,7 @@ static void take_log_batch(struct world *w, struct node *n)
         memcpy(&head, at, sizeof(head));
         at += sizeof(head);
         truth_proposed(w, n, head.zxid, at, (size_t)head.len);
+        ledger_proposed(w, n, at, (size_t)head.len);
         at += head.len;
     }
     buf_append(&n->log_queue, buf_head(batch), buf_readable(batch));
@@ -117,6 +121,7 @@ void node_finish_turn(struct world *w, struct node *n)
     tell_core(w, n);
     take_log_batch(w, n);
     node_flush_clients(w, n);
+    node_plan_room(w, n);
     take_log_batch(w, n);
     truth_check_node(w, n);
     operator_watch_copy(w, n);
@@ -212,6 +217,7 @@ static void start_peer(struct world *w, struct node *n, const struct recovery *s
         .local_sessions_upgrade = true,
         .jute_maxbuffer = FRAME_BYTES_MAX,
         .with_digest = true,
+        .replies = w->plan.limits_replies ? tight_limits : (struct reply_limits){ 0 },
     };
     struct history_tail tail = { .entries = BUF_EMPTY };
     node_read_tail(w, n, state->last_zxid, &tail);
@@ -257,6 +263,7 @@ void node_start(struct world *w, struct node *n)
     n->is_paused = false;
     n->is_listening = false;
     n->is_snapping = false;
+    n->is_room_planned = false;
     n->is_disk_bad = false;
     n->tick_at_us = INT64_MAX;
     n->seen_zxid = 0;

@@ -45,6 +45,7 @@ struct node {
     char *snapshot_dir;
     char *log_dir;
     bool is_listening;
+    bool is_room_planned; /* a PEER_REPLY_ROOM is on its way */
     int64_t last_accepted; /* ids of accepted links count down */
     int64_t restarts;
     /* disk */

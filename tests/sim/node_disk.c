@@ -18,6 +18,7 @@ enum {
     DISK_RETRY_US = 1000000,
     DISK_LOOK_US = 20000,
     SYNC_TICK_US = 200000,
+    CUT_CHANGES_MAX = 28, /* file calls that set a log's end aside and truncate it */
 };
 
 static const char version_dir[] = "/d/version-2";
@@ -132,6 +133,15 @@ static void expect_sync(struct world *w, struct node *n)
     }
 }
 
+static void note_logged(struct world *w, const struct node *n)
+{
+    struct log_entry_head head;
+    for (size_t at = 0; at < buf_readable(&n->log_busy); at += sizeof(head) + (size_t)head.len) {
+        memcpy(&head, buf_head(&n->log_busy) + at, sizeof(head));
+        ledger_logged(w, n, buf_head(&n->log_busy) + at + sizeof(head), (size_t)head.len);
+    }
+}
+
 static void log_event(struct world *w, const struct event *ev)
 {
     struct node *n = &w->nodes[ev->node];
@@ -145,6 +155,9 @@ static void log_event(struct world *w, const struct event *ev)
         return;
     }
     int rc = write_log(n, &zxid);
+    if (rc == 0) {
+        note_logged(w, n);
+    }
     n->is_log_busy = false;
     buf_reset(&n->log_busy);
     if (rc != 0) {
@@ -369,7 +382,7 @@ static int truncate_log(struct world *w, struct node *n, int64_t zxid)
 {
     bool may_die = w->is_hostile && world_chance(w, w->plan.half_cut_one_in);
     if (may_die) {
-        fake_fs_fail_change_at(n->fs, 1 + prng_below(&w->rng, 4), EIO);
+        fake_fs_fail_change_at(n->fs, 1 + prng_below(&w->rng, CUT_CHANGES_MAX), EIO);
     }
     int rc =
         rebuild_truncate(fake_fs_ops(n->fs), n->snapshot_dir, n->log_dir, zxid, ENTRY_BYTES_MAX);
@@ -409,7 +422,12 @@ static void snap_saved_event(struct world *w, const struct event *ev)
     if ((uint64_t)ev->b != n->job_serial) {
         return; /* that role is over */
     }
-    int rc = node_write_tree(n, fake_fs_ops(n->fs), n->snapshot_dir);
+    const struct fsops *fs = fake_fs_ops(n->fs);
+    int rc = rebuild_before_snap(fs, n->snapshot_dir, n->log_dir, n->shared_zxid, ENTRY_BYTES_MAX);
+    rc = rc != 0 ? rc : node_write_tree(n, fs, n->snapshot_dir);
+    if (rc == 0) {
+        ledger_tree_saved(w, n);
+    }
     if (rc == 0 && w->is_hostile && world_chance(w, w->plan.half_saved_one_in)) {
         /* The old log stays behind, and ends before the tree. */
         world_saw(w, SEEN_HALF_SAVED);
@@ -418,8 +436,8 @@ static void snap_saved_event(struct world *w, const struct event *ev)
         return;
     }
     if (rc == 0) {
-        rc = rebuild_after_snap(fake_fs_ops(n->fs), n->snapshot_dir, n->log_dir, ev->a,
-                                n->shared_zxid, ENTRY_BYTES_MAX);
+        rc = rebuild_after_snap(fs, n->snapshot_dir, n->log_dir, ev->a, n->shared_zxid,
+                                ENTRY_BYTES_MAX);
         world_saw(w, n->shared_zxid > 0 ? SEEN_LOG_KEPT : SEEN_LOG_SET_ASIDE);
     }
     world_note(w, n->index, "snap saved", ev->a, rc);

@@ -32,6 +32,8 @@ void node_step(struct world *w, struct node *n, struct peer_event *ev);
 /* ---- node_ports.c ---- */
 
 void node_flush_clients(struct world *w, struct node *n);
+/* Gives the core some room for replies soon, if reads wait for it. */
+void node_plan_room(struct world *w, struct node *n);
 void node_forget_client(struct world *w, struct node *n, struct client *c);
 
 /* ---- node_shell.c ---- */

@@ -30,7 +30,26 @@ void node_flush_clients(struct world *w, struct node *n)
             l->end[1].owner = NULL;
             net_close(w, l, 1);
             node_forget_client(w, n, c);
+        } else if (c->wait == CLIENT_WAIT_DRAIN) {
+            node_step(w, n, &(struct peer_event){ .type = PEER_CLIENT_DRAINED, .client = c });
         }
+    }
+}
+
+static void room_event(struct world *w, const struct event *ev)
+{
+    struct node *n = &w->nodes[ev->node];
+    n->is_room_planned = false;
+    world_saw(w, SEEN_READ_DEFERRED);
+    node_turn(w, n,
+              (struct peer_event){ .type = PEER_REPLY_ROOM, .room_bytes = world_below(w, 300) });
+}
+
+void node_plan_room(struct world *w, struct node *n)
+{
+    if (!n->is_room_planned && !list_is_empty(&n->peer->deferred)) {
+        n->is_room_planned = true;
+        world_plan_event(w, world_below(w, 10000), n->index, room_event);
     }
 }
 

@@ -2,7 +2,8 @@
 /*
  * Servers that vote with an emptied disk forget what they have acked and promised, so Zab's guarantees end there
  * (truth_end_history). What remains is ZAB-23: a server that knows its database id keeps that database, with all that
- * the servers which kept their disks have in common. The emptied ones get it back unless they have taken a write.
+ * the servers which kept their disks have in common. The emptied ones get it back unless they have taken a write. ledger.h
+ * follows the acknowledged writes.
  */
 #include "server/core/identity.h"
 #include "tests/sim/node_parts.h"
@@ -15,6 +16,12 @@ static int64_t database_of(const struct node *n)
 {
     int64_t id = n->tree->database_id;
     return id != 0 ? id : identity_of_origin(n->tree->origin);
+}
+
+static bool has_no_znodes(const struct node *n)
+{
+    const struct zab *z = &n->peer->zab;
+    return identity_of(n->tree, &z->history, z->current_epoch).content == IDENTITY_EMPTY;
 }
 
 /* An id is stored by a snapshot, which a crash may prevent. */
@@ -38,6 +45,10 @@ void operator_watch_copy(struct world *w, struct node *n)
         copy->must_last = n->tree->database_id != 0;
         copy->life = n->life;
     }
+    /* I2: a database whose znodes were all deleted yields to another one. The ledger checks that it is set aside. */
+    if (n->peer->zab.is_disabled && !n->is_disk_bad && has_no_znodes(n)) {
+        copy->must_last = false;
+    }
     if (copy->must_last &&
         (database_of(n) != o->database_id || n->tree->root->stat.cversion < o->creations)) {
         sim_fail(w, "server %d had the data when others were emptied, and has lost them",
@@ -50,6 +61,7 @@ static void empty_disk(struct world *w, struct node *n)
     node_crash(w, n);
     world_note(w, n->index, "emptied", 0, 0);
     w->operator.copies[n->index].was_emptied = true;
+    ledger_disk_emptied(w, n);
     fake_fs_free(n->fs);
     n->fs = fake_fs_new();
     fake_fs_make_dir(n->fs, "/d");

@@ -51,15 +51,14 @@ static void read_backup(const struct operator* o, struct backup_tree *out)
 
 /* ---- zkserver restore ------------------------------------------------------------------------ */
 
-/* Disks may have been lost, exchanged or older since the backup: one member may not know how far the others were. So all are
- * given the epoch that the furthest of them names, as docs/guides/runbook.md says (--epoch). */
+/* Disks may have been lost, exchanged or older since the backup: one member may not know how far the others were. Simulated
+ * elections are too frequent for the clock's epoch, so all are given the one that the furthest of them names (--epoch). */
 static int64_t choose_epoch(const struct world *w, int64_t zxid)
 {
     int64_t largest = 0;
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         const struct fsops *fs = fake_fs_ops(w->nodes[i].fs);
-        bool was_empty = !fake_fs_has(w->nodes[i].fs, data_dir);
-        int64_t epoch = restore_choose_epoch(fs, data_dir, data_dir, was_empty, zxid);
+        int64_t epoch = restore_next_epoch(fs, data_dir, data_dir, zxid);
         largest = epoch > largest ? epoch : largest;
     }
     return largest;

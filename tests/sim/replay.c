@@ -452,7 +452,7 @@ static void begin_anew(struct replay *r)
     r->is_restored = true;
 }
 
-void replay_check(struct world *w)
+void replay_committed(struct world *w)
 {
     struct truth *t = &w->truth;
     struct data_tree_config config = { .hash_seed = w->seed, .extended_types = true };

@@ -5,6 +5,6 @@
 /* The end of a run: the committed row on a tree of its own, beside what the users were told (truth.h). */
 struct world;
 
-void replay_check(struct world *w);
+void replay_committed(struct world *w);
 
 #endif

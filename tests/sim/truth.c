@@ -466,8 +466,9 @@ static void check_servers_agree(struct world *w)
 void truth_check_end(struct world *w)
 {
     check_servers_agree(w);
+    ledger_check(w);
     if (!w->truth.is_over) {
-        replay_check(w);
+        replay_committed(w);
         registers_check(w);
     }
 }

@@ -111,7 +111,7 @@ struct session_seen {
     int32_t last_cxid; /* of the replay: the last write of it that has changed something */
 };
 
-enum { EPOCHS_MAX = 4096 };
+enum { EPOCHS_MAX = 65536 };
 
 struct truth {
     struct known_txn **txns; /* ascending by zxid */
@@ -131,7 +131,7 @@ struct truth {
     int64_t watch_count;
     struct change_seen *changes; /* of the replay */
     int64_t change_count;
-    bool is_over; /* disks were emptied without care, so zxids may be reused: only the end is checked */
+    bool is_over; /* disks were emptied without care, so zxids may be reused: ledger.h takes over */
     bool is_restored;      /* all servers have begun anew with a backup, ... */
     int64_t restored_zxid; /* which ends here, */
     uint64_t restored_digest;

@@ -53,7 +53,7 @@ void truth_begin_anew(struct world *w, int64_t zxid, struct data_tree *tree)
     for (int32_t i = 0; i < w->plan.user_count; i++) {
         user_outlive(w, &w->users[i]);
     }
-    replay_check(w);
+    replay_committed(w);
     registers_check(w);
     t->is_restored = true;
     t->restored_zxid = zxid;
@@ -70,6 +70,6 @@ void truth_end_history(struct world *w)
     for (int32_t i = 0; i < w->plan.user_count; i++) {
         user_outlive(w, &w->users[i]);
     }
-    replay_check(w);
+    replay_committed(w);
     registers_check(w);
 }

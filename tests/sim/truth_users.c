@@ -23,6 +23,7 @@ void truth_answered(struct world *w, struct op *op)
     if ((t->answer_count & (t->answer_count - 1)) == 0) {
         t->ops = xrealloc(t->ops, (size_t)(2 * t->answer_count + 1) * sizeof(*t->ops));
     }
+    ledger_answered(w, op);
     t->ops[t->answer_count++] = *op;
     buf_init(&op->answer);
     if (opcode_is_write(op->type) && op->zxid > t->acked_zxid) {

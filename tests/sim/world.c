@@ -186,6 +186,9 @@ const char *sight_name(enum sight sight)
         "emptied-majority",
         "last-copy-won",
         "last-copy-refused",
+        "write-set-aside",
+        "write-destroyed",
+        "read-deferred",
     };
     return names[sight];
 }
@@ -232,6 +235,7 @@ static void plan_ensemble(struct world *w)
     p->server_count = p->voter_count + observers;
     p->is_read_only_enabled = prng_below(&rng, 4) == 0;
     p->has_local_sessions = prng_below(&rng, 6) == 0;
+    p->limits_replies = prng_below(&rng, 4) == 3;
 }
 
 /* In some runs the zxids of an epoch are used up soon (E8). But the leader's own clients come first in each,
@@ -338,6 +342,7 @@ static void stop(struct world *w)
     operator_fini(w);
     net_fini(w);
     truth_fini(&w->truth);
+    ledger_fini(&w->ledger);
 }
 
 /* Every user must get an answer to a write that it began after the healing. */

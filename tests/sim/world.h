@@ -15,6 +15,7 @@
 #include "common/buf.h"
 #include "common/prng.h"
 #include "tests/sim/fault.h"
+#include "tests/sim/ledger.h"
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
 #include "tests/sim/operator.h"
@@ -104,6 +105,9 @@ enum sight {
     SEEN_EMPTIED_MAJORITY,
     SEEN_LAST_COPY_WON,     /* an emptied majority has got the data back, ... */
     SEEN_LAST_COPY_REFUSED, /* or has begun another database, and is emptied again */
+    SEEN_WRITE_SET_ASIDE,   /* an acknowledged write is only in version-2.replaced-*, ... */
+    SEEN_WRITE_DESTROYED,   /* or was only on disks that were emptied */
+    SEEN_READ_DEFERRED,     /* a read has waited for room */
     SIGHTS,
 };
 
@@ -134,6 +138,7 @@ struct world_plan {
     bool changes_disks;        /* the operator does */
     bool needs_marker;         /* db.autocreate=false */
     bool has_local_sessions;   /* which become the ensemble's with their first ephemeral */
+    bool limits_replies;       /* most replies count as large, and there is little room for them (W12) */
     bool is_read_only_enabled; /* servers serve reads without a leader, and users take them */
     int32_t user_count;
     int64_t hostile_us; /* how long faults happen */
@@ -173,6 +178,7 @@ struct world {
     struct faults faults;
     struct operator operator;
     struct truth truth;
+    struct ledger ledger;
 };
 
 /* Figures of one run. */

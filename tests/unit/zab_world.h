@@ -29,6 +29,7 @@ struct fixture {
     struct session_table sessions;
     struct zab z;
     int64_t now_ms;
+    int64_t wall_ms;
     int64_t link;
 };
 
@@ -43,6 +44,7 @@ static const struct zab_start at_4_10 = { .last_zxid = 0x40000000a,
 static inline void step(struct fixture *f, struct zab_event ev)
 {
     ev.now_ms = f->now_ms;
+    ev.wall_ms = f->wall_ms;
     zab_step(&f->z, &ev);
 }
 

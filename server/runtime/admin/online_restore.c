@@ -12,6 +12,7 @@
 #include "common/unnamed_file.h"
 #include "common/xalloc.h"
 #include "server/commands/snapshot_nodes.h"
+#include "server/store/restore.h"
 
 static void answer(struct admin *admin, struct question *q, enum rollback_outcome outcome)
 {
@@ -58,7 +59,8 @@ struct reading {
     int fd; /* the question's */
     struct backup_tree backup;
     int rc;
-    const char *reason; /* static text */
+    const char *reason;      /* static text */
+    const char *clock_error; /* likewise */
 };
 
 /* On the job thread. */
@@ -75,6 +77,9 @@ static void read_backup(struct store_job *job)
         free(file.name);
         free(dir);
     }
+    if (r->rc == 0) {
+        r->clock_error = restore_check_clock(&r->backup, clock_wall_ms());
+    }
     free(path);
 }
 
@@ -87,6 +92,9 @@ static void backup_read(struct store_job *job)
     } else if (admin->rt->is_stopping || admin->rt->failure) {
         backup_tree_fini(&r->backup);
         end(admin, ROLLBACK_NOT_SERVING, NULL);
+    } else if (r->clock_error) {
+        backup_tree_fini(&r->backup);
+        end(admin, ROLLBACK_FAILED, r->clock_error);
     } else {
         log_info("admin",
                  "restoring a snapshot zxid=0x%" PRIx64 " in place of zxid=0x%" PRIx64

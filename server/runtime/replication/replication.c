@@ -320,6 +320,18 @@ static void report_unrelated(struct replication *r, const struct zab *z, int64_t
     }
 }
 
+static void report_only_copy(struct replication *r, const struct zab *z, int64_t sid)
+{
+    if (quiet_may_tell(&r->unrelated, z->now_ms)) {
+        log_error(module,
+                  "refusing leader server.%" PRId64 ": it lacks the database in %s, which may be "
+                  "incomplete, so this server stays out. To keep that database, stop all members, "
+                  "then supply its log here, or `zkserver restore` its newest snapshot on all. To "
+                  "give it up, run `zkserver initialize --force --join` here, which keeps a copy",
+                  sid, r->storage->recovered.snapshot_dir);
+    }
+}
+
 /* ---- a configuration that changes (ZAB-15) ------------------------------------------------------ */
 
 static void set_ports(struct replication *r, const struct ensemble *e)
@@ -488,6 +500,9 @@ void replication_on_action(struct replication *r, const struct zab *z, const str
         break;
     case ZAB_DO_TELL_UNRELATED:
         report_unrelated(r, z, a->sid);
+        break;
+    case ZAB_DO_TELL_ONLY_COPY:
+        report_only_copy(r, z, a->sid);
         break;
     case ZAB_DO_DISCARD:
         log_info(module, "beginning with an empty database: %s", z->reason);

@@ -97,6 +97,7 @@ enum disk_work {
     DISK_TRUNCATE,
     DISK_RELOAD,
     DISK_DISCARD,
+    DISK_SET_ASIDE,
     DISK_RESTART_LOG,
     DISK_STOP,
     DISK_RESUME,
@@ -108,7 +109,7 @@ struct disk_job {
     struct storage *storage;
     enum disk_work work;
     int64_t zxid;
-    int64_t shared_zxid;      /* RESTART_LOG: the old log stays up to here */
+    int64_t shared_zxid;      /* SET_ASIDE, RESTART_LOG: the old log stays up to here */
     bool is_tree_beyond;      /* TRUNCATE: the tree in memory goes further */
     struct log_thread *log;   /* taken over; may be NULL */
     struct snap_thread *snap; /* likewise */
@@ -147,20 +148,9 @@ static void read_state(struct disk_job *d)
     failed(d, rc, "reload the database");
 }
 
-/* The copy is rarely needed, so a failure does not stop the server. */
-static void check_kept(const struct recovery *r, int rc)
-{
-    if (rc < 0) {
-        log_warn(module, "cannot keep a copy of the history that the leader replaces in %s: %s",
-                 r->log_dir, strerror(-rc));
-    }
-}
-
 static void truncate_log(struct disk_job *d)
 {
     const struct recovery *r = &d->storage->recovered;
-    check_kept(r, replaced_copy_txns(&fsops_posix, r->log_dir, d->zxid,
-                                     storage_entry_bytes_max(d->storage)));
     int rc = rebuild_truncate(&fsops_posix, r->snapshot_dir, r->log_dir, d->zxid,
                               storage_entry_bytes_max(d->storage));
     d->is_not_truncated = rc == -ENOENT;
@@ -210,9 +200,9 @@ static void resume(struct disk_job *d)
 static void put_aside(struct disk_job *d, int64_t zxid)
 {
     const struct recovery *r = &d->storage->recovered;
-    int err = replaced_move_files(&fsops_posix, r->snapshot_dir, r->log_dir, zxid);
+    int err = replaced_keep_all(&fsops_posix, r->snapshot_dir, r->log_dir, zxid);
     if (err == 0) {
-        failed(d, rebuild_from_snapshot(&fsops_posix, r->snapshot_dir, r->log_dir, zxid),
+        failed(d, rebuild_new_history(&fsops_posix, r->snapshot_dir, r->log_dir, zxid),
                "begin a new log");
     } else {
         log_warn(module, "cannot move the files from before the restore out of %s: %s", r->log_dir,
@@ -225,7 +215,8 @@ static int begin_history(struct disk_job *d)
 {
     const struct recovery *r = &d->storage->recovered;
     int64_t seen = d->backup.zxid > d->zxid ? d->backup.zxid : d->zxid;
-    int64_t epoch = restore_choose_epoch(&fsops_posix, r->snapshot_dir, r->log_dir, false, seen);
+    int64_t epoch =
+        restore_take_epoch(restore_next_epoch(&fsops_posix, r->snapshot_dir, r->log_dir, seen));
     int64_t zxid = zxid_make(epoch, 0);
     int err = epochs_write_accepted(&fsops_posix, r->snapshot_dir, epoch);
     err = err != 0 ? err : backup_tree_write(&d->backup, &fsops_posix, r->snapshot_dir, zxid);
@@ -267,6 +258,12 @@ static void run_disk_work(struct store_job *job)
         if (d->rc == 0) {
             read_state(d);
         }
+        break;
+    case DISK_SET_ASIDE:
+        failed(d,
+               rebuild_before_snap(&fsops_posix, r->snapshot_dir, r->log_dir, d->shared_zxid,
+                                   storage_entry_bytes_max(d->storage)),
+               "set the old history aside");
         break;
     case DISK_RESTART_LOG:
         failed(d,
@@ -317,6 +314,10 @@ static void report(struct storage *s, const struct disk_job *d)
     switch (d->work) {
     case DISK_TRUNCATE:
         report_truncated(s, d);
+        break;
+    case DISK_SET_ASIDE:
+        s->is_saving_received = true;
+        snapshotter_begin(&s->snapshotter, true);
         break;
     case DISK_RESTART_LOG:
         runtime_step_zab(s->rt, &(struct zab_event){ .type = ZAB_ON_SNAP_SAVED });
@@ -444,6 +445,12 @@ void storage_reload(struct storage *s)
 void storage_discard(struct storage *s)
 {
     push(s, DISK_DISCARD, 0, NULL);
+}
+
+void storage_save_received(struct storage *s, int64_t shared_zxid)
+{
+    s->shared_zxid = shared_zxid;
+    push(s, DISK_SET_ASIDE, s->rt->peer->tree->last_zxid, NULL);
 }
 
 void storage_restart_log(struct storage *s, int64_t zxid)

@@ -362,6 +362,19 @@ static void on_snapshot_slice(void *arg)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
+/* A restart alone causes no snapshot, since each one makes the purge drop history. The replayed txns count towards the
+ * next. */
+static void resume_snapshot_schedule(struct storage *s)
+{
+    const struct recovery *r = &s->recovered;
+    struct peer *p = s->rt->peer;
+    s->log_bytes = r->txn_bytes;
+    p->txns_until_snapshot -= r->txn_count;
+    if (r->txn_count > 0 && (!r->has_sound_snapshot || r->digest_mismatches > 0)) {
+        s->rt->outbox.snapshot_due = true;
+    }
+}
+
 int storage_start(struct storage *s)
 {
     s->snapshot_slice = (struct loop_timer){ .fn = on_snapshot_slice, .arg = s };
@@ -386,8 +399,7 @@ int storage_start(struct storage *s)
     if (err < 0) {
         goto err_jobs;
     }
-    /* So that the next start has little to replay. */
-    s->rt->outbox.snapshot_due = s->recovered.txn_count > 0;
+    resume_snapshot_schedule(s);
     return 0;
 
 err_jobs:
@@ -447,13 +459,6 @@ void storage_cancel_snapshot(struct storage *s)
     snapshotter_abandon(&s->snapshotter);
     s->ops->on_snapshot(s->arg, 0, -ECANCELED);
     s->is_saving_received = false;
-}
-
-void storage_save_received(struct storage *s, int64_t shared_zxid)
-{
-    s->shared_zxid = shared_zxid;
-    s->is_saving_received = true;
-    snapshotter_begin(&s->snapshotter, true);
 }
 
 void storage_request_snapshot(struct storage *s)

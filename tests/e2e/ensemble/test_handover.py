@@ -83,7 +83,8 @@ def test_the_real_end_of_the_zxids_alone(new_server):
     """Its snapshot says that it has gone through nearly all zxids of epoch 1."""
     server = new_server("zkserver").start()
     server.client().create("/before")
-    server.restart()
+    server.close_clients()
+    server.process.signal(signal.SIGUSR2)
     wait_for("a snapshot", lambda: len(list(server.data.glob("version-2/snapshot.*"))) > 1)
     server.stop()
     *older, newest = sorted(

@@ -3,6 +3,7 @@
 import json
 import shutil
 from datetime import datetime, timezone
+from pathlib import Path
 
 import pytest
 
@@ -119,6 +120,92 @@ def test_a_database_that_apache_began_survives_an_emptied_majority(bench, new_en
         assert "/paid" in ensemble.assert_equal_trees()
 
 
+@pytest.mark.parametrize("doubt", ["no log", "digest mismatch"])
+def test_empty_members_do_not_replace_a_copy_in_doubt(bench, new_server, new_ensemble, doubt):
+    bench.expect_log(r"it lacks the database in", r"does not vote before a leader has sent it the tree")
+    ensemble = new_ensemble()
+    doubtful, *pair = ensemble.servers
+    source, other = (new_server("zkserver", name=name).start() for name in ("source", "other"))
+    write(source, "/paid")
+    backup = Path(tool(bench, "snapshot", source.config).stdout.strip())
+    write(other, "/other", 20)
+    files = [backup, *other.data.glob("version-2/log.*")]
+    if doubt == "no log":
+        files = list(source.data.glob("version-2/snapshot.*"))
+    (doubtful.data / "version-2").mkdir()
+    for path in files:
+        shutil.copy(path, doubtful.data / "version-2")
+    for server in ensemble.servers:
+        server.start(wait=False)
+    wait_for("it stays out", lambda: "it lacks the database in" in doubtful.process.log())
+    assert not doubtful.serves() and not list(doubtful.data.glob("version-2.replaced-*"))
+    ensemble.close()
+    for server in ensemble.servers:
+        tool(bench, "restore", doubtful.data / "version-2" / backup.name if server in pair else backup, server.config)
+    assert "/paid" in ensemble.start().assert_equal_trees()
+
+
+# ---- members that return ------------------------------------------------------------------------
+
+
+def children_of_app(bench, source):
+    lines = tool(bench, "export", "/app", source).stdout.splitlines()
+    return {json.loads(line).get("path") for line in lines}
+
+
+@pytest.mark.parametrize("elections", [1, 2])
+@pytest.mark.parametrize("disk", ["empty", "old image"])
+def test_a_returning_member_does_not_undo_a_serving_quorum(bench, new_ensemble, disk, elections):
+    """One member lags, another has lost what it had acknowledged, and these two serve before the third returns."""
+    ensemble = new_ensemble().start_led_by_the_last()
+    returning, damaged, lagging = ensemble.servers
+    write(lagging, "/app")
+    ensemble.wait_until_applied()
+    wait_for("each has stored an id", lambda: all(stored_id(server) > 0 for server in ensemble.servers))
+    for server in ensemble.servers:
+        server.kill9()
+    image = shutil.copytree(damaged.data / "version-2", bench.path("image"))
+    for _ in range(elections):
+        for server in returning, damaged:
+            server.start(wait=False)
+        ensemble.wait_until_serving()
+        write(returning, "/app/earlier", 5)
+        for server in returning, damaged:
+            server.kill9()
+    shutil.rmtree(damaged.data / "version-2")
+    if disk == "old image":
+        shutil.copytree(image, damaged.data / "version-2")
+    for server in lagging, damaged:
+        server.start(wait=False)
+    ensemble.wait_until_serving()
+    write(lagging, "/app/later", 20)
+    returning.start()
+    ensemble.wait_until_applied()
+    wait_for("its history is set aside", lambda: "received a snapshot" in returning.process.log())
+    tree = ensemble.wait_until_serving().assert_equal_trees()
+    assert "/app/later" in tree and "/app/earlier" not in tree
+    returning.stop()
+    shutil.rmtree(returning.data / "version-2")
+    assert any("/earlier" in children_of_app(bench, kept) for kept in returning.data.glob("version-2.replaced-*"))
+
+
+@pytest.mark.apache
+def test_apaches_members_follow_and_lead_a_restored_ensemble(bench, new_ensemble):
+    ensemble = new_ensemble(["zkserver", "apache", "apache"]).start()
+    ours, *theirs = ensemble.servers
+    write(ours, "/paid")
+    backup = shutil.copy(tool(bench, "snapshot", ours.config).stdout.strip(), bench.folder)
+    ensemble.close()
+    for server in ensemble.servers:
+        tool(bench, "restore", backup, server.config)
+    restored = ensemble.start().wait_until_applied()
+    assert restored > 1 << 53
+    for server in theirs:
+        server.restart()
+        ensemble.wait_until_serving()
+    assert ensemble.wait_until_applied() > restored and "/paid" in ensemble.assert_equal_trees()
+
+
 # ---- history beside a leader's snapshot ---------------------------------------------------------
 
 
@@ -154,7 +241,30 @@ def test_history_survives_a_rolling_restart(bench, new_ensemble):
     for server in ensemble.servers:
         assert '"good"' in tool(bench, "export", f"--at={good:#x}", "/db", server.config).stdout
         assert "+ wrong" in tool(bench, "history", "/db", server.config).stdout
-        assert not list(server.data.glob("version-2.replaced-*/snapshot.*"))
+        assert all((kept / "branchAt").exists() for kept in server.data.glob("version-2.replaced-*"))
+
+
+def test_undo_fails_only_if_a_gap_may_hide_the_removal(bench, new_ensemble):
+    ensemble = new_ensemble(commitLogCount=5, snapshotSizeFactor=-1).start_led_by_the_last()
+    away, _, leader = ensemble.servers
+    client = leader.client()
+    for path in "/hidden/old", "/hidden/new", "/rewritten/old", "/parent/gone/old":
+        client.ensure_path(path)
+    client.delete("/hidden/old")
+    client.set("/hidden", b"ends the series")
+    client.delete("/rewritten/old")
+    client.delete("/parent/gone", recursive=True)
+    ensemble.wait_until_applied()
+    away.stop()
+    client.delete("/hidden/new")
+    client.create("/parent/sibling")
+    write(leader, "/rewritten", 20)
+    away.start()
+    assert "received a snapshot" in away.process.log()
+    assert "may be in the gap" in tool(bench, "export", "--before-delete", "/hidden", away.config, status=1).stderr
+    for path in "/rewritten", "/parent/gone":
+        assert '"/old"' in tool(bench, "export", "--before-delete", path, away.config).stdout
+    tool(bench, "history", "/parent/gone", away.config)
 
 
 @pytest.mark.parametrize("missed", [0, 80])
@@ -177,5 +287,8 @@ def test_an_uncommitted_write_leaves_the_history(bench, new_ensemble, missed):
     assert ("received a snapshot" in leader.process.log()) == (missed > 0)
     assert paths_in_history(bench, leader.config, status=int(missed > 0)) - {"/busy"} == {"/kept"}
     (replaced,) = leader.data.glob("version-2.replaced-*")
-    assert paths_in_history(bench, replaced) == {"/kept", "/never"}
-    assert '"/never"' in tool(bench, "export", "/", replaced).stdout
+    leader.stop()
+    shutil.rmtree(leader.data / "version-2")
+    assert "/never" in paths_in_history(bench, replaced)
+    exported = tool(bench, "export", "/", replaced).stdout
+    assert '"/kept"' in exported and '"/never"' in exported

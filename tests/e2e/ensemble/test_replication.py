@@ -2,6 +2,7 @@
 """Three and five servers elect, replicate, lose members and take them back, among themselves and
 together with Apache's."""
 import json
+import signal
 import subprocess
 import time
 import zlib
@@ -286,6 +287,8 @@ def test_a_log_that_cannot_be_cut_is_replaced(three):
     for server in [*followers, leader]:
         server.kill9()
     leader.start(wait=False)
+    wait_for("it handles signals", lambda: leader.four_letter("ruok"), ignoring=NO_SERVER)
+    leader.process.signal(signal.SIGUSR2)
     wait_for("it makes a snapshot", lambda: "snapshot written" in leader.process.log())
     leader.kill9()
     files = leader.data / "version-2"
@@ -316,7 +319,7 @@ def test_S14_a_tree_that_differs_from_the_leaders_is_replaced(three, bench):
     wait_for("it has the txn", lambda: b"as it was written" in log_bytes(follower))
     follower.kill9()
     follower.start()
-    wait_for("it makes a snapshot", lambda: "snapshot written" in follower.process.log())
+    bench.run([ZKSERVER, "snapshot", follower.config])
     follower.kill9()
     reseal_with(follower, b"as it was written", b"as it was altered")
     follower.start()

@@ -36,7 +36,7 @@ ELSEWHERE = {
         'get("/commands/restore", method="POST"',
     ),
     "zkserver txnlog chop": ("tests/e2e/server/test_tools.py", '"txnlog", "chop", "-z"'),
-    "zkserver restore --epoch": ("tests/e2e/server/test_upkeep.py", '"--epoch=7000"'),
+    'zkserver restore "$(zkserver snapshot)"': ("tests/e2e/server/test_upkeep.py", 'tool("restore", tool("snapshot")[1].strip())'),
     "make run": ("tests/e2e/mount/test_life.py", "bench.run(MAKE_RUN"),
     "make stop": ("tests/e2e/mount/test_life.py", '["make", "stop"'),
     "export PATH=": ("tests/e2e/harness/machines.py", '"PATH": '),

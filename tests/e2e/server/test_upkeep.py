@@ -81,14 +81,14 @@ def test_backup_and_restore(ours, tool, bench):
     ours.close_clients()
     ours.stop()
 
-    (ours.data / "version-2/acceptedEpoch").write_text("7")
+    (ours.data / "version-2/acceptedEpoch").write_text("700000007")
     (ours.data / "version-2").chmod(0o700)
     status, text = tool("restore", saved)
     assert status == 0, text
     assert (ours.data / "version-2").stat().st_mode & 0o777 == 0o700
     asides = re.findall(r"What was in (\S+) is in (\S+) now", text)
     assert [old for old, _ in asides] == [f"{ours.data}/version-2", f"{ours.folder}/txns/version-2"]
-    assert (ours.data / "version-2/acceptedEpoch").read_text() == "8"
+    assert (ours.data / "version-2/acceptedEpoch").read_text() == "700000008"
     ours.start()
     assert names(ours) == {"zookeeper", "kept"}
     ours.close_clients()
@@ -133,7 +133,7 @@ def test_clients_hear_of_a_restore(ours, tool, bench):
     ours.close_clients()
     ours.stop()
     status, text = tool("restore", backup)
-    assert status == 0 and "1 ephemeral znodes are over; epoch 1 begins" in text, text
+    assert status == 0 and "1 ephemeral znodes are over; epoch " in text, text
     assert "other members" not in text
     ours.start()
     late, old = ours.tcp(), conn.session
@@ -145,23 +145,83 @@ def test_clients_hear_of_a_restore(ours, tool, bench):
     assert names(ours) == {"zookeeper", "new"}
 
 
-def test_restore_where_nothing_was(ours, tool, bench):
-    """Nobody knows how far clients have come since the backup: the epoch is far enough, or as it is said."""
+def test_zxids_do_not_go_back_on_a_rebuilt_host(ours, tool, bench):
+    """The same backup again and again: on an empty disk, after a first start there, and with a given epoch."""
     ours.start()
     put(ours, "/kept")
     backup = shutil.copy(tool("snapshot")[1].strip(), bench.folder)
+    seen = ours.zxid()
     ours.stop()
-    for words, epoch in ([], 1000), (["--epoch=7000"], 7000):
+    for has_started, words in (False, []), (True, []), (False, ["--epoch=700000000"]):
         for folder in ours.data, ours.folder / "txns":
             shutil.rmtree(folder / "version-2")
-        status, text = tool("restore", *words, backup)
-        assert status == 0 and f"epoch {epoch} begins" in text
+        if has_started:
+            ours.start().stop()
+        assert tool("restore", *words, backup)[0] == 0
         ours.start()
-        assert ours.raw(last_zxid=(epoch - 1 << 32) + 4711).ok(z.EXISTS, z.watched("/kept"))
-        assert ours.zxid() >> 32 == epoch
+        assert ours.raw(last_zxid=seen).ok(z.EXISTS, z.watched("/kept"))
+        assert ours.zxid() >> 32 > seen >> 32
+        seen = ours.zxid()
         ours.close_clients()
         ours.stop()
+    assert seen >> 32 == 700000000
     assert tool("restore", "--epoch=0", backup)[0] == 2
+    ahead_of_the_clock = shutil.copy(tool("snapshot")[1].strip(), bench.folder)
+    status, text = tool("restore", ahead_of_the_clock)
+    assert status == 1 and "the clock of this host is behind" in text
+    assert "epoch 700000001 begins" in tool("restore", "--epoch=1", ahead_of_the_clock)[1]
+
+
+def test_clients_that_are_ahead_are_admitted_after_a_restore_of_the_own_state(ours, tool):
+    ours.start().stop()
+    assert tool("restore", tool("snapshot")[1].strip())[0] == 0
+    assert ours.start().raw(last_zxid=0x500000007).ok(z.EXISTS, z.watched("/"))
+
+
+def test_restarts_keep_a_young_history(new_server, bench):
+    server = new_server("zkserver").start()
+    put(server, "/app")
+    server.client().delete("/app")
+    for _ in range(4):
+        server.close_clients()
+        server.restart()
+        server.raw()
+    assert [path.name for path in server.data.glob("version-2/snapshot.*")] == ["snapshot.0"]
+    assert "znodes=1" in bench.run([ZKSERVER, "export", "--before-delete", "/app", server.config]).stderr
+
+
+def test_replayed_txns_count_towards_the_next_snapshot(new_server):
+    server = new_server("zkserver").start()
+    for number in range(20):
+        put(server, f"/n{number}")
+    server.close_clients()
+    server.settings["snapCount"] = 20
+    server.write_config()
+    server.restart()
+    server.raw()
+    wait_for("a snapshot is written", lambda: "snapshot written" in server.process.log())
+
+
+def test_stop_finds_a_server_of_any_name(ours, bench):
+    program = shutil.copy(ZKSERVER, bench.path("zkserver-1.0"))
+    bench.run([program, "start", ours.config])
+    assert "already running" in bench.run([program, "start", ours.config], check=False).stdout
+    assert "STOPPED" in bench.run([program, "stop", ours.config]).stdout
+    assert not ours.serves()
+
+
+def test_stop_spares_another_program_that_names_the_configuration(ours, tool, bench):
+    viewer = bench.spawn(["tail", "-f", ours.config], "viewer")
+    (ours.data / "zookeeper_server.pid").write_text(str(viewer.pid))
+    assert tool("stop")[0] == 0 and viewer.is_running()
+    viewer.terminate()
+
+
+def test_initialize_names_a_missing_myid(ours, tool):
+    ours.start().stop()
+    shutil.rmtree(ours.data / "version-2")
+    status, text = tool("initialize", "--join", "--myid=2")
+    assert status == 1 and "txns/version-2, and" in text and "has no myid" in text
 
 
 def test_restore_of_an_ensemble(new_ensemble, bench):
@@ -323,8 +383,8 @@ def test_last_zxid(ours, tool):
     last = ours.zxid()
     ours.stop()
     assert tool("last-zxid") == (0, f"{last:#x}\n")
-    assert tool("restore", max(ours.data.glob("version-2/snapshot.*"), key=str))[0] == 0
-    assert tool("last-zxid") == (0, "0x100000000\n")
+    assert tool("restore", "--epoch=0x30000000", max(ours.data.glob("version-2/snapshot.*"), key=str))[0] == 0
+    assert tool("last-zxid") == (0, "0x3000000000000000\n")
 
 
 def test_initialize(ours, tool):

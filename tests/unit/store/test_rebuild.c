@@ -154,7 +154,7 @@ static void test_S5_snapshot_replaces_the_history_at_any_call(void **state)
             int64_t last;
             put_foreign_snapshot(f, zxids[i]);
             fake_fs_fail_at(f, call, EIO);
-            int rc = replaced_move_files(fake_fs_ops(f), dir, dir, zxids[i]);
+            int rc = replaced_keep_all(fake_fs_ops(f), dir, dir, zxids[i]);
             rc = rc != 0 ? rc : rebuild_from_snapshot(fake_fs_ops(f), dir, dir, zxids[i]);
             has_failed = fake_fs_has_failed(f);
             assert_true(rc == 0 || has_failed);
@@ -203,7 +203,7 @@ static int64_t recover_replaced(struct fake_fs *f, const char *name)
     int64_t last;
     struct fake_fs *other = fake_fs_new();
     const char *const files[] = { "snapshot.0", "snapshot.1e", "snapshot.28", "log.1",
-                                  "log.15",     "log.1f",      "log.29" };
+                                  "log.15",     "log.1a",      "log.1f",      "log.29" };
     fake_fs_make_dir(other, "/d");
     fake_fs_make_dir(other, dir);
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
@@ -231,7 +231,7 @@ static void test_history_that_a_snapshot_replaces_is_kept_whole(void **state)
     for (size_t i = 0; i < sizeof(zxids) / sizeof(zxids[0]); i++) {
         struct fake_fs *f = history();
         put_foreign_snapshot(f, zxids[i]);
-        assert_int_equal(replaced_move_files(fake_fs_ops(f), dir, dir, zxids[i]), 0);
+        assert_int_equal(replaced_keep_all(fake_fs_ops(f), dir, dir, zxids[i]), 0);
         assert_int_equal(rebuild_from_snapshot(fake_fs_ops(f), dir, dir, zxids[i]), 0);
         fake_fs_crash(f, 0);
         assert_int_equal(recover_replaced(f, "/d/version-2.replaced-32"), 50);
@@ -315,7 +315,6 @@ static void test_S8_the_txn_before_a_gap_is_no_predecessor(void **state)
 /* As a leader's TRUNC is carried out. */
 static void cut(struct fake_fs *f, int64_t zxid)
 {
-    assert_int_equal(replaced_copy_txns(fake_fs_ops(f), dir, zxid, FRAME_MAX), 0);
     assert_int_equal(rebuild_truncate(fake_fs_ops(f), dir, dir, zxid, FRAME_MAX), 0);
 }
 
@@ -332,6 +331,46 @@ static void test_txns_that_are_cut_off_are_kept(void **state)
     cut(f, 25); /* nothing to cut, nothing to keep */
     assert_int_equal(fake_fs_count(f, "/d"), 2);
     fake_fs_free(f);
+}
+
+static void test_txns_that_are_cut_off_need_nothing_of_version_2(void **state)
+{
+    (void)state;
+    static const char kept[] = "/d/version-2.replaced-32";
+    struct fake_fs *f = history();
+    cut(f, 25);
+    put_foreign_snapshot(f, 1000);
+    assert_int_equal(rebuild_new_history(fake_fs_ops(f), dir, dir, 1000), 0);
+    fake_fs_crash(f, 0);
+    assert_true(fake_fs_has(f, "/d/version-2.replaced-32/snapshot.0"));
+    assert_int_equal(fixture_read_log(f, kept, 0).first_zxid, 1);
+    assert_int_equal(fixture_read_log(f, kept, 0).last_zxid, 50);
+    assert_int_equal(recover_replaced(f, kept), 50);
+    assert_int_equal(replaced_release_bases(fake_fs_ops(f), dir, dir), 0);
+    assert_false(fake_fs_has(f, "/d/version-2.replaced-32/snapshot.0"));
+    assert_false(fake_fs_has(f, "/d/version-2.replaced-32/log.15"));
+    assert_int_equal(fixture_read_log(f, kept, 25).last_zxid, 50);
+    fake_fs_free(f);
+}
+
+static void test_nothing_is_removed_before_it_is_set_aside(void **state)
+{
+    (void)state;
+    bool has_failed = true;
+    for (uint64_t call = 1; has_failed; call++) {
+        struct fake_fs *f = history();
+        int64_t last;
+        fake_fs_fail_at(f, call, EIO);
+        rebuild_truncate(fake_fs_ops(f), dir, dir, 25, FRAME_MAX);
+        has_failed = fake_fs_has_failed(f);
+        fake_fs_fail_at(f, 0, 0);
+        fake_fs_crash(f, 0);
+        assert_int_equal(recover(f, &last), 0);
+        if (last < 50) {
+            assert_int_equal(fixture_read_log(f, "/d/version-2.replaced-32", 25).last_zxid, 50);
+        }
+        fake_fs_free(f);
+    }
 }
 
 static void test_what_was_kept_goes_after_a_week(void **state)
@@ -366,6 +405,8 @@ int main(void)
         cmocka_unit_test(test_S15_recovery_does_not_cross_the_gap),
         cmocka_unit_test(test_S8_the_txn_before_a_gap_is_no_predecessor),
         cmocka_unit_test(test_txns_that_are_cut_off_are_kept),
+        cmocka_unit_test(test_txns_that_are_cut_off_need_nothing_of_version_2),
+        cmocka_unit_test(test_nothing_is_removed_before_it_is_set_aside),
         cmocka_unit_test(test_what_was_kept_goes_after_a_week),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

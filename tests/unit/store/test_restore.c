@@ -7,7 +7,10 @@
 
 #include <stdlib.h>
 
+#include "common/clock.h"
 #include "common/xalloc.h"
+#include "server/core/clock_epoch.h"
+#include "server/core/zxid.h"
 #include "server/store/number_file.h"
 #include "server/store/recovery.h"
 #include "server/store/restore.h"
@@ -33,15 +36,39 @@ static void test_D4_the_new_epoch_is_behind_all_that_was_promised(void **state)
     (void)state;
     struct fake_fs *f = disk_with_data();
     const struct fsops *fs = fake_fs_ops(f);
-    assert_int_equal(restore_choose_epoch(fs, old_dir, old_dir, false, 0x36), 1);
+    assert_int_equal(restore_next_epoch(fs, old_dir, old_dir, 0x36), 1);
     fake_fs_put(f, "/d/version-2/log.500000001", "", 0);
-    assert_int_equal(restore_choose_epoch(fs, old_dir, old_dir, false, 0x36), 6);
+    assert_int_equal(restore_next_epoch(fs, old_dir, old_dir, 0x36), 6);
     assert_int_equal(number_file_write(fs, old_dir, "acceptedEpoch", 7), 0);
-    assert_int_equal(restore_choose_epoch(fs, old_dir, old_dir, false, 0x36), 8);
-    assert_int_equal(restore_choose_epoch(fs, old_dir, old_dir, false, 0x900000001), 10);
-    /* Nothing tells how many elections there were. */
-    assert_int_equal(restore_choose_epoch(fs, new_dir, new_dir, true, 0x900000001), 1009);
+    assert_int_equal(restore_next_epoch(fs, old_dir, old_dir, 0x36), 8);
+    assert_int_equal(restore_next_epoch(fs, old_dir, old_dir, 0x900000001), 10);
     fake_fs_free(f);
+}
+
+static void test_D4_restores_take_ascending_epochs_from_the_clock(void **state)
+{
+    (void)state;
+    int64_t first = restore_take_epoch(1);
+    assert_in_range(first, 2, clock_epoch_at(clock_wall_ms()));
+    assert_true(restore_take_epoch(1) > first);
+    assert_int_equal(restore_take_epoch(CLOCK_EPOCH_MAX), CLOCK_EPOCH_MAX);
+}
+
+static void test_D4_a_wrong_clock_is_recognised(void **state)
+{
+    (void)state;
+    const int64_t hour_ms = 3600000;
+    const int64_t now_ms = CLOCK_EPOCH_ORIGIN_MS + 1000 * hour_ms;
+    struct backup_tree backup = { .tree = data_tree_new(&(struct data_tree_config){ 0 }) };
+    assert_null(restore_check_clock(&backup, now_ms));
+    assert_non_null(restore_check_clock(&backup, hour_ms));
+    assert_non_null(restore_check_clock(&backup, 2 * now_ms));
+    backup.tree->root->stat.mtime_ms = now_ms;
+    assert_null(restore_check_clock(&backup, now_ms - 1000));
+    assert_non_null(restore_check_clock(&backup, now_ms - hour_ms));
+    backup.zxid = zxid_make(clock_epoch_at(now_ms + hour_ms), 1);
+    assert_non_null(restore_check_clock(&backup, now_ms));
+    backup_tree_fini(&backup);
 }
 
 static void test_D5_sessions_and_their_ephemerals_are_over(void **state)
@@ -122,6 +149,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_D4_the_new_epoch_is_behind_all_that_was_promised),
+        cmocka_unit_test(test_D4_restores_take_ascending_epochs_from_the_clock),
+        cmocka_unit_test(test_D4_a_wrong_clock_is_recognised),
         cmocka_unit_test(test_D5_sessions_and_their_ephemerals_are_over),
         cmocka_unit_test(test_the_zxid_is_that_of_the_content_whatever_the_name),
     };

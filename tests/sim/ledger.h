@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef TESTS_SIM_LEDGER_H
+#define TESTS_SIM_LEDGER_H
+
+/*
+ * Follows acknowledged writes through the story in which disks are emptied, where zxids no longer identify txns. Each txn
+ * points to the one before it, and a tree is found by its digest. At the end:
+ *
+ *  - An acknowledged write is in the tree that the servers serve, or in one that `zkserver export` reads from a
+ *    directory that was set aside, unless every disk that had it was emptied.
+ *  - A write to the surviving database that was proposed after the last loss of a disk is in the served tree.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct node;
+struct op;
+struct world;
+
+struct ledger_txn {
+    int64_t zxid;
+    uint64_t hash; /* of its encoding */
+    int64_t session_id;
+    int32_t cxid;
+    int32_t previous; /* index; -1: it follows the empty tree */
+    int32_t leader;   /* index of the server that proposed it */
+    uint64_t digest;  /* of the tree after it */
+    int64_t database_id; /* of its leader; 0: none yet */
+    uint32_t disks;   /* a bit for each server whose present disk has had it */
+    bool changes_tree;
+    bool is_acknowledged;
+    bool is_served;
+    bool is_set_aside;
+};
+
+struct ledger {
+    struct ledger_txn *txns; /* owned; in the order of their proposals */
+    int32_t count;
+    int32_t count_at_loss; /* when a disk was last emptied */
+};
+
+void ledger_fini(struct ledger *l);
+
+/* The server hands this txn to its log. */
+void ledger_proposed(struct world *w, const struct node *n, const void *entry, size_t len);
+/* The server's log has made this txn durable. */
+void ledger_logged(struct world *w, const struct node *n, const void *entry, size_t len);
+/* The server's tree, which came from a leader, is durable. */
+void ledger_tree_saved(struct world *w, const struct node *n);
+/* A user has got this reply. */
+void ledger_answered(struct world *w, const struct op *op);
+void ledger_disk_emptied(struct world *w, const struct node *n);
+/* For the end, when all servers serve one tree. */
+void ledger_check(struct world *w);
+
+#endif

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Epochs after a restore or the loss of a disk, and members that return afterwards (ZAB-22). */
+#include "server/core/clock_epoch.h"
+#include "tests/unit/zab_world.h"
+
+static int64_t announced_epoch(const struct fixture *f)
+{
+    struct quorum_packet p;
+    assert_true(sent(f, ZAB_LEADERINFO, &p) >= 0);
+    return zxid_epoch(p.zxid);
+}
+
+static void test_D7_a_quorum_with_an_emptied_member_skips_epochs(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t accepted_epoch;
+        int64_t clock_epoch;
+        int64_t epoch;
+    } cases[] = {
+        { 3, 90000000, 5 }, { 0, 90000000, 1004 }, { 0, -1, 1004 }, { 0, 60, 60 }, { 0, 2, 5 },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        lead(&f);
+        f.tree->root->stat.version = 1; /* it has users' data */
+        f.wall_ms = CLOCK_EPOCH_ORIGIN_MS + cases[i].clock_epoch * 1000;
+        join(&f, -1, 1, cases[i].accepted_epoch);
+        assert_int_equal(announced_epoch(&f), cases[i].epoch);
+        fini(&f);
+    }
+}
+
+static void test_D8_a_serving_quorum_moves_past_a_returning_member(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_ours(&f);
+    join_ours(&f, -2, 2, 9);
+    assert_true(sends(&f, ZAB_HANDOVER));
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
+    join_ours(&f, -3, 2, 9); /* too early: it would be ahead of the leader */
+    assert_false(sends(&f, ZAB_LEADERINFO));
+    join_ours(&f, -4, 1, 5);
+    assert_int_equal(announced_epoch(&f), 10);
+    ack_epoch(&f, -4, 5, f.z.history.logged_zxid);
+    join_ours(&f, -5, 2, 9);
+    assert_int_equal(announced_epoch(&f), 10);
+    ack_epoch(&f, -5, 9, 0x900000001);
+    assert_int_equal(f.z.role, STATE_LEADING);
+    assert_true(f.z.is_serving);
+    fini(&f);
+}
+
+static void test_D4_a_member_restored_by_a_fast_clock_is_admitted(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead(&f);
+    join(&f, -1, 1, CLOCK_EPOCH_MAX);
+    assert_int_equal(announced_epoch(&f), CLOCK_EPOCH_MAX + 1);
+    fini(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_D7_a_quorum_with_an_emptied_member_skips_epochs),
+        cmocka_unit_test(test_D8_a_serving_quorum_moves_past_a_returning_member),
+        cmocka_unit_test(test_D4_a_member_restored_by_a_fast_clock_is_admitted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
