@@ -89,7 +89,7 @@ sim-mutants: ## check that the simulators find each deliberate bug; MUTANTS="E1 
 SIMFS_O := $(call objs_of,$(wildcard tests/simfs/*.c))
 SIMFS_WRAPPED := $(addprefix pthread_,create join mutex_lock mutex_unlock cond_wait cond_timedwait cond_signal \
 	cond_broadcast) $(addprefix fuse_lowlevel_notify_,inval_inode inval_entry delete store poll) \
-	fuse_req_interrupt_func geteuid getrandom read write
+	fuse_req_interrupt_func mount_step geteuid getrandom read write
 $(SIMFS_O): CPPFLAGS_ALL += $(FUSE_CFLAGS)
 
 $(B)/bin/simfs: $(SIMFS_O) $(MOUNT_A)

@@ -378,6 +378,10 @@ struct core *mount_new(const struct mount_setup *setup);
 /* Handles the event and fills in actions, which need not be initialized. Cannot fail: errors become replies. */
 void mount_step(struct core *core, const struct mount_event *event, struct mount_actions *actions);
 
+/* Returns the first invariant that the last step has left broken, as a static text, or NULL. It visits every inode, so only
+ * tests and the simulator call it. */
+const char *mount_find_broken_invariant(struct core *core);
+
 /* Frees what the actions own, once they have been executed. */
 void mount_actions_fini(struct mount_actions *actions);
 

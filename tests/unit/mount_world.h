@@ -17,6 +17,9 @@
 #include <string.h>
 
 #include "client/base/errno_map.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/record.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch.h"
@@ -36,6 +39,7 @@ static struct zkc_state session;
 static int64_t now_ms;
 static int64_t query_results[PROC_QUERY_COUNT]; /* the answer to each kind of process query */
 static int reply_failure; /* the kernel does not take answers: -errno; 0: it does */
+static bool has_cut_lists; /* on purpose, so the invariants cannot be checked */
 
 /* What the core has done. */
 static struct list questions; /* struct zk_request, but for timers */
@@ -44,6 +48,7 @@ static int reply; /* errno of the answer to the last operation; 0: it has succee
 static struct action replied; /* that answer, without its text */
 static int set_version;       /* of the last setData */
 static bool is_settled;       /* ACTION_DRAINED has come */
+static int warnings;          /* lines that it has logged as such */
 
 static struct mount_actions open_step;
 static atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS];
@@ -74,6 +79,9 @@ static inline void carry_out_action(struct action *m)
     if (m->kind == ACTION_INVAL_ATTR || m->kind == ACTION_INVAL_PAGES) {
         atomic_fetch_add(&notifications[m->ino % MOUNT_NOTIFICATION_COUNTS], 2);
     }
+    if (m->kind == ACTION_LOG && m->number == LOG_WARN) {
+        warnings++;
+    }
     is_settled = is_settled || m->kind == ACTION_DRAINED;
     if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
         take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
@@ -95,6 +103,10 @@ static inline void take_step(struct mount_event ev)
     ev.now = (struct mount_time){ now_ms * 1000, now_ms, now_ms, notifications };
     ev.state = session;
     mount_step(core, &ev, &actions);
+    const char *broken = has_cut_lists ? NULL : mount_find_broken_invariant(core);
+    if (broken) {
+        fail_msg("broken invariant: %s", broken);
+    }
     carry_out_actions(&actions);
 }
 
@@ -297,6 +309,7 @@ static inline int world_begin(void **state)
     reply = NO_REPLY;
     reply_failure = 0;
     is_settled = false;
+    warnings = 0;
     list_init(&questions);
     list_init(&timers);
     reopen_step();
@@ -316,6 +329,34 @@ static inline int world_end(void **state)
     mount_free(core);
     fusefs_options_fini(&options);
     return 0;
+}
+
+/* Replaces the core by one that is restored from the log, and frees that. The size limit stays. */
+static inline void restore_daemon(uint8_t *log, size_t len)
+{
+    struct mount_saved saved = { .log = log, .len = len };
+    int max_data = options.max_data;
+    close_session();
+    world_end(NULL);
+    world_begin(NULL);
+    options.max_data = max_data;
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_RESTORE, .saved = &saved });
+    assert_true(saved.is_restored);
+    free(log);
+}
+
+static inline bool grow_log(struct record_log *log, size_t cap)
+{
+    log->bytes = xrealloc(log->bytes, cap);
+    log->cap = cap;
+    return true;
+}
+
+static inline void replace_daemon(void)
+{
+    struct record_log log = { .grow = grow_log };
+    mount_save(core, &log, true);
+    restore_daemon(log.bytes, log.len);
 }
 
 #endif

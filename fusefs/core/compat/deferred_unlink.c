@@ -42,7 +42,6 @@ struct deferred_unlink {
     struct inode *copy;           /* the scratch file; NULL: gone, or the multi has made it */
     char *copy_path;              /* owned; what the multi makes; NULL: nothing */
     struct value *bytes;          /* counted; what it sends, or NULL */
-    uint64_t copied;              /* memfile.changes of that */
     pid_t thread;                 /* that renamed or deleted it; 0: it is not waited for */
     int64_t deadline_ms;          /* monotonic */
     bool is_settling;             /* the multi is on its way */
@@ -268,7 +267,7 @@ static void on_done(struct deferred_unlink *a, bool is_certain)
     }
     if (a->copy_path && a->copy && strcmp(a->copy->path, a->copy_path) == 0) {
         if (is_certain) {
-            deferred_create_note_stored(a->core, a->copy, a->copied, &a->acl);
+            deferred_create_note_stored(a->core, a->copy, &a->acl);
         } else {
             deferred_create_start(a->core, a->copy, NULL,
                                   NULL); /* which finds out whether it is there */
@@ -371,7 +370,7 @@ static void send_multi(struct deferred_unlink *a)
                 .type = ZKC_STEP_DELETE, .path = a->copy_path, .len = -1, .version = -1
             };
         }
-        a->copied = a->copy->memfile->changes;
+        draft_on_sent(&a->copy->memfile->draft);
         steps[count++] = (struct zkc_step){ .type = sets ? ZKC_STEP_SET : ZKC_STEP_CREATE,
                                             .path = a->copy_path,
                                             .data = a->bytes->bytes,

@@ -62,7 +62,7 @@ static bool is_makers_own(const struct memfile *s)
 /* Whether the file stays in memory for as long as its maker runs. For the empty ones see acl_first.h. */
 static bool waits_for_maker(const struct memfile *s)
 {
-    return scratch_is_session(s->inode) || (memfile_has_own_acl(s) && s->buffer.len == 0);
+    return scratch_is_session(s->inode) || (memfile_has_own_acl(s) && s->draft.len == 0);
 }
 
 /* Returns the time at which a closed scratch file is stored. It gets its znode's inode number then, and cp and tar take a file

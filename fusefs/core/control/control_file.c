@@ -117,7 +117,7 @@ static void on_acl_committed(void *arg, int err)
 {
     struct acl_flush *f = arg;
     if (err) {
-        writer_step(&f->handle->writer, WRITE_ON_REFUSED);
+        draft_on_refused(&f->handle->draft);
     }
     action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
     reply_err(&f->r, err);
@@ -129,14 +129,14 @@ static void on_acl_committed(void *arg, int err)
 static int parse_written(struct core *core, const struct handle *h, struct ACL_vector *out)
 {
     struct buf text = BUF_EMPTY;
-    size_t old_len = h->writer.mode == WRITE_APPEND && h->value ? h->value->len : 0;
-    if (!buf_try_reserve(&text, old_len + h->writer.buffer.len)) {
+    size_t old_len = h->draft.base == DRAFT_APPENDS && h->value ? h->value->len : 0;
+    if (!buf_try_reserve(&text, old_len + h->draft.len)) {
         return ENOMEM;
     }
     if (old_len > 0) {
         buf_append(&text, h->value->bytes, old_len);
     }
-    buf_append(&text, h->writer.buffer.data, h->writer.buffer.len);
+    buf_append(&text, h->draft.data, h->draft.len);
     int err = -acl_parse((const char *)buf_head(&text), buf_readable(&text), out);
     if (err == EINVAL) {
         int line;
@@ -152,17 +152,16 @@ static int parse_written(struct core *core, const struct handle *h, struct ACL_v
 static void acl_flush(struct request *r, struct handle *h)
 {
     /* A shell closes a duplicate between truncating and writing. */
-    bool has_text =
-        writer_is_dirty(&h->writer) && !writer_is_emptied(&h->writer) && !h->writer.sticky_error;
+    bool has_text = h->draft.is_dirty && !draft_is_emptied(&h->draft) && !h->draft.error;
     struct ACL_vector acl = { 0, NULL };
-    int err = has_text ? parse_written(r->core, h, &acl) : h->writer.sticky_error;
+    int err = has_text ? parse_written(r->core, h, &acl) : h->draft.error;
     if (!has_text || err) {
         reply_err(r, err);
         return;
     }
     struct acl_flush *f = request_keep(r, sizeof(*f), REQUEST_CHANGES);
     if (f) {
-        writer_step(&h->writer, WRITE_ON_SENT);
+        draft_on_sent(&h->draft);
         f->handle = handle_ref(h);
         commit_acl(f->r.core, inode_owner(h->inode), &acl, true, &f->r, on_acl_committed, f);
     }
@@ -171,7 +170,7 @@ static void acl_flush(struct request *r, struct handle *h)
 
 static void acl_release(struct handle *h)
 {
-    writer_step(&h->writer, WRITE_ON_DROPPED); /* close has said why */
+    handle_drop_draft(h); /* close has said why */
 }
 
 static const struct handle_ops acl_ops = { .flush = acl_flush, .release = acl_release };

@@ -78,7 +78,7 @@ static void on_deferred_created(void *arg, int rc, struct inode *take_node)
 {
     struct control_deferred *create = arg;
     create->rc = rc == ZOK && !control_made_bear(create->handle, take_node) ? ZKC_NO_MEMORY : rc;
-    create->handle->writer.sticky_error = errno_from_zk(create->rc);
+    create->handle->draft.error = errno_from_zk(create->rc);
     control_service_set_value(create->handle->inode, create->first);
     create->is_shown = true;
     dirty_note(&create->handle->dirty);
@@ -89,7 +89,7 @@ static void on_deferred_created(void *arg, int rc, struct inode *take_node)
 static void end_unsent(struct control_deferred *create)
 {
     create->is_sent = true;
-    create->handle->writer.sticky_error = EIO;
+    create->handle->draft.error = EIO;
     create->is_shown = true;
     wait_queue_wake(&create->lookers, ZCLOSING);
     control_deferred_end(create);
@@ -208,7 +208,7 @@ enum { WRITE_BYTES_MAX = 255 * 4096 };
 /* Returns what every use of the descriptor fails with; 0: nothing. */
 static int handle_errno(const struct handle *h)
 {
-    return h->writer.sticky_error ? h->writer.sticky_error : handle_is_lost(h) ? ESTALE : 0;
+    return h->draft.error ? h->draft.error : handle_is_lost(h) ? ESTALE : 0;
 }
 
 /* The offset does not count, since writes move it too. */
@@ -347,7 +347,7 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
     int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
     if (err && create && !create->is_sent) {
         control_deferred_cancel(h); /* its directory is gone; the close fails too */
-        h->writer.sticky_error = err;
+        h->draft.error = err;
     }
     if (err || op->size > handle_limit(h) || op->size > WRITE_BYTES_MAX) {
         reply_err(r, err ? err : EFBIG);
@@ -375,7 +375,7 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
 /* close and fsync: each write is in the ensemble already. */
 static void made_flush(struct request *r, struct handle *h)
 {
-    reply_err(r, h->writer.sticky_error);
+    reply_err(r, h->draft.error);
 }
 
 static bool has_other_handle(const struct handle *h)
@@ -398,7 +398,7 @@ static void control_made_release(struct handle *h)
     if (create) {
         create->is_closed = true; /* it is made, and let go, all the same */
         control_deferred_start(create, NULL, NULL);
-    } else if (!h->writer.sticky_error) {
+    } else if (!h->draft.error) {
         control_let_go(h->core, inode_ref(h->node), h->made->session_id);
     }
 }
@@ -497,7 +497,7 @@ static const struct handle *first_holder(const struct inode *made)
     const struct handle *h =
         !inode_is_open(made) ? NULL
                              : list_entry(open_files_of(made)->handles.next, struct handle, link);
-    return h && !h->writer.sticky_error ? h : NULL;
+    return h && !h->draft.error ? h : NULL;
 }
 
 struct inode *control_made_node(const struct inode *made)
@@ -718,7 +718,7 @@ void control_make(struct request *r, const struct op *op, struct inode *maker)
 
 enum made_stage control_resume_stage(const struct handle *h)
 {
-    if (h->inode->kind != INODE_CONTROL_MADE || h->writer.sticky_error) {
+    if (h->inode->kind != INODE_CONTROL_MADE || h->draft.error) {
         return MADE_NONE;
     }
     const struct control_deferred *create = control_state(h->inode)->create;
@@ -755,7 +755,7 @@ void control_resume(struct handle *h, enum made_stage stage, bool is_released)
     if (can_send && !is_released) {
         control_deferred_add(h, &(struct request){ .id = 0 });
     } else if (stage == MADE_UNSENT || stage == MADE_SENT) {
-        h->writer.sticky_error = EIO;
+        h->draft.error = EIO;
         control_resume_forsake(h->core, maker, inode_name(h->inode));
     } else if (stage == MADE_SHOWN && is_released) {
         control_made_release(h);

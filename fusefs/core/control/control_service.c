@@ -478,7 +478,7 @@ static void count_service(struct hlink *link, void *arg)
     const struct handle *h = list_entry(link, struct handle, by_fh);
     const struct inode *made = h->inode;
     if (made->kind != INODE_CONTROL_MADE || made->parent->kind != INODE_CONTROL_SERVICE ||
-        open_files_of(made)->handles.next != &h->link || h->writer.sticky_error) {
+        open_files_of(made)->handles.next != &h->link || h->draft.error) {
         return;
     }
     /* Offline, the mount has to assume that its session has expired. */

@@ -140,7 +140,7 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
         fill_znode(core, inode, out);
         const struct handle *creator = h ? handle_follows_creator(h) : handle_find_creator(inode);
         if (creator) {
-            set_size(out, creator->writer.buffer.len);
+            set_size(out, creator->draft.len);
         } else if (h && handle_has_own_size(h)) {
             set_size(out, handle_size(h));
         }

@@ -60,8 +60,9 @@ static struct handle *find_earlier_truncation(const struct commit *c)
     const struct handle *h = c->handle;
     list_for_each (l, &open_files_of(h->inode)->active_writers) {
         struct handle *other = list_entry(l, struct handle, writer_link);
-        if (other != h && other->writer.state == WRITE_DIRTY && writer_is_emptied(&other->writer) &&
-            !other->opener.is_written && !other->commit.in_flight && other->fh <= c->last_fh &&
+        if (other != h && other->draft.is_dirty && !other->writer.is_flushed &&
+            draft_is_emptied(&other->draft) && !other->opener.is_written &&
+            !other->commit.in_flight && other->fh <= c->last_fh &&
             other->writer.used_ms <= h->writer.used_ms) {
             return other;
         }
@@ -73,27 +74,22 @@ static struct handle *find_earlier_truncation(const struct commit *c)
 static int take_written(struct commit *c)
 {
     struct handle *h = c->handle;
-    const struct value *base = h->writer.mode == WRITE_APPEND ? c->node->value : NULL;
-    const struct value *replaced = base || h->writer.any_version ? base : h->value; /* NULL: any */
+    struct draft *draft = &h->draft;
+    const struct value *base = draft->base == DRAFT_APPENDS ? c->node->value : NULL;
+    const struct value *replaced = draft->base == DRAFT_EDITS ? h->value : base; /* NULL: any */
     c->last_fh = c->core->last_fh;
     size_t at = base && !find_earlier_truncation(c) ? base->len : 0;
     c->truncates = at == 0;
-    if ((base || handle_guard(h)) && at + h->writer.buffer.len > handle_limit(h)) {
+    if ((base || handle_guard(h)) && at + draft->len > handle_limit(h)) {
         return ZKC_TOO_LARGE; /* or it was locked after it had been written */
     }
-    c->sent = c->sm.only_adds ? handle_appended_lines(h) : h->writer.buffer.len;
-    c->value = value_alloc(at + c->sent);
+    c->sent = c->sm.only_adds ? draft_lines_len(draft) : draft->len;
+    c->value = draft_value(draft, c->sent, c->truncates ? NULL : base);
     if (!c->value) {
         return ZKC_NO_MEMORY;
     }
-    if (base) {
-        memcpy(c->value->bytes, base->bytes, at);
-    }
-    if (c->sent > 0) {
-        memcpy(c->value->bytes + at, h->writer.buffer.data, c->sent);
-    }
-    if (c->sent == h->writer.buffer.len) {
-        writer_step(&h->writer, WRITE_ON_SENT);
+    if (c->sent == draft->len) {
+        draft_on_sent(draft);
     }
     c->write.change.version = replaced ? replaced->version : -1;
     return ZOK;
@@ -136,12 +132,10 @@ static void adopt_written(struct handle *h, size_t sent)
         value_unref(h->value);
         h->value = value_ref(h->node->value);
     }
-    struct handle_writer *writer = &h->writer;
-    if (writer->mode == WRITE_WHOLE_APPEND && !writer_is_dirty(writer)) {
-        writer_step(writer, WRITE_ON_DROPPED); /* what other clients append from now on stays */
-        writer->any_version = false;
-    } else if (writer->mode == WRITE_APPEND && sent <= writer->buffer.len) {
-        write_buffer_consume(&writer->buffer, sent);
+    if (h->writer.appends && draft_is_whole(&h->draft) && !h->draft.is_dirty) {
+        handle_drop_draft(h); /* what other clients append from now on stays */
+    } else if (h->draft.base == DRAFT_APPENDS && sent <= h->draft.len) {
+        draft_consume(&h->draft, sent);
     }
 }
 
@@ -170,7 +164,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     watch_state_step(&c->node->watch, WATCH_DATA_FIRED);
     if (c->handle) {
         for (struct handle *other; c->truncates && (other = find_earlier_truncation(c)) != NULL;) {
-            writer_step(&other->writer, WRITE_ON_SENT);
+            draft_on_sent(&other->draft);
             dirty_note(&other->dirty);
         }
         adopt_written(c->handle, c->sent);
@@ -192,7 +186,7 @@ static int learn_settled(struct commit *c, const struct zk_write_outcome *outcom
         /* Unstored bytes are always either sent or dirty; a successor has nothing else. */
         c->handle->commit.sent = (struct commit_sent){ .value = NULL };
         if (rc != ZOK) {
-            writer_step(&c->handle->writer, WRITE_ON_REFUSED);
+            draft_on_refused(&c->handle->draft);
         }
     }
     inode_need_local(node)->writing--;
@@ -254,7 +248,7 @@ static void commit_end(struct commit *c, int rc)
         rc = ZOK; /* deleted here meanwhile, it lives on with what was written: orphan.h */
     }
     if (h && rc != ZOK) {
-        writer_step(&h->writer, WRITE_ON_REFUSED);
+        draft_on_refused(&h->draft);
     }
     if (h && c->sm.has_turn) {
         end_turn(c->core, h->node, rc);
@@ -372,13 +366,12 @@ static void look_around(const struct commit *c, struct commit_event *ev)
 {
     const struct handle *h = c->handle;
     ev->has_data = c->node->value != NULL;
-    ev->is_gone = c->node->dead || (h && h->writer.sticky_error == ESTALE);
-    ev->is_change = h ? h->writer.mode == WRITE_APPEND : c->edit != NULL;
+    ev->is_gone = c->node->dead || (h && h->draft.error == ESTALE);
+    ev->is_change = h ? h->draft.base == DRAFT_APPENDS : c->edit != NULL;
     if (h) {
         ev->is_busy = h->commit.in_flight;
-        ev->is_clean =
-            c->sm.only_adds ? handle_appended_lines(h) == 0 : !writer_is_dirty(&h->writer);
-        ev->is_forbidden = !handle_is_lock_in_order(h) || h->writer.sticky_error == EIO;
+        ev->is_clean = c->sm.only_adds ? draft_lines_len(&h->draft) == 0 : !h->draft.is_dirty;
+        ev->is_forbidden = !handle_is_lock_in_order(h) || h->draft.error == EIO;
         ev->is_appending = c->node->open->is_appending;
     }
 }
@@ -472,10 +465,12 @@ static void on_flushed(void *arg, int rc)
 void commit_handle(struct request *r, struct handle *h)
 {
     int err = handle_store_errno(h);
-    if (err && h->writer.mode == WRITE_APPEND && !h->commit.in_flight) {
-        handle_discard_appended(h); /* what is added after this is whole again */
+    if (err) {
+        handle_discard_appended(h);
+    } else if (h->inode->memfile) {
+        memfile_note_settled(h);
     }
-    if (err || (!writer_is_dirty(&h->writer) && !h->commit.in_flight)) {
+    if (err || (!h->draft.is_dirty && !h->commit.in_flight)) {
         reply_err(r, err);
         return;
     }
@@ -489,7 +484,7 @@ void commit_handle(struct request *r, struct handle *h)
 
 void commit_before(struct handle *h, struct request *requester, done_fn done, void *arg)
 {
-    if ((writer_is_dirty(&h->writer) || h->commit.in_flight) && !h->writer.sticky_error) {
+    if ((h->draft.is_dirty || h->commit.in_flight) && !h->draft.error) {
         commit_start(commit_of(h, requester, done, arg));
     } else {
         done(arg, ZOK);
@@ -514,7 +509,7 @@ static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
     inode_need_local(h->node)->closing--;
-    bool is_moot = rc == ZNONODE && writer_is_emptied(&h->writer); /* no bytes are lost */
+    bool is_moot = rc == ZNONODE && draft_is_emptied(&h->draft); /* no bytes are lost */
     if (rc != ZOK && !is_moot) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
     }
@@ -525,10 +520,10 @@ static void on_resumed(void *arg, int rc)
     struct handle *h = arg;
     inode_need_local(h->node)->closing--;
     if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
-        h->writer.sticky_error = EIO;
-    } else if (rc == ZNONODE && h->writer.mode != WRITE_APPEND) {
+        h->draft.error = EIO;
+    } else if (rc == ZNONODE && h->draft.base != DRAFT_APPENDS) {
         /* The cache may not know of the deletion yet. The repeated close must not send the bytes to a new file of that name. */
-        h->writer.sticky_error = ESTALE;
+        h->draft.error = ESTALE;
     }
     if (rc != ZOK && list_is_empty(&h->link) && list_is_empty(&h->commit.waiters)) {
         commit_log_lost(h->core, h->node, errno_of_inode(rc));
@@ -545,7 +540,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
     c->write.path = c->path;
     c->guard = guard ? xstrdup(guard) : NULL;
     c->sm.only_adds = sent->only_adds;
-    c->sm.has_turn = h->writer.mode == WRITE_APPEND;
+    c->sm.has_turn = h->draft.base == DRAFT_APPENDS;
     c->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_SET,
                                                .version = sent->version,
                                                .mzxid = sent->mzxid,
@@ -563,7 +558,7 @@ void commit_resume(struct handle *h, struct value *take_value, const char *guard
 
 void commit_release(struct handle *h)
 {
-    if (h->writer.state == WRITE_DIRTY && !h->writer.sticky_error) {
+    if (h->draft.is_dirty && !h->writer.is_flushed && !h->draft.error) {
         inode_need_local(h->node)->closing++;
         commit_start(commit_of(h, NULL, on_released, h));
     }

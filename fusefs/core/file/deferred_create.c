@@ -42,12 +42,9 @@ struct deferred_create {
     struct inode *inode; /* referenced once it is sent */
     struct list link;    /* in core->creates->sent */
     bool is_sent;
-    bool is_new;              /* see memfile.is_new */
     int flags;                /* of a new file: those of its open(2) */
     char *path;               /* owned; where the znode is being made */
     struct value *value;      /* counted; what it gets, or has been found with */
-    uint64_t changes;         /* memfile.changes of that */
-    bool lacks_bytes;         /* the znode does not get the file's bytes, which follow */
     struct ACL_vector acl;    /* owned; what it gets; empty: that of new znodes */
     struct metadata metadata; /* what it gets, if that is valid */
     bool is_rival_unlike;     /* the znode that was read back has other metadata */
@@ -68,6 +65,11 @@ void deferred_creates_init(struct deferred_creates *all)
     list_init(&all->sent);
 }
 
+static bool is_new(const struct deferred_create *create)
+{
+    return create->write.change.reads_rival;
+}
+
 /* Whether the bytes go into another client's znode. Protected bytes replace it instead, so that their ACL applies. */
 static bool keeps_znode(const struct deferred_create *create)
 {
@@ -77,74 +79,45 @@ static bool keeps_znode(const struct deferred_create *create)
 
 /* ---- the znode is there ------------------------------------------------------------------------------------------------ */
 
-/* Who has the file open and is going to close it: what has been written meanwhile is stored with what he writes next. */
+/* Whether the handle's close will store what it holds. */
 static bool is_writing(const struct handle *h)
 {
-    return h->is_writable && !writer_is_flushed(&h->writer);
+    return h->is_writable && !h->writer.is_flushed;
 }
 
-/* Gives the writer what the file's bytes are written over. That is nothing, unless he has left a new file's length to the znode,
- * which has this Stat. False without memory. */
-static bool prepare_writer(const struct deferred_create *create, struct handle *h,
-                           const struct Stat *stat)
+/* Applies a new file's bytes to the value of its znode, which has this Stat, if they are changes in place. False without memory. */
+static bool rebase(const struct deferred_create *create, const struct Stat *stat)
 {
-    if (!create->is_new || !stat || create->inode->memfile->has_own_length) {
-        return handle_truncate(h, 0) == 0;
+    struct draft *draft = &create->inode->memfile->draft;
+    const struct value *there = create->value;
+    if (draft->base == DRAFT_EDITS && !stat) {
+        draft->base = DRAFT_REPLACES;
     }
-    struct value *there =
-        value_new(create->value->bytes, create->value->len, stat->mzxid, stat->version);
-    handle_start_new(h, there);
-    value_unref(there);
-    return handle_make_private(h) == 0;
+    if (draft->base != DRAFT_EDITS || !draft->is_dirty || there->len <= draft->len) {
+        return true;
+    }
+    if (memfile_reserve(create->core, create->inode, there->len) != 0) {
+        return false;
+    }
+    draft_write(draft, draft->len, there->bytes + draft->len, there->len - draft->len);
+    return true;
 }
 
-/* Gives what is in the file to its writer, to be stored with what he writes next. False: there is none, or no memory. */
-static bool hand_to_writer(const struct deferred_create *create, const struct Stat *stat)
-{
-    const struct memfile *file = create->inode->memfile;
-    struct handle *h = handle_find(create->inode, is_writing);
-    if (h && h->writer.sticky_error && h->writer.mode != WRITE_APPEND) {
-        return true; /* its close reports the error, and stores nothing */
-    }
-    bool has_it =
-        h && (h->writer.mode == WRITE_APPEND || prepare_writer(create, h, stat)) &&
-        (file->buffer.len == 0 || handle_write(h, file->buffer.data, file->buffer.len, 0) == 0);
-    if (has_it) {
-        append_writeback_note(h);
-    }
-    return has_it;
-}
-
-/* Returns the value for a file that has no writer left, with the version that it may replace; NULL without memory. Without
- * O_TRUNC, a new file's bytes are applied to those of the znode, which has this Stat. */
-static struct value *final_value(const struct deferred_create *create, const struct Stat *stat)
-{
-    const struct memfile *file = create->inode->memfile;
-    if (!create->is_new || !stat || file->has_own_length) {
-        return value_new(file->buffer.data, file->buffer.len, 0, -1);
-    }
-    size_t at = file->appends ? create->value->len : 0;
-    struct value *v = value_alloc(at + file->buffer.len > create->value->len ? at + file->buffer.len
-                                                                             : create->value->len);
-    if (v) {
-        memcpy(v->bytes, create->value->bytes, create->value->len);
-        memcpy(v->bytes + at, write_buffer_bytes(&file->buffer), file->buffer.len);
-        v->version = stat->version;
-    }
-    return v;
-}
-
-/* Takes out of the file what the znode has not got: bytes that were written since (*newer; else NULL), and an ACL. False without
+/* Takes out of the file what the znode lacks and no writer will store: its bytes (*newer; else NULL), and an ACL. False without
  * memory. */
 static bool take_rest(struct deferred_create *create, const struct Stat *stat, struct value **newer)
 {
     struct memfile *file = create->inode->memfile;
-    if ((create->lacks_bytes || file->changes != create->changes) &&
-        !hand_to_writer(create, stat)) {
-        *newer = final_value(create, stat);
+    const struct draft *draft = &file->draft;
+    if (!rebase(create, stat)) {
+        return false;
+    }
+    if (draft->is_dirty && !draft->error && !handle_find(create->inode, is_writing)) {
+        *newer = draft_value(draft, draft->len, create->value);
         if (!*newer) {
             return false;
         }
+        (*newer)->version = stat && draft->base != DRAFT_REPLACES ? stat->version : -1;
     }
     create->owes_acl = memfile_has_own_acl(file) &&
                        (keeps_znode(create) || !acl_has_same_grants(&file->acl, &create->acl));
@@ -156,6 +129,21 @@ static bool take_rest(struct deferred_create *create, const struct Stat *stat, s
     return true;
 }
 
+static void hand_to_writer(const struct deferred_create *create, const struct Stat *stat,
+                           struct handle *h, struct draft *take)
+{
+    struct value *there = create->value;
+    if (take->base == DRAFT_EDITS) {
+        there->mzxid = stat->mzxid;
+        there->version = stat->version;
+        handle_start_new(h, there);
+    } else if (h->writer.appends && there) {
+        draft_make_appends(take, there);
+    }
+    handle_give_draft(h, take);
+    append_writeback_note(h);
+}
+
 /* Has the inode show the znode from now on. */
 static void become_znode(struct deferred_create *create, const struct Stat *stat)
 {
@@ -163,7 +151,14 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
     struct inode *inode = create->inode;
     struct inode *dir = inode->parent;
     char *name = xstrdup(inode_name(inode));
-    memfile_end(&core->cache.table, inode);
+    int write_error = memfile_write_errno(inode->memfile);
+    struct handle *writer = handle_find(inode, is_writing);
+    struct draft rest;
+    memfile_end(&core->cache.table, inode, &rest);
+    if (writer && rest.is_dirty) {
+        hand_to_writer(create, stat, writer, &rest);
+    }
+    draft_fini(&rest);
     if (create->must_refetch) {
         cache_renamed(&core->cache, inode, dir, name);
         if (stat) {
@@ -178,6 +173,9 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
             handle_start_new(list_entry(l, struct handle, link), inode->value);
         }
         refetch_note_own(core, inode, dir);
+    }
+    if (write_error && inode->stat.dataLength == 0) {
+        inode_need_local(inode)->write_error = write_error;
     }
     if (inode_local(inode)->read_early && !inode->dead &&
         !handle_find(inode, handle_has_unstored)) {
@@ -311,9 +309,14 @@ static void try_store(struct deferred_create *create);
  * file. */
 static void end_lost_race(struct deferred_create *create, const struct zkc_result *found)
 {
-    const struct memfile *file = create->inode->memfile;
-    if (file && (file->has_own_length || deferred_create_is_written(create->inode))) {
-        create->lacks_bytes = true;
+    struct memfile *file = create->inode->memfile;
+    if (file && (file->draft.base == DRAFT_REPLACES || file->draft.len > 0)) {
+        draft_on_refused(&file->draft);
+    }
+    if (file && file->draft.base == DRAFT_EDITS && file->draft.is_dirty &&
+        (size_t)found->value_len > core_value_limit(create->core, create->path)) {
+        create_end(create, ZKC_TOO_LARGE, NULL);
+        return;
     }
     value_unref(create->value);
     create->value = value_new(found->value, (size_t)found->value_len, 0, 0);
@@ -325,12 +328,12 @@ static void take_found(struct deferred_create *create, const struct zkc_result *
 {
     if (!found->value || found->stat->numChildren > 0 || ((create->flags & O_EXCL) && !is_ours)) {
         create_end(create, ZNODEEXISTS, NULL);
-    } else if (create->is_rival_unlike && create->is_new) {
+    } else if (create->is_rival_unlike && is_new(create)) {
         create_end(create, ZNOAUTH,
                    NULL); /* the kernel has not checked the writer against that mode */
     } else if (is_ours && !create->is_rival_unlike) {
         create_end(create, ZOK, found->stat);
-    } else if (!create->is_new) {
+    } else if (!is_new(create)) {
         create->znode_exists = true;
         try_store(create);
     } else if (create->write.change.was_in_doubt && create->value->len > 0) {
@@ -347,7 +350,7 @@ static void on_rival_acl(void *arg, const struct zkc_result *result)
     create->is_rival_unlike =
         result->rc != ZOK ||
         !posix_is_equivalent(create->core, acl_metadata(result->acl), create->metadata);
-    if (result->rc == ZOK && !create->is_new && perms_are_narrow(create->core, result->acl)) {
+    if (result->rc == ZOK && !is_new(create) && perms_are_narrow(create->core, result->acl)) {
         former_acl_note(create->core, create->path, result->acl, 0); /* that znode is replaced */
     }
 }
@@ -489,15 +492,10 @@ int deferred_create_copy_acl(struct core *core, const struct memfile *file, stru
     return former_acl_apply(core, file->inode->path, out);
 }
 
-static bool has_failed(const struct handle *h)
-{
-    return h->writer.sticky_error != 0;
-}
-
 /* Takes what is to be sent: ZOK, ZNONODE if the file is gone, or why it cannot be. */
 static int take_bytes(struct deferred_create *create)
 {
-    const struct memfile *file = create->inode->memfile;
+    struct memfile *file = create->inode->memfile;
     free(create->path);
     create->path = xstrdup(create->inode->path);
     value_unref(create->value);
@@ -505,11 +503,10 @@ static int take_bytes(struct deferred_create *create)
     if (!file || create->inode->dead) {
         return ZNONODE;
     }
-    if (file->is_new && handle_find(create->inode, has_failed)) {
-        return ZSYSTEMERROR;
-    }
-    if (!file->is_new && file->write_error) {
-        return file->write_error == ENOMEM ? ZKC_NO_MEMORY : ZKC_TOO_LARGE;
+    struct draft *draft = &file->draft;
+    bool is_complete = !file->is_new || file->is_complete;
+    if (draft->error && is_complete) {
+        return draft->error == ENOMEM ? ZKC_NO_MEMORY : ZKC_TOO_LARGE;
     }
     if (file->acl.count > 0 || former_acl_find(create->core, create->path)) {
         int rc = deferred_create_copy_acl(create->core, file, &create->acl);
@@ -519,18 +516,17 @@ static int take_bytes(struct deferred_create *create)
         }
     }
     size_t limit = core_value_limit(create->core, create->path);
-    if (file->buffer.len > limit) {
+    if (file->draft.len > limit) {
         return ZKC_TOO_LARGE;
     }
     size_t acl_bytes =
         deferred_create_acl_bytes(create->acl.count ? &create->acl : create->core->new_acl);
     create->metadata = create->inode->metadata.stored;
     acl_bytes += create->metadata.state == METADATA_VALID ? METADATA_ENTRY_BYTES : 0;
-    bool is_whole = (keeps_znode(create) || file->buffer.len + acl_bytes <= limit) &&
-                    (!file->is_new || file->is_complete || file->buffer.len == 0);
-    create->value = is_whole ? memfile_value(create->inode) : value_new("", 0, 0, 0);
-    create->changes = file->changes;
-    create->lacks_bytes = !is_whole;
+    bool is_whole = (keeps_znode(create) || draft->len + acl_bytes <= limit) &&
+                    (is_complete || draft->len == 0);
+    create->value = draft_value(draft, is_whole ? draft->len : 0, NULL);
+    (is_whole ? draft_on_sent : draft_on_refused)(draft);
     return create->value ? ZOK : ZKC_NO_MEMORY;
 }
 
@@ -557,11 +553,11 @@ static struct deferred_create *create_new(struct core *core, struct inode *inode
     struct memfile *file = inode->memfile;
     create->core = core;
     create->inode = inode;
-    create->is_new = create->has_acl = file->is_new;
+    create->has_acl = file->is_new;
     create->write = (struct zk_write){ .ops = &create_ops, .arg = create };
     create->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_CREATE,
-                                                    .has_forerunner = !create->is_new,
-                                                    .reads_rival = create->is_new };
+                                                    .has_forerunner = !file->is_new,
+                                                    .reads_rival = file->is_new };
     list_init(&create->waiters);
     file->create = create;
     core->creates->count++;
@@ -590,8 +586,9 @@ bool deferred_create_needs_acl(const struct core *core, const struct inode *dir,
 void deferred_create_add(struct core *core, struct inode *inode, int flags)
 {
     inode->memfile->is_new = true;
-    inode->memfile->has_own_length = flags & O_TRUNC;
-    inode->memfile->appends = flags & O_APPEND;
+    if (!(flags & O_TRUNC)) {
+        draft_reset(&inode->memfile->draft, flags & O_APPEND ? DRAFT_APPENDS : DRAFT_EDITS);
+    }
     create_new(core, inode)->flags = flags;
 }
 
@@ -626,19 +623,15 @@ bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op
     bool cannot_write =
         op->has_file && (op->file.fh == HANDLE_HELPER_FH ||
                          !handle_from_fh(file->create->core, op->file.fh)->is_writable);
-    if (!file->is_new || file->has_own_length || cannot_write) {
+    if (!file->is_new || file->draft.base == DRAFT_REPLACES || cannot_write) {
         return false;
     }
+    bool edits = file->draft.base == DRAFT_EDITS;
     if (op->kind == OP_WRITE) {
-        return !file->appends && (size_t)op->offset > file->buffer.len; /* it leaves a gap */
+        return edits && (size_t)op->offset > file->draft.len; /* it leaves a gap */
     }
-    return !deferred_create_is_written(inode) &&
-           (op->kind == OP_READ || (!file->appends && is_about_end(op, file->create->flags)));
-}
-
-bool deferred_create_is_written(const struct inode *inode)
-{
-    return inode->memfile->changes > 1; /* the first was its beginning */
+    return file->draft.len == 0 &&
+           (op->kind == OP_READ || (edits && is_about_end(op, file->create->flags)));
 }
 
 void deferred_create_cancel(struct deferred_create *create)
@@ -694,7 +687,7 @@ struct inode *deferred_create_find_sent(const struct core *core, const struct in
     return NULL;
 }
 
-void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_t changes,
+void deferred_create_note_stored(struct core *core, struct inode *inode,
                                  struct ACL_vector *take_acl)
 {
     if (inode->memfile->create) {
@@ -704,19 +697,22 @@ void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_
     create->is_sent = create->must_refetch = true;
     list_push_back(&core->creates->sent, &create->link);
     create->path = xstrdup(inode->path);
-    create->changes = changes;
     create->acl = acl_take(take_acl);
     create_end(create, ZOK, NULL);
 }
 
 /* ---- when -------------------------------------------------------------------------------------------------------------- */
 
+bool deferred_create_is_log(const struct memfile *file)
+{
+    return (deferred_create_flags(file) & O_APPEND) && file->draft.len > 0;
+}
+
 bool deferred_create_is_waiting(const struct memfile *file)
 {
-    bool waits_for_close = file->is_new && file->create && !(file->appends && file->buffer.len > 0);
-    bool is_partial = !file->is_new && file->write_error;
-    return !waits_for_close && !is_partial && !deferred_create_is_sent(file->inode) &&
-           !file->holder && !file->inode->dead;
+    bool waits_for_close = file->is_new && file->create && !deferred_create_is_log(file);
+    return !waits_for_close && !memfile_write_errno(file) &&
+           !deferred_create_is_sent(file->inode) && !file->holder && !file->inode->dead;
 }
 
 static int64_t due_in_ms(const struct core *core, struct memfile *file)
@@ -741,8 +737,8 @@ void deferred_create_start_due(struct core *core)
             continue;
         }
         int64_t left_ms = is_serving ? due_in_ms(core, file) : 0;
-        if (left_ms <= 0 && file->appends && file->buffer.len > 0 &&
-            file->buffer.data[file->buffer.len - 1] == '\n') {
+        if (left_ms <= 0 && deferred_create_is_log(file) &&
+            file->draft.data[file->draft.len - 1] == '\n') {
             deferred_create_complete(core, file->inode, NULL, NULL);
         } else if (left_ms <= 0) {
             deferred_create_start(core, file->inode, NULL, NULL);

@@ -50,9 +50,9 @@ bool deferred_create_is_sent(const struct inode *inode);
 /* Returns such a file in the directory, or NULL. */
 struct inode *deferred_create_find_sent(const struct core *core, const struct inode *dir);
 
-/* Records that another request has stored the file as of memfile.changes. take_acl is the ACL that it created the znode
+/* Records that another request has stored what draft_on_sent has recorded of the file. take_acl is the ACL that it created the znode
  * with; empty: the default, or the znode existed. */
-void deferred_create_note_stored(struct core *core, struct inode *inode, uint64_t changes,
+void deferred_create_note_stored(struct core *core, struct inode *inode,
                                  struct ACL_vector *take_acl);
 
 /* Marks the in-memory file as a new file whose create is deferred. flags are those of open(2). */
@@ -72,11 +72,11 @@ bool deferred_create_is_allowed(const struct core *core, const struct inode *dir
 /* Whether that cannot be decided until the directory's ACL has been read. */
 bool deferred_create_needs_acl(const struct core *core, const struct inode *dir, int flags);
 
-/* Whether something has been written to the new file. */
-bool deferred_create_is_written(const struct inode *inode);
-
 /* Cancels the create of a deleted file, unless it has been sent. For memfile.c. */
 void deferred_create_cancel(struct deferred_create *create);
+
+/* Whether it is a new file that was opened with O_APPEND, and has bytes. */
+bool deferred_create_is_log(const struct memfile *file);
 
 /* Whether the writeback timer is responsible for storing the file. */
 bool deferred_create_is_waiting(const struct memfile *file);

@@ -83,11 +83,9 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     h->node = inode_ref(node);
     refetch_note_used(node);
     h->is_writable = (flags & O_ACCMODE) != O_RDONLY;
-    if (h->is_writable && (flags & O_APPEND)) {
-        h->writer.mode = WRITE_APPEND;
-    } else if (h->is_writable && (flags & O_TRUNC)) {
-        h->writer.any_version = true;
-    }
+    h->writer.appends = h->is_writable && (flags & O_APPEND);
+    h->writer.replaces = h->is_writable && (flags & (O_APPEND | O_TRUNC)) == O_TRUNC;
+    handle_drop_draft(h);
     h->reader.seen = node->stat.mzxid;
     list_init(&h->commit.waiters);
     list_init(&h->writeback.link);
@@ -186,7 +184,7 @@ void handle_unref(struct handle *h)
     htable_remove(&h->core->files, &h->by_fh);
     h->core->free_handle_parts(h);
     h->core->cache.table.freed_bytes +=
-        h->writer.buffer.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
+        h->draft.cap + (h->value && h->value->refs == 1 ? h->value->len : 0);
     value_unref(h->value);
     open_files_unref(h->inode);
     core_unref(h->core, h->node);
@@ -195,7 +193,7 @@ void handle_unref(struct handle *h)
         free(h->lock->guard);
         free(h->lock);
     }
-    write_buffer_fini(&h->writer.buffer);
+    draft_fini(&h->draft);
     free(h);
 }
 
@@ -312,8 +310,8 @@ void handle_reset(struct handle *h)
     dirty_note(&h->dirty);
     value_unref(h->value);
     h->value = NULL;
-    h->writer.sticky_error = 0;
-    writer_step(&h->writer, WRITE_ON_DROPPED);
+    h->draft.error = 0;
+    handle_drop_draft(h);
 }
 
 struct handle *handle_find_made(const struct inode *inode, pid_t opener)
@@ -373,7 +371,7 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 
 bool handle_has_own_size(const struct handle *h)
 {
-    bool has_changed = handle_has_unstored(h) || writer_is_whole(&h->writer);
+    bool has_changed = handle_has_unstored(h) || draft_is_whole(&h->draft);
     bool has_cached =
         open_files_of(h->inode)->has_cached && handle_find(h->inode, handle_is_cached);
     return handle_is_old(h) || (has_changed && !has_cached);
@@ -382,13 +380,13 @@ bool handle_has_own_size(const struct handle *h)
 size_t handle_size(const struct handle *h)
 {
     if (h->inode->memfile && !h->value) {
-        return h->inode->memfile->buffer.len;
+        return h->inode->memfile->draft.len;
     }
-    if (writer_is_whole(&h->writer)) {
-        return h->writer.buffer.len;
+    if (draft_is_whole(&h->draft)) {
+        return h->draft.len;
     }
     /* Appended bytes follow the present value. */
-    bool is_held = h->value && (h->is_text || h->writer.mode != WRITE_APPEND);
+    bool is_held = h->value && (h->is_text || h->draft.base != DRAFT_APPENDS);
     size_t base = is_held ? h->value->len : (size_t)h->node->stat.dataLength;
-    return base + h->writer.buffer.len;
+    return base + h->draft.len;
 }

@@ -13,6 +13,7 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "fusefs/core/base/dirty.h"
+#include "fusefs/core/base/draft.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle_read.h"
 #include "fusefs/core/file/handle_write.h"
@@ -87,6 +88,7 @@ struct handle {
     int64_t made_ms;     /* monotonic time when this open created the znode; 0: it existed */
     struct value *value; /* counted; the version that is read or changed; NULL: not loaded yet */
     bool is_text;        /* value is generated text, not a version of a znode */
+    struct draft draft;  /* has no bytes while the file is in memory */
 
     /* The parts of this layer's other modules. */
     struct opener opener;
@@ -116,7 +118,7 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
 /* Returns a reference to the version that a new handle starts from; NULL if it is unknown, or without memory. */
 struct value *handle_first_value(const struct inode *node);
 
-/* Discards its version and its buffer. */
+/* Discards its version, its draft and its error. */
 void handle_reset(struct handle *h);
 
 /* Handles RELEASE, and drops the kernel's reference. */

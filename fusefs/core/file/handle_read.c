@@ -27,8 +27,7 @@ bool handle_is_stranded(const struct handle *h)
 
 bool handle_is_old(const struct handle *h)
 {
-    bool is_bound =
-        h->writer.mode != WRITE_APPEND && (writer_is_dirty(&h->writer) || h->commit.in_flight);
+    bool is_bound = h->draft.base != DRAFT_APPENDS && (h->draft.is_dirty || h->commit.in_flight);
     return h->value && !h->is_text && !is_bound && h->value->mzxid != h->node->stat.mzxid;
 }
 
@@ -56,8 +55,8 @@ void handle_open_reader(struct handle *h, struct fuse_file_info *fi)
 
 static void drop_committed(struct handle *h)
 {
-    writer_step(&h->writer, WRITE_ON_DROPPED);
-    h->writer.any_version = false;
+    handle_drop_draft(h);
+    h->writer.replaces = false;
 }
 
 void handle_advance(struct handle *h)
@@ -71,7 +70,7 @@ void handle_take_present(struct handle *h)
 {
     handle_advance(h);
     h->reader.was_read = false;
-    if (h->writer.mode != WRITE_APPEND) {
+    if (h->draft.base != DRAFT_APPENDS) {
         drop_committed(h);
     }
 }
@@ -84,7 +83,7 @@ static bool can_move_on(const struct handle *h)
 
 bool handle_start_over(struct handle *h)
 {
-    if (h->is_text || writer_is_dirty(&h->writer) || h->commit.in_flight) {
+    if (h->is_text || h->draft.is_dirty || h->commit.in_flight) {
         return false;
     }
     drop_committed(h);
@@ -143,9 +142,9 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
     }
 }
 
-void handle_hold_unstored(struct handle *h, const struct write_buffer *buffer)
+void handle_hold_unstored(struct handle *h, const struct draft *draft)
 {
-    struct value *copy = h->is_writable ? NULL : value_new(buffer->data, buffer->len, 0, 0);
+    struct value *copy = h->is_writable ? NULL : value_new(draft->data, draft->len, 0, 0);
     if (copy) {
         value_unref(h->value);
         h->value = copy;
@@ -164,30 +163,30 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
         }
         *len = handle_size(h);
         pass_note_read(&h->reader.pass, (size_t)offset, *len);
-        return *len ? h->inode->memfile->buffer.data : "";
+        return *len ? h->inode->memfile->draft.data : "";
     }
     if (h->node->value && handle_moves_on(h, offset, now_ms)) {
         handle_take_present(h);
     }
-    if (writer_is_whole(&h->writer)) {
-        *len = h->writer.buffer.len;
-        return write_buffer_bytes(&h->writer.buffer);
+    if (draft_is_whole(&h->draft)) {
+        *len = h->draft.len;
+        return draft_bytes(&h->draft);
     }
     const struct handle *creator = handle_follows_creator(h);
     if (creator) {
         h->is_fresh = false;
-        *len = creator->writer.buffer.len;
+        *len = creator->draft.len;
         if (offset == 0 || !h->reader.pass.has_read) {
-            handle_hold_unstored(h, &creator->writer.buffer);
+            handle_hold_unstored(h, &creator->draft);
         }
         pass_note_read(&h->reader.pass, (size_t)offset, *len);
-        return write_buffer_bytes(&creator->writer.buffer);
+        return draft_bytes(&creator->draft);
     }
     if (!h->value) {
         return NULL;
     }
     h->reader.was_read = true;
-    h->writer.any_version = false; /* a read-modify-write is conditional */
+    h->writer.replaces = false; /* a read-modify-write is conditional */
     h->is_fresh = false;
     if (h->cached) {
         h->core->compat->note_cached_read(h, offset);

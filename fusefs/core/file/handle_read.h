@@ -14,11 +14,11 @@
 #include "fusefs/core/file/pass.h"
 
 struct core;
+struct draft;
 struct fuse_file_info;
 struct handle;
 struct inode;
 struct value;
-struct write_buffer;
 
 struct handle_reader {
     struct pass pass;
@@ -68,7 +68,7 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms);
 
 /* Gives a reader a copy of the unstored bytes that it is reading, as an old version. It finishes its pass in that one if the znode
  * gets other bytes. */
-void handle_hold_unstored(struct handle *h, const struct write_buffer *buffer);
+void handle_hold_unstored(struct handle *h, const struct draft *draft);
 
 /* Returns the whole version for a read at this offset, and its length in *len; NULL if the value has to be loaded first. A
  * direct reader advances here if the present value is cached; a cached reader has done so at GETATTR. */

@@ -12,53 +12,9 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/tree/inode.h"
 
-static enum write_state state_of(bool is_dirty, bool is_flushed)
-{
-    if (is_flushed) {
-        return is_dirty ? WRITE_FLUSHING : WRITE_FLUSHED;
-    }
-    return is_dirty ? WRITE_DIRTY : WRITE_CLEAN;
-}
-
-void writer_step(struct handle_writer *writer, enum write_event event)
-{
-    bool is_flushed = writer_is_flushed(writer);
-    switch (event) {
-    case WRITE_ON_COPIED:
-        writer->mode = writer_writes_at_end(writer) ? WRITE_WHOLE_APPEND : WRITE_WHOLE;
-        break;
-    case WRITE_ON_DROPPED:
-        writer->mode = writer_writes_at_end(writer) ? WRITE_APPEND : WRITE_UNBUFFERED;
-        writer->state = state_of(false, is_flushed);
-        writer->buffer.len = 0;
-        break;
-    case WRITE_ON_CHANGED:
-        writer->state = WRITE_DIRTY;
-        break;
-    case WRITE_ON_SHARED:
-        writer->state = state_of(writer_is_dirty(writer), false);
-        break;
-    case WRITE_ON_SENT:
-        writer->state = state_of(false, is_flushed);
-        break;
-    case WRITE_ON_REFUSED:
-        /* The buffer may have been dropped meanwhile, see orphan.h. */
-        writer->state = state_of(writer->mode != WRITE_UNBUFFERED, is_flushed);
-        break;
-    case WRITE_ON_CLOSED:
-        writer->state = state_of(writer_is_dirty(writer), true);
-        break;
-    }
-    if (writer->mode == WRITE_UNBUFFERED) {
-        zk_assert(!writer_is_dirty(writer));
-        zk_assert(writer->buffer.len == 0);
-    }
-}
-
 bool handle_has_unstored(const struct handle *h)
 {
-    return writer_is_dirty(&h->writer) || h->commit.in_flight ||
-           (h->is_writable && memfile_is_new(h->inode));
+    return h->draft.is_dirty || h->commit.in_flight || (h->is_writable && memfile_is_new(h->inode));
 }
 
 bool handle_is_mapped_writer(const struct handle *h)
@@ -78,12 +34,12 @@ struct handle *handle_for_page(struct handle *h)
     if (holder) {
         return holder;
     }
-    struct handle *newest = writer_writes_at_end(&h->writer) ? NULL : h;
+    struct handle *newest = h->writer.appends ? NULL : h;
     list_for_each (l, &open_files_of(h->inode)->handles) {
         struct handle *other = list_entry(l, struct handle, link);
         bool can_take =
-            other->is_writable && other->value && !other->writer.sticky_error &&
-            !writer_writes_at_end(&other->writer) && handle_is_lock_in_order(other) &&
+            other->is_writable && other->value && !other->draft.error && !other->writer.appends &&
+            handle_is_lock_in_order(other) &&
             (other == h || !handle_has_unstored(other) || other->reader.has_filled_pages);
         if (can_take && handle_guard(other) && !handle_is_old(other)) {
             return other;
@@ -107,7 +63,7 @@ struct handle *handle_find_page_holder(const struct handle *h)
 
 static bool has_first_contents(const struct handle *h)
 {
-    return h->made_ms > 0 && h->writer.mode != WRITE_UNBUFFERED && !h->writer.sticky_error &&
+    return h->made_ms > 0 && h->draft.base != DRAFT_NONE && !h->draft.error &&
            handle_has_unstored(h);
 }
 
@@ -120,7 +76,7 @@ const struct handle *handle_find_creator(const struct inode *inode)
 
 const struct handle *handle_follows_creator(const struct handle *h)
 {
-    return h->writer.mode == WRITE_UNBUFFERED ? handle_find_creator(h->inode) : NULL;
+    return h->draft.base == DRAFT_NONE ? handle_find_creator(h->inode) : NULL;
 }
 
 /* RELEASE comes some time after the last close; the handle does not count as a writer in between. */
@@ -131,8 +87,8 @@ bool handle_has_writer(const struct inode *inode, int64_t since_ms)
     }
     list_for_each (l, &open_files_of(inode)->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
-        bool was_used = !writer_is_flushed(&h->writer) && h->writer.used_ms >= since_ms;
-        if (h->is_writable && (was_used || writer_is_dirty(&h->writer) || h->commit.in_flight)) {
+        bool was_used = !h->writer.is_flushed && h->writer.used_ms >= since_ms;
+        if (h->is_writable && (was_used || h->draft.is_dirty || h->commit.in_flight)) {
             return true;
         }
     }
@@ -150,7 +106,7 @@ size_t handle_limit(const struct handle *h)
 
 int handle_write_errno(const struct handle *h)
 {
-    if (h->writer.sticky_error == EIO) {
+    if (h->draft.error == EIO) {
         return EIO;
     }
     if (h->node->memfile) {
@@ -161,16 +117,16 @@ int handle_write_errno(const struct handle *h)
 
 int handle_store_errno(const struct handle *h)
 {
-    if (h->writer.sticky_error) {
-        return h->writer.sticky_error;
+    if (h->draft.error) {
+        return h->draft.error;
     }
-    bool has_bytes = h->is_writable && (writer_is_dirty(&h->writer) || h->node->memfile);
+    bool has_bytes = h->is_writable && (h->draft.is_dirty || h->node->memfile);
     return has_bytes ? handle_write_errno(h) : 0;
 }
 
 void handle_start_new(struct handle *h, struct value *made)
 {
-    if (!h->is_writable || h->writer.mode != WRITE_UNBUFFERED || !made) {
+    if (!h->is_writable || h->draft.base != DRAFT_NONE || !made) {
         return;
     }
     value_unref(h->value);
@@ -178,99 +134,146 @@ void handle_start_new(struct handle *h, struct value *made)
     dirty_note(&h->dirty);
 }
 
-/* Makes room for that length, and for growth. False without memory. */
-static bool reserve(struct handle *h, size_t len)
+static void note_change(struct handle *h)
 {
-    struct write_buffer *buffer = &h->writer.buffer;
+    h->is_fresh = h->writer.is_flushed = false;
     dirty_note(&h->dirty);
-    return len <= buffer->cap || write_buffer_reserve(buffer, len + len / 2 + 64);
+    handle_note_writer(h);
 }
 
-int handle_make_private(struct handle *h)
+void handle_give_draft(struct handle *h, struct draft *take)
 {
+    draft_fini(&h->draft);
+    h->draft = *take;
+    *take = (struct draft){ .base = DRAFT_NONE };
+    dirty_range_add(&h->draft.unsaved, 0, h->draft.len);
+    h->writer.has_one_write = false;
+    note_change(h);
+}
+
+void handle_drop_draft(struct handle *h)
+{
+    draft_reset(&h->draft, h->writer.appends ? DRAFT_APPENDS : DRAFT_NONE);
+}
+
+/* An unlinked file is never stored, so it keeps no error. */
+void handle_fail(struct handle *h, int err)
+{
+    if (h->inode->memfile && h->inode->dead) {
+        return;
+    }
+    h->draft.error = err;
+    if (h->inode->memfile) {
+        h->inode->memfile->draft.error = err;
+        dirty_note(&h->inode->dirty);
+    }
+}
+
+/* Makes room for that length, and for growth: 0 or an errno. */
+static int reserve(struct handle *h, size_t len)
+{
+    if (h->inode->memfile) {
+        return memfile_reserve(h->core, h->inode, len);
+    }
+    dirty_note(&h->dirty);
+    return len <= h->draft.cap || draft_reserve(&h->draft, len + len / 2 + 64) ? 0 : ENOMEM;
+}
+
+/* Prepares the handle's own draft for a change that ends at this length. is_append: it needs no old bytes. */
+static int prepare(struct handle *h, size_t len, bool is_append)
+{
+    if (len > handle_limit(h)) {
+        return EFBIG;
+    }
     h->is_fresh = false;
-    return h->writer.mode == WRITE_APPEND ? 0 : handle_make_whole(h);
-}
-
-int handle_make_whole(struct handle *h)
-{
-    if (writer_is_whole(&h->writer)) {
+    if (is_append || draft_is_whole(&h->draft)) {
         return 0;
     }
     if (!h->value) {
         return HANDLE_NOT_LOADED;
     }
     const struct handle *creator = handle_follows_creator(h);
-    const char *bytes = creator ? creator->writer.buffer.data : h->value->bytes;
-    size_t len = creator ? creator->writer.buffer.len : h->value->len;
-    if (!reserve(h, len + h->writer.buffer.len)) {
-        return ENOMEM;
+    size_t old_len = creator ? creator->draft.len : h->value->len;
+    int err = reserve(h, old_len + h->draft.len);
+    if (!err) {
+        draft_make_whole(&h->draft, h->writer.replaces ? DRAFT_REPLACES : DRAFT_EDITS,
+                         creator ? creator->draft.data : h->value->bytes, old_len);
     }
-    write_buffer_prepend(&h->writer.buffer, bytes, len);
-    writer_step(&h->writer, WRITE_ON_COPIED);
-    return 0;
+    return err;
+}
+
+/* Whether all its unstored changes are appends. */
+static bool only_appends(const struct handle *h)
+{
+    const struct memfile *file = h->inode->memfile;
+    return h->draft.base == DRAFT_APPENDS && (!file || file->appended_at >= 0);
 }
 
 int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
 {
-    struct handle_writer *writer = &h->writer;
-    size_t at = writer_writes_at_end(writer) ? writer->buffer.len : (size_t)offset;
-    if (!reserve(h, at + len)) {
-        return ENOMEM;
+    struct memfile *file = h->inode->memfile;
+    struct draft *draft = file ? &file->draft : &h->draft;
+    size_t end = (h->writer.appends ? handle_size(h) : (size_t)offset) + len;
+    int err = file ? 0 : prepare(h, end, draft->base == DRAFT_APPENDS);
+    size_t at = h->writer.appends ? draft->len : (size_t)offset;
+    err = err ? err : reserve(h, at + len);
+    if (err > 0) {
+        handle_fail(h, err);
     }
-    write_buffer_write(&writer->buffer, at, bytes, len);
-    writer->has_one_write = !writer_is_dirty(writer) && !h->commit.in_flight;
-    writer_step(writer, WRITE_ON_CHANGED);
-    handle_note_writer(h);
+    if (err > 0 && !file && h->node->stat.dataLength == 0) {
+        inode_need_local(h->node)->write_error = err;
+        dirty_note(&h->node->dirty);
+    }
+    if (err) {
+        return err;
+    }
+    /* A program that continues after EFBIG has lost that line of its log, and no other. */
+    if (only_appends(h) && h->draft.error == EFBIG) {
+        handle_fail(h, 0);
+    }
+    h->writer.has_one_write = !draft->is_dirty && !h->commit.in_flight;
+    draft_write(draft, at, bytes, len);
+    note_change(h);
+    if (file) {
+        memfile_note_change(h->core, h->inode);
+    }
     return 0;
 }
 
 int handle_truncate(struct handle *h, size_t len)
 {
-    struct handle_writer *writer = &h->writer;
-    zk_assert(len == 0 || writer_is_whole(writer));
-    h->is_fresh = false;
-    if (!reserve(h, len)) {
-        return ENOMEM;
+    int err = prepare(h, len, len == 0);
+    err = err ? err : reserve(h, len);
+    if (err) {
+        return err;
     }
     if (len == 0) {
-        writer->sticky_error = 0; /* any other length would keep the hole of a failed write */
-        /* The write is conditional if the old value was read. */
-        writer->any_version = !h->reader.was_read;
-        writer_step(writer, WRITE_ON_COPIED);
+        h->draft.error = 0; /* any other length would keep the hole of a failed write */
+        draft_reset(&h->draft, h->reader.was_read ? DRAFT_EDITS : DRAFT_REPLACES);
     }
-    write_buffer_resize(&writer->buffer, len);
-    writer->has_one_write = false;
-    writer_step(writer, WRITE_ON_CHANGED);
-    handle_note_writer(h);
+    draft_resize(&h->draft, len);
+    h->writer.has_one_write = false;
+    note_change(h);
     return 0;
-}
-
-size_t handle_appended_lines(const struct handle *h)
-{
-    const struct write_buffer *buffer = &h->writer.buffer;
-    if (h->writer.mode != WRITE_APPEND || buffer->len == 0 || h->writer.sticky_error) {
-        return 0;
-    }
-    const char *last = memrchr(buffer->data, '\n', buffer->len);
-    return last ? (size_t)(last - buffer->data) + 1 : 0;
 }
 
 void handle_discard_appended(struct handle *h)
 {
-    zk_assert(h->writer.mode == WRITE_APPEND);
-    h->writer.sticky_error = 0;
-    writer_step(&h->writer, WRITE_ON_DROPPED);
+    if (!only_appends(h) || h->commit.in_flight) {
+        return;
+    }
+    if (h->inode->memfile && !h->inode->dead) {
+        memfile_take_back(h->core, h->inode, h->draft.error);
+    }
+    h->draft.error = 0;
+    handle_drop_draft(h);
 }
 
 void handle_take_back(struct handle *h, size_t len)
 {
-    struct write_buffer *buffer = &h->writer.buffer;
-    if (h->writer.mode != WRITE_APPEND || buffer->len < len) {
-        return;
+    if (h->draft.base == DRAFT_APPENDS && h->draft.len >= len) {
+        draft_resize(&h->draft, h->draft.len - len);
     }
-    write_buffer_resize(buffer, buffer->len - len);
-    writer_step(&h->writer, buffer->len > 0 ? WRITE_ON_REFUSED : WRITE_ON_DROPPED);
 }
 
 void handle_undo_write(struct handle *h, size_t len)

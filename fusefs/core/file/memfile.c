@@ -26,7 +26,7 @@
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
 
-enum { FIRST_CHECK_MS = 10, KEPT_BYTES_MAX = 1 << 20 };
+enum { FIRST_CHECK_MS = 10, CHANGE_CHECK_MS = 100, KEPT_BYTES_MAX = 1 << 20 };
 
 /* ---- the bytes --------------------------------------------------------------------------------------------- */
 
@@ -40,98 +40,78 @@ static bool has_room(const struct core *core, size_t bytes)
 /* What is asked for and nothing more when the room is nearly used up, else with room to grow. */
 static int reserve(struct core *core, struct memfile *file, size_t len)
 {
-    if (len <= file->buffer.cap) {
+    if (len <= file->draft.cap) {
         return 0;
     }
     size_t cap = len + len / 2;
-    if (!has_room(core, cap - file->buffer.cap)) {
+    if (!has_room(core, cap - file->draft.cap)) {
         cap = len;
     }
-    if (!file->is_new && !has_room(core, cap - file->buffer.cap)) {
+    if (!file->is_new && !has_room(core, cap - file->draft.cap)) {
         return ENOSPC;
     }
-    size_t old_cap = file->buffer.cap;
-    if (!write_buffer_reserve(&file->buffer, cap)) {
+    size_t old_cap = file->draft.cap;
+    if (!draft_reserve(&file->draft, cap)) {
         return ENOMEM;
     }
     core->cache.table.memfile_bytes += cap - old_cap;
     return 0;
 }
 
-static void note_change(struct core *core, struct inode *inode)
+void memfile_note_change(struct core *core, struct inode *inode)
 {
     struct memfile *file = inode->memfile;
     times_data_changed(inode);
     file->changes++;
+    if (inode->local) {
+        inode->local->write_error = 0;
+    }
+    writeback_timer_schedule(core,
+                             CHANGE_CHECK_MS); /* which skips a file that is empty or has failed */
     file->used_ms = core->now.ms;
-    const struct Stat stat = { .dataLength = (int32_t)file->buffer.len,
+    const struct Stat stat = { .dataLength = (int32_t)file->draft.len,
                                .mtime = core->now.wall_ms,
                                .ctime = core->now.wall_ms };
     inode_set_stat(&core->cache.table, inode, &stat);
 }
 
-/* What is going to be stored has to fit a request, and who writes it is told now. */
-static bool is_too_large(const struct core *core, const struct inode *inode, size_t len)
+/* What is going to be stored has to fit a request. */
+int memfile_reserve(struct core *core, struct inode *inode, size_t len)
 {
-    return len > INT32_MAX ||
-           (len > core_value_limit(core, inode->path) && !core->compat->is_size_exempt(inode));
+    bool is_too_large = len > INT32_MAX || (len > core_value_limit(core, inode->path) &&
+                                            !core->compat->is_size_exempt(inode));
+    if (is_too_large && len > inode->memfile->draft.len) {
+        return EFBIG;
+    }
+    return reserve(core, inode->memfile, len);
 }
 
-static int resize(struct core *core, struct inode *inode, size_t len)
+void memfile_note_settled(const struct handle *h)
 {
-    struct memfile *file = inode->memfile;
-    int err = is_too_large(core, inode, len) ? EFBIG : reserve(core, file, len);
-    if (err) {
-        return err;
+    struct memfile *file = h->inode->memfile;
+    bool is_sole = h->writer.appends && open_files_of(h->inode)->writers == 1 && !file->draft.error;
+    if (h->is_writable) {
+        file->appended_at = is_sole ? (ssize_t)file->draft.len : -1;
+        dirty_note(&h->inode->dirty);
     }
-    write_buffer_resize(&file->buffer, len);
-    return 0;
 }
 
-int memfile_write(struct core *core, struct inode *inode, const char *bytes, size_t len,
-                  size_t offset)
+void memfile_take_back(struct core *core, struct inode *inode, int err)
 {
-    size_t old = inode->memfile->buffer.len;
-    size_t end = offset + len;
-    int err = end > old && len > 0 ? resize(core, inode, end) : 0;
-    if (!err && len > 0) {
-        write_buffer_write(&inode->memfile->buffer, offset, bytes, len);
-        note_change(core, inode);
-    }
-    if (err || inode->memfile->is_new) {
-        inode->memfile->write_error = err;
-    }
-    dirty_note(&inode->dirty);
-    if (inode->memfile->is_new) {
-        if (err) {
-            inode->memfile->buffer.len = 0; /* a part of a value is none */
-            note_change(core, inode);
-        }
-        if (inode->memfile->appends && old == 0) {
-            writeback_timer_schedule(core, FIRST_CHECK_MS);
-        }
-        list_for_each (l, &open_files_of(inode)->handles) {
-            struct handle *h = list_entry(l, struct handle, link);
-            h->is_fresh = false;
-            writer_step(&h->writer, WRITE_ON_SHARED);
-            h->writer.sticky_error = h->is_writable ? err : 0;
-            dirty_note(&h->dirty);
-        }
-    }
-    return err;
+    draft_resize(&inode->memfile->draft, (size_t)inode->memfile->appended_at);
+    inode->memfile->draft.error = 0;
+    memfile_note_change(core, inode);
+    inode_need_local(inode)->write_error = err;
 }
 
 /* Truncating to 0 starts over; any other length would keep the hole of a failed write. */
 static void forget_failed_write(struct inode *inode)
 {
-    if (!inode->memfile->write_error) {
-        return;
-    }
-    inode->memfile->write_error = 0;
+    inode->memfile->draft.error = 0;
     inode->memfile->retry_ms = 0;
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        h->writer.sticky_error = 0;
+        h->draft.error = 0;
         dirty_note(&h->dirty);
     }
 }
@@ -139,20 +119,23 @@ static void forget_failed_write(struct inode *inode)
 int memfile_setattr(struct core *core, struct inode *inode, const struct stat *attr,
                     unsigned to_set)
 {
-    int err = 0;
+    struct memfile *file = inode->memfile;
     if (to_set & FUSE_SET_ATTR_SIZE) {
-        err = resize(core, inode, (size_t)attr->st_size);
-        inode->memfile->has_own_length |= err == 0;
-        if (inode->memfile->is_new) {
-            inode->memfile->write_error = err;
-        } else if (attr->st_size == 0) {
+        int err = memfile_reserve(core, inode, (size_t)attr->st_size);
+        if (err) {
+            return err;
+        }
+        file->draft.base = DRAFT_REPLACES;
+        file->appended_at = -1;
+        draft_resize(&file->draft, (size_t)attr->st_size);
+        if (attr->st_size == 0 && file->draft.error) {
             forget_failed_write(inode);
         }
     }
-    if (!err && (to_set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW))) {
-        note_change(core, inode);
+    if (to_set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW)) {
+        memfile_note_change(core, inode);
     }
-    return err;
+    return 0;
 }
 
 bool memfile_has_room(const struct core *core, size_t len)
@@ -186,8 +169,9 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
     inode->stat_known = true;
     inode->perms_known = true;
     inode->perms = PERMS_ALL;
-    write_buffer_write(&file->buffer, 0, bytes, len);
-    note_change(core, inode);
+    file->appended_at = -1;
+    draft_make_whole(&file->draft, DRAFT_REPLACES, bytes, len);
+    memfile_note_change(core, inode);
     return 0;
 }
 
@@ -195,15 +179,14 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
 static void keep_last_bytes(struct inode_table *t, struct inode *inode)
 {
     const struct memfile *file = inode->memfile;
-    if (!inode->dead || inode->nlookup == 0 || file->is_new || file->buffer.len > KEPT_BYTES_MAX ||
+    if (!inode->dead || inode->nlookup == 0 || file->is_new || file->draft.len > KEPT_BYTES_MAX ||
         inode->value) {
         return;
     }
     inode->value =
-        value_new(file->buffer.data, file->buffer.len, inode->stat.mzxid, inode->stat.version);
+        value_new(file->draft.data, file->draft.len, inode->stat.mzxid, inode->stat.version);
     if (inode->value) {
         t->value_bytes += inode->value->len;
-        inode_set_kind(inode, INODE_FILE);
     }
 }
 
@@ -212,7 +195,7 @@ void memfile_free(struct inode_table *t, struct inode *inode)
     struct memfile *file = inode->memfile;
     if (file) {
         keep_last_bytes(t, inode);
-        t->memfile_bytes -= file->buffer.cap + MEMFILE_OVERHEAD_BYTES;
+        t->memfile_bytes -= file->draft.cap + MEMFILE_OVERHEAD_BYTES;
         t->memfile_count--;
         list_remove(&file->link);
         if (file->create) {
@@ -222,9 +205,12 @@ void memfile_free(struct inode_table *t, struct inode *inode)
             *file->holder = NULL;
         }
         acl_free(&file->acl);
-        write_buffer_fini(&file->buffer);
+        draft_fini(&file->draft);
         free(file);
         inode->memfile = NULL;
+    }
+    if (inode->dead && memfile_is(inode)) {
+        inode_set_kind(inode, INODE_FILE);
     }
 }
 
@@ -236,13 +222,18 @@ void memfile_drop(struct core *core, struct inode *inode, int err)
     }
 }
 
-void memfile_end(struct inode_table *t, struct inode *inode)
+void memfile_end(struct inode_table *t, struct inode *inode, struct draft *rest)
 {
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (inode->memfile && !h->value && h->reader.pass.has_read && !h->reader.pass.is_over) {
-            handle_hold_unstored(h, &inode->memfile->buffer);
+            handle_hold_unstored(h, &inode->memfile->draft);
         }
+    }
+    if (rest) {
+        *rest = inode->memfile->draft;
+        t->memfile_bytes -= rest->cap;
+        inode->memfile->draft = (struct draft){ .base = DRAFT_NONE };
     }
     memfile_free(t, inode);
     inode_set_kind(inode, INODE_FILE);
@@ -273,7 +264,7 @@ int memfile_copy_acl(const struct memfile *file, struct ACL_vector *out)
 
 struct value *memfile_value(const struct inode *inode)
 {
-    return value_new(inode->memfile->buffer.data, inode->memfile->buffer.len, 0, 0);
+    return value_new(inode->memfile->draft.data, inode->memfile->draft.len, 0, 0);
 }
 
 /* ---- names --------------------------------------------------------------------------------------------------- */

@@ -18,11 +18,12 @@
 #include <zookeeper/zookeeper.h>
 
 #include "common/list.h"
-#include "fusefs/core/base/write_buffer.h"
+#include "fusefs/core/base/draft.h"
 #include "fusefs/core/tree/inode.h"
 
 struct core;
 struct deferred_create;
+struct handle;
 struct listing;
 struct value;
 
@@ -30,8 +31,10 @@ struct value;
 enum { MEMFILE_OVERHEAD_BYTES = 512 };
 
 struct memfile {
-    struct write_buffer buffer; /* its capacity is counted in inode_table.memfile_bytes */
-    uint64_t changes;           /* how often the bytes were changed */
+    /* Its capacity is counted in inode_table.memfile_bytes. Only a new file can have another base than DRAFT_REPLACES. */
+    struct draft draft;
+    ssize_t appended_at; /* only its sole writer has changed it, by appends from here on; or -1 */
+    uint64_t changes;    /* how often the bytes were changed */
     struct ACL_vector acl;      /* owned; that its znode is to get; empty: nothing is said */
     /* that is the ACL of the znode which it was before a rename, and nobody has set one */
     bool is_acl_inherited;
@@ -41,11 +44,8 @@ struct memfile {
     struct deferred_create *create; /* owned until it is sent; NULL: no znode is on its way */
     bool is_new;                    /* an ordinary new file, see deferred_create_add */
     bool is_complete;               /* ... and has been closed, or synced */
-    bool appends;                   /* ... and was opened with O_APPEND */
     bool is_in_rename;              /* it is an end of a rename in progress */
     int error;           /* why it can never be stored; 0: it can, or was deleted on this host */
-    int write_error;     /* errno of a failed write; such a file is not stored or renamed */
-    bool has_own_length; /* O_TRUNC or truncate(2) has said where it ends */
     pid_t maker;         /* process that made it; 0: not to be seen from here */
     bool has_maker;      /* that was still running when it was last looked at */
     int64_t made_ms;     /* monotonic */
@@ -77,11 +77,25 @@ bool memfile_has_room(const struct core *core, size_t len);
 int memfile_start(struct core *core, struct inode *inode, const char *bytes, size_t len,
                   pid_t maker);
 
-/* Writes to the file. 0, ENOSPC, EFBIG or ENOMEM. */
-int memfile_write(struct core *core, struct inode *inode, const char *bytes, size_t len,
-                  size_t offset);
+/* Makes room for that length: 0, ENOSPC, EFBIG or ENOMEM. */
+int memfile_reserve(struct core *core, struct inode *inode, size_t len);
 
-/* Sets its size, or the present as its time, as the FUSE_SET_ATTR_ bits say. Errors as for a write. */
+/* Must be called after each change of the draft. */
+void memfile_note_change(struct core *core, struct inode *inode);
+
+/* Records that the handle has been opened, or closed or synced without an error. */
+void memfile_note_settled(const struct handle *h);
+
+/* Removes the bytes from appended_at on, because of this error. The file is not renamed, or stored by the timer, until it changes. */
+void memfile_take_back(struct core *core, struct inode *inode, int err);
+
+/* Returns the errno of a failed write that prevents a rename; 0: none. */
+static inline int memfile_write_errno(const struct memfile *file)
+{
+    return file->draft.error ? file->draft.error : inode_local(file->inode)->write_error;
+}
+
+/* Sets its size, or the present as its time, as the FUSE_SET_ATTR_ bits say. Errors as for memfile_reserve. */
 int memfile_setattr(struct core *core, struct inode *inode, const struct stat *attr,
                     unsigned to_set);
 
@@ -106,8 +120,8 @@ struct value *memfile_value(const struct inode *inode);
 /* Adds the in-memory files of dir to its names; *names is replaced. False without memory. */
 bool memfile_add_names(const struct inode *dir, struct listing **names);
 
-/* Makes the inode a znode's again, and drops its bytes. */
-void memfile_end(struct inode_table *t, struct inode *inode);
+/* Makes the inode a znode's again, and drops its bytes, or moves them to *rest if that is not NULL. */
+void memfile_end(struct inode_table *t, struct inode *inode, struct draft *rest);
 
 /* Drops the bytes of an inode that nobody can read any more, if it has any. */
 void memfile_free(struct inode_table *t, struct inode *inode);

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/orphan.h"
 
-#include <string.h>
-
 #include "common/list.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
@@ -21,12 +19,6 @@ bool orphan_needs_value(const struct inode *inode)
     return inode->kind == INODE_FILE && !inode->dead && !inode->value && inode_is_open(inode);
 }
 
-/* What was written through the handle and is not in the ensemble. */
-static bool has_unstored_bytes(const struct handle *h)
-{
-    return h->is_writable && (writer_is_dirty(&h->writer) || h->commit.in_flight);
-}
-
 /* The file as its writers have left it: the last whole content, and what was added to it. NULL without memory, or if
  * nobody knows the bytes. */
 static struct value *compose(const struct inode *inode, struct value *last)
@@ -35,17 +27,11 @@ static struct value *compose(const struct inode *inode, struct value *last)
     whole = whole ? value_ref(whole) : NULL;
     list_for_each (l, &open_files_of(inode)->handles) {
         const struct handle *h = list_entry(l, struct handle, link);
-        size_t kept = h->writer.mode == WRITE_APPEND && whole ? whole->len : 0;
-        if (!has_unstored_bytes(h) || (h->writer.mode == WRITE_APPEND && !whole)) {
+        const struct draft *draft = &h->draft;
+        if (!(draft->is_dirty || h->commit.in_flight) || (draft->base == DRAFT_APPENDS && !whole)) {
             continue;
         }
-        struct value *next = value_alloc(kept + h->writer.buffer.len);
-        if (next && kept > 0) {
-            memcpy(next->bytes, whole->bytes, kept);
-        }
-        if (next && h->writer.buffer.len > 0) {
-            memcpy(next->bytes + kept, h->writer.buffer.data, h->writer.buffer.len);
-        }
+        struct value *next = draft_value(draft, draft->len, whole);
         value_unref(whole);
         whole = next;
         if (!next) {

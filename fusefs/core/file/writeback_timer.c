@@ -20,7 +20,7 @@ void writeback_timer_init(struct writeback_timer *c)
 
 void append_writeback_note(struct handle *h)
 {
-    if (handle_appended_lines(h) > 0 && list_is_empty(&h->writeback.link)) {
+    if (draft_lines_len(&h->draft) > 0 && list_is_empty(&h->writeback.link)) {
         h->writeback.since_ms = h->core->now.ms;
         list_push_back(&h->core->appenders, &h->writeback.link);
         writeback_timer_schedule(h->core, APPEND_WRITEBACK_MS);

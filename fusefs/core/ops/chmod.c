@@ -279,7 +279,7 @@ static void on_bytes_stored(void *arg, int rc)
 
 static bool is_overwriting(const struct handle *h)
 {
-    return writer_is_dirty(&h->writer) && h->writer.mode != WRITE_APPEND;
+    return h->draft.is_dirty && h->draft.base != DRAFT_APPENDS;
 }
 
 /* Bytes that a writer has replaced must not become readable under a wider mode, so its buffer is stored first. */
@@ -293,7 +293,7 @@ static void store_bytes_first(struct chmod *c)
         may_widen && c->inode->stat.dataLength > 0 ? handle_find(c->inode, is_overwriting) : NULL;
     if (!h) {
         on_bytes_stored(c, ZOK);
-    } else if (writer_is_emptied(&h->writer)) {
+    } else if (draft_is_emptied(&h->draft)) {
         commit_value(c->core, c->inode, "", 0, -1, &c->deferred->r, on_bytes_stored, c);
     } else {
         commit_before(h, &c->deferred->r, on_bytes_stored, c);

@@ -147,7 +147,7 @@ static struct inode *find_pending_create(const struct core *core, const struct o
 {
     if (op->kind == OP_RENAME) {
         struct inode *from = find_entry(core, op->ino, op->name);
-        if (from && memfile_is_new(from) && from->memfile->write_error) {
+        if (from && memfile_is_new(from) && memfile_write_errno(from->memfile)) {
             return NULL; /* the rename fails */
         }
         struct inode *found = find_renamed(core, op, from);
@@ -165,7 +165,7 @@ static struct inode *find_pending_create(const struct core *core, const struct o
     }
     /* Setting a time stores what was written, as it does for an existing file. */
     *is_complete = op->kind == OP_SETATTR && !is_of_writer(op);
-    return inode;
+    return *is_complete && inode->memfile->draft.error ? NULL : inode;
 }
 
 /* Returns the in-memory file that the operation synchronizes, or NULL. */
@@ -187,11 +187,7 @@ static void on_created(void *arg, int rc)
 {
     struct deferred_op *deferred = arg;
     if (rc != ZOK && is_sync(&deferred->op) && request_is_open(&deferred->r)) {
-        /* A write that failed earlier is the cause. */
-        int err = deferred->op.kind == OP_FSYNC
-                      ? handle_from_fh(deferred->r.core, deferred->op.file.fh)->writer.sticky_error
-                      : 0;
-        reply_err(&deferred->r, err ? err : errno_from_zk(rc));
+        reply_err(&deferred->r, errno_from_zk(rc));
     }
     deferred_op_resume(deferred);
 }
@@ -225,7 +221,7 @@ static void wait_for_control(struct request *r, const struct op *op,
 
 bool create_barrier_defers_close(struct request *r, const struct op *op, struct inode *inode)
 {
-    bool holds = memfile_is_new(inode) && !MUTANT(BORN);
+    bool holds = memfile_is_new(inode) && !inode->memfile->draft.error && !MUTANT(BORN);
     if (holds) {
         wait_for_file(r, op, inode, true);
     }
@@ -234,6 +230,9 @@ bool create_barrier_defers_close(struct request *r, const struct op *op, struct 
 
 static bool defers_for_file(struct request *r, const struct op *op)
 {
+    if (op->kind == OP_FSYNC && handle_from_fh(r->core, op->file.fh)->draft.error) {
+        return false; /* it reports the failed write */
+    }
     struct inode *inode = find_synced(r->core, op);
     bool is_complete = inode != NULL;
     if (!inode) {

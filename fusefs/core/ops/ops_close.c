@@ -17,6 +17,7 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/step/request.h"
+#include "fusefs/core/tree/cache.h"
 
 /* Whether its open has created or emptied the file, and nothing else is to be stored. */
 static bool is_left_empty(const struct handle *h)
@@ -49,7 +50,7 @@ static bool does_any_close_store(struct handle *h, uint64_t owner)
 {
     bool unlocks = lock_find_held(&(struct lock_spec){ .handle = h, .owner = owner });
     return unlocks ||
-           (h->opener.is_written && (h->writer.mode == WRITE_APPEND || handle_is_locked(h)));
+           (h->opener.is_written && (h->draft.base == DRAFT_APPENDS || handle_is_locked(h)));
 }
 
 enum close_duty {
@@ -98,7 +99,7 @@ static enum close_duty find_duty(struct request *r, struct handle *h, const stru
     if (opener_close_stores(&h->opener, closer, owner)) {
         return CLOSE_STORES;
     }
-    bool has_bytes = memfile_is_new(h->inode) || writer_is_dirty(&h->writer);
+    bool has_bytes = memfile_is_new(h->inode) || h->draft.is_dirty;
     return has_bytes && opener_may_have_written(&h->opener, owner) ? CLOSE_CHECKS : CLOSE_REPORTS;
 }
 
@@ -113,11 +114,10 @@ static void close_without_storing(struct request *r, struct handle *h, const str
         if (!deferred_op_query_acl(r, op, node, &rc)) {
             return;
         }
-        h->writer.sticky_error =
-            ops_acl_errno(r->core, node, is_new ? ZOO_PERM_CREATE : ZOO_PERM_WRITE, rc);
+        handle_fail(h, ops_acl_errno(r->core, node, is_new ? ZOO_PERM_CREATE : ZOO_PERM_WRITE, rc));
     }
-    h->writer.sticky_error = handle_store_errno(h);
-    reply_err(r, h->writer.sticky_error);
+    h->draft.error = handle_store_errno(h);
+    reply_err(r, h->draft.error);
 }
 
 static void flush_file(struct request *r, struct handle *h, const struct op *op)
@@ -126,7 +126,7 @@ static void flush_file(struct request *r, struct handle *h, const struct op *op)
     if (duty == CLOSE_REPORTS || duty == CLOSE_CHECKS) {
         close_without_storing(r, h, op, duty == CLOSE_CHECKS);
     } else if (duty == CLOSE_STORES && !create_barrier_defers_close(r, op, h->inode)) {
-        writer_step(&h->writer, WRITE_ON_CLOSED);
+        h->writer.is_flushed = true;
         commit_handle(r, h); /* sent before the lock is released */
         lock_drop_owner(h, op->file.lock_owner);
     }
@@ -177,6 +177,9 @@ static void store_rest(struct handle *h)
 {
     if (h->ops && h->ops->release) {
         h->ops->release(h);
+    } else if (h->writer.is_flushed && memfile_is_new(h->inode) &&
+               !deferred_create_is_sent(h->inode)) {
+        cache_learn_gone(&h->core->cache, h->inode); /* its close has reported a failed write */
     } else if (h->is_writable && memfile_is_new(h->inode)) {
         deferred_create_complete(h->core, h->inode, NULL, NULL);
     } else {

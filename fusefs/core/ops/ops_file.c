@@ -37,58 +37,19 @@
 
 /* ---- write ------------------------------------------------------------------------------------------------------------- */
 
-/* Returns 0, or EFBIG if the new content would be too large. */
-static int check_size(const struct handle *h, size_t len, off_t offset)
-{
-    size_t limit = handle_limit(h);
-    size_t start = writer_writes_at_end(&h->writer) ? handle_size(h) : (size_t)offset;
-    return start > limit || len > limit - start ? EFBIG : 0;
-}
-
-/* Puts the bytes into the handle's buffer: 0, an errno, or HANDLE_NOT_LOADED. */
+/* Puts the bytes into the file's draft: 0, an errno, or HANDLE_NOT_LOADED. */
 static int copy_in(struct handle *h, const struct op *op)
 {
     h->writer.thread = op->thread;
     h->writer.used_ms = h->core->now.ms;
     opener_note_write(&h->opener, op->thread, op->file.lock_owner);
     /* A dirty page of a shared mapping has an offset, which an append cannot honour. */
-    int err =
-        op->file.writepage && writer_writes_at_end(&h->writer) ? EINVAL : handle_write_errno(h);
+    int err = op->file.writepage && h->writer.appends ? EINVAL : handle_write_errno(h);
     if (err) {
-        h->writer.sticky_error = err;
+        handle_fail(h, err);
         return err;
     }
-    if (memfile_is(h->inode)) {
-        size_t at =
-            h->writer.mode == WRITE_APPEND ? h->inode->memfile->buffer.len : (size_t)op->offset;
-        if (h->writer.sticky_error) {
-            return h->writer.sticky_error;
-        }
-        err = memfile_write(h->core, h->inode, op->bytes, op->size, at);
-        if (!h->inode->dead) {
-            h->writer.sticky_error = err;
-        }
-        return err;
-    }
-    err = check_size(h, op->size, op->offset);
-    if (!err) {
-        err = handle_make_private(h);
-    }
-    if (!err) {
-        err = handle_write(h, op->bytes, op->size, op->offset);
-    }
-    /* Who was told that a log is full, and goes on when there is room again, has lost that line and no other. */
-    bool is_over = !err && h->writer.mode == WRITE_APPEND && h->writer.sticky_error == EFBIG &&
-                   !h->inode->dead;
-    if (err > 0) {
-        h->writer.sticky_error = err;
-    } else if (is_over) {
-        h->writer.sticky_error = 0;
-    }
-    if (err > 0 && h->node->stat.dataLength == 0) {
-        inode_need_local(h->node)->write_error = err;
-        dirty_note(&h->node->dirty);
-    }
+    err = handle_write(h, op->bytes, op->size, op->offset);
     page_cache_note_write(h->inode);
     append_writeback_note(h);
     return err;
@@ -118,7 +79,7 @@ static void on_write_synced(void *arg, int rc)
  * of echo, and an append is whole by itself. */
 static void end_write(struct request *r, struct handle *h, const struct op *op, int err)
 {
-    bool is_doubtful = h->writer.mode == WRITE_APPEND && !r->core->session.is_connected;
+    bool is_doubtful = h->draft.base == DRAFT_APPENDS && !r->core->session.is_connected;
     /* O_SYNC includes O_DSYNC. */
     bool is_synchronous = is_doubtful || op->is_begun || (op->file.flags & O_DSYNC);
     if (err || !is_synchronous || op->size == 0 || memfile_is(h->inode)) {
@@ -198,7 +159,7 @@ static void load_first(struct request *r, struct handle *h, const struct op *op)
 /* Whether the reader has no value yet, or moves on to the present one, which is not kept. */
 static bool must_load(const struct handle *h, off_t offset)
 {
-    if (h->is_text || memfile_is(h->inode) || writer_is_whole(&h->writer)) {
+    if (h->is_text || memfile_is(h->inode) || draft_is_whole(&h->draft)) {
         return false;
     }
     if (!h->value || ops_is_lock_uncertain(h) || inode_local(h->node)->closing) {
@@ -231,7 +192,7 @@ static uint64_t last_lock_for(const struct handle *h, pid_t thread, off_t offset
 bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
 {
     uint64_t last_lock = last_lock_for(h, thread, offset);
-    if (last_lock <= h->reader.last_lock || h->is_text || writer_is_dirty(&h->writer) ||
+    if (last_lock <= h->reader.last_lock || h->is_text || h->draft.is_dirty ||
         h->commit.in_flight || memfile_is(h->inode)) {
         return false;
     }
@@ -288,13 +249,11 @@ void ops_write(struct request *r, const struct op *op)
     }
     if (op->file.writepage && !memfile_is(h->inode)) {
         h = handle_for_page(h);
-        h->writer.has_pages = !writer_writes_at_end(&h->writer);
+        h->writer.has_pages = !h->writer.appends;
         dirty_note(&h->dirty);
     }
     /* The bytes of a write that a predecessor has begun are in the handle. */
-    int err = op->is_begun                 ? h->writer.sticky_error
-              : handle_is_lock_in_order(h) ? copy_in(h, op)
-                                           : EIO;
+    int err = op->is_begun ? h->draft.error : handle_is_lock_in_order(h) ? copy_in(h, op) : EIO;
     if (err == HANDLE_NOT_LOADED) {
         load_first(r, h, op);
     } else {

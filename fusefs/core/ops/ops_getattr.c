@@ -41,7 +41,7 @@ static double fill_direct(struct request *r, struct inode *inode, const struct h
                           struct stat *out)
 {
     const struct handle *seen_by = h ? h : handle_find_for_size(inode, r->thread);
-    if (h && handle_is_old(h) && !handle_is_unread_stale(h) && !writer_is_dirty(&h->writer)) {
+    if (h && handle_is_old(h) && !handle_is_unread_stale(h) && !h->draft.is_dirty) {
         seen_by = NULL;
     }
     if (seen_by && !h && handle_size(seen_by) < (size_t)inode->stat.dataLength) {

@@ -45,7 +45,9 @@ static bool may_wait(const struct core *core, const struct inode *dir, const str
 struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct fuse_file_info *fi)
 {
     struct handle *h = handle_new(r->core, inode, inode, fi->flags, r->thread);
-    if ((fi->flags & O_TRUNC) && (inode->memfile->buffer.len > 0 || inode->memfile->write_error)) {
+    memfile_note_settled(h);
+    if ((fi->flags & O_TRUNC) && (h->writer.appends || inode->memfile->draft.len > 0 ||
+                                  memfile_write_errno(inode->memfile))) {
         (void)memfile_setattr(r->core, inode, &(struct stat){ .st_size = 0 }, FUSE_SET_ATTR_SIZE);
     }
     if (fi->flags & O_TRUNC) {

@@ -431,19 +431,19 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
  * contents of a new file are the file. */
 static bool holds_contents(const struct handle *h)
 {
-    if (h->writer.mode == WRITE_APPEND) {
+    if (h->draft.base == DRAFT_APPENDS) {
         bool is_first = h->made_ms > 0 && h->node->stat.dataLength == 0;
-        return is_first && (h->writer.sticky_error || h->writer.buffer.len > 0);
+        return is_first && (h->draft.error || h->draft.len > 0);
     }
-    return h->writer.sticky_error || writer_is_dirty(&h->writer) || h->commit.in_flight;
+    return h->draft.error || h->draft.is_dirty || h->commit.in_flight;
 }
 
 /* True: the request has been answered, or is restarted once a writer's bytes are stored. The kernel holds the file's lock, so no
  * write comes in between. source may be NULL. */
 static bool stores_first(struct request *r, const struct op *op, const struct inode *source)
 {
-    if (source && source->memfile && source->memfile->write_error) {
-        reply_err(r, source->memfile->write_error);
+    if (source && source->memfile && memfile_write_errno(source->memfile)) {
+        reply_err(r, memfile_write_errno(source->memfile));
         return true;
     }
     struct handle *h =
@@ -455,8 +455,8 @@ static bool stores_first(struct request *r, const struct op *op, const struct in
     if (!h) {
         return false;
     }
-    if (h->writer.sticky_error) {
-        reply_err(r, h->writer.sticky_error);
+    if (h->draft.error) {
+        reply_err(r, h->draft.error);
         return true;
     }
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);

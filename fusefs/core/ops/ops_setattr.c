@@ -93,7 +93,7 @@ static bool must_tell(const struct core *core, const struct inode *inode, const 
 
 static bool has_unstored_truncation(const struct handle *h)
 {
-    return writer_is_dirty(&h->writer) && writer_is_emptied(&h->writer);
+    return h->draft.is_dirty && draft_is_emptied(&h->draft);
 }
 
 /* Shows the times that were given from now on; 0 or an errno. */
@@ -116,7 +116,7 @@ static int set_times(struct core *core, struct inode *inode, const struct stat *
 /* What has been written and is not in ZooKeeper yet would end the time that is set after it. */
 static bool is_uncommitted(const struct handle *h)
 {
-    return writer_is_dirty(&h->writer) && !writer_is_emptied(&h->writer);
+    return h->draft.is_dirty && !draft_is_emptied(&h->draft);
 }
 
 /* ---- one that waits ---------------------------------------------------------------------------------------------------- */
@@ -140,21 +140,11 @@ static void on_setattr_done(void *arg, int rc)
     setattr_end(s, rc == ZNOAUTH && is_time ? 0 : errno_of_inode(rc));
 }
 
-/* Truncates what is open for write, which only changes the handle's buffer: 0, an errno, or HANDLE_NOT_LOADED. */
-static int truncate_handle(struct handle *h, off_t size)
-{
-    if ((size_t)size > handle_limit(h)) {
-        return EFBIG;
-    }
-    int err = size == 0 ? 0 : handle_make_whole(h);
-    return err ? err : handle_truncate(h, (size_t)size);
-}
-
 /* Truncates the handle unless err is an errno or the caller has been told that nothing is changed, and ends. */
 static void end_truncating(struct setattr *s, int err)
 {
     if (!err && !s->r.is_withdrawn) {
-        err = truncate_handle(s->handle, s->attr.st_size);
+        err = handle_truncate(s->handle, (size_t)s->attr.st_size);
     }
     setattr_end(s, err == HANDLE_NOT_LOADED ? EIO : err);
 }
@@ -211,7 +201,7 @@ static void change_znode(struct setattr *s)
     bool is_truncate = s->to_set & FUSE_SET_ATTR_SIZE;
     if (!is_truncate && handle_find(s->inode, is_uncommitted) && s->handle) {
         /* That tells all of the present, too. A mere truncation waits for its contents. */
-        if (writer_is_emptied(&s->handle->writer)) {
+        if (draft_is_emptied(&s->handle->draft)) {
             on_written_sent(s, ZOK);
         } else {
             commit_before(s->handle, &s->r, on_written_sent, s);
@@ -234,7 +224,7 @@ enum { NEEDS_ENSEMBLE = HANDLE_NOT_LOADED - 1 };
 static int truncate_at_once(struct core *core, struct inode *inode, struct handle *h, off_t size)
 {
     if (h && h->is_writable) {
-        return truncate_handle(h, size);
+        return handle_truncate(h, (size_t)size);
     }
     if (inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA) {
         return EACCES;

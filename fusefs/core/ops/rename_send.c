@@ -139,7 +139,7 @@ static void rename_apply(struct rename *n)
         add_moved(rn, n->to);
     } else {
         if (n->from_scratch) {
-            memfile_end(&core->cache.table, n->from);
+            memfile_end(&core->cache.table, n->from, NULL);
         }
         orphan_keep(core, n->to, n->to_value);
         if (!n->to->dead) {

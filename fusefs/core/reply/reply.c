@@ -128,10 +128,10 @@ void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offs
     }
     size_t at = (size_t)offset;
     size_t copied = copy_part(bytes, have, at, len, out);
-    if (h->writer.mode == WRITE_APPEND && at + copied >= have) {
+    if (h->draft.base == DRAFT_APPENDS && at + copied >= have) {
         /* What has been added and not committed follows. */
-        copied += copy_part(h->writer.buffer.data, h->writer.buffer.len, at + copied - have,
-                            len - copied, out + copied);
+        copied +=
+            copy_part(h->draft.data, h->draft.len, at + copied - have, len - copied, out + copied);
     }
     if (copied < len) {
         inode_note_size(h->inode, at + copied); /* a short read of pages sets it */

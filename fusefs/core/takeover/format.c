@@ -125,14 +125,15 @@ static void format_times(struct record *r, struct times *t)
 
 static void format_memfile(struct record *r, struct memfile *s)
 {
-    FIELD(s->buffer.len);
+    FIELD(s->draft.len);
     FIELD(s->changes);
     FIELD(s->is_acl_inherited);
     FIELD(s->is_new);
     FIELD(s->is_complete);
-    FIELD(s->appends);
+    bool appends = record_number(r, s->draft.base == DRAFT_APPENDS);
     FIELD(s->error);
-    FIELD(s->has_own_length);
+    bool replaces = record_number(r, s->draft.base == DRAFT_REPLACES) || !s->is_new;
+    s->draft.base = replaces ? DRAFT_REPLACES : appends ? DRAFT_APPENDS : DRAFT_EDITS;
     FIELD(s->maker);
     FIELD(s->made_ms);
 }
@@ -205,12 +206,15 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
     FIELD(inode->end.is_replaced);
     if (inode->memfile) {
-        FIELD(inode->memfile->write_error);
+        FIELD(inode->memfile->draft.error);
     }
     format_type(r, &inode->metadata.stored, is_link);
     int write_error = (int)record_number(r, inode_local(inode)->write_error);
     if (write_error != 0 && !r->log) {
         inode_need_local(inode)->write_error = write_error;
+    }
+    if (inode->memfile) {
+        inode->memfile->appended_at = record_number(r, inode->memfile->appended_at + 1) - 1;
     }
 }
 
@@ -244,36 +248,34 @@ static void format_reader(struct record *r, struct handle_reader *reader)
     FIELD(reader->has_filled_pages);
 }
 
-/* The mode and the state are saved as flags. */
-static void format_write_state(struct record *r, struct handle_writer *writer)
+/* The draft's base is saved as flags. */
+static void format_write_state(struct record *r, struct draft *draft, struct handle_writer *writer)
 {
-    bool is_buffered = record_number(r, writer->mode != WRITE_UNBUFFERED);
-    bool is_append = record_number(r, writer->mode == WRITE_APPEND);
-    bool is_whole_append = record_number(r, writer->mode == WRITE_WHOLE_APPEND);
-    FIELD(writer->any_version);
-    bool is_dirty = record_number(r, writer_is_dirty(writer));
-    record_number(r, writer_is_emptied(writer));
-    bool is_flushed = record_number(r, writer_is_flushed(writer));
+    bool is_whole = draft_is_whole(draft);
+    bool has_base = record_number(r, draft->base != DRAFT_NONE);
+    bool is_append = record_number(r, draft->base == DRAFT_APPENDS);
+    bool is_whole_append = record_number(r, is_whole && writer->appends);
+    bool replaces = record_number(r, is_whole ? draft->base == DRAFT_REPLACES : writer->replaces);
+    FIELD(draft->is_dirty);
+    record_number(r, draft_is_emptied(draft));
+    FIELD(writer->is_flushed);
     if (r->log) {
         return;
     }
-    writer->mode = is_append || is_whole_append ? WRITE_APPEND : WRITE_UNBUFFERED;
-    if (!is_append) {
-        writer_step(writer, is_buffered ? WRITE_ON_COPIED : WRITE_ON_DROPPED);
-    }
-    if (is_dirty) {
-        writer_step(writer, WRITE_ON_REFUSED);
-    }
-    if (is_flushed) {
-        writer_step(writer, WRITE_ON_CLOSED);
+    writer->appends = is_append || is_whole_append;
+    writer->replaces = replaces && !writer->appends;
+    if (is_append) {
+        draft->base = DRAFT_APPENDS;
+    } else if (has_base) {
+        draft->base = replaces ? DRAFT_REPLACES : DRAFT_EDITS;
     }
 }
 
 static void format_writer(struct record *r, struct handle *h)
 {
-    FIELD(h->writer.buffer.len);
-    format_write_state(r, &h->writer);
-    FIELD(h->writer.sticky_error);
+    FIELD(h->draft.len);
+    format_write_state(r, &h->draft, &h->writer);
+    FIELD(h->draft.error);
     FIELD(h->writer.thread);
     FIELD(h->commit.sent.len);
     FIELD(h->commit.sent.version);

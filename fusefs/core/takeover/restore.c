@@ -77,15 +77,14 @@ static struct value *get_value(struct restore *x, uint64_t id)
     return o ? value_ref(o->value) : NULL;
 }
 
-/* Fills a buffer of which only the length has been restored. */
-static void build_buffer(struct restore *x, const struct saved_object *o,
-                         struct write_buffer *buffer)
+/* Fills a draft of which only the length has been restored. */
+static void build_draft(struct restore *x, const struct saved_object *o, struct draft *draft)
 {
-    if (!expect(x, buffer->len <= o->bytes.len)) {
-        buffer->len = 0;
+    if (!expect(x, draft->len <= o->bytes.len)) {
+        draft->len = 0;
     }
-    buffer->data = buffer->len > 0 ? xmemdup(o->bytes.data, buffer->len) : NULL;
-    buffer->cap = buffer->len;
+    draft->data = draft->len > 0 ? xmemdup(o->bytes.data, draft->len) : NULL;
+    draft->cap = draft->len;
 }
 
 /* ---- building ---------------------------------------------------------------------------------------------------------- */
@@ -96,12 +95,12 @@ static void build_memfile(struct restore *x, const struct saved_object *o, struc
     struct core *core = x->core;
     struct memfile *s = inode->memfile;
     s->inode = inode;
-    build_buffer(x, o, &s->buffer);
+    build_draft(x, o, &s->draft);
     s->has_maker = s->maker != 0;
     s->used_ms = core->now.ms;
     expect(x, !acl || acl_parse(acl, strlen(acl), &s->acl) == 0);
     list_push_back(&core->creates->files, &s->link);
-    core->cache.table.memfile_bytes += s->buffer.cap + MEMFILE_OVERHEAD_BYTES;
+    core->cache.table.memfile_bytes += s->draft.cap + MEMFILE_OVERHEAD_BYTES;
     core->cache.table.memfile_count++;
     inode->perms_known = true;
     inode->perms = PERMS_ALL;
@@ -154,6 +153,9 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->perms = head.has_perms ? head.perms : 0;
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
+    if (!inode->memfile) {
+        memfile_free(t, inode); /* 0.2.0 left the kind of a dead one */
+    }
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
     format_node(&r, inode, &o->poll_state);
     if (inode->memfile) {
@@ -206,7 +208,10 @@ static void build_file(struct restore *x, struct saved_object *o)
     o->restored = h;
     format_file(&r, h);
     handle_note_writer(h);
-    build_buffer(x, o, &h->writer.buffer);
+    if (h->is_writable && memfile_is_new(inode)) {
+        handle_fail(h, h->draft.error); /* 0.2.0 saved another error for the file */
+    }
+    build_draft(x, o, &h->draft);
     h->value = get_value(x, head.value);
     if (h->value) {
         h->value->mzxid = head.mzxid;
@@ -214,7 +219,7 @@ static void build_file(struct restore *x, struct saved_object *o)
     }
     if (head.sent_value) {
         value_unref(get_value(x, head.sent_value));
-        expect(x, h->commit.sent.len <= h->writer.buffer.len || h->writer.mode != WRITE_APPEND);
+        expect(x, h->commit.sent.len <= h->draft.len || h->draft.base != DRAFT_APPENDS);
     }
     value_unref(get_value(x, head.service_value));
     control_resume_build(h, head.stage, head.is_released);

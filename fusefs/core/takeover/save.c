@@ -61,12 +61,12 @@ static void save_names(struct record_log *log, enum record_type type, uint64_t i
 }
 
 static void save_bytes(struct record_log *log, enum record_type type, uint64_t id,
-                       struct write_buffer *buffer)
+                       struct draft *draft)
 {
-    struct dirty_range *unsaved = &buffer->unsaved;
-    size_t to = unsaved->to < buffer->len ? unsaved->to : buffer->len;
+    struct dirty_range *unsaved = &draft->unsaved;
+    size_t to = unsaved->to < draft->len ? unsaved->to : draft->len;
     if (unsaved->from < to) {
-        struct saved_bytes b = { unsaved->from, buffer->data + unsaved->from, to - unsaved->from };
+        struct saved_bytes b = { unsaved->from, draft->data + unsaved->from, to - unsaved->from };
         struct record r = record_begin(log, type, id);
         format_bytes(&r, &b);
         record_end(&r);
@@ -94,7 +94,7 @@ static enum saved_arming arming_of(const struct inode *dir)
 static void save_memfile(struct record_log *log, struct memfile *s, struct node_head *head,
                          struct buf *acl)
 {
-    save_bytes(log, RECORD_NODE_BYTES, s->inode->ino, &s->buffer);
+    save_bytes(log, RECORD_NODE_BYTES, s->inode->ino, &s->draft);
     head->has_memfile = true;
     head->create_flags = deferred_create_flags(s);
     head->is_create_sent = deferred_create_is_sent(s->inode);
@@ -143,7 +143,7 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
         inode->saved_round = core->takeover->round;
         inode->dir.is_listing_saved = false;
         if (inode->memfile) {
-            dirty_range_add(&inode->memfile->buffer.unsaved, 0, inode->memfile->buffer.len);
+            dirty_range_add(&inode->memfile->draft.unsaved, 0, inode->memfile->draft.len);
         }
     }
     struct buf acl = BUF_EMPTY;
@@ -205,7 +205,7 @@ static void save_file(struct core *core, struct record_log *log, struct dirty_ma
     struct value *service_value;
     head.service = control_service_save(h->inode, &service_value);
     head.service_value = save_value(core, log, service_value);
-    save_bytes(log, RECORD_FILE_BYTES, h->fh, &h->writer.buffer);
+    save_bytes(log, RECORD_FILE_BYTES, h->fh, &h->draft);
     struct record r = record_begin(log, RECORD_FILE, h->fh);
     format_file_head(&r, &head);
     format_file(&r, h);
@@ -299,7 +299,7 @@ static void mark_file(struct hlink *link, void *arg)
     struct handle *h = list_entry(link, struct handle, by_fh);
     (void)arg;
     dirty_note(&h->dirty);
-    dirty_range_add(&h->writer.buffer.unsaved, 0, h->writer.buffer.len);
+    dirty_range_add(&h->draft.unsaved, 0, h->draft.len);
 }
 
 void takeover_begin_copy(struct core *core)

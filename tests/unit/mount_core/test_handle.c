@@ -183,11 +183,10 @@ static void test_file_that_is_open_for_write_is_read_directly(void **state)
     reader = open_reader(&fi, NOW_MS + 1000);
     assert_false(fi.direct_io); /* it is open, and that is all */
     handle_release(reader);
-    writer_step(&writer->writer, WRITE_ON_CLOSED);
+    writer->writer.is_flushed = true;
     reader = open_reader(&fi, NOW_MS);
     assert_false(fi.direct_io); /* it has been closed, and RELEASE is on its way */
     handle_release(reader);
-    handle_make_private(writer);
     handle_write(writer, "x", 1, 0);
     reader = open_reader(&fi, NOW_MS);
     assert_true(fi.direct_io); /* it was a duplicate that was closed */
@@ -426,10 +425,9 @@ static void test_write_changes_nothing_but_the_buffer(void **state)
 {
     (void)state;
     struct handle *h = open_writer(O_RDWR);
-    assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "Z", 1, 1), 0);
-    assert_true(writer_is_dirty(&h->writer));
-    assert_false(h->writer.any_version);
+    assert_true(h->draft.is_dirty);
+    assert_int_equal(h->draft.base, DRAFT_EDITS);
     assert_reads(h, 0, "aZc");
     assert_memory_equal(file->value->bytes, "abc", 3);
     handle_release(h);
@@ -439,13 +437,12 @@ static void test_write_past_the_end_leaves_zeros(void **state)
 {
     (void)state;
     struct handle *h = open_writer(O_WRONLY);
-    assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "x", 1, 5), 0);
     assert_int_equal(handle_size(h), 6);
-    assert_memory_equal(h->writer.buffer.data, "abc\0\0x", 6);
+    assert_memory_equal(h->draft.data, "abc\0\0x", 6);
     assert_int_equal(handle_truncate(h, 2), 0);
     assert_int_equal(handle_truncate(h, 4), 0);
-    assert_memory_equal(h->writer.buffer.data, "ab\0\0", 4);
+    assert_memory_equal(h->draft.data, "ab\0\0", 4);
     handle_release(h);
 }
 
@@ -454,15 +451,15 @@ static void test_truncation_replaces_unless_the_old_value_was_read(void **state)
     (void)state;
     struct handle *blind = open_writer(O_WRONLY);
     assert_int_equal(handle_truncate(blind, 0), 0);
-    assert_true(blind->writer.any_version);
-    assert_true(writer_is_emptied(&blind->writer));
+    assert_int_equal(blind->draft.base, DRAFT_REPLACES);
+    assert_true(draft_is_emptied(&blind->draft));
     assert_int_equal(handle_write(blind, "new", 3, 0), 0);
-    assert_false(writer_is_emptied(&blind->writer));
-    assert_true(blind->writer.any_version);
+    assert_false(draft_is_emptied(&blind->draft));
+    assert_int_equal(blind->draft.base, DRAFT_REPLACES);
     struct handle *seeing = open_writer(O_RDWR);
     assert_reads(seeing, 0, "abc");
     assert_int_equal(handle_truncate(seeing, 0), 0);
-    assert_false(seeing->writer.any_version);
+    assert_int_equal(seeing->draft.base, DRAFT_EDITS);
     handle_release(blind);
     handle_release(seeing);
 }
@@ -471,11 +468,10 @@ static void test_append_ignores_the_offset(void **state)
 {
     (void)state;
     struct handle *h = open_writer(O_WRONLY | O_APPEND);
-    assert_int_equal(handle_make_private(h), 0);
     assert_int_equal(handle_write(h, "one", 3, 3), 0);
     assert_int_equal(handle_write(h, "two", 3, 0), 0);
-    assert_int_equal(h->writer.buffer.len, 6);
-    assert_memory_equal(h->writer.buffer.data, "onetwo", 6);
+    assert_int_equal(h->draft.len, 6);
+    assert_memory_equal(h->draft.data, "onetwo", 6);
     assert_int_equal(handle_size(h), 9);
     handle_release(h);
 }
@@ -486,10 +482,10 @@ static void test_value_has_to_be_loaded_before_it_is_changed(void **state)
     struct handle *h = handle_new(core, file, file, O_WRONLY, 42);
     size_t len = 0;
     assert_null(handle_read(h, 0, LATE_MS, &len));
-    assert_int_equal(handle_make_private(h), HANDLE_NOT_LOADED);
+    assert_int_equal(handle_write(h, "x", 1, 0), HANDLE_NOT_LOADED);
     assert_int_equal(handle_truncate(h, 0), 0); /* needs no old value */
-    assert_int_equal(handle_make_private(h), 0);
-    assert_int_equal(handle_size(h), 0);
+    assert_int_equal(handle_write(h, "x", 1, 0), 0);
+    assert_int_equal(handle_size(h), 1);
     handle_release(h);
 }
 
@@ -498,18 +494,17 @@ static void test_without_memory_the_buffer_stays_as_it_is(void **state)
     (void)state;
     struct handle *h = open_writer(O_WRONLY);
     alloc_fault_set(1);
-    assert_int_equal(handle_make_private(h), ENOMEM);
-    assert_int_equal(handle_make_private(h), 0);
-    alloc_fault_set(1);
+    assert_int_equal(handle_write(h, "x", 1, 0), ENOMEM);
+    alloc_fault_set(2);
     assert_int_equal(handle_write(h, "x", 1, 100000), ENOMEM);
     alloc_fault_set(1);
     assert_int_equal(handle_truncate(h, 100000), ENOMEM);
-    assert_false(writer_is_dirty(&h->writer));
-    assert_int_equal(h->writer.buffer.len, 3);
+    assert_false(h->draft.is_dirty);
+    assert_int_equal(h->draft.len, 3);
     alloc_fault_set(1);
     assert_int_equal(handle_truncate(h, 0), 0);
     alloc_fault_set(0);
-    assert_true(writer_is_dirty(&h->writer));
+    assert_true(h->draft.is_dirty);
     handle_release(h);
 }
 

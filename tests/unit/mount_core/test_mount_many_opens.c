@@ -29,7 +29,9 @@ static void expect_no_scan(int flags)
     struct list *next = h->link.next;
     struct list *next_writer = h->writer_link.next;
     h->link.next = h->writer_link.next = NULL;
+    has_cut_lists = true;
     use_and_close(flags);
+    has_cut_lists = false;
     h->link.next = next;
     h->writer_link.next = next_writer;
 }

@@ -5,7 +5,6 @@
 #include "tests/unit/mount_calls.h"
 
 #include "common/xalloc.h"
-#include "fusefs/core/base/record.h"
 
 static const struct Stat others = { .czxid = 5,
                                     .mzxid = 8,
@@ -17,32 +16,6 @@ static const struct Stat ours = { .czxid = 5,
                                   .pzxid = 5,
                                   .version = 4,
                                   .dataLength = 14 };
-
-static bool grow(struct record_log *log, size_t cap)
-{
-    log->bytes = xrealloc(log->bytes, cap);
-    log->cap = cap;
-    return true;
-}
-
-/* Replaces the core by one that is restored from the log, and frees that. */
-static void restore(uint8_t *log, size_t len)
-{
-    struct mount_saved saved = { .log = log, .len = len };
-    close_session();
-    world_end(NULL);
-    world_begin(NULL);
-    run_notifier((struct mount_event){ .kind = MOUNT_ON_RESTORE, .saved = &saved });
-    assert_true(saved.is_restored);
-    free(log);
-}
-
-static void replace_daemon(void)
-{
-    struct record_log log = { .grow = grow };
-    mount_save(core, &log, true);
-    restore(log.bytes, log.len);
-}
 
 /* Returns the first request with that text. The successor has others, which stay unanswered. */
 static struct zk_request *find_request(const char *text)
@@ -165,7 +138,7 @@ static void test_state_of_version_1_is_read(void **state)
     assert_non_null(saved);
     size_t len = fread(log, 1, BYTES_MAX, saved);
     fclose(saved);
-    restore(log, len);
+    restore_daemon(log, len);
     file = 2;
     repeat_flush((struct fuse_file_info){ .fh = 1 });
     expect_retry();

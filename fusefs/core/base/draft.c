@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/base/draft.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/assert.h"
+#include "common/try_alloc.h"
+#include "fusefs/core/base/value.h"
+
+void draft_fini(struct draft *draft)
+{
+    free(draft->data);
+}
+
+bool draft_reserve(struct draft *draft, size_t cap)
+{
+    if (cap <= draft->cap) {
+        return true;
+    }
+    char *data = try_realloc(draft->data, cap);
+    if (!data) {
+        return false;
+    }
+    draft->data = data;
+    draft->cap = cap;
+    return true;
+}
+
+void draft_reset(struct draft *draft, enum draft_base base)
+{
+    draft->base = base;
+    draft->len = 0;
+    draft->is_dirty = false;
+}
+
+void draft_make_whole(struct draft *draft, enum draft_base base, const char *bytes, size_t len)
+{
+    zk_assert(!draft_is_whole(draft));
+    zk_assert(draft->len + len <= draft->cap);
+    draft->base = base;
+    if (len > 0) {
+        memmove(draft->data + len, draft->data, draft->len);
+        memcpy(draft->data, bytes, len);
+        draft->len += len;
+        dirty_range_add(&draft->unsaved, 0, draft->len);
+    }
+}
+
+void draft_make_appends(struct draft *draft, const struct value *stored)
+{
+    if (draft_is_whole(draft) && !draft->error && stored->len < draft->len &&
+        memcmp(stored->bytes, draft->data, stored->len) == 0) {
+        draft->base = DRAFT_APPENDS;
+        draft_consume(draft, stored->len);
+    }
+}
+
+void draft_resize(struct draft *draft, size_t len)
+{
+    zk_assert(draft->base != DRAFT_NONE);
+    zk_assert(len <= draft->cap);
+    if (len > draft->len) {
+        memset(draft->data + draft->len, 0, len - draft->len);
+        dirty_range_add(&draft->unsaved, draft->len, len);
+    }
+    draft->len = len;
+    draft->is_dirty = draft_is_whole(draft) || len > 0;
+}
+
+void draft_write(struct draft *draft, size_t offset, const char *bytes, size_t len)
+{
+    zk_assert(draft->base != DRAFT_APPENDS || offset == draft->len);
+    draft_resize(draft, offset + len > draft->len ? offset + len : draft->len);
+    if (len > 0) {
+        memcpy(draft->data + offset, bytes, len);
+        dirty_range_add(&draft->unsaved, offset, offset + len);
+    }
+}
+
+void draft_on_sent(struct draft *draft)
+{
+    draft->is_dirty = false;
+}
+
+/* The bytes may have been discarded meanwhile, see orphan.h. */
+void draft_on_refused(struct draft *draft)
+{
+    draft->is_dirty = draft_is_whole(draft) || draft->len > 0;
+}
+
+void draft_consume(struct draft *draft, size_t len)
+{
+    zk_assert(draft->base == DRAFT_APPENDS);
+    zk_assert(len <= draft->len);
+    if (len > 0) {
+        draft->len -= len;
+        memmove(draft->data, draft->data + len, draft->len);
+        dirty_range_add(&draft->unsaved, 0, draft->len);
+    }
+}
+
+struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored)
+{
+    zk_assert(len <= draft->len);
+    const struct value *kept = draft->base == DRAFT_APPENDS ? stored : NULL;
+    struct value *value = value_alloc(kept ? kept->len + len : len);
+    if (value && kept) {
+        memcpy(value->bytes, kept->bytes, kept->len);
+    }
+    if (value) {
+        memcpy(value->bytes + value->len - len, draft_bytes(draft), len);
+    }
+    return value;
+}
+
+size_t draft_lines_len(const struct draft *draft)
+{
+    if (draft->base != DRAFT_APPENDS || draft->len == 0 || draft->error) {
+        return 0;
+    }
+    const char *last = memrchr(draft->data, '\n', draft->len);
+    return last ? (size_t)(last - draft->data) + 1 : 0;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef FUSEFS_CORE_BASE_DRAFT_H
+#define FUSEFS_CORE_BASE_DRAFT_H
+
+/* Bytes that were written and are not stored yet. An open file has its own draft (handle_write.h). An in-memory file has one that
+ * all its handles share (memfile.h). All zero is an empty draft. Only draft_reserve and draft_value allocate. Pure. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "fusefs/core/base/dirty.h"
+
+struct value;
+
+/* What the bytes apply to. */
+enum draft_base {
+    DRAFT_NONE,     /* there are none */
+    DRAFT_APPENDS,  /* they follow whatever is stored */
+    DRAFT_EDITS,    /* they are the content, made from one version; the store is conditional */
+    DRAFT_REPLACES, /* they are the content, and overwrite any version */
+};
+
+struct draft {
+    char *data; /* owned; NULL while cap is 0 */
+    size_t len;
+    size_t cap;
+    struct dirty_range unsaved; /* what the takeover state lacks */
+    enum draft_base base;
+    bool is_dirty; /* it has changes that are in no request */
+    int error;     /* errno of a failed write, which prevents storing; 0: none */
+};
+
+void draft_fini(struct draft *draft);
+
+/* Raises the capacity to exactly cap, unless it is larger. False without memory. */
+bool draft_reserve(struct draft *draft, size_t cap);
+
+/* Discards the bytes, which leaves a clean draft with this base. */
+void draft_reset(struct draft *draft, enum draft_base base);
+
+/* Turns the draft into the whole content, by inserting the bytes that it applies to. */
+void draft_make_whole(struct draft *draft, enum draft_base base, const char *bytes, size_t len);
+
+/* Turns a whole content that begins with the stored bytes into appends to them. Leaves any other draft as it is. */
+void draft_make_appends(struct draft *draft, const struct value *stored);
+
+/* Writes at the offset. A gap before it is filled with zeros. */
+void draft_write(struct draft *draft, size_t offset, const char *bytes, size_t len);
+
+/* Sets the length. New bytes are zero. */
+void draft_resize(struct draft *draft, size_t len);
+
+/* Records that a request has all changes, and that such a request has failed. */
+void draft_on_sent(struct draft *draft);
+void draft_on_refused(struct draft *draft);
+
+/* Removes the first len appended bytes, which have been stored. */
+void draft_consume(struct draft *draft, size_t len);
+
+/* Returns a new value of the first len bytes, after those of stored if they are appended; NULL without memory. stored may be NULL. */
+struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored);
+
+/* Returns the length of the complete lines that were appended and may be stored. */
+size_t draft_lines_len(const struct draft *draft);
+
+/* Returns the bytes; never NULL. */
+static inline const char *draft_bytes(const struct draft *draft)
+{
+    return draft->data ? draft->data : "";
+}
+
+static inline bool draft_is_whole(const struct draft *draft)
+{
+    return draft->base == DRAFT_EDITS || draft->base == DRAFT_REPLACES;
+}
+
+/* Whether the file has been emptied, and not written since. */
+static inline bool draft_is_emptied(const struct draft *draft)
+{
+    return draft_is_whole(draft) && draft->len == 0;
+}
+
+#endif
