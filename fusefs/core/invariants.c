@@ -39,6 +39,7 @@ static void check_handle(struct hlink *link, void *arg)
             "a draft without a base is empty and clean");
     require(broken, draft->base != DRAFT_EDITS || !draft->is_dirty || h->value,
             "a dirty edit has a base version");
+    require(broken, draft->doubt.len <= draft->len, "bytes in doubt are in the draft");
     if (draft->base == DRAFT_APPENDS && !h->ops) {
         require(broken, !draft->is_dirty || draft->len > 0, "a dirty appender has bytes");
         require(broken, draft->len == 0 || is_unstored,

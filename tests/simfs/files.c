@@ -27,8 +27,7 @@ enum {
     MOST_BYTES_MAX = 1600,
     RECORD_BYTES = 16,
     REFUSED_MAX = 10000,
-    LINES_MAX = 1000,
-    LINE_BYTES = 16
+    LINES_MAX = 1000
 };
 
 const char *const dir_paths[DIRS] = { "/d0", "/d1" };
@@ -670,20 +669,38 @@ void file_remove(int file)
 static char lines[LINES_MAX][LINE_BYTES]; /* that were added, as who did it was told */
 static int line_count;
 
-void log_add_line(void)
+struct log_line log_begin_line(void)
 {
     static int serial;
-    char line[LINE_BYTES];
-    int fd = line_count < LINES_MAX ? call_open(log_path, O_WRONLY | O_CREAT | O_APPEND) : -1;
-    if (fd < 0) {
+    struct log_line line = { .fd = -1 };
+    if (line_count < LINES_MAX) {
+        line.fd = call_open(log_path, O_WRONLY | O_CREAT | O_APPEND);
+    }
+    if (line.fd >= 0) {
+        int len = snprintf(line.text, sizeof(line.text), "%08d\n", ++serial);
+        line.is_written = call_write(line.fd, line.text, (size_t)len) == len;
+    }
+    return line;
+}
+
+bool log_has_line(const struct log_line *line)
+{
+    const struct entry *e = ensemble_entry(log_path);
+    return e->data && strstr(e->data, line->text);
+}
+
+/* A close after a failed fsync repeats the append. */
+void log_end_line(const struct log_line *line)
+{
+    if (line->fd < 0) {
         return;
     }
-    int len = snprintf(line, sizeof(line), "%08d\n", ++serial);
-    ssize_t written = call_write(fd, line, (size_t)len);
-    int rc = call_close(fd);
-    timeline_note("added     %.8s on machine %d: %zd, %d", line, machine_index(), written, rc);
-    if (written == len && rc == 0 && line_count < LINES_MAX) {
-        memcpy(lines[line_count++], line, sizeof(line));
+    int synced = chance_one_in(3) ? call_fsync(line->fd) : 0;
+    int rc = call_close(line->fd);
+    timeline_note("added     %.8s on machine %d: %d, %d, %d", line->text, machine_index(),
+                  line->is_written, synced, rc);
+    if (line->is_written && rc == 0 && line_count < LINES_MAX) {
+        memcpy(lines[line_count++], line->text, sizeof(line->text));
     }
 }
 
@@ -691,10 +708,13 @@ void log_check(void)
 {
     const struct entry *e = ensemble_entry(log_path);
     for (int i = 0; i < line_count; i++) {
-        const char *first = e->data ? strstr(e->data, lines[i]) : NULL;
-        if (!first || strstr(first + 1, lines[i])) {
-            timeline_fail("the line %.8s was added, and is %s", lines[i],
-                          first ? "there twice" : "not there");
+        if (!e->data || !strstr(e->data, lines[i])) {
+            timeline_fail("the line %.8s was added, and is not there", lines[i]);
+        }
+    }
+    for (const char *at = e->data, *end; at && (end = strchr(at, '\n')) != NULL; at = end + 1) {
+        if (memmem(end, strlen(end), at, (size_t)(end - at))) {
+            timeline_fail("the line %.8s is there twice", at);
         }
     }
 }

@@ -48,8 +48,19 @@ void file_change_elsewhere(int file);
 /* He takes the right to read it, or to write it, from everybody, and gives all back with a change of which mounts hear. */
 void file_close_elsewhere(int file);
 void files_open_elsewhere(void);
-/* echo >> a file of its own */
-void log_add_line(void);
+enum { LINE_BYTES = 16 };
+
+struct log_line {
+    int fd; /* negative: the log could not be opened */
+    char text[LINE_BYTES];
+    bool is_written;
+};
+
+/* Appends a unique line to the log, and leaves the file open until log_end_line. */
+struct log_line log_begin_line(void);
+void log_end_line(const struct log_line *line);
+/* Whether the ensemble has it. */
+bool log_has_line(const struct log_line *line);
 
 /* When nothing happens any more, the machine on which this runs shows all as it is. */
 void files_check_calm(void);

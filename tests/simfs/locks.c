@@ -12,6 +12,7 @@
 #include "tests/simfs/calls.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"
+#include "tests/simfs/files.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/timeline.h"
@@ -94,6 +95,24 @@ static void count_up(struct visitor *v, int fd, int number)
     }
 }
 
+/* Appends a line under the lock. An unlock stores it first, unless the connection or the daemon fails meanwhile. */
+static void append_and_unlock(struct visitor *v, int fd)
+{
+    const struct machine *m = process_current()->machine;
+    uint64_t connection = zkc_model_connection(m->zkc);
+    int takeovers = m->takeovers;
+    const struct log_line line = log_begin_line();
+    list_remove(&v->link);
+    bool is_unlocked = call_flock(fd, LOCK_UN) == 0;
+    bool is_calm = m->takeovers == takeovers && connection != 0 &&
+                   connection == zkc_model_connection(m->zkc) && !process_current()->is_killed;
+    if (is_unlocked && is_calm && !v->is_out && line.is_written && !log_has_line(&line)) {
+        timeline_fail("%d has released its lock before its line %.8s is stored", v->pid, line.text);
+    }
+    call_close(fd);
+    log_end_line(&line);
+}
+
 /* A read under the lock has failed. That may last only while the session is in doubt, unless the ensemble has expired it.
  * ended_id: the last expired session when the lock was requested. */
 static void check_not_lost(const struct visitor *v, int fd, int64_t session_id, int64_t ended_id)
@@ -142,7 +161,9 @@ void lock_visit(void)
     if (number < 0) {
         check_not_lost(&v, fd, session_id, ended_id);
     }
-    if (number >= 0 && !v.is_shared) {
+    if (number >= 0 && !v.is_shared && chance_one_in(4)) {
+        append_and_unlock(&v, fd);
+    } else if (number >= 0 && !v.is_shared) {
         count_up(&v, fd, number);
     } else {
         leave(&v, fd);

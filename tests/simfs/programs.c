@@ -92,7 +92,8 @@ static void logger(int arg)
 {
     (void)arg;
     while (goes_on()) {
-        log_add_line();
+        const struct log_line line = log_begin_line();
+        log_end_line(&line);
         fiber_pause(chance_below(chance_one_in(3) ? 100000 : 3000));
     }
 }

@@ -30,7 +30,7 @@ bool draft_reserve(struct draft *draft, size_t cap)
 void draft_reset(struct draft *draft, enum draft_base base)
 {
     draft->base = base;
-    draft->len = 0;
+    draft->len = draft->doubt.len = 0;
     draft->is_dirty = false;
 }
 
@@ -64,6 +64,9 @@ void draft_resize(struct draft *draft, size_t len)
         memset(draft->data + draft->len, 0, len - draft->len);
         dirty_range_add(&draft->unsaved, draft->len, len);
     }
+    if (len < draft->doubt.len) {
+        draft->doubt.len = len;
+    }
     draft->len = len;
     draft->is_dirty = draft_is_whole(draft) || len > 0;
 }
@@ -95,8 +98,41 @@ void draft_consume(struct draft *draft, size_t len)
     zk_assert(len <= draft->len);
     if (len > 0) {
         draft->len -= len;
+        draft->doubt.len = 0;
         memmove(draft->data, draft->data + len, draft->len);
         dirty_range_add(&draft->unsaved, 0, draft->len);
+    }
+}
+
+void draft_on_unknown(struct draft *draft, size_t at, size_t len)
+{
+    zk_assert(draft->base == DRAFT_APPENDS);
+    zk_assert(len <= draft->len);
+    struct draft_doubt *doubt = &draft->doubt;
+    if (doubt->len == 0 || doubt->at != at) {
+        doubt->first_len = len;
+    }
+    doubt->at = at;
+    doubt->len = len;
+}
+
+static bool is_stored(const struct draft *draft, size_t len, const struct value *stored)
+{
+    size_t at = draft->doubt.at;
+    return len > 0 && len <= draft->doubt.len && at <= stored->len && len <= stored->len - at &&
+           memcmp(stored->bytes + at, draft->data, len) == 0;
+}
+
+void draft_resolve(struct draft *draft, const struct value *stored)
+{
+    zk_assert(draft->base == DRAFT_APPENDS);
+    size_t len = draft->doubt.len;
+    if (!is_stored(draft, len, stored)) {
+        len = draft->doubt.first_len;
+    }
+    if (is_stored(draft, len, stored)) {
+        draft_consume(draft, len);
+        draft->is_dirty = draft->len > 0;
     }
 }
 

@@ -19,6 +19,13 @@ enum draft_base {
     DRAFT_REPLACES, /* they are the content, and overwrite any version */
 };
 
+/* An append whose outcome is unknown, because the znode could not be read back. */
+struct draft_doubt {
+    size_t at;  /* offset in the znode at which it has put the draft's first bytes, if applied */
+    size_t len; /* how many; 0: there is none */
+    size_t first_len; /* the same for the first attempt at this offset */
+};
+
 struct draft {
     char *data; /* owned; NULL while cap is 0 */
     size_t len;
@@ -27,6 +34,7 @@ struct draft {
     enum draft_base base;
     bool is_dirty; /* it has changes that are in no request */
     int error;     /* errno of a failed write, which prevents storing; 0: none */
+    struct draft_doubt doubt;
 };
 
 void draft_fini(struct draft *draft);
@@ -52,6 +60,13 @@ void draft_resize(struct draft *draft, size_t len);
 /* Records that a request has all changes, and that such a request has failed. */
 void draft_on_sent(struct draft *draft);
 void draft_on_refused(struct draft *draft);
+
+/* Records that the first len appended bytes may have been stored at this offset. */
+void draft_on_unknown(struct draft *draft, size_t at, size_t len);
+
+/* Removes the bytes that such an append has stored, as the znode's value shows. Otherwise the doubt stays: the value can be older
+ * than the append. */
+void draft_resolve(struct draft *draft, const struct value *stored);
 
 /* Removes the first len appended bytes, which have been stored. */
 void draft_consume(struct draft *draft, size_t len);

@@ -171,6 +171,18 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     }
 }
 
+/* After a lost reply, only a version conflict proves that the setData was not applied. */
+static void note_failed(const struct commit *c, int rc)
+{
+    struct draft *draft = &c->handle->draft;
+    const struct in_doubt_write *set = &c->write.change;
+    draft_on_refused(draft);
+    if (set->was_in_doubt && rc != ZBADVERSION && draft->base == DRAFT_APPENDS &&
+        c->sent <= draft->len) {
+        draft_on_unknown(draft, (size_t)set->len - c->sent, c->sent);
+    }
+}
+
 /* Takes in what has become of the setData. Returns ZOK or what failed. */
 static int learn_settled(struct commit *c, const struct zk_write_outcome *outcome)
 {
@@ -186,7 +198,7 @@ static int learn_settled(struct commit *c, const struct zk_write_outcome *outcom
         /* Unstored bytes are always either sent or dirty; a successor has nothing else. */
         c->handle->commit.sent = (struct commit_sent){ .value = NULL };
         if (rc != ZOK) {
-            draft_on_refused(&c->handle->draft);
+            note_failed(c, rc);
         }
     }
     inode_need_local(node)->writing--;
@@ -249,6 +261,7 @@ static void commit_end(struct commit *c, int rc)
     }
     if (h && rc != ZOK) {
         draft_on_refused(&h->draft);
+        h->commit.failure = errno_of_inode(rc);
     }
     if (h && c->sm.has_turn) {
         end_turn(c->core, h->node, rc);
@@ -278,6 +291,10 @@ static void commit_end(struct commit *c, int rc)
 
 static void on_read(void *arg, int rc)
 {
+    const struct commit *c = arg;
+    if (rc == ZOK && c->handle && c->handle->draft.base == DRAFT_APPENDS && c->node->value) {
+        draft_resolve(&c->handle->draft, c->node->value);
+    }
     take_step(arg, &(struct commit_event){ .answered = COMMIT_ACTION_READ, .rc = rc });
 }
 
@@ -466,7 +483,7 @@ void commit_handle(struct request *r, struct handle *h)
 {
     int err = handle_store_errno(h);
     if (err) {
-        handle_discard_appended(h);
+        handle_discard_appended(h, err);
     } else if (h->inode->memfile) {
         memfile_note_settled(h);
     }
@@ -479,6 +496,8 @@ void commit_handle(struct request *r, struct handle *h)
         struct commit *c = commit_of(h, kept, on_flushed, kept);
         c->is_flush = true;
         commit_start(c);
+    } else {
+        h->commit.failure = ENOMEM;
     }
 }
 
@@ -505,13 +524,36 @@ void commit_log_lost(struct core *core, const struct inode *inode, int err)
                inode->path, strerror(err));
 }
 
+void commit_log_discarded(struct core *core, const struct inode *inode, size_t len, int err)
+{
+    if (len > 0) {
+        action_log(core, LOG_WARN, "commit", "cannot store appended bytes path=%s bytes=%zu: %s",
+                   inode->path, len, strerror(err));
+    }
+}
+
+void commit_log_rest(const struct handle *h)
+{
+    int err = handle_store_errno(h);
+    err = err ? err : h->commit.failure;
+    if (h->draft.base == DRAFT_APPENDS && h->draft.is_dirty && !inode_is_unlinked_here(h->node)) {
+        commit_log_discarded(h->core, h->node, h->draft.len, err ? err : EIO);
+    }
+}
+
+static void give_up(struct handle *h, int rc)
+{
+    commit_log_lost(h->core, h->node, errno_of_inode(rc));
+    handle_drop_draft(h);
+}
+
 static void on_released(void *arg, int rc)
 {
     struct handle *h = arg;
     inode_need_local(h->node)->closing--;
     bool is_moot = rc == ZNONODE && draft_is_emptied(&h->draft); /* no bytes are lost */
     if (rc != ZOK && !is_moot) {
-        commit_log_lost(h->core, h->node, errno_of_inode(rc));
+        give_up(h, rc);
     }
 }
 
@@ -519,14 +561,15 @@ static void on_resumed(void *arg, int rc)
 {
     struct handle *h = arg;
     inode_need_local(h->node)->closing--;
-    if (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) {
+    bool is_append = h->draft.base == DRAFT_APPENDS; /* its next attempt resolves the doubt */
+    if (!is_append && (rc == ZSYSTEMERROR || in_doubt_is_unknown(rc))) {
         h->draft.error = EIO;
-    } else if (rc == ZNONODE && h->draft.base != DRAFT_APPENDS) {
+    } else if (!is_append && rc == ZNONODE) {
         /* The cache may not know of the deletion yet. The repeated close must not send the bytes to a new file of that name. */
         h->draft.error = ESTALE;
     }
     if (rc != ZOK && list_is_empty(&h->link) && list_is_empty(&h->commit.waiters)) {
-        commit_log_lost(h->core, h->node, errno_of_inode(rc));
+        give_up(h, rc);
     }
 }
 

@@ -34,6 +34,7 @@ struct handle_commit {
     struct commit_sent sent;
     bool in_flight;
     struct list waiters; /* struct commit, queued after that one */
+    int failure;         /* errno of the last commit that has failed, for the log; 0: none */
 };
 
 /* Sets the data of the inode's znode, if that still has this version (-1: any). The bytes are copied; len -1 is null data. */
@@ -62,10 +63,14 @@ void commit_before(struct handle *h, struct request *requester, done_fn done, vo
 void commit_lines(struct handle *h, done_fn done, void *arg);
 
 /* Resolves the setData that a predecessor has left in h->commit.sent, as after a connection loss. If its outcome stays unknown,
- * it is never sent again, and the handle fails with EIO. */
+ * a whole value is never sent again, and the handle fails with EIO. */
 void commit_resume(struct handle *h, struct value *take_value, const char *guard);
 /* Logs a failure that no caller is left to receive. */
 void commit_log_lost(struct core *core, const struct inode *inode, int err);
+/* Logs the loss of appended bytes that write(2) has accepted, if len is not 0. A shell ignores the result of close. */
+void commit_log_discarded(struct core *core, const struct inode *inode, size_t len, int err);
+/* Does the same for what a handle still holds when it is freed. */
+void commit_log_rest(const struct handle *h);
 
 /* Stores what no close has stored or failed for, when the last descriptor is gone. Until the reply the inode counts as closing,
  * and reads go to the ensemble. Call it before handle_release. */

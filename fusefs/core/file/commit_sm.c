@@ -40,7 +40,7 @@ static void on_asked(struct commit_sm *c, const struct commit_event *ev, struct 
 
 static void on_read(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
 {
-    bool is_in_vain = c->only_adds && !ev->is_change;
+    bool is_in_vain = ev->is_clean || (c->only_adds && !ev->is_change);
     if (ev->rc != ZOK || is_in_vain) {
         out->rc = ev->rc;
     } else if (ev->has_data || ev->is_gone || !ev->is_change) {

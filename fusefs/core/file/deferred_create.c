@@ -708,6 +708,13 @@ bool deferred_create_is_log(const struct memfile *file)
     return (deferred_create_flags(file) & O_APPEND) && file->draft.len > 0;
 }
 
+void deferred_create_store_log(struct core *core, const struct memfile *file, done_fn done,
+                               void *arg)
+{
+    bool is_complete = file->draft.data[file->draft.len - 1] == '\n';
+    (is_complete ? deferred_create_complete : deferred_create_start)(core, file->inode, done, arg);
+}
+
 bool deferred_create_is_waiting(const struct memfile *file)
 {
     bool waits_for_close = file->is_new && file->create && !deferred_create_is_log(file);
@@ -737,9 +744,8 @@ void deferred_create_start_due(struct core *core)
             continue;
         }
         int64_t left_ms = is_serving ? due_in_ms(core, file) : 0;
-        if (left_ms <= 0 && deferred_create_is_log(file) &&
-            file->draft.data[file->draft.len - 1] == '\n') {
-            deferred_create_complete(core, file->inode, NULL, NULL);
+        if (left_ms <= 0 && deferred_create_is_log(file)) {
+            deferred_create_store_log(core, file, NULL, NULL);
         } else if (left_ms <= 0) {
             deferred_create_start(core, file->inode, NULL, NULL);
         } else {

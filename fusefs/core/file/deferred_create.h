@@ -78,6 +78,10 @@ void deferred_create_cancel(struct deferred_create *create);
 /* Whether it is a new file that was opened with O_APPEND, and has bytes. */
 bool deferred_create_is_log(const struct memfile *file);
 
+/* Creates the znode of such a file. If its last line is incomplete, the znode is empty, and the writer gets the bytes. */
+void deferred_create_store_log(struct core *core, const struct memfile *file, done_fn done,
+                               void *arg);
+
 /* Whether the writeback timer is responsible for storing the file. */
 bool deferred_create_is_waiting(const struct memfile *file);
 

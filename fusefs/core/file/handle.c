@@ -123,7 +123,6 @@ struct handle *handle_from_fh(const struct core *core, uint64_t fh)
 void handle_release(struct handle *h)
 {
     list_remove(&h->link);
-    list_remove(&h->writeback.link);
     list_remove(&h->writer_link);
     h->inode->opens--;
     dirty_note(&h->inode->dirty);
@@ -180,6 +179,8 @@ void handle_unref(struct handle *h)
     if (--h->refs > 0) {
         return;
     }
+    commit_log_rest(h);
+    list_remove(&h->writeback.link);
     dirty_end(&h->core->cache.table.dirty, DIRTY_FILE, &h->dirty, h->fh);
     htable_remove(&h->core->files, &h->by_fh);
     h->core->free_handle_parts(h);

@@ -68,8 +68,8 @@ enum handle_lock_state {
 };
 
 struct handle_writeback {
-    struct list link; /* in core->appenders, while lines wait to be stored */
-    int64_t since_ms; /* monotonic time of the first of them */
+    struct list link; /* in core->appenders, at least while lines are not stored */
+    int64_t since_ms; /* monotonic time of the first of them, or of the last attempt */
 };
 
 struct handle {

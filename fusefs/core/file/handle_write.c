@@ -257,14 +257,15 @@ int handle_truncate(struct handle *h, size_t len)
     return 0;
 }
 
-void handle_discard_appended(struct handle *h)
+void handle_discard_appended(struct handle *h, int err)
 {
     if (!only_appends(h) || h->commit.in_flight) {
         return;
     }
     if (h->inode->memfile && !h->inode->dead) {
-        memfile_take_back(h->core, h->inode, h->draft.error);
+        memfile_take_back(h->core, h->inode, err);
     }
+    commit_log_discarded(h->core, h->node, h->draft.len, err);
     h->draft.error = 0;
     handle_drop_draft(h);
 }

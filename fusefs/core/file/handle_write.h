@@ -79,8 +79,8 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset);
 /* Sets the length of a znode's file, with the same results. Length 0 always succeeds, and a failure is not recorded. */
 int handle_truncate(struct handle *h, size_t len);
 
-/* After a failed write has been reported: lets an appender continue without the bytes that it has not stored. */
-void handle_discard_appended(struct handle *h);
+/* After this error has been reported: lets an appender continue without the bytes that it has not stored. */
+void handle_discard_appended(struct handle *h, int err);
 
 /* Removes the last append, which had this length and was reported as failed, so that it is not stored later. */
 void handle_take_back(struct handle *h, size_t len);

@@ -98,8 +98,10 @@ void memfile_note_settled(const struct handle *h)
 
 void memfile_take_back(struct core *core, struct inode *inode, int err)
 {
-    draft_resize(&inode->memfile->draft, (size_t)inode->memfile->appended_at);
-    inode->memfile->draft.error = 0;
+    struct memfile *file = inode->memfile;
+    commit_log_discarded(core, inode, file->draft.len - (size_t)file->appended_at, err);
+    draft_resize(&file->draft, (size_t)file->appended_at);
+    file->draft.error = 0;
     memfile_note_change(core, inode);
     inode_need_local(inode)->write_error = err;
 }
@@ -214,11 +216,18 @@ void memfile_free(struct inode_table *t, struct inode *inode)
     }
 }
 
+static bool is_appender(const struct handle *h)
+{
+    return h->writer.appends;
+}
+
 void memfile_drop(struct core *core, struct inode *inode, int err)
 {
     inode->memfile->error = err;
     if (open_files_of(inode)->writers == 0) {
         commit_log_lost(core, inode, err);
+    } else if (handle_find(inode, is_appender)) {
+        commit_log_discarded(core, inode, inode->memfile->draft.len, err);
     }
 }
 

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/file/writeback_timer.h"
 
+#include <stdlib.h>
+
 #include "common/list.h"
+#include "common/xalloc.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
@@ -27,17 +31,12 @@ void append_writeback_note(struct handle *h)
     }
 }
 
-/* After a failure the lines are tried again, for as long as the file is open and exists. */
-static void on_lines_stored(void *arg, int rc)
+static bool has_lines(const struct handle *h)
 {
-    struct handle *h = arg;
-    bool is_open = !list_is_empty(&h->link);
-    if (rc != ZOK && is_open && !handle_write_errno(h) && h->core->phase == CORE_SERVING) {
-        append_writeback_note(h);
-    }
+    return draft_lines_len(&h->draft) > 0 && !handle_write_errno(h);
 }
 
-/* Stores the lines whose time has come. */
+/* Stores the lines whose time has come. A handle stays in the list until none is left, so a failed store is repeated. */
 static void append_writeback_run(struct core *core)
 {
     while (!list_is_empty(&core->appenders)) {
@@ -48,8 +47,87 @@ static void append_writeback_run(struct core *core)
             return;
         }
         list_remove(&oldest->writeback.link);
-        commit_lines(oldest, on_lines_stored, oldest);
+        if (has_lines(oldest) && core->phase == CORE_SERVING) {
+            append_writeback_note(oldest);
+        }
+        if (has_lines(oldest) && !oldest->commit.in_flight) {
+            commit_lines(oldest, NULL, NULL);
+        }
     }
+}
+
+static bool is_log_with_lines(const struct memfile *file)
+{
+    return memfile_is_new(file->inode) && draft_lines_len(&file->draft) > 0;
+}
+
+bool append_writeback_has_lines(const struct core *core)
+{
+    list_for_each (l, &core->appenders) {
+        if (has_lines(list_entry(l, struct handle, writeback.link))) {
+            return true;
+        }
+    }
+    list_for_each (l, &core->creates->files) {
+        const struct memfile *file = list_entry(l, struct memfile, link);
+        if (!file->create || is_log_with_lines(file)) {
+            return file->create != NULL; /* pending creates come first */
+        }
+    }
+    return false;
+}
+
+struct flush {
+    struct core *core;
+    unsigned pending; /* creates or commits, and one while they are being started */
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void on_lines_flushed(void *arg, int rc)
+{
+    struct flush *f = arg;
+    (void)rc;
+    if (--f->pending == 0) {
+        f->done(f->arg);
+        free(f);
+    }
+}
+
+/* A create can leave a log's lines to its writer, so the commits come second. */
+static void on_log_created(void *arg, int rc)
+{
+    struct flush *f = arg;
+    (void)rc;
+    if (--f->pending > 0) {
+        return;
+    }
+    f->pending = 1;
+    list_for_each_safe (l, next, &f->core->appenders) {
+        struct handle *h = list_entry(l, struct handle, writeback.link);
+        if (has_lines(h)) {
+            f->pending++;
+            commit_lines(h, on_lines_flushed, f);
+        }
+    }
+    on_lines_flushed(f, ZOK);
+}
+
+void append_writeback_flush(struct core *core, void (*done)(void *arg), void *arg)
+{
+    struct flush *f = xmalloc(sizeof(*f));
+    *f = (struct flush){ .core = core, .pending = 1, .done = done, .arg = arg };
+    list_for_each_safe (l, next, &core->creates->files) {
+        const struct memfile *file = list_entry(l, struct memfile, link);
+        if (!file->create) {
+            break;
+        }
+        if (is_log_with_lines(file)) {
+            f->pending++;
+            deferred_create_store_log(core, file, on_log_created, f);
+        }
+    }
+    on_log_created(f, ZOK);
 }
 
 static void do_due(struct core *core)

@@ -8,6 +8,7 @@
  *
  *      schedule --> timer --> query the processes that are waited for --> each module starts what is due, and reschedules
  */
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -29,11 +30,17 @@ void writeback_timer_init(struct writeback_timer *c);
 void writeback_timer_schedule(struct core *core, int64_t delay_ms);
 
 /* Complete lines that are appended to an open file are stored after this delay, so that other clients can follow a log; the rest
- * at close or fsync. After a failure the bytes wait for the next write, or for the close, which reports the error. */
+ * at close or fsync. A failed store is repeated after the same delay. */
 enum { APPEND_WRITEBACK_MS = 1000 };
 
 /* Notes that something has been written through the handle. */
 void append_writeback_note(struct handle *h);
+
+/* Whether any file has complete lines that were appended and are not stored. */
+bool append_writeback_has_lines(const struct core *core);
+
+/* Stores those lines now. Calls done once each store has succeeded or failed, perhaps before it returns. */
+void append_writeback_flush(struct core *core, void (*done)(void *arg), void *arg);
 
 /* Delays the round until PROC_QUERY_IS_ALIVE of the thread has completed. */
 void writeback_timer_query(struct core *core, pid_t thread);

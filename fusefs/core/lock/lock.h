@@ -53,6 +53,7 @@ struct lock {
     /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
     char identity[LOCK_IDENTITY_BYTES];
     char *queue; /* owned; path of the znode whose children are the entries */
+    enum lock_action deferred; /* a request that waits for appended lines, see lock_send.c */
     bool has_made_lock_dir;
     bool has_made_queue;     /* together with its last create */
     bool has_removed_queue;  /* together with its entries, unless others were in it */

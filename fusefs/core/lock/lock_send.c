@@ -11,6 +11,7 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lock_local.h"
 #include "fusefs/core/lock/lock_run.h"
@@ -373,7 +374,7 @@ void lock_send_remove_queue(const struct lock *l)
     zk_request_get(l->core, q->path, 0, on_queue_read, q);
 }
 
-void lock_send(struct lock *l, enum lock_action request, const char *name)
+static void send_now(struct lock *l, enum lock_action request, const char *name)
 {
     bool is_just_created = l->is_just_created;
     l->is_just_created = false;
@@ -408,5 +409,80 @@ void lock_send(struct lock *l, enum lock_action request, const char *name)
         break;
     default:
         break; /* COMMIT is asked for by lock_release, which knows the handle */
+    }
+}
+
+/* ---- appended lines ---------------------------------------------------------------------------------------------------- */
+
+/* The next holder must find the lines that were appended under an exclusive lock, so its release waits for them. Sending their
+ * setData first is not enough, since a conflict repeats it. The mount's next create in that queue waits for the release, or
+ * `flock -n` would meet the old entry. */
+
+static bool is_release(enum lock_action request)
+{
+    return request == LOCK_ACTION_DELETE || request == LOCK_ACTION_LESS;
+}
+
+static bool follows_deferred_release(const struct lock *l)
+{
+    list_for_each (i, &l->core->locks->all) {
+        const struct lock *other = list_entry(i, struct lock, link);
+        if (is_release(other->deferred) && strcmp(other->queue, l->queue) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A parked release would overtake the lines when the connection returns. So without one it counts as lost, and the lock repeats it
+ * after it has listed its queue. A store that fails for another reason does not keep the lock. */
+static void end_deferral(void *arg)
+{
+    struct lock *l = arg;
+    struct core *core = l->core;
+    enum lock_action request = l->deferred;
+    l->deferred = LOCK_ACTION_NONE;
+    if (core->session.is_connected) {
+        send_now(l, request, NULL);
+    } else {
+        struct lock_event ev = answer_to(request, &(struct zkc_result){ .rc = ZCONNECTIONLOSS });
+        take_answer(l, &ev);
+    }
+    list_for_each (i, &core->locks->all) {
+        struct lock *next = list_entry(i, struct lock, link);
+        if (next->deferred == LOCK_ACTION_CREATE && !follows_deferred_release(next)) {
+            next->deferred = LOCK_ACTION_NONE;
+            send_now(next, LOCK_ACTION_CREATE, NULL);
+        }
+    }
+}
+
+/* Nothing is stored without a connection, because a create that times out discards its file. */
+static void flush_lines(void *arg, const struct zkc_result *unused)
+{
+    struct lock *l = arg;
+    (void)unused;
+    if (l->core->session.is_connected) {
+        append_writeback_flush(l->core, end_deferral, l);
+    } else {
+        end_deferral(l);
+    }
+}
+
+void lock_send(struct lock *l, enum lock_action request, const char *name)
+{
+    struct core *core = l->core;
+    bool was_exclusive = l->sm.mode == LOCK_EXCLUSIVE && l->sm.fence != 0;
+    if (request == LOCK_ACTION_CREATE && follows_deferred_release(l)) {
+        l->deferred = request;
+    } else if (!is_release(request) || !was_exclusive || core->phase == CORE_CLOSED ||
+               !append_writeback_has_lines(core)) {
+        send_now(l, request, name);
+    } else if (core->session.is_connected) {
+        l->deferred = request;
+        flush_lines(l, NULL);
+    } else {
+        l->deferred = request;
+        zk_request_exists(core, l->queue, 0, flush_lines, l); /* it waits for a connection */
     }
 }

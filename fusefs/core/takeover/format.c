@@ -315,6 +315,11 @@ void format_file(struct record *r, struct handle *h)
     FIELD(made->cursor);
     FIELD(h->opener.is_shared);
     FIELD(h->writer.has_pages);
+    FIELD(h->draft.doubt.len);
+    if (h->draft.doubt.len > 0) {
+        FIELD(h->draft.doubt.at);
+        FIELD(h->draft.doubt.first_len);
+    }
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

@@ -96,6 +96,7 @@ static void build_memfile(struct restore *x, const struct saved_object *o, struc
     struct memfile *s = inode->memfile;
     s->inode = inode;
     build_draft(x, o, &s->draft);
+    expect(x, s->appended_at >= -1 && s->appended_at <= (ssize_t)s->draft.len);
     s->has_maker = s->maker != 0;
     s->used_ms = core->now.ms;
     expect(x, !acl || acl_parse(acl, strlen(acl), &s->acl) == 0);
@@ -221,6 +222,7 @@ static void build_file(struct restore *x, struct saved_object *o)
         value_unref(get_value(x, head.sent_value));
         expect(x, h->commit.sent.len <= h->draft.len || h->draft.base != DRAFT_APPENDS);
     }
+    expect(x, h->draft.doubt.len <= h->draft.len);
     value_unref(get_value(x, head.service_value));
     control_resume_build(h, head.stage, head.is_released);
     expect(x, !r.is_damaged);
@@ -302,12 +304,12 @@ static void resume_file(struct restore *x, struct saved_object *o)
         action_add(x->core,
                    &(struct action){ .kind = ACTION_WAKE_POLL, .number = h->poll->kernel_id });
     }
+    append_writeback_note(h);
     control_resume(h, head.stage, head.is_released);
     if (!head.is_released) {
         struct value *service_value = get_value(x, head.service_value);
         control_service_resume(x->core, h->inode, head.service, service_value);
         value_unref(service_value);
-        append_writeback_note(h);
         return;
     }
     if (!h->ops) {

@@ -59,6 +59,7 @@ def fuse_control():
 
 # What a program may say about a line that the test broke on purpose.
 BROKEN_LINE = r" WARN .*(connect|session|server|time)"
+DISCARDED_APPEND = r" WARN +commit cannot store appended bytes "
 # What our server says of a soft quota.
 QUOTA_LINE = r" WARN +limits quota exceeded"
 

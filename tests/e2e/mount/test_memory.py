@@ -11,7 +11,7 @@ import struct
 
 import pytest
 
-from harness.bench import BIN
+from harness.bench import BIN, DISCARDED_APPEND
 from harness.waiting import NO_FILE, wait_for
 
 ALLOCATIONS_MAX = 2000
@@ -92,7 +92,8 @@ def write(path, data, flags):
         os.close(fd)
 
 
-def test_reading_and_writing_files(zk, mount, turns):
+def test_reading_and_writing_files(bench, zk, mount, turns):
+    bench.expect_log(DISCARDED_APPEND)
     zk.create("/f", b"old")
     mount.shows("f")
 

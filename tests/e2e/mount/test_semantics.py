@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
+from harness.bench import DISCARDED_APPEND
 from harness.files import fails_with
 from harness.settings import IS_OLD_KERNEL, mount_in
 from harness.waiting import wait_for
@@ -142,7 +143,9 @@ def test_failed_write_is_not_stored_by_a_later_truncate(target):
 
 
 @pytest.mark.parametrize("name, flag", [("f", os.O_TRUNC), ("f", os.O_APPEND), ("f.tmp", os.O_TRUNC)])
-def test_writes_fail_once_the_directory_is_gone(target, mount, zk, name, flag):
+def test_writes_fail_once_the_directory_is_gone(bench, target, mount, zk, name, flag):
+    if flag == os.O_APPEND:
+        bench.expect_log(DISCARDED_APPEND)
     fd = os.open(target.path.with_name(name), os.O_WRONLY | os.O_CREAT | flag)
     os.write(fd, b"unstored")
     zk.delete("/d", recursive=True)

@@ -9,6 +9,7 @@ import time
 import pytest
 
 from harness import rawzk as z
+from harness.bench import DISCARDED_APPEND
 from harness.timeouts import LONG_SESSION, long_sessions
 from harness.tree import differences, read_tree
 from harness.waiting import NO_ZNODE, holds_for, wait_for
@@ -223,6 +224,7 @@ while children:
 
 def call_back(bench, tap, mount, server, number):
     """All those calls while no server can be reached, and then that signal, again and again; what they say."""
+    bench.expect_log(DISCARDED_APPEND)
     zk = server.client()
     for name in [*WITHOUT_SERVER, "replaced"]:
         if not name.startswith("."):

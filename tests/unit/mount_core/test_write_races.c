@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Unstored bytes beside other writers and other clients, and after lost replies. */
+#include "tests/unit/mount_znodes.h"
+
+enum { APPEND = O_WRONLY | O_CREAT | O_APPEND, REPLACE = O_WRONLY | O_CREAT | O_TRUNC };
+
+/* Serves requests until the oldest is of this kind, and returns that. */
+static struct zk_request *serve_until(enum zk_request_kind kind)
+{
+    for (struct zk_request *a; (a = next_question()) != NULL; serve_one()) {
+        if (a->kind == kind) {
+            return a;
+        }
+    }
+    fail_msg("no request of kind %d is sent", kind);
+    abort();
+}
+
+static void fail_request(struct zk_request *a, int rc)
+{
+    answer_request(a, &(struct zkc_result){ .rc = rc, .value_len = -1 });
+}
+
+static void call_write(const struct open_file *f, const char *bytes, size_t len)
+{
+    struct op op = op_on(f, OP_WRITE);
+    op.bytes = bytes;
+    op.size = len;
+    call(op);
+}
+
+static int rename_name(const char *from, const char *to)
+{
+    return perform((struct op){ .kind = OP_RENAME,
+                                .ino = FUSE_ROOT_ID,
+                                .name = from,
+                                .new_dir = FUSE_ROOT_ID,
+                                .new_name = to });
+}
+
+/* ---- creates ----------------------------------------------------------------------------------------------------------- */
+
+static void test_released_new_file_builds_on_the_znode_of_a_faster_client(void **state)
+{
+    static const struct {
+        int flags;
+        const char *stored;
+    } cases[] = { { APPEND, "theirs\nOURS" },
+                  { O_WRONLY | O_CREAT, "OURSrs\n" },
+                  { REPLACE, "OURS" } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        znodes_end(state);
+        znodes_begin(state);
+        struct open_file f = open_name("f", cases[i].flags);
+        write_text(&f, "OURS");
+        znode_put("/f", "theirs\n");
+        perform(op_on(&f, OP_RELEASE));
+        assert_stored("/f", cases[i].stored);
+    }
+}
+
+static void test_znode_of_a_file_that_ends_during_its_create_is_deleted(void **state)
+{
+    (void)state;
+    struct open_file f = open_name("f", REPLACE);
+    write_text(&f, "bytes");
+    call(op_on(&f, OP_FSYNC));
+    serve_until(ZK_REQUEST_CREATE);
+    cache_learn_gone(&core->cache, inode_find(&core->cache.table, f.ino));
+    serve_one();
+    assert_stored("/f", "bytes");
+    serve_all();
+    assert_null(znode_find("/f"));
+}
+
+/* Returns an appender of a scratch file with one line, whose create is in flight. */
+static struct open_file begin_scratch_create(void)
+{
+    struct open_file f = open_name("f.tmp", APPEND | O_EXCL);
+    write_text(&f, "one\n");
+    now_ms += 60000;
+    pass_time();
+    serve_until(ZK_REQUEST_CREATE);
+    return f;
+}
+
+static void test_line_that_is_appended_during_a_scratch_files_create_is_stored_once(void **state)
+{
+    (void)state;
+    const struct open_file f = begin_scratch_create();
+    call_write(&f, "two\n", 4);
+    serve_all();
+    serve_timers();
+    assert_stored("/f.tmp", "one\ntwo\n");
+}
+
+static void test_write_that_fails_during_a_scratch_files_create_stores_no_part(void **state)
+{
+    (void)state;
+    static const char too_much[ZNODE_BYTES_MAX];
+    const struct open_file f = begin_scratch_create();
+    call_write(&f, "part", 4);
+    call_write(&f, too_much, sizeof(too_much));
+    serve_all();
+    assert_int_equal(close_file(&f), EFBIG);
+    serve_timers();
+    assert_stored("/f.tmp", "one\n");
+}
+
+/* ---- failed writes ----------------------------------------------------------------------------------------------------- */
+
+static void test_new_file_has_no_znode_after_a_failed_write(void **state)
+{
+    (void)state;
+    static const int flags[] = { REPLACE, APPEND };
+    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
+        struct open_file f = open_name("f", flags[i]);
+        write_text(&f, "part\n");
+        assert_int_equal(write_too_much(&f), EFBIG);
+        serve_timers();
+        assert_int_equal(close_file(&f), EFBIG);
+        serve_timers();
+        assert_null(znode_find("/f"));
+        assert_int_equal(core->cache.table.memfile_count, 0);
+    }
+}
+
+static void test_scratch_file_is_not_renamed_after_a_failed_append(void **state)
+{
+    (void)state;
+    struct open_file f = open_name("f.tmp", APPEND | O_EXCL);
+    write_text(&f, "part");
+    write_too_much(&f);
+    assert_int_equal(close_file(&f), EFBIG);
+    assert_int_equal(rename_name("f.tmp", "f"), EFBIG);
+}
+
+static void test_append_does_not_mend_the_hole_of_another_writer(void **state)
+{
+    (void)state;
+    struct open_file f = open_name("f.tmp", REPLACE);
+    write_text(&f, "part");
+    write_too_much(&f);
+    close_file(&f);
+    f = open_name("f.tmp", APPEND);
+    write_too_much(&f);
+    write_text(&f, "end\n");
+    close_file(&f);
+    serve_timers();
+    assert_null(znode_find("/f.tmp"));
+    assert_int_equal(rename_name("f.tmp", "f"), EFBIG);
+}
+
+static void test_scratch_file_that_starts_over_is_stored(void **state)
+{
+    (void)state;
+    struct open_file f = open_name("f.tmp", REPLACE);
+    write_too_much(&f);
+    close_file(&f);
+    serve_timers();
+    f = open_name("f.tmp", REPLACE);
+    write_text(&f, "whole");
+    assert_int_equal(close_file(&f), 0);
+    serve_timers();
+    assert_stored("/f.tmp", "whole");
+}
+
+/* ---- other calls on this host ------------------------------------------------------------------------------------------ */
+
+static void test_store_succeeds_if_the_file_is_unlinked_here_meanwhile(void **state)
+{
+    (void)state;
+    znode_put("/f", "old");
+    struct open_file f = open_name("f", REPLACE);
+    write_text(&f, "new");
+    call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" });
+    serve_until(ZK_REQUEST_DELETE);
+    call(op_on(&f, OP_FSYNC));
+    serve_all();
+    assert_null(znode_find("/f"));
+    assert_int_equal(replied.kind, ACTION_REPLY_ERR);
+    assert_int_equal(reply, 0);
+}
+
+static void test_second_writer_builds_on_the_unstored_bytes_of_the_creator(void **state)
+{
+    (void)state;
+    struct open_file creator = open_name("f", O_WRONLY | O_CREAT | O_EXCL);
+    write_text(&creator, "first");
+    struct open_file second = open_name("f", O_WRONLY);
+    write_text(&second, "F");
+    assert_int_equal(close_file(&second), 0);
+    assert_stored("/f", "First");
+}
+
+/* ---- appends of unknown outcome ---------------------------------------------------------------------------------------- */
+
+/* Loses the reply to the next setData, and that to the read which follows. */
+static void lose_append(const struct open_file *f, bool is_applied)
+{
+    struct znode *z;
+    call(op_on(f, OP_FSYNC));
+    struct zk_request *set = serve_until(ZK_REQUEST_SET);
+    if (is_applied) {
+        assert_int_equal(znodes_apply(set, &z), ZOK);
+    }
+    fail_request(set, ZCONNECTIONLOSS);
+    fail_request(serve_until(ZK_REQUEST_GET), ZOPERATIONTIMEOUT);
+    serve_all();
+    assert_int_equal(reply, EIO);
+}
+
+static struct open_file open_log(void)
+{
+    znode_put("/log", "1\n");
+    struct open_file f = open_name("log", APPEND);
+    write_text(&f, "2\n");
+    return f;
+}
+
+static void test_applied_append_is_not_sent_again(void **state)
+{
+    (void)state;
+    const struct open_file f = open_log();
+    lose_append(&f, true);
+    replace_daemon();
+    assert_int_equal(close_file(&f), 0);
+    assert_stored("/log", "1\n2\n");
+    assert_int_equal(znode_find("/log")->stat.version, 1);
+}
+
+static void test_append_that_is_applied_late_is_found_after_two_outages(void **state)
+{
+    (void)state;
+    struct open_file f = open_log();
+    lose_append(&f, false);
+    write_text(&f, "3\n");
+    lose_append(&f, false);
+    znode_put("/log", "1\n2\nother\n");
+    assert_int_equal(close_file(&f), 0);
+    assert_stored("/log", "1\n2\nother\n3\n");
+}
+
+static void test_doubt_outlasts_a_conflict(void **state)
+{
+    (void)state;
+    const struct open_file f = open_log();
+    lose_append(&f, false);
+    call(op_on(&f, OP_FSYNC));
+    serve_until(ZK_REQUEST_SET);
+    znode_put("/log", "1\n2\n");
+    serve_all();
+    assert_int_equal(reply, 0);
+    assert_stored("/log", "1\n2\n");
+}
+
+static void test_append_in_doubt_is_repeated_in_a_log_that_was_emptied(void **state)
+{
+    (void)state;
+    const struct open_file f = open_log();
+    lose_append(&f, true);
+    znode_put("/log", "");
+    assert_int_equal(close_file(&f), 0);
+    assert_stored("/log", "2\n");
+}
+
+static void test_log_continues_if_a_successor_cannot_read_an_append_back(void **state)
+{
+    (void)state;
+    struct znode *z;
+    struct open_file f = open_log();
+    call(op_on(&f, OP_FSYNC));
+    znodes_apply(serve_until(ZK_REQUEST_SET), &z);
+    replace_daemon();
+    fail_request(serve_until(ZK_REQUEST_GET), ZOPERATIONTIMEOUT);
+    assert_int_equal(write_text(&f, "3\n"), 0);
+    assert_int_equal(close_file(&f), 0);
+    assert_stored("/log", "1\n2\n3\n");
+}
+
+static void test_lines_that_a_failed_close_leaves_are_logged_once(void **state)
+{
+    (void)state;
+    const struct open_file f = open_log();
+    call(op_on(&f, OP_FLUSH));
+    fail_request(serve_until(ZK_REQUEST_SET), ZNOAUTH);
+    serve_all();
+    assert_int_equal(warnings, 0);
+    perform(op_on(&f, OP_RELEASE));
+    assert_int_equal(warnings, 1);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, znodes_begin, znodes_end)
+    const struct CMUnitTest tests[] = {
+        TEST(test_released_new_file_builds_on_the_znode_of_a_faster_client),
+        TEST(test_znode_of_a_file_that_ends_during_its_create_is_deleted),
+        TEST(test_line_that_is_appended_during_a_scratch_files_create_is_stored_once),
+        TEST(test_write_that_fails_during_a_scratch_files_create_stores_no_part),
+        TEST(test_new_file_has_no_znode_after_a_failed_write),
+        TEST(test_scratch_file_is_not_renamed_after_a_failed_append),
+        TEST(test_append_does_not_mend_the_hole_of_another_writer),
+        TEST(test_scratch_file_that_starts_over_is_stored),
+        TEST(test_store_succeeds_if_the_file_is_unlinked_here_meanwhile),
+        TEST(test_second_writer_builds_on_the_unstored_bytes_of_the_creator),
+        TEST(test_applied_append_is_not_sent_again),
+        TEST(test_append_that_is_applied_late_is_found_after_two_outages),
+        TEST(test_doubt_outlasts_a_conflict),
+        TEST(test_append_in_doubt_is_repeated_in_a_log_that_was_emptied),
+        TEST(test_log_continues_if_a_successor_cannot_read_an_append_back),
+        TEST(test_lines_that_a_failed_close_leaves_are_logged_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
