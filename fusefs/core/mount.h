@@ -206,6 +206,7 @@ struct proc_query {
     /* The result. */
     int64_t found;
     bool only_asks; /* PROC_QUERY_OFFSET: the call is fstat or lseek, and reads nothing */
+    bool is_pread;  /* PROC_QUERY_OFFSET: the call names its offset */
     /* Private to the core, see action.h. */
     uint64_t id;
     void (*done)(void *arg, const struct proc_query *p);

@@ -49,7 +49,7 @@ static int64_t offset_of(pid_t thread, int fd, uint64_t st_ino)
 /* By the system call that the thread is in. */
 static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
 {
-    struct descriptor d = { NOT_OPEN, false };
+    struct descriptor d = { .offset = NOT_OPEN };
     char text[256];
     long number = 0;
     unsigned long args[CALL_ARGS];
@@ -65,6 +65,7 @@ static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
             d.offset =
                 d.offset != NOT_OPEN && offset_arg != NO_ARG ? (int64_t)args[offset_arg] : d.offset;
             d.is_asking = calls[i].is_asking;
+            d.is_pread = offset_arg != NO_ARG;
         }
     }
     return d;

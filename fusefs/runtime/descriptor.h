@@ -13,6 +13,7 @@
 struct descriptor {
     int64_t offset; /* -1: the file is not open there, or that cannot be seen from here */
     bool is_asking; /* only for the size, by fstat or lseek: nothing is read yet */
+    bool is_pread;  /* the call names its offset */
 };
 
 /* Returns the descriptor of the file with this st_ino that the thread's system call is about, or else the one that its process

@@ -12,6 +12,7 @@ static int64_t find_offset(struct proc_query *p)
 {
     struct descriptor d = descriptor_find(p->thread, p->st_ino, p->by_descriptor);
     p->only_asks = d.is_asking;
+    p->is_pread = d.is_pread;
     return d.offset;
 }
 

@@ -209,6 +209,7 @@ static void on_granted(struct core *core, uint64_t id)
 struct grant {
     struct core *core;
     uint64_t id;
+    enum locker_kind opener_kind; /* what the lock is to the thread that opened its file */
 };
 
 /* The watch events of all that the last holder did have arrived. Open files have been read again by now, and any other znode
@@ -223,9 +224,11 @@ static void on_open_files_read(void *arg, int rc)
         return;
     }
     lockers_note(g.core, l->pid, LOCKER_LOCK);
+    if (l->requester.thread != l->pid) {
+        lockers_note(g.core, l->requester.thread, LOCKER_LOCK); /* fcntl names the process */
+    }
     if (l->handle) {
-        /* It may have had a worker thread or flock(1) take the lock. */
-        lockers_note(g.core, l->handle->opener.thread, LOCKER_LOCK);
+        lockers_note(g.core, l->handle->opener.thread, g.opener_kind);
     }
     if (l->handle && handle_start_over(l->handle)) {
         invalidation_add(g.core, l->handle->inode, STALE_PAGES);
@@ -233,9 +236,24 @@ static void on_open_files_read(void *arg, int rc)
     invalidation_after(g.core, on_granted, g.id);
 }
 
+/* An unknown answer counts as another process, which mixes no versions. */
+static void on_opener_compared(void *arg, const struct proc_query *p)
+{
+    struct grant *g = arg;
+    g->opener_kind = p->found > 0 ? LOCKER_LOCK : LOCKER_OPENER;
+    background_after_urgent(g->core, on_open_files_read, g);
+}
+
 void lock_notify_owner(struct lock *l)
 {
     struct grant *g = xmalloc(sizeof(*g));
-    *g = (struct grant){ l->core, l->id };
-    background_after_urgent(l->core, on_open_files_read, g);
+    *g = (struct grant){ l->core, l->id, LOCKER_OPENER };
+    const struct proc_query query = { .kind = PROC_QUERY_IS_SAME_PROCESS,
+                                      .thread = l->requester.thread,
+                                      .opener = l->handle ? l->handle->opener.thread : 0 };
+    if (query.thread != 0 && query.opener != 0 && query.thread != query.opener) {
+        action_proc_query(l->core, query, on_opener_compared, g);
+    } else {
+        background_after_urgent(l->core, on_open_files_read, g);
+    }
 }

@@ -2,9 +2,13 @@
 #include "fusefs/core/lock/lockers.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/xalloc.h"
+#include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/step/action.h"
 
 struct locker {
@@ -76,4 +80,62 @@ uint64_t lockers_last(const struct lockers *lockers, pid_t thread, enum locker_k
 {
     const struct locker *locker = find(lockers, thread);
     return locker ? locker->last[kind] : 0;
+}
+
+/* ---- passes ------------------------------------------------------------------------------------------------------------ */
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Returns the number of the last lock that applies to the read. would_mix: moving on would give the reader two versions. */
+static uint64_t last_lock_for(const struct handle *h, struct locker_read read, bool would_mix)
+{
+    const struct lockers *lockers = h->core->lockers;
+    const struct pass *pass = &h->reader.pass;
+    if (!h->cached && (read.offset == 0 || !pass->has_read || pass->is_over)) {
+        return lockers->count; /* outside a pass nothing can be mixed, so any lock counts */
+    }
+    if (read.thread == 0 && (read.is_sequential || h->cached)) {
+        return 0; /* the lock of an unknown caller may be another process's */
+    }
+    uint64_t last = lockers_last(lockers, read.thread, LOCKER_LOCK);
+    /* The daemon does not see a cached reader's jumps, and a thread's own claim is more often a database's than a shell's. */
+    if (!would_mix || h->cached) {
+        last = later(last, lockers_last(lockers, read.thread, LOCKER_CLAIM));
+    }
+    return would_mix ? last : later(last, lockers_last(lockers, read.thread, LOCKER_OPENER));
+}
+
+bool lockers_may_end_pass(const struct handle *h, struct locker_read read)
+{
+    return last_lock_for(h, read, false) > h->reader.last_lock && !h->is_text &&
+           !h->draft.is_dirty && !h->commit.in_flight && !memfile_is(h->inode);
+}
+
+/* Whether both versions have the same bytes before the offset. The offset 0 stands for an unknown one. */
+static bool is_same_before(const struct value *a, const struct value *b, size_t offset)
+{
+    return b && offset > 0 && offset <= a->len && offset <= b->len &&
+           memcmp(a->bytes, b->bytes, offset) == 0;
+}
+
+bool lockers_end_pass(struct handle *h, struct locker_read read)
+{
+    if (!lockers_may_end_pass(h, read)) {
+        return false;
+    }
+    bool is_old = handle_is_old(h);
+    bool would_mix =
+        read.is_sequential && !(is_old && is_same_before(h->value, h->node->value, read.offset));
+    bool ends = last_lock_for(h, read, would_mix) > h->reader.last_lock;
+    if (ends) {
+        h->reader.pass.is_over = h->reader.pass.is_outdated = true;
+    }
+    /* A reader that stays in an old version keeps the lock for its next jump. */
+    if (ends || !is_old) {
+        h->reader.last_lock = last_lock_for(h, read, false);
+    }
+    return ends;
 }

@@ -86,10 +86,6 @@ bool write_check_must_ask(const struct core *core, const struct inode *node, boo
 /* ops_open.c: returns 0, or why a change that needs this ZOO_PERM_ bit would fail, once fetch_perms has ended with rc. */
 int ops_acl_errno(const struct core *core, const struct inode *node, int perm, int rc);
 
-/* ops_file.c: ends the pass before this thread reads at the offset, if a lock requires that (lockers.h). Returns whether it
- * has. */
-bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset);
-
 /* ops_close.c: stores what was written and closed, in place of RELEASE requests that the unmount has discarded. */
 void ops_store_closed(struct core *core);
 

@@ -100,6 +100,16 @@ static void end_write(struct request *r, struct handle *h, const struct op *op, 
 
 /* ---- a read or a write that needs the value first ---------------------------------------------------------------------- */
 
+/* A cached reader's offset is that of a page, so it says nothing; see ops_getattr.c. */
+static struct locker_read read_of(const struct handle *h, const struct op *op)
+{
+    size_t offset = h->cached ? 0 : (size_t)op->offset;
+    return (struct locker_read){ .thread = op->thread,
+                                 .offset = offset,
+                                 .is_sequential =
+                                     h->cached || pass_is_sequential(&h->reader.pass, offset) };
+}
+
 struct load {
     struct deferred_op *deferred; /* owned */
     struct handle *handle;        /* referenced */
@@ -124,6 +134,9 @@ static void on_loaded(void *arg, int rc)
 {
     struct load *l = arg;
     struct handle *h = l->handle;
+    if (rc == ZOK && l->deferred->op.kind == OP_READ) {
+        lockers_end_pass(h, read_of(h, &l->deferred->op));
+    }
     bool has_null_data = h->node->kind == INODE_DIR && h->node->stat.dataLength == 0;
     if (rc == ZOK && has_null_data && handle_moves_on(h, l->deferred->op.offset, h->core->now.ms)) {
         handle_take_present(h);
@@ -171,42 +184,11 @@ static bool must_load(const struct handle *h, off_t offset)
            handle_moves_on(h, offset, h->core->now.ms);
 }
 
-/* Returns the number of the last lock that ends h's pass for a read of this thread; 0: none. */
-static uint64_t last_lock_for(const struct handle *h, pid_t thread, off_t offset)
-{
-    const struct lockers *lockers = h->core->lockers;
-    const struct pass *pass = &h->reader.pass;
-    if (!h->cached && (offset == 0 || !pass->has_read || pass->is_over)) {
-        return lockers->count; /* outside a pass nothing can be mixed, so any lock counts */
-    }
-    /* A sequential pass ends only for a certain lock of its own thread. That of an unknown caller may be another process's. */
-    uint64_t lock = lockers_last(lockers, thread, LOCKER_LOCK);
-    bool is_sequential = !h->cached && pass_is_sequential(pass, (size_t)offset);
-    if (thread == 0 && (is_sequential || h->cached)) {
-        return 0;
-    }
-    uint64_t claim = is_sequential ? 0 : lockers_last(lockers, thread, LOCKER_CLAIM);
-    return claim > lock ? claim : lock;
-}
-
-bool ops_end_pass_after_lock(struct handle *h, pid_t thread, off_t offset)
-{
-    uint64_t last_lock = last_lock_for(h, thread, offset);
-    if (last_lock <= h->reader.last_lock || h->is_text || h->draft.is_dirty ||
-        h->commit.in_flight || memfile_is(h->inode)) {
-        return false;
-    }
-    h->reader.last_lock = last_lock;
-    h->reader.pass.is_over = h->reader.pass.is_outdated = true;
-    return true;
-}
-
 /* Whether the value has to be read again because a lock has been taken. */
-static bool must_renew(struct handle *h, const struct op *op)
+static bool must_renew(const struct handle *h, const struct op *op)
 {
     bool is_current = h->node->dead || (watch_has_data(h->node->watch) && h->node->value);
-    return ops_end_pass_after_lock(h, op->thread, op->offset) && !is_current &&
-           h->core->session.is_connected;
+    return !is_current && h->core->session.is_connected && lockers_may_end_pass(h, read_of(h, op));
 }
 
 /* Returns the handle that serves the read. Without a lock owner it fills pages, for a mapping or sendfile. All descriptors share
@@ -233,10 +215,15 @@ void ops_read(struct request *r, const struct op *op)
         reply_err(r, EINVAL); /* text has no pages, see ATTR_TEXT_SIZE */
     } else if (h->ops && h->ops->read) {
         h->ops->read(r, h, op);
-    } else if (must_renew(h, op) || must_load(h, op->offset)) {
+    } else if (must_renew(h, op)) {
         load_first(r, h, op);
     } else {
-        reply_with_data(r, h, op->size, op->offset);
+        lockers_end_pass(h, read_of(h, op));
+        if (must_load(h, op->offset)) {
+            load_first(r, h, op);
+        } else {
+            reply_with_data(r, h, op->size, op->offset);
+        }
     }
 }
 

@@ -14,6 +14,7 @@
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/posix.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/create_run.h"
@@ -52,6 +53,15 @@ static double fill_direct(struct request *r, struct inode *inode, const struct h
     return attr_timeout(r->core, inode);
 }
 
+/* The daemon has not seen a cached reader's previous read. It takes pread for a jump, and read for sequential. */
+static struct locker_read read_at(pid_t thread, const struct proc_query *where)
+{
+    size_t offset = where && where->found > 0 ? (size_t)where->found : 0;
+    return (struct locker_read){ .thread = thread,
+                                 .offset = offset,
+                                 .is_sequential = !where || (offset > 0 && !where->is_pread) };
+}
+
 /* where: the result of PROC_QUERY_OFFSET, or NULL. */
 static void answer(struct request *r, struct inode *inode, struct handle *h, unsigned notifications,
                    const struct proc_query *where)
@@ -60,7 +70,7 @@ static void answer(struct request *r, struct inode *inode, struct handle *h, uns
     const struct proc_query nowhere = { .thread = r->thread, .found = PROC_QUERY_UNKNOWN };
     bool is_discarded = notify_count(core, inode->ino) != notifications;
     /* A read from cached pages reaches the daemon only as this request. */
-    if (h && h->cached && !is_discarded && ops_end_pass_after_lock(h, r->thread, 0)) {
+    if (h && h->cached && !is_discarded && lockers_end_pass(h, read_at(r->thread, where))) {
         handle_start_over(h);
     }
     struct stat attr;
