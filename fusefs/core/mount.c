@@ -105,7 +105,8 @@ struct core *mount_new(const struct mount_setup *setup)
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);
     core->cache.has_metadata = setup->options->posix;
     core->cache.dir_patterns = setup->options->dirs;
-    core->cache.is_running = handle_is_running;
+    core->cache.replace_patterns = setup->options->replace;
+    core->cache.keeps_pages = handle_keeps_pages;
     core->cache.table.free_memfile = memfile_free;
     core->cache.table.free_parts = free_inode_parts;
     core->free_handle_parts = free_handle_parts;

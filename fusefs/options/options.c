@@ -114,6 +114,9 @@ static const struct option_row rows[] = {
     VALUE("dirs=", OPTION_STRING, dirs, 0, 0, "PATTERN[:PATTERN ...]",
           "paths that are directories even without children, such\n"
           "as /dubbo/*/providers"),
+    VALUE("replace=", OPTION_STRING, replace, 0, 0, "PATTERN[:PATTERN ...]",
+          "files that keep their bytes while they are open, for mmap\n"
+          "and sendfile: a remote change gives the name a new inode"),
     VALUE("dir_data=", OPTION_STRING, dir_data, 0, 0, "NAME",
           "list a directory's own data as a file of this name"),
     VALUE("lock_dir=", OPTION_STRING, lock_dir, 0, 0, "PATH",
@@ -211,6 +214,7 @@ void fusefs_options_fini(struct fusefs_options *o)
     free(o->hosts);
     free(o->control_name);
     free(o->dirs);
+    free(o->replace);
     free(o->dir_data);
     free(o->lock_dir);
     free(o->cache_dir);
@@ -324,6 +328,15 @@ static int paths_check(const struct fusefs_options *o, char **error)
         if (!is_path(p, strcspn(p, ":"))) {
             *error =
                 xasprintf("dirs=%s: expected absolute paths such as /dubbo/*/providers", o->dirs);
+            return -EINVAL;
+        }
+    }
+    for (const char *p = o->replace; p; p = strchr(p, ':') ? strchr(p, ':') + 1 : NULL) {
+        size_t len = strcspn(p, ":");
+        if (!is_path(p, len) && (len == 0 || memchr(p, '/', len))) {
+            *error = xasprintf("replace=%s: expected names such as *.json, or absolute paths such "
+                               "as /www/*/static",
+                               o->replace);
             return -EINVAL;
         }
     }

@@ -72,6 +72,7 @@ struct fusefs_options {
     int control;        /* enum fusefs_control */
     char *control_name; /* owned: ".zk" */
     char *dirs;         /* owned: path patterns, separated by colons; NULL: none */
+    char *replace;      /* owned: name or path patterns, likewise */
     char *dir_data;     /* owned: see data_file.h; NULL: none */
     char *lock_dir;     /* owned: where the queues of file locks are; NULL: beside the files */
     char *cache_dir;    /* owned: see disk_cache.h; NULL: none */

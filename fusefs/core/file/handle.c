@@ -241,13 +241,13 @@ static bool holds_elf(const struct handle *h)
     return h->value && h->value->len >= SELFMAG && memcmp(h->value->bytes, ELFMAG, SELFMAG) == 0;
 }
 
-bool handle_is_running(const struct inode *inode)
+bool handle_keeps_pages(const struct inode *inode, bool is_selected)
 {
     if (inode->kind != INODE_FILE || open_files_of(inode)->writers > 0 ||
         inode_local(inode)->writing > 0) {
         return false;
     }
-    return handle_find(inode, holds_elf) != NULL;
+    return is_selected || handle_find(inode, holds_elf) != NULL;
 }
 
 bool handle_is_polled(const struct handle *h)

@@ -156,9 +156,9 @@ const struct handle *handle_find_for_size(const struct inode *inode, pid_t threa
 
 /* ---- properties ---------------------------------------------------------------------------------------------------------- */
 
-/* Whether the file is an ELF object that is open, and that this host is not writing. FUSE does not report mappings, so that
- * stands for a running program or a loaded library. */
-bool handle_is_running(const struct inode *inode);
+/* Whether a remote change must leave the open file's pages alone: this host is not writing it, and it is selected by the option
+ * replace or is an ELF object. FUSE does not report mappings, so the latter stands for a running program or a loaded library. */
+bool handle_keeps_pages(const struct inode *inode, bool is_selected);
 
 /* Whether it has been polled, see poll.h. */
 bool handle_is_polled(const struct handle *h);

@@ -79,17 +79,23 @@ static void keep_value(struct cache *c, struct inode *inode, struct value *take_
 
 /* ---- comparing --------------------------------------------------------------------------------------- */
 
-bool cache_matches_dirs(const struct cache *c, const char *path)
+/* A pattern without a slash matches the name, and any other the path. patterns may be NULL. */
+static bool matches_any(const char *patterns, const char *path, int flags)
 {
     bool matches = false;
-    for (const char *p = c->dir_patterns; p && *p && !matches;) {
+    for (const char *p = patterns; p && *p && !matches;) {
         size_t len = strcspn(p, ":");
         char *pattern = xstrndup(p, len);
-        matches = fnmatch(pattern, path, FNM_PATHNAME) == 0;
+        matches = fnmatch(pattern, *p == '/' ? path : name_base(path), FNM_PATHNAME | flags) == 0;
         free(pattern);
         p += len + (p[len] == ':');
     }
     return matches;
+}
+
+bool cache_matches_dirs(const struct cache *c, const char *path)
+{
+    return matches_any(c->dir_patterns, path, 0);
 }
 
 enum inode_kind cache_kind_of(const struct cache *c, const char *path, const struct Stat *stat)
@@ -223,7 +229,7 @@ static struct inode *replace_znode(struct cache *c, struct inode *inode, const s
 }
 
 /* Gives the same znode another inode, as if its new version had been renamed over the file. */
-static struct inode *replace_running(struct cache *c, struct inode *inode, const struct Stat *stat)
+static struct inode *replace_open(struct cache *c, struct inode *inode, const struct Stat *stat)
 {
     bool has_same_acl = stat->aversion == inode->stat.aversion;
     inode->end.is_replaced = true;
@@ -304,8 +310,25 @@ static void apply_first_stat(struct cache *c, struct inode *inode, const struct 
     }
 }
 
+/* Whether the open file keeps its bytes, and its name gets a new inode. data is the new value, or NULL if that is unknown. An append
+ * harms no mapping, and must reach `tail -f`. */
+static bool is_replaced_by(const struct cache *c, const struct inode *inode,
+                           const struct Stat *stat, const void *data)
+{
+    if (stat->mzxid == inode->stat.mzxid || !inode_is_open(inode) || !c->keeps_pages) {
+        return false;
+    }
+    const struct value *old = inode->value;
+    bool is_selected = matches_any(c->replace_patterns, inode->path, FNM_LEADING_DIR);
+    if (is_selected && old && data && (size_t)stat->dataLength >= old->len) {
+        is_selected = memcmp(old->bytes, data, old->len) != 0;
+    }
+    return c->keeps_pages(inode, is_selected);
+}
+
+/* data: the stat's dataLength bytes, or NULL. */
 static struct inode *apply_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
-                                int64_t now_ms)
+                                const void *data, int64_t now_ms)
 {
     zk_assert(!inode->dead);
     struct inode *dir = inode->parent;
@@ -324,8 +347,8 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     if (stat->czxid != inode->stat.czxid && inode->parent) {
         return replace_znode(c, inode, stat);
     }
-    if (stat->mzxid != inode->stat.mzxid && c->is_running && c->is_running(inode)) {
-        return replace_running(c, inode, stat);
+    if (is_replaced_by(c, inode, stat, data)) {
+        return replace_open(c, inode, stat);
     }
     struct Stat old = inode->stat;
     inode_set_stat(&c->table, inode, stat);
@@ -407,7 +430,7 @@ static struct inode *apply_kind(struct cache *c, struct inode *inode, enum inode
 struct inode *cache_learn_stat(struct cache *c, struct inode *inode, const struct Stat *stat,
                                int64_t now_ms)
 {
-    inode = apply_stat(c, inode, stat, now_ms);
+    inode = apply_stat(c, inode, stat, NULL, now_ms);
     return apply_kind(c, inode, cache_kind_of(c, inode->path, &inode->stat));
 }
 
@@ -423,7 +446,7 @@ static enum inode_kind kind_of_value(const struct cache *c, const struct inode *
 struct inode *cache_learn_value(struct cache *c, struct inode *inode, const struct Stat *stat,
                                 const void *data, int len, int64_t now_ms)
 {
-    struct inode *live = apply_stat(c, inode, stat, now_ms);
+    struct inode *live = apply_stat(c, inode, stat, len == stat->dataLength ? data : NULL, now_ms);
     if (live->stat.mzxid != stat->mzxid) {
         return live;
     }
@@ -469,7 +492,7 @@ void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *st
     if (is_changed) {
         struct Stat newer = inode->stat;
         newer.aversion = stat->aversion;
-        apply_stat(c, inode, &newer, inode->changed_ms);
+        apply_stat(c, inode, &newer, NULL, inode->changed_ms);
     }
     cache_learn_perms(c, inode, perms, stat->aversion);
     apply_acl(inode, false);
@@ -543,7 +566,7 @@ struct inode *cache_learn_children(struct cache *c, struct inode *inode, const s
                                    bool *is_kept)
 {
     *is_kept = true;
-    struct inode *live = apply_stat(c, inode, stat, now_ms);
+    struct inode *live = apply_stat(c, inode, stat, NULL, now_ms);
     if (live->stat.pzxid != stat->pzxid) {
         return live;
     }
@@ -601,7 +624,7 @@ bool cache_learn_delta(struct cache *c, struct inode *dir, const struct Stat *st
         !are_all_told(dir, stat)) {
         return false;
     }
-    apply_stat(c, dir, stat, now_ms);
+    apply_stat(c, dir, stat, NULL, now_ms);
     struct listing_delta *delta = dir->dir.delta;
     dir->dir.delta = NULL;
     struct name_diff diff = { c, dir };

@@ -43,8 +43,9 @@ struct cache {
     bool has_metadata;        /* the option posix */
     const char *dir_patterns; /* borrowed; the option dirs, or NULL */
     int64_t wall_ms;          /* now: the time of what the ensemble has none for */
-    /* Whether the file's pages must never change, since a program runs from them; may be NULL. */
-    bool (*is_running)(const struct inode *inode);
+    const char *replace_patterns; /* borrowed; the option replace, or NULL */
+    /* Whether an open file's pages must not change; may be NULL. is_selected: by the option replace. */
+    bool (*keeps_pages)(const struct inode *inode, bool is_selected);
     void (*on_change)(void *owner, enum change change, struct inode *inode);
     void *owner;
 };

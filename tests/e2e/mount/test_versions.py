@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which version a reader gets beside locks, and with replace=: see docs/reference/guarantees.md."""
+import contextlib
+import fcntl
+import mmap
+import os
+import sqlite3
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from harness.waiting import TIMEOUT
+
+pytestmark = [pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
+
+BOTH_READ_MODES = pytest.mark.settings("host", "page_cache")
+
+
+def put(mount, zk, name, value):
+    zk.set(name, value) if zk.exists(name) else zk.create(name, value)
+    mount.sync()
+
+
+def run_around(bench, argv, change):
+    """The program prints a line, and continues when it has read one. Returns the rest of its output."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    with subprocess.Popen(argv, env=bench.environment(), text=True, **pipes) as program:
+        assert program.stdout.readline() == "locked\n"
+        change()
+        return program.communicate("\n", TIMEOUT)[0].split()
+
+
+@pytest.mark.settings
+@pytest.mark.parametrize("shell", [["bash"], ["dash"], ["busybox", "sh"]], ids=lambda shell: shell[0])
+def test_script_that_has_taken_a_lock_keeps_its_text(bench, mount, zk, shell):
+    lines = [f"echo {number} # {'.' * 100}\n" for number in range(200)]
+    text = f"exec 9>>{mount / 'lock'}; flock 9; echo locked; read -r _\n{''.join(lines)}".encode()
+    put(mount, zk, "/job", text)
+    output = run_around(bench, [*shell, mount / "job"], lambda: put(mount, zk, "/job", b"# reviewed\n" + text))
+    assert output == [str(number) for number in range(200)]
+
+
+@pytest.mark.settings
+@pytest.mark.parametrize("redirection", ["<", "<>"], ids=["read-only", "read-write"])
+@pytest.mark.parametrize("shell", ["bash", "dash"])
+def test_loop_that_takes_locks_keeps_its_list(bench, mount, zk, shell, redirection):
+    put(mount, zk, "/list", b"db1\ndb2\ndb3\n")
+    body = f"{{ flock 9; }} 9>>{mount / 'lock'}; [ $name != db1 ] || {{ echo locked; read -r _; }}; echo $name"
+    script = f"while read -r name <&3; do {body}; done 3{redirection}{mount / 'list'}"
+    assert run_around(bench, [shell, "-c", script], lambda: put(mount, zk, "/list", b"old-db1\nold-db2\n")) == ["db1", "db2", "db3"]
+
+
+def lock_in(locker, fd):
+    if locker == "child":
+        subprocess.run(["flock", str(fd)], pass_fds=[fd], check=True)
+    elif locker == "thread":
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(fcntl.flock, fd, fcntl.LOCK_EX).result()
+    else:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+
+
+def read_after_a_lock(mount, zk, locker, new, read):
+    """Reads the first record, and calls read(fd) once the file has changed and the lock is held."""
+    put(mount, zk, "/lock", b"")
+    put(mount, zk, "/records", b"a1b1c1")
+    with open(mount / "records", "rb", buffering=0) as records, open(mount / "lock", "rb") as lock:
+        assert records.read(2) == b"a1"
+        put(mount, zk, "/records", new)
+        lock_in(locker, lock.fileno())
+        return read(records.fileno())
+
+
+@BOTH_READ_MODES
+@pytest.mark.parametrize("locker", ["self", "thread"])
+@pytest.mark.parametrize("read", [lambda fd: os.pread(fd, 2, 2), lambda fd: os.read(fd, 2)], ids=["pread", "read"])
+def test_lock_of_the_own_process_brings_the_next_record(mount, zk, locker, read):
+    assert read_after_a_lock(mount, zk, locker, b"a2b2c2", read) == b"b2"
+
+
+@BOTH_READ_MODES
+@pytest.mark.parametrize("new, expected", [(b"a1b2c2", b"b2c2"), (b"a2b2c2", b"b1c1")], ids=["same-start", "other-start"])
+def test_lock_of_a_child_moves_a_sequential_reader_only_if_that_mixes_nothing(mount, zk, new, expected):
+    assert read_after_a_lock(mount, zk, "child", new, lambda fd: os.read(fd, 4)) == expected
+
+
+@BOTH_READ_MODES
+def test_lock_of_a_child_applies_to_a_later_jump(mount, zk):
+    assert read_after_a_lock(mount, zk, "child", b"a2b2c2", lambda fd: os.read(fd, 1) + os.pread(fd, 2, 4)) == b"bc2"
+
+
+@BOTH_READ_MODES
+def test_sqlite_sees_a_commit_that_changes_only_its_header(mount, new_mount):
+    other = new_mount("other")
+
+    def connect(host):
+        return contextlib.closing(sqlite3.connect(f"file:{host / 'db'}?vfs=unix-dotfile", uri=True, isolation_level=None, timeout=TIMEOUT))
+
+    with connect(other) as writer:
+        writer.execute("create table t(a)")
+        mount.sync()
+        with connect(mount) as reader:
+            for version in range(5):
+                assert reader.execute("pragma user_version").fetchall() == [(version,)]
+                other.sync()
+                writer.execute(f"pragma user_version={version + 1}")
+                mount.sync()
+
+
+@pytest.mark.parametrize("pattern", ["*.json", "/x:/www/*.json", "/w*"])
+@pytest.mark.parametrize("new", [b"n" * 100, b"n" * 30000], ids=["shorter", "longer"])
+def test_replace_keeps_the_bytes_of_an_open_file(bench, new_mount, zk, pattern, new):
+    old = b"o" * 20000
+    zk.create("/www/a.json", old, makepath=True)
+    mount = new_mount(options=[f"replace={pattern}"])
+    with open(mount / "www/a.json", "rb") as file, mmap.mmap(file.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapped:
+        put(mount, zk, "/www/a.json", new)
+        assert mount.read("www/a.json") == new
+        with bench.path("sent").open("w+b") as sent:
+            assert os.sendfile(sent.fileno(), file.fileno(), 0, 50000) == len(old)
+            assert os.pread(sent.fileno(), 50000, 0) == old == mapped[:]
+
+
+@pytest.mark.parametrize(
+    "name, mode, new",
+    [("a.json", "rb", b"old, and more"), ("a.json", "r+b", b"new"), ("a.txt", "rb", b"new")],
+    ids=["append", "open-for-writing", "other-name"],
+)
+def test_replace_leaves_other_changes_in_place(new_mount, zk, name, mode, new):
+    zk.create(f"/{name}", b"old")
+    mount = new_mount(options=["replace=*.json"])
+    with open(mount / name, mode, buffering=0) as file:
+        assert file.read() == b"old"
+        put(mount, zk, f"/{name}", new)
+        assert os.pread(file.fileno(), 100, 0) == new
+        assert os.fstat(file.fileno()).st_ino == os.stat(mount / name).st_ino
