@@ -190,7 +190,7 @@ class Run:
             if USERS[step.user]:
                 os.chown(new, *(int(argument[-4:]) for argument in USERS[step.user][:2]))
         env = {"F": step.f, "G": step.g, "SIZE": step.size, "MODE": step.mode, "WAY": step.way, "NEW": new, "OUT": out}
-        env.update(INSIDE=inside, PATH=f"{self.disk}:/usr/bin:/usr/sbin:/bin", SHELL="sh", LOOP=SHELL_LOOP)
+        env.update(NUMBER=self.number, INSIDE=inside, PATH=f"{self.disk}:/usr/bin:/usr/sbin:/bin", SHELL="sh", LOOP=SHELL_LOOP)
         user = ["setpriv", *USERS[step.user]] if USERS[step.user] else []
         script = f"ulimit -c 0; umask 022; cd {root} || exit; {script}"
         return [*user, "sh", "-c", script], {key: str(value) for key, value in env.items()}
@@ -223,7 +223,9 @@ class Run:
 
     def _hold(self, step):
         step = step._replace(user="member" if step.kind == "program" else "root")
-        step = step._replace(f="program") if step.kind == "program" else step
+        step = step._replace(f=HOLDS[step.kind].file or step.f)
+        if step.kind in ("script", "list") and any(held.step[:2] == step[:2] for held in self.held):
+            return False  # with page_cache, readers at different versions of one file can mix them
         path = self.oracle / step.f
         is_right_type = path.is_dir() if step.kind == "cwd" else path.is_file()
         if len(self.held) == 3 or path.is_symlink() or not is_right_type:
@@ -235,11 +237,17 @@ class Run:
             return True
         shells = [self._start(step, root) for root in (self.oracle, self.hosts.roots[step.host])]
         expected, got = (Result(self._status(shell) == "0", "") for shell in shells)
+        self._await_locks(step)
         if expected != got:
             self._report("step", step, expected, got)
         if expected.succeeded and got.succeeded:
             self.held.append(Held(step, path.stat().st_ino, shells, self.change_age_s))
         return expected.succeeded
+
+    def _await_locks(self, step):
+        """SQLite's lock is a directory, which the other host shows until its watch event arrives."""
+        if step.kind == "sqlite":
+            self.hosts.barrier(step.host)
 
     def _start(self, step, root):
         stay = 'exec fileop poll "$F" >"$OUT"' if step.kind == "poller" else 'exec $SHELL -c "$LOOP"'
@@ -286,6 +294,7 @@ class Run:
                 self._report("poll", step, "a version of the file", checksum, held=held)
             return True
         expected, got = (self._ask(shell, f"WAY={step.way}; {HOLDS[held.step.kind].look}") for shell in held.shells)
+        self._await_locks(held.step)
         if got[:2] != expected[:2]:
             self._report("look", step, expected, got, held=held)
         elif got.succeeded and not held.displaced_by:

@@ -3,6 +3,7 @@
 
 A seed uses few names and few kinds of steps, and mostly stays with the last file: a uniform choice finds nothing."""
 import random
+import shlex
 from typing import NamedTuple
 
 # The arguments of setpriv. `member` has the group of `staff` as a supplementary group.
@@ -43,8 +44,9 @@ class Step(NamedTuple):
 
 
 class Kind(NamedTuple):
-    """`script` runs in the root of the tree, with the step's fields in $F, $G, $SIZE, $MODE and $WAY. $NEW is a file with new
-    contents on another file system. A script stores each file at most once, so that a polling reader can be checked."""
+    """`script` runs in the root of the tree, with the step's fields in $F, $G, $SIZE, $MODE and $WAY, and its number in
+    $NUMBER. $NEW is a file with new contents on another file system. A script stores each of FILES at most once, so that a polling
+    reader can be checked."""
 
     script: str
     tags: str = ""
@@ -54,6 +56,14 @@ class Kind(NamedTuple):
         renames: gives $F its new inode by a rename. copies-acl: from $G to $F. data: reads the bytes of $F."""
         return tag in self.tags.split()
 
+
+# Replaces `script` and `list`. Versions differ from their first line on. Each line of the script serves one request of a held shell.
+PUBLISH = r"""
+test -f lock || : >lock
+line='read -r line; eval "$line" >"$OUT" 2>"$OUT.error"; echo $?'
+{ printf "echo 0 # %${NUMBER}d\n" "$NUMBER"; seq -f "item=$NUMBER.%g; $line # $(printf %400s)" 50; } >script.new &&
+    mv -f script.new script && seq -f "$NUMBER.%g" 50 >list.new && mv -f list.new list"""
+DATABASE = "file:db?vfs=unix-dotfile"
 
 CHANGES = {
     "redirect": Kind('cat "$NEW" >"$F"'),
@@ -96,6 +106,8 @@ CHANGES = {
     "link": Kind('ln -sfn "${G##*/}" "$F"', "posix renames"),
     "deploy": Kind('cp /bin/dash program.new && mv -f program.new program', "posix"),
     "deploy-other": Kind('cp /bin/ls program.new && mv -f program.new program', "posix"),
+    "publish": Kind(PUBLISH),
+    "commit": Kind(f'sqlite3 "{DATABASE}" "create table if not exists t(a); insert into t values ($NUMBER); pragma user_version=$NUMBER"'),
 }
 
 READS = {
@@ -111,20 +123,42 @@ READS = {
 
 
 class Hold(NamedTuple):
-    """`take` runs once, and `look` at each later step `look`, in one shell that stays."""
+    """`take` runs once, and `look` at each later step `look`, in one shell that stays. A hold with its own `file` needs the
+    steps in `changes`, which make that file."""
 
     take: str
     look: str
     tags: str = ""
+    file: str = ""
+    changes: tuple = ()
     has = Kind.has
 
+
+TAKE_LOCK = "{ flock 9; flock -u 9; } 9<lock"
+# A connection that stays, with the protocol of a held shell. It reads the table only now and then, so its last read is often page 1.
+SQLITE_LOOP = f"""
+import os, sqlite3, sys
+db = sqlite3.connect("{DATABASE}", uri=True, isolation_level=None)
+db.execute("pragma user_version").fetchall()
+print(0, flush=True)
+for count, line in enumerate(sys.stdin):
+    query = "select * from t" if count % 3 == 2 else "pragma user_version"
+    with open(os.environ["OUT"], "w") as out, open(os.environ["OUT"] + ".error", "w"):
+        print(db.execute(query).fetchall(), file=out)
+    print(0, flush=True)
+"""
 
 HOLDS = {
     "descriptor": Hold('exec 3<"$F"; cat <&3 >/dev/null', 'fileop "$WAY" - <&3'),
     "bind": Hold('mount --bind "$F" "$INSIDE"', 'fileop "$WAY" "$INSIDE"'),
     "cwd": Hold('cd "$F"', "ls -A", "directory"),
-    "program": Hold("test -x program; cmp -s program /bin/dash; SHELL=./program", "echo $((6 * 7)); type cd", "posix"),
+    "program": Hold(
+        "test -x program; cmp -s program /bin/dash; SHELL=./program", "echo $((6 * 7)); type cd", "posix", "program", ("deploy", "deploy-other")
+    ),
     "poller": Hold("true", ""),
+    "script": Hold('test "$SIZE" -lt 200 || SHELL=bash; exec $SHELL script', f"{TAKE_LOCK}; echo $item", "", "script", ("publish",)),
+    "list": Hold("exec 3<list; read -r item <&3", f"{TAKE_LOCK}; read -r item <&3; echo $item", "", "list", ("publish",)),
+    "sqlite": Hold(f"SHELL='python3 -IS'; LOOP={shlex.quote(SQLITE_LOOP)}", "", "", "db", ("commit",)),
 }
 
 # `set` is a setData by another client, `protect` restricts an ACL to the mounts' login. `unprotect` tries to open it
@@ -161,8 +195,8 @@ def draw_steps(seed, setup, exists):
     if "protect" in changes and setup.is_posix:
         changes.append("unprotect")
     reads, holds = ["read", "read", *some(READS, 2)], some(HOLDS, rng.randint(0, 2))
-    if "program" in holds:
-        changes += ["deploy", "deploy-other"]
+    for hold in holds:
+        changes += HOLDS[hold].changes
     files, ways = rng.sample(FILES, rng.randint(2, 3)), rng.sample(WAYS, 3)
     users = ["root", *rng.sample(list(USERS), 2)] if setup.is_posix else ["root"]
     modes = rng.sample(["644", "640", "600", "664", "666", "755"], 2)

@@ -106,6 +106,15 @@ def test_host_that_ignores_a_mode_is_noticed(bench):
     assert len(run.failures) == 2 and "readable by nobody" in run.failures[1]
 
 
+@pytest.mark.parametrize("options", [(), ("page_cache",)], ids=["default", "page_cache"])
+def test_programs_that_take_locks_outlast_a_replacement(bench, record_property, options):
+    changes = [Step("publish", "B"), Step("commit", "B")]
+    steps = [*changes, Step("script", size=700), Step("list"), Step("sqlite"), *[Step("look"), *changes] * 3]
+    run = play(bench, Setup(options=options), steps)
+    check(run, record_property)
+    assert len(run.held) == 3 and run.counts["steps that the oracle refused"] == 0
+
+
 def test_each_kind_of_step_works(bench):
     """A script that always fails does so in the oracle too, and would go unnoticed."""
     steps = []
