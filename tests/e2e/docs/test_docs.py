@@ -131,16 +131,34 @@ def words_of(page):
     return re.findall(r"`([^`\n]+)`", re.sub(r"^```.*?^```", "", (REPO / page).read_text(), flags=re.M | re.S))
 
 
-def test_each_guarantee_has_a_test():
+def assert_one_entry_each(texts, entries):
+    assert [text for text in texts if sum(text.startswith(words) for words in entries) != 1] == []
+    assert [words for words in entries if sum(text.startswith(words) for text in texts) != 1] == []
+
+
+def is_a_test(name, sources):
+    kind, _, word = name.rpartition(":")
+    if kind:
+        return f'"{word}"' in (REPO / {"simfs": "tests/simfs/exemptions.c", "tester": "tests/e2e/tester/verdicts.py"}[kind]).read_text()
+    return f"def {name}(" in sources or f"void {name}(" in sources
+
+
+def test_each_guarantee_and_exception_has_a_test():
     """If this fails after an edit of the page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
-    tests = "".join(file.read_text() for file in REPO.glob("tests/e2e/mount/test_*.py"))
     page = (REPO / "docs/reference/guarantees.md").read_text()
     rows = "".join(re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)).splitlines()
-    entries = re.findall(r"^([^#\s].*)\n((?: +test_\w+\n)+)", (REPO / "tests/e2e/mount/guarantees.txt").read_text(), re.M)
+    exceptions = {row.split("|")[1].strip(): re.sub(r"\[(.*?)\]\(.*?\)", r"\1", row.split("|")[2]).strip() for row in rows}
+    listed = (REPO / "tests/e2e/mount/guarantees.txt").read_text()
+    entries = dict(re.findall(r"^([^#\s].*)\n(    .*\n(?:  .*\n)*)", listed, re.M))
     assert len(rows) > 30
-    assert [row for row in rows if sum(row.startswith(f"| {words}") for words, _ in entries) != 1] == []
-    assert [words for words, _ in entries if sum(row.startswith(f"| {words}") for row in rows) != 1] == []
-    assert [name for _, names in entries for name in names.split() if f"def {name}(" not in tests] == []
+    assert_one_entry_each(exceptions, entries)
+    for words, entry in entries.items():
+        text = next(text for guarantee, text in exceptions.items() if guarantee.startswith(words))
+        sentences = [one for one in re.split(r"(?<=\.) (?=[A-Z`])", text) if one and not one.startswith("See ")]
+        assert_one_entry_each(sentences, re.findall(r"^  - (.*)\n    ", entry, re.M))
+    files = [*REPO.glob("tests/e2e/mount/test_*.py"), *REPO.glob("tests/unit/mount_core/*.c")]
+    sources = "".join(file.read_text() for file in files)
+    assert [name for name in re.findall(r"^    (.*)", listed, re.M) if not is_a_test(name, sources)] == []
 
 
 def test_files_of_this_project_are_there():

@@ -36,6 +36,37 @@ static void test_what_is_found_in_its_place_does(void **state)
     assert_int_not_equal(reply, 0);
 }
 
+static void test_a_save_that_cannot_be_read_back_raises_its_event_again(void **state)
+{
+    (void)state;
+    const struct Stat now = { .czxid = 5, .mzxid = 9, .pzxid = 5, .version = 3, .dataLength = 3 };
+    const struct fuse_file_info fi = open_file(O_WRONLY | O_TRUNC);
+    call_on(OP_WRITE, file, fi, "new");
+    call_on(OP_FLUSH, file, fi, NULL);
+    answer_rc("set /f", ZCONNECTIONLOSS);
+    answer_rc("data /f", ZOPERATIONTIMEOUT);
+    fetch_value(core, core_find_path(core, "/f"), NULL, NULL);
+    answer_data("data /f", &now, "new");
+    assert_int_equal(count_events(EVENT_FILE_CHANGED), 1);
+}
+
+/* It holds the lock of the directory, which the invalidation needs. */
+static void test_mkdir_does_not_wait_for_the_invalidation_of_an_absent_name(void **state)
+{
+    (void)state;
+    const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 8, .numChildren = 2 };
+    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    core->cache.table.root->dir.has_negative_entries = true;
+    run_notifier(
+        (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
+    call((struct op){ .kind = OP_MKDIR, .ino = FUSE_ROOT_ID, .name = "lock", .flags = 0755 });
+    answer_names("names /", &root, "f,g");
+    answer_stat("create /lock", &empty);
+    assert_int_equal(reply, 0);
+    assert_true(core_find_path(core, "/g")->kernel.stale & STALE_ABSENCE);
+    close_session();
+}
+
 static void test_a_deletion_that_is_found_again_raises_no_event(void **state)
 {
     (void)state;
@@ -158,6 +189,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_save_that_is_found_again_raises_no_event),
         TEST(test_what_is_found_in_its_place_does),
+        TEST(test_a_save_that_cannot_be_read_back_raises_its_event_again),
+        TEST(test_mkdir_does_not_wait_for_the_invalidation_of_an_absent_name),
         TEST(test_a_deletion_that_is_found_again_raises_no_event),
         TEST(test_a_creation_that_is_found_again_raises_no_event),
         TEST(test_a_name_that_is_taken_again_behind_a_lost_deletion_is_listed),
