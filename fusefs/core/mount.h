@@ -176,6 +176,7 @@ enum caller {
     CALLER_WAITS, /* they can wait: SIGCHLD, or those of a runtime or profiler */
     CALLER_ASKS,  /* a handler is to run: SIGINT, SIGTERM, SIGALRM ... */
     CALLER_DIES,  /* one is fatal */
+    CALLER_STOPS, /* one stops the process; the kernel restarts an interrupted wait for a lock when it continues */
 };
 
 /* What proc_query.found says of the thread. Unless noted, a predicate is false if the thread is not visible. */
@@ -199,7 +200,7 @@ struct proc_query {
     enum proc_query_kind kind;
     pid_t thread;
     pid_t opener;
-    uint64_t st_ino; /* of the file; not its path, which is another one in a container */
+    uint64_t st_ino;        /* of the file; not its path, which is another one in a container */
     uint64_t former_st_ino; /* that it had in memory, and that the kernel may still show */
     /* PROC_QUERY_OFFSET: the kernel says that the thread's system call is about a descriptor of the file. */
     bool by_descriptor;
@@ -419,7 +420,8 @@ enum mount_access {
 
 /* Calls fn for what that mount depends on: open and unstored files, some directories that it may read, and the znodes of its locks and services. */
 void mount_each_access(const uint8_t *log, size_t len,
-                       void (*fn)(void *arg, enum mount_access access, const char *path), void *arg);
+                       void (*fn)(void *arg, enum mount_access access, const char *path),
+                       void *arg);
 
 /* Whether a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);

@@ -14,10 +14,10 @@
 
 #define BIT(signal) (1ULL << ((signal)-1))
 
+#define STOPPING (BIT(SIGSTOP) | BIT(SIGTSTP) | BIT(SIGTTIN) | BIT(SIGTTOU))
+
 /* Without a handler these do not end a process; see signal(7). */
-#define HARMLESS                                                                                   \
-    (BIT(SIGCHLD) | BIT(SIGCONT) | BIT(SIGURG) | BIT(SIGWINCH) | BIT(SIGSTOP) | BIT(SIGTSTP) |     \
-     BIT(SIGTTIN) | BIT(SIGTTOU))
+#define HARMLESS (BIT(SIGCHLD) | BIT(SIGCONT) | BIT(SIGURG) | BIT(SIGWINCH) | STOPPING)
 
 /* With a handler these do not want to end a system call: shells have one for SIGCHLD, Go for SIGURG. */
 #define QUIET                                                                                      \
@@ -29,7 +29,7 @@ struct signals {
     uint64_t ignored;
     uint64_t caught;
     bool is_complete; /* SigCgt, the last of these lines, was read to its end */
-    bool is_traced; /* a debugger decides what becomes of them, SIGKILL apart */
+    bool is_traced;   /* a debugger decides what becomes of them, SIGKILL apart */
 };
 
 static void read_line(struct signals *s, const char *line)
@@ -67,7 +67,10 @@ enum caller caller_read(const char *status)
     if ((s.pending & BIT(SIGKILL)) || (!s.is_traced && (coming & ~s.caught & ~HARMLESS))) {
         return CALLER_DIES;
     }
-    return coming & s.caught & ~QUIET ? CALLER_ASKS : CALLER_WAITS;
+    if (coming & s.caught & ~QUIET) {
+        return CALLER_ASKS;
+    }
+    return coming & STOPPING ? CALLER_STOPS : CALLER_WAITS;
 }
 
 enum caller caller_look(pid_t thread)

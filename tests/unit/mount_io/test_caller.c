@@ -77,7 +77,7 @@ static void test_who_waits_on(void **state)
     assert_int_equal(judge((struct process){ .shared = SIGTERM, .blocked = SIGTERM }),
                      CALLER_WAITS);
     assert_int_equal(judge((struct process){ .shared = SIGINT, .ignored = SIGINT }), CALLER_WAITS);
-    assert_int_equal(judge((struct process){ .shared = SIGTSTP }), CALLER_WAITS);
+    assert_int_equal(judge((struct process){ .shared = SIGTSTP }), CALLER_STOPS);
     assert_int_equal(judge((struct process){ .shared = SIGTRAP, .tracer = 7 }), CALLER_WAITS);
 }
 
@@ -127,6 +127,10 @@ static void test_who_is_let_go(void **state)
     expect_end(REQUEST_STANDS, CALLER_WAITS, "--");
     expect_end(REQUEST_STANDS, CALLER_ASKS, "--");
     expect_end(REQUEST_STANDS, CALLER_DIES, "-e");
+    expect_end(REQUEST_READS, CALLER_STOPS, "--");
+    expect_end(REQUEST_CHANGES, CALLER_STOPS, "--");
+    expect_end(REQUEST_STANDS, CALLER_STOPS, "--");
+    expect_end(REQUEST_QUEUES, CALLER_STOPS, "ee");
     expect_end(REQUEST_QUEUES, CALLER_WAITS, "--");
     expect_end(REQUEST_QUEUES, CALLER_ASKS, "ee");
     expect_end(REQUEST_QUEUES, CALLER_DIES, "ee");
