@@ -17,7 +17,7 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "ctl/child.h"
+#include "ctl/command.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/say.h"
@@ -209,20 +209,25 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b))
 
 static int run_command(char *const *argv)
 {
-    struct child command;
-    int err = child_start(&command, argv, (int[]){ -1, -1, -1 });
+    struct command command;
+    const struct command_job job = { .kind = COMMAND_MEMBER,
+                                     .name = "the command",
+                                     .argv = argv,
+                                     .fds = { -1, -1, -1 },
+                                     .timeout_ms = CTL_NEVER };
+    signals_discard();
+    signals_stop_at_hangup(false);
+    if (signals_stop()) {
+        return CTL_EXIT_SIGNAL + signals_stop();
+    }
+    int err = command_start(&command, &job);
     if (err) {
         say_cannot("run", argv[0], err);
         return CTL_EXIT_CANNOT_RUN;
     }
-    for (child_reap(); command.status == CHILD_RUNNING; child_reap()) {
-        for (int number; (number = signals_take()) != 0;) {
-            child_signal(&command, number);
-        }
-        signals_poll(NULL, 0, CTL_NEVER);
-    }
-    child_release(&command);
-    return command.status;
+    int status = command_wait(&command);
+    signals_stop_at_hangup(true);
+    return status;
 }
 
 int ctl_barrier(const struct ctl_options *o)
@@ -235,6 +240,7 @@ int ctl_barrier(const struct ctl_options *o)
     char *name = o->name ? xstrdup(o->name) : xasprintf("%s-%d", o->host, (int)getpid());
     b.name = name;
     b.ready = xasprintf("%s/.ready", o->path);
+    signals_stop_at_hangup(true);
     int status = await_step(&b, step_enter);
     if (!status && o->command) {
         status = run_command(o->command);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -119,6 +120,19 @@ int files_check_mount(const char *path)
     bool is_foreign =
         getxattr(path, "user.zk.kind", NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP);
     return is_foreign ? -EMEDIUMTYPE : 0;
+}
+
+bool files_is_read_only(const char *path)
+{
+    struct statvfs fs;
+    if (statvfs(path, &fs) == 0) {
+        return (fs.f_flag & ST_RDONLY) != 0;
+    }
+    bool is_missing = errno == ENOENT;
+    char *parent = files_parent(path);
+    bool is_read_only = is_missing && strcmp(parent, path) != 0 && files_is_read_only(parent);
+    free(parent);
+    return is_read_only;
 }
 
 int files_make_directory(const char *path)

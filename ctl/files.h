@@ -24,6 +24,8 @@ char *files_absolute(const char *path);
 
 /* Whether the path, or else its nearest existing ancestor, is on a zkfs mount. */
 int files_check_mount(const char *path);
+/* Whether that mount was mounted read-only. */
+bool files_is_read_only(const char *path);
 /* mkdir -p, on a zkfs mount only. */
 int files_make_directory(const char *path);
 /* The name of the control directory: $ZKFS_CONTROL_NAME or ".zk". */

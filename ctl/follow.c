@@ -23,6 +23,7 @@
 #include "ctl/files.h"
 #include "ctl/group.h"
 #include "ctl/say.h"
+#include "ctl/script.h"
 #include "ctl/signals.h"
 #include "ctl/target.h"
 #include "ctl/monitor.h"
@@ -43,6 +44,7 @@ struct follower {
     uint64_t loaded;        /* without --to: hash of what the command last accepted; 0: nothing */
     bool is_file;           /* the source has been a file, so a directory is no version of it */
     bool is_due;            /* the source is to be tried again although it is settled */
+    bool is_overlapped;     /* a reload of this install could not be ended, and still runs */
     char *copy;             /* of a source that is a directory, while commands may read it */
     char *temporary;        /* without --to: the directory that contains it */
     struct report turn;     /* the outcome that the group's turn still lacks; REPORT_NONE: none */
@@ -55,17 +57,17 @@ static const struct content *value_of(const struct follower *f)
     return f->o->render ? &f->value : &f->source;
 }
 
-static char *run(const struct follower *f, const char *role, const char *script,
+static char *run(struct follower *f, const char *role, const char *script,
                  const struct content *input, struct buf *output)
 {
-    const struct child_job job = { .role = role,
-                                   .script = script,
-                                   .argv = f->o->command,
-                                   .input = input->count > 0 ? &input->entries[0].bytes : NULL,
-                                   .output = output,
-                                   .timeout_ms = f->o->timeout_ms,
-                                   .is_relayed = !script };
-    return child_run(&job);
+    const struct script_job job = { .kind = script ? COMMAND_SCRIPT : COMMAND_RELOAD,
+                                    .role = role,
+                                    .script = script,
+                                    .argv = f->o->command,
+                                    .input = input->count > 0 ? &input->entries[0].bytes : NULL,
+                                    .output = output,
+                                    .timeout_ms = f->o->timeout_ms };
+    return script_run(&job, script ? NULL : &f->is_overlapped);
 }
 
 /* ---- before the install ------------------------------------------------------------------------------------------------ */
@@ -184,8 +186,15 @@ static char *roll_back(struct follower *f)
     struct content previous;
     (void)content_read(&previous, f->target.path);
     char *failure = reload(f, &previous);
-    char *text = failure ? xasprintf("the previous file is restored, but %s", failure)
-                         : xstrdup("the previous file is restored and reloaded");
+    char *text;
+    if (failure) {
+        text = xasprintf("the previous file is restored, but %s", failure);
+    } else if (f->is_overlapped) {
+        text =
+            xstrdup("the previous file is restored, but that process may still load the new one");
+    } else {
+        text = xstrdup("the previous file is restored and reloaded");
+    }
     content_free(&previous);
     free(failure);
     return text;
@@ -198,6 +207,7 @@ static int install(struct follower *f)
         return refuse_locally(f, f->target.path, err);
     }
     f->loaded = 0;
+    f->is_overlapped = false;
     char *failure = reload(f, value_of(f));
     if (!failure) {
         report_set(&f->report, REPORT_APPLIED, "%s", "");

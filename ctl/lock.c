@@ -85,7 +85,9 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
 {
     bool is_named = o->name || o->campaign;
     bool is_file;
+    signals_stop_at_hangup(!o->campaign); /* a standby gets the SIGHUP that reloads the leader */
     int lock = open_lock(o->path, is_named, &is_file);
+    signals_defer_suspension(); /* a stopped holder would keep the lock from all hosts */
     int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, deadline_ms);
     if (!err) {
         err = check_other_queue(o->path, is_file);
@@ -95,8 +97,8 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
             .lock = lock, .path = o->path, .argv = o->command, .input = -1, .timeout_ms = CTL_NEVER
         };
         int leader = is_named ? announce_leader(o->path, o->name ? o->name : o->host) : -1;
-        while (signals_take() != 0) { /* these came before there was a command */
-        }
+        signals_discard();
+        signals_stop_at_hangup(false);
         err = signals_stop() ? -EINTR : supervisor_run(&job, result);
         files_close(leader);
         if (!err && result->end == SUPERVISOR_EXITED) {
@@ -104,6 +106,7 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
         }
     }
     files_close(lock);
+    signals_allow_suspension();
     return err;
 }
 

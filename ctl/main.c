@@ -367,8 +367,10 @@ static int run_verb(const struct verb *v, char **words)
             return status;
         }
     }
-    signals_init();
-    return v->run(&o);
+    signals_init(o.command && v->run != ctl_follow);
+    int status = v->run(&o);
+    signals_die_of_interrupt(status);
+    return status;
 }
 
 int main(int argc, char **argv)

@@ -25,6 +25,7 @@
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/say.h"
+#include "ctl/script.h"
 #include "ctl/signals.h"
 #include "ctl/supervisor.h"
 #include "ctl/monitor.h"
@@ -159,7 +160,7 @@ static int claim(struct item *item)
     }
     err = files_read_number(item->path, "mzxid", &written);
     if (!err) {
-        err = files_read(item->fd, &item->bytes, CHILD_OUTPUT_BYTES_MAX);
+        err = files_read(item->fd, &item->bytes, SCRIPT_OUTPUT_BYTES_MAX);
     }
     if (!err) {
         err = files_read_report(item->record, &item->report);
@@ -324,8 +325,7 @@ static int handle(const struct ctl_options *o, struct item *item)
         if (!err && item->report.attempts >= o->attempts) {
             return set_aside(o, item);
         }
-        while (signals_take() != 0) { /* these came before there was a command */
-        }
+        signals_discard();
         if (!err && !signals_stop()) {
             err = attempt(o, item);
         }

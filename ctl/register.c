@@ -14,12 +14,13 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "ctl/child.h"
+#include "ctl/command.h"
 #include "ctl/core/words.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/monitor.h"
 #include "ctl/say.h"
+#include "ctl/script.h"
 #include "ctl/signals.h"
 
 enum { UNLIST_WAIT_MS = 2000 };
@@ -48,11 +49,11 @@ static int list_instance(const struct ctl_options *o, const char *name)
 
 static bool check_health(const struct ctl_options *o, bool is_reported)
 {
-    const struct child_job job = { .role = "health check",
-                                   .script = o->health,
-                                   .timeout_ms = o->timeout_ms,
-                                   .is_abandonable = true };
-    char *failure = o->health ? child_run(&job) : NULL;
+    const struct script_job job = { .kind = COMMAND_HEALTH,
+                                    .role = "health check",
+                                    .script = o->health,
+                                    .timeout_ms = o->timeout_ms };
+    char *failure = o->health ? script_run(&job, NULL) : NULL;
     bool is_healthy = !failure;
     if (failure && is_reported && !signals_stop()) {
         say("not listed: %s", failure);
@@ -75,6 +76,12 @@ static void await_change(const struct ctl_options *o, struct monitor *m, const c
     }
 }
 
+/* EROFS also comes from a mount that serves its disk cache or has a read-only server, and then it passes. */
+static bool is_refusal(const char *dir, int err)
+{
+    return files_is_permanent(err) || err == -EEXIST || (err == -EROFS && files_is_read_only(dir));
+}
+
 static int keep_listed(const struct ctl_options *o, const char *name)
 {
     struct monitor monitor;
@@ -87,7 +94,7 @@ static int keep_listed(const struct ctl_options *o, const char *name)
         if (!signals_stop() && (!is_healthy || !files_holds_znode(entry, o->path))) {
             files_close(entry);
             entry = is_healthy ? list_instance(o, name) : -EAGAIN;
-            if ((files_is_permanent(entry) || entry == -EEXIST) && !was_listed && !signals_stop()) {
+            if (is_refusal(o->path, entry) && !was_listed && !signals_stop()) {
                 return CTL_EXIT_UNAVAILABLE;
             }
             was_listed = was_listed || entry >= 0;
@@ -115,56 +122,64 @@ static void stop_lister(struct child *lister)
     child_release(lister);
 }
 
-/* Passes on all signals but the first stop signal, until the command ends or the deadline comes. With a lister it also returns
- * when that ends, and at a stop signal. */
-static void attend(struct child *command, const struct child *lister, int64_t deadline_ms)
+/* Passes on all signals but the first stop signal, until the command (NULL: none) exits or the deadline comes. With a lister it
+ * also returns when that ends, and at a stop signal. */
+static void attend(struct command *command, const struct child *lister, int64_t deadline_ms)
 {
     static bool has_withheld_stop;
-    for (child_reap(); command->status == CHILD_RUNNING; child_reap()) {
+    for (;;) {
         for (int number; (number = signals_take()) != 0;) {
             if (!has_withheld_stop && number == signals_stop()) {
                 has_withheld_stop = true;
-            } else if (command->pid > 0) {
-                child_signal(command, number);
+            } else if (command) {
+                command_signal(command, number);
             }
         }
+        child_reap();
+        bool has_exited =
+            command && (command->child.status != CHILD_RUNNING || !command_step(command));
         bool is_unlisting = lister && (signals_stop() || lister->status != CHILD_RUNNING);
-        if (is_unlisting || clock_boot_ms() >= deadline_ms) {
+        if (has_exited || is_unlisting || clock_boot_ms() >= deadline_ms) {
             return;
         }
-        signals_poll(NULL, 0, deadline_ms);
+        if (command) {
+            command_poll(command, NULL, 0, deadline_ms);
+        } else {
+            signals_poll(NULL, 0, deadline_ms);
+        }
     }
 }
 
 static int run(const struct ctl_options *o, const char *name)
 {
-    struct child command = { .status = CHILD_RUNNING };
+    struct command started;
+    struct command *command = o->command ? &started : NULL;
     struct child lister;
-    int err = o->command ? child_start(&command, o->command, (int[]){ -1, -1, -1 }) : 0;
+    const struct command_job job = { .kind = COMMAND_SERVER,
+                                     .name = "the command",
+                                     .argv = o->command,
+                                     .fds = { -1, -1, -1 },
+                                     .timeout_ms = CTL_NEVER };
+    int err = command ? command_start(command, &job) : 0;
     int forked = err ? err : child_fork(&lister, false);
     if (forked < 0) {
         return say_cannot("start", "a process", forked);
     }
     if (forked == 0) {
-        signals_init();
-        signal(SIGTTOU, SIG_IGN); /* it prints from a background process group */
+        signals_init(false);
         _exit(keep_listed(o, name));
     }
-    attend(&command, &lister, CTL_NEVER);
+    attend(command, &lister, CTL_NEVER);
     bool has_failed = lister.status > 0;
     stop_lister(&lister);
     if (!has_failed) {
-        attend(&command, NULL, signals_after(o->drain_ms));
+        attend(command, NULL, signals_after(o->drain_ms));
     }
-    if (!o->command) {
-        return has_failed ? CTL_EXIT_UNAVAILABLE : 0;
+    if (command && command->child.status == CHILD_RUNNING) {
+        command_signal(command, signals_stop() ? signals_stop() : SIGTERM);
     }
-    if (command.status == CHILD_RUNNING) {
-        child_signal(&command, signals_stop() ? signals_stop() : SIGTERM);
-        attend(&command, NULL, CTL_NEVER);
-    }
-    child_release(&command);
-    return has_failed ? CTL_EXIT_UNAVAILABLE : command.status;
+    int status = command ? command_wait(command) : 0;
+    return has_failed ? CTL_EXIT_UNAVAILABLE : status;
 }
 
 int ctl_register(const struct ctl_options *o)
@@ -177,8 +192,8 @@ int ctl_register(const struct ctl_options *o)
         uint64_t hash = words_hash(WORDS_HASH_START, value, strlen(value));
         name = xasprintf("%s-%08x", o->host, (unsigned)(hash >> 32));
     }
-    int err = files_make_directory(o->path);
-    int status = files_is_permanent(err) ? say_cannot("register in", o->path, err) : run(o, name);
+    int err = files_is_read_only(o->path) ? -EROFS : files_make_directory(o->path);
+    int status = is_refusal(o->path, err) ? say_cannot("register in", o->path, err) : run(o, name);
     free(name);
     return status;
 }

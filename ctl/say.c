@@ -2,6 +2,7 @@
 #include "ctl/say.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,18 @@
 
 static uint64_t last_hash;
 
+/* zkfsctl also prints from background process groups, which `stty tostop` would stop. */
+static void print_line(const struct buf *line)
+{
+    sigset_t ttou;
+    sigset_t before;
+    sigemptyset(&ttou);
+    sigaddset(&ttou, SIGTTOU);
+    sigprocmask(SIG_BLOCK, &ttou, &before);
+    fwrite(buf_head(line), 1, buf_readable(line), stderr);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+}
+
 void say(const char *format, ...)
 {
     va_list ap;
@@ -23,7 +36,7 @@ void say(const char *format, ...)
     buf_append_str(&line, "zkfsctl: ");
     words_escape(&line, text, strlen(text), WORDS_TERMINAL);
     buf_append_str(&line, "\n");
-    fwrite(buf_head(&line), 1, buf_readable(&line), stderr);
+    print_line(&line);
     last_hash = words_hash(WORDS_HASH_START, text, strlen(text));
     buf_fini(&line);
     free(text);

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -13,31 +14,103 @@
 
 #include "common/assert.h"
 #include "common/clock.h"
+#include "ctl/child.h"
 #include "ctl/ctl.h"
 #include "ctl/say.h"
 
-/* The first FORWARDED are for the command. */
-static const int handled[] = { SIGTERM, SIGINT,  SIGHUP,  SIGQUIT, SIGUSR1,
-                               SIGUSR2, SIGCONT, SIGCHLD, SIGALRM, SIGPIPE };
-enum { HANDLED = sizeof(handled) / sizeof(handled[0]), FORWARDED = 7, POLL_MAX = 8 };
+enum { FLOCK_INTERRUPT_MS = 100 };
 
-static volatile sig_atomic_t is_received[NSIG];
+static const int suspending[] = { SIGTSTP, SIGTTIN, SIGTTOU };
+enum { SUSPENDING = sizeof(suspending) / sizeof(suspending[0]) };
+
+/* The handler alone writes received, so no real-time signal is lost. */
+static volatile sig_atomic_t received[NSIG];
+static sig_atomic_t taken[NSIG];
+static struct sigaction inherited[NSIG]; /* of those in caught */
+static sigset_t caught;
 static volatile sig_atomic_t stop_signal;
+static volatile sig_atomic_t stops_at_hangup;
+static volatile sig_atomic_t has_keyboard_interrupt;
 static volatile sig_atomic_t is_in_flock;
+static int deferrals;
 static int wake[2] = { -1, -1 };
 
-static void on_signal(int number)
+/* ---- the handler ------------------------------------------------------------------------------------------------------- */
+
+static bool is_suspending(int number)
+{
+    return number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
+}
+
+static bool is_stopping(int number)
+{
+    return number == SIGTERM || number == SIGINT ||
+           (stops_at_hangup && (number == SIGHUP || number == SIGQUIT));
+}
+
+/* Whether the kernel raises it for a fault or a limit of this process. */
+static bool is_fault(int number)
+{
+    return number == SIGSEGV || number == SIGBUS || number == SIGFPE || number == SIGILL ||
+           number == SIGTRAP || number == SIGSYS || number == SIGXCPU;
+}
+
+/* False for a signal that this process has caused, by a timer, a write or a child. */
+static bool is_for_command(int number, const siginfo_t *info)
+{
+    if (info->si_code > 0) {
+        return number != SIGCHLD && number != SIGALRM;
+    }
+    return number != SIGCHLD && info->si_pid != getpid();
+}
+
+static void on_signal(int number, siginfo_t *info, void *context)
 {
     int saved_errno = errno;
-    is_received[number] = 1;
-    if (!stop_signal && (number == SIGTERM || number == SIGINT)) {
+    (void)context;
+    if (info->si_code > 0 && is_fault(number)) {
+        sigaction(number, &inherited[number], NULL);
+        raise(number);
+    } else if (is_for_command(number, info)) {
+        received[number]++;
+    }
+    if (number == SIGINT && info->si_code == SI_KERNEL) {
+        has_keyboard_interrupt = 1;
+    }
+    if (!stop_signal && is_stopping(number)) {
         stop_signal = number;
     }
-    if (stop_signal && is_in_flock) {
+    if (is_in_flock && (stop_signal || is_suspending(number))) {
         alarm(1); /* the signal may have come just before the call */
     }
     (void)!write(wake[1], "", 1);
     errno = saved_errno;
+}
+
+static void set_handler(int number, int flags)
+{
+    const struct sigaction action = { .sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | flags };
+    if (sigaction(number, &action, &inherited[number]) == 0) {
+        sigaddset(&caught, number);
+    }
+}
+
+static void catch_unless_ignored(int number, int flags)
+{
+    struct sigaction old;
+    if (sigismember(&caught, number) == 0 && sigaction(number, NULL, &old) == 0 &&
+        old.sa_handler != SIG_IGN) {
+        set_handler(number, flags);
+    }
+}
+
+static void release(int number)
+{
+    if (sigismember(&caught, number) == 1) {
+        signal(number, SIG_DFL);
+        sigdelset(&caught, number);
+    }
+    taken[number] = received[number];
 }
 
 void signals_unblock(void)
@@ -47,20 +120,23 @@ void signals_unblock(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-void signals_init(void)
+void signals_init(bool catches_all)
 {
+    static const int optional[] = { SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
     if (pipe2(wake, O_CLOEXEC | O_NONBLOCK) != 0) {
         exit(say_cannot("create", "a pipe", -errno));
     }
-    for (int i = 0; i < HANDLED; i++) {
-        struct sigaction old;
-        struct sigaction action = { .sa_handler = on_signal };
-        sigaction(handled[i], NULL, &old);
-        if (handled[i] == SIGCHLD || handled[i] == SIGCONT) {
-            action.sa_flags = SA_RESTART;
-        }
-        if (old.sa_handler != SIG_IGN || i >= FORWARDED || handled[i] == SIGTERM) {
-            sigaction(handled[i], &action, NULL);
+    set_handler(SIGTERM, 0);
+    set_handler(SIGALRM, 0);
+    set_handler(SIGPIPE, 0);
+    set_handler(SIGCHLD, SA_RESTART);
+    catch_unless_ignored(SIGCONT, SA_RESTART);
+    for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++) {
+        catch_unless_ignored(optional[i], 0);
+    }
+    for (int number = 1; catches_all && number < NSIG; number++) {
+        if (!is_suspending(number)) {
+            catch_unless_ignored(number, SA_RESTART);
         }
     }
     signals_unblock();
@@ -77,33 +153,103 @@ pid_t signals_fork(void)
         sigprocmask(SIG_SETMASK, &before, NULL);
         return pid;
     }
-    for (int i = 0; i < HANDLED; i++) {
-        if (signal(handled[i], SIG_DFL) == SIG_IGN) {
-            signal(handled[i], SIG_IGN);
-        }
-        is_received[handled[i]] = 0;
+    for (int number = 1; number < NSIG; number++) {
+        release(number);
     }
     stop_signal = 0;
+    deferrals = 0;
     close(wake[0]);
     close(wake[1]);
     return 0;
 }
 
+/* ---- what was received ------------------------------------------------------------------------------------------------- */
+
+static bool take(int number)
+{
+    if (taken[number] == received[number]) {
+        return false;
+    }
+    taken[number] = number >= SIGRTMIN ? taken[number] + 1 : received[number];
+    return true;
+}
+
 int signals_take(void)
 {
-    for (int i = 0; i < FORWARDED; i++) {
-        if (is_received[handled[i]]) {
-            is_received[handled[i]] = 0;
-            return handled[i];
+    for (int number = 1; number < NSIG; number++) {
+        if (take(number)) {
+            return number;
         }
     }
     return 0;
+}
+
+void signals_discard(void)
+{
+    for (int number = 1; number < NSIG; number++) {
+        taken[number] = received[number];
+    }
 }
 
 int signals_stop(void)
 {
     return stop_signal;
 }
+
+void signals_stop_at_hangup(bool stops)
+{
+    stops_at_hangup = stops;
+}
+
+void signals_share_keyboard(int number)
+{
+    if (number && getpgrp() == child_home_group()) {
+        if (number == SIGINT && sigismember(&caught, SIGINT) == 1) {
+            has_keyboard_interrupt = 1;
+        }
+        kill(0, number);
+    }
+}
+
+void signals_die_of_interrupt(int status)
+{
+    bool has_caller_in_group = getpgrp() != getpid();
+    if ((stop_signal == SIGINT && status == CTL_EXIT_SIGNAL + SIGINT) ||
+        (has_keyboard_interrupt && has_caller_in_group)) {
+        fflush(NULL);
+        release(SIGINT);
+        raise(SIGINT);
+    }
+}
+
+/* ---- job control ------------------------------------------------------------------------------------------------------- */
+
+void signals_defer_suspension(void)
+{
+    deferrals++;
+    for (int i = 0; i < SUSPENDING; i++) {
+        catch_unless_ignored(suspending[i], 0); /* they must interrupt flock */
+    }
+}
+
+void signals_allow_suspension(void)
+{
+    zk_assert(deferrals > 0);
+    deferrals--;
+    for (int i = 0; deferrals == 0 && i < SUSPENDING; i++) {
+        release(suspending[i]);
+    }
+}
+
+void signals_suspend(pid_t whom, int number)
+{
+    zk_assert(deferrals > 0 && is_suspending(number));
+    release(number);
+    kill(whom, number);
+    catch_unless_ignored(number, 0);
+}
+
+/* ---- waiting ----------------------------------------------------------------------------------------------------------- */
 
 int64_t signals_after(int64_t duration_ms)
 {
@@ -112,8 +258,8 @@ int64_t signals_after(int64_t duration_ms)
 
 void signals_poll(struct pollfd *fds, int count, int64_t deadline_ms)
 {
-    zk_assert(count < POLL_MAX);
-    struct pollfd all[POLL_MAX] = { { .fd = wake[0], .events = POLLIN } };
+    zk_assert(count <= SIGNALS_POLL_MAX);
+    struct pollfd all[SIGNALS_POLL_MAX + 1] = { { .fd = wake[0], .events = POLLIN } };
     for (int i = 0; i < count; i++) {
         all[i + 1] = (struct pollfd){ .fd = fds[i].fd, .events = fds[i].events };
     }
@@ -139,25 +285,61 @@ bool signals_sleep(int64_t deadline_ms)
     return !stop_signal;
 }
 
-int signals_flock(int fd, int operation, int64_t deadline_ms)
+static int take_suspension(void)
 {
+    for (int i = 0; i < SUSPENDING; i++) {
+        if (take(suspending[i])) {
+            return suspending[i];
+        }
+    }
+    return 0;
+}
+
+/* Any signal costs a waiter its place in the queue, so those that would not end the wait are blocked. */
+static int flock_until(int fd, int operation, int64_t deadline_ms)
+{
+    sigset_t blocked;
+    sigset_t before;
+    sigemptyset(&blocked);
+    for (int number = 1; number < NSIG; number++) {
+        if (sigismember(&caught, number) == 1 && !is_stopping(number) && !is_suspending(number) &&
+            number != SIGALRM) {
+            sigaddset(&blocked, number);
+        }
+    }
     int64_t left_ms = deadline_ms - clock_boot_ms();
     if (left_ms <= 0) {
         operation |= LOCK_NB;
     } else if (deadline_ms != CTL_NEVER) {
         const struct itimerval timer = { .it_value = { left_ms / 1000, left_ms % 1000 * 1000 },
-                                         .it_interval = { 0, 100000 } };
+                                         .it_interval = { 0, FLOCK_INTERRUPT_MS * 1000L } };
         setitimer(ITIMER_REAL, &timer, NULL);
     }
+    sigprocmask(SIG_BLOCK, &blocked, &before);
+    int err = flock(fd, operation) == 0 ? 0 : -errno;
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    setitimer(ITIMER_REAL, &(struct itimerval){ 0 }, NULL);
+    return err;
+}
+
+int signals_flock(int fd, int operation, int64_t deadline_ms)
+{
     int err = -EINTR;
+    signals_defer_suspension();
     is_in_flock = 1;
     while (err == -EINTR && !stop_signal) {
-        err = flock(fd, operation) == 0 ? 0 : -errno;
+        int suspension = take_suspension();
+        if (suspension) {
+            signals_suspend(getpid(), suspension);
+            continue;
+        }
+        err = flock_until(fd, operation, deadline_ms);
         if (err == -EINTR && clock_boot_ms() >= deadline_ms) {
             err = -EWOULDBLOCK;
         }
     }
     is_in_flock = 0;
-    setitimer(ITIMER_REAL, &(struct itimerval){ 0 }, NULL);
+    alarm(0);
+    signals_allow_suspension();
     return err;
 }

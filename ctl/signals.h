@@ -8,8 +8,18 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* Installs the handlers and unblocks all signals. A signal that the parent ignores stays ignored, as nohup expects. */
-void signals_init(void);
+enum { SIGNALS_POLL_MAX = 7 };
+
+/* Installs the handlers and unblocks all signals. A signal that the parent ignores stays ignored, as nohup expects. With
+ * catches_all it catches every signal that can be passed on to a command, except those of signals_defer_suspension. */
+void signals_init(bool catches_all);
+
+/* Between these calls, which nest, signals_take returns SIGTSTP, SIGTTIN and SIGTTOU, and they do not stop the process. */
+void signals_defer_suspension(void);
+void signals_allow_suspension(void);
+
+/* Sends such a signal to this process, or with whom 0 to its group, and returns when this process is continued. */
+void signals_suspend(pid_t whom, int number);
 
 /* Forks. The child starts with default handlers and all signals blocked, until it calls signals_init or signals_unblock. */
 pid_t signals_fork(void);
@@ -18,16 +28,29 @@ void signals_unblock(void);
 /* Returns and clears a received signal that a command should get, or 0. */
 int signals_take(void);
 
-/* The first SIGTERM or SIGINT that was received, or 0. It is never cleared. */
+/* Clears them all, before a command starts. */
+void signals_discard(void);
+
+/* The first stop signal that was received, or 0. It is never cleared. SIGTERM and SIGINT are stop signals. */
 int signals_stop(void);
 
-/* Waits for at most 7 descriptors, a signal or the deadline. A signal since the last call ends the wait at once. */
+/* Whether SIGHUP and SIGQUIT are stop signals too, as during a wait. */
+void signals_stop_at_hangup(bool stops);
+
+/* Sends the caller's process group the signal (0: none) that the keyboard sent while a command had the terminal. */
+void signals_share_keyboard(int number);
+
+/* Dies of SIGINT if the exit status stands for that, or if a calling script got ^C too: bash goes on after a normal exit. */
+void signals_die_of_interrupt(int status);
+
+/* Waits for at most SIGNALS_POLL_MAX descriptors, a signal or the deadline. A signal since the last call ends the wait at once. */
 void signals_poll(struct pollfd *fds, int count, int64_t deadline_ms);
 
 /* Sleeps until the deadline. False: a stop signal was received. */
 bool signals_sleep(int64_t deadline_ms);
 
-/* flock that waits until the deadline: 0, -EWOULDBLOCK after it, -EINTR after a stop signal, or another -errno. */
+/* flock that waits until the deadline: 0, -EWOULDBLOCK after it, -EINTR after a stop signal, or another -errno. At ^Z it
+ * leaves the queue, stops, and joins the queue again. */
 int signals_flock(int fd, int operation, int64_t deadline_ms);
 
 /* The deadline after a duration, which may be CTL_NEVER. */

@@ -12,7 +12,8 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "ctl/child.h"
+#include "common/xalloc.h"
+#include "ctl/command.h"
 #include "ctl/core/lease.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
@@ -28,77 +29,62 @@ struct confirmation {
     int64_t timeout_ms; /* 0: the lock is lost; -1: it will not be confirmed again */
 };
 
-/* From the supervisor: when the command has started, and when its group has ended. */
+/* From the supervisor: when the command has started, and when all its processes have ended. */
 struct progress_message {
     pid_t group;
-    struct supervisor_result result; /* status is CHILD_RUNNING in the first */
+    struct command_result result; /* status is CHILD_RUNNING in the first */
 };
 
 /* ---- the supervisor ---------------------------------------------------------------------------------------------------- */
 
 /* Returns false once zkfsctl has ended. */
-static bool receive_confirmations(int link, struct lease *lease)
+static bool receive_confirmations(int link, struct ending *ending)
 {
     struct confirmation c;
     ssize_t count;
     while ((count = recv(link, &c, sizeof(c), MSG_DONTWAIT)) == sizeof(c)) {
         if (c.timeout_ms < 0) {
-            lease_surrender(lease);
+            ending_begin(ending, ENDING_BY_LEASE, clock_boot_ms());
         } else {
-            lease_confirm(lease, c.asked_ms, c.timeout_ms);
+            lease_confirm(&ending->lease, c.asked_ms, c.timeout_ms);
         }
     }
     return count < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-static enum supervisor_end supervise(const struct supervisor_job *job, struct child *command,
-                                     int link, struct lease *lease)
+static struct command_result supervise(struct command *command, int link)
 {
-    enum supervisor_end end = SUPERVISOR_EXITED;
-    int64_t limit_ms = signals_after(job->timeout_ms);
     struct pollfd parent = { .fd = link, .events = POLLIN };
-    for (child_reap(); command->status == CHILD_RUNNING || child_signal(command, 0); child_reap()) {
-        if (!receive_confirmations(link, lease)) {
+    do {
+        command_poll(command, &parent, 1, CTL_NEVER);
+        command_pass_signals(command);
+        if (!receive_confirmations(link, &command->ending)) {
             parent.fd = -1;
+            ending_begin(&command->ending, ENDING_BY_LEASE, clock_boot_ms());
         }
-        int64_t now_ms = clock_boot_ms();
-        bool is_running = command->status == CHILD_RUNNING;
-        if (!is_running || parent.fd < 0 || now_ms >= limit_ms) {
-            lease_surrender(lease);
-        }
-        int due = lease_step(lease, now_ms);
-        if (due) {
-            child_signal(command, due);
-            child_signal(command, SIGCONT);
-            if (is_running && end == SUPERVISOR_EXITED) {
-                end = now_ms >= limit_ms ? SUPERVISOR_TIMED_OUT : SUPERVISOR_LOCK_LOST;
-            }
-            limit_ms = CTL_NEVER;
-        }
-        for (int number; (number = signals_take()) != 0;) {
-            child_signal(command, number);
-        }
-        int64_t next_ms = is_running ? limit_ms : now_ms + GROUP_POLL_MS;
-        signals_poll(&parent, 1, signals_earlier(next_ms, lease_deadline(lease)));
-    }
-    return end;
+    } while (command_step(command));
+    return command_finish(command);
 }
 
-/* It prints nothing, since a full pipe would delay its signals. */
-static _Noreturn void be_supervisor(const struct supervisor_job *job, int link, struct lease lease)
+static _Noreturn void be_supervisor(const struct supervisor_job *job, int link,
+                                    const struct lease *lease)
 {
-    struct child command;
+    struct command command;
     struct progress_message message = { .result.status = CHILD_RUNNING };
-    signals_init();
-    prctl(PR_SET_CHILD_SUBREAPER, 1);
-    if (child_start(&command, job->argv, (int[]){ job->input, -1, -1 }) != 0) {
+    const struct command_job command_job = { .kind = COMMAND_HOLDER,
+                                             .name = xasprintf("the command under %s", job->path),
+                                             .argv = job->argv,
+                                             .fds = { job->input, -1, -1 },
+                                             .timeout_ms = job->timeout_ms,
+                                             .lease = lease };
+    signals_defer_suspension();
+    signals_init(true);
+    if (command_start(&command, &command_job) != 0) {
         message.result.status = CTL_EXIT_CANNOT_RUN;
     } else {
-        message.group = command.pid;
+        message.group = command.child.pid;
         send(link, &message, sizeof(message), MSG_NOSIGNAL);
-        message.result.end = supervise(job, &command, link, &lease);
-        message.result.status = command.status;
-        child_release(&command);
+        message.result = supervise(&command, link);
     }
     send(link, &message, sizeof(message), MSG_NOSIGNAL);
     _exit(0);
@@ -160,11 +146,12 @@ static int64_t renew_lease(int lock, uint64_t fence, int link, struct lease *lea
     return lease->renew_ms;
 }
 
-/* Renews the lease and passes signals on until the supervisor has reported the end, or has ended. */
+/* Renews the lease and passes signals on until the supervisor has reported the end. If it dies first, the status that this
+ * returns is CHILD_RUNNING. */
 static struct progress_message serve(const struct supervisor_job *job, pid_t supervisor, int link,
                                      uint64_t fence, struct lease lease)
 {
-    struct progress_message message = { .result = { SUPERVISOR_KILLED, CHILD_RUNNING } };
+    struct progress_message message = { .result.status = CHILD_RUNNING };
     struct pollfd fds[] = { { .fd = link, .events = POLLIN }, { .fd = job->lock } };
     bool withholds_stop = job->outlasts_stop;
     int64_t renew_ms = lease.renew_ms;
@@ -179,10 +166,8 @@ static struct progress_message serve(const struct supervisor_job *job, pid_t sup
         signals_poll(fds, 2, renew_ms);
         if (fds[0].revents) {
             /* ECONNRESET comes once, ahead of the last message, if the supervisor left confirmations unread. */
-            ssize_t count = recv(link, &message, sizeof(message), MSG_DONTWAIT);
-            if (count == 0) {
-                message.result =
-                    (struct supervisor_result){ SUPERVISOR_KILLED, CTL_EXIT_SIGNAL + SIGKILL };
+            if (recv(link, &message, sizeof(message), MSG_DONTWAIT) == 0) {
+                break;
             }
         } else if (fds[1].revents || clock_boot_ms() >= renew_ms) {
             if (fds[1].revents) {
@@ -192,6 +177,37 @@ static struct progress_message serve(const struct supervisor_job *job, pid_t sup
         }
     }
     return message;
+}
+
+/* The supervisor's death makes the kernel kill the command's own group, which may have orphaned the others already. */
+static void kill_unsupervised(pid_t group)
+{
+    struct pgroups groups;
+    pgroups_init(&groups, group);
+    pgroups_freeze(&groups);
+    while (pgroups_signal(&groups, SIGKILL)) {
+        signals_poll(NULL, 0, signals_after(GROUP_POLL_MS));
+        child_reap();
+    }
+    pgroups_fini(&groups);
+}
+
+static struct supervisor_result conclude(const struct supervisor_job *job,
+                                         const struct progress_message *last)
+{
+    struct supervisor_result result = { SUPERVISOR_EXITED, last->result.status };
+    if (last->result.status == CHILD_RUNNING) {
+        kill_unsupervised(last->group);
+        result = (struct supervisor_result){ SUPERVISOR_KILLED, CTL_EXIT_SIGNAL + SIGKILL };
+    } else if (last->result.cause == ENDING_BY_TIMEOUT) {
+        result.end = SUPERVISOR_TIMED_OUT;
+    } else if (last->result.cause == ENDING_BY_LEASE) {
+        result.end = SUPERVISOR_LOCK_LOST;
+        say("lost the lock of %s, or could not confirm it; %s", job->path,
+            last->result.has_survivor ? "a process of the command could not be killed, and ran on"
+                                      : "the command was ended");
+    }
+    return result;
 }
 
 int supervisor_run(const struct supervisor_job *job, struct supervisor_result *result)
@@ -211,27 +227,21 @@ int supervisor_run(const struct supervisor_job *job, struct supervisor_result *r
     setenv("ZKFS_FENCE", token, 1);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     struct child supervisor;
+    signals_defer_suspension(); /* ^Z would end the renewals */
     int forked = child_fork(&supervisor, true);
     if (forked == 0) {
         close(link[0]);
-        be_supervisor(job, link[1], lease);
+        be_supervisor(job, link[1], &lease);
     }
     close(link[1]);
     if (forked > 0) {
-        sighandler_t before = signal(SIGTSTP, SIG_IGN); /* ^Z would end the renewals */
         struct progress_message last = serve(job, supervisor.pid, link[0], fence, lease);
-        signal(SIGTSTP, before);
-        *result = last.result;
-        while (result->end == SUPERVISOR_KILLED && last.group && kill(-last.group, SIGKILL) == 0) {
-            signals_poll(NULL, 0, signals_after(GROUP_POLL_MS));
-            child_reap();
-        }
-        if (result->end == SUPERVISOR_LOCK_LOST) {
-            say("lost the lock of %s, or could not confirm it; the command was ended", job->path);
-        }
+        *result = conclude(job, &last);
         child_wait(&supervisor, CTL_NEVER);
         child_release(&supervisor);
+        signals_share_keyboard(last.result.keyboard_signal);
     }
+    signals_allow_suspension();
     close(link[0]);
     return forked < 0 ? forked : 0;
 }

@@ -3,12 +3,12 @@
 #define CTL_SUPERVISOR_H
 
 /*
- * Runs a command while a lock is held, and ends its process group before another host can get the lock.
+ * Runs a command while a lock is held, and ends its processes before another host can get the lock.
  *
- *      zkfsctl ---- confirmations ----> supervisor ---- signals ----> the command's process group
+ *      zkfsctl ---- confirmations ----> supervisor ---- signals ----> the command's processes
  *
  * zkfsctl has the lock confirmed, and may block in the mount. The supervisor, a child, makes no call on the mount, and keeps the
- * deadlines of core/lease.h. Both have the locked descriptor, so the lock outlasts either; the survivor ends the group. If both
+ * deadlines (command.h). Both have the locked descriptor, so the lock outlasts either; the survivor ends the group. If both
  * are killed, the kernel kills the group (child.h).
  */
 #include <stdbool.h>
@@ -35,7 +35,7 @@ struct supervisor_result {
     int status; /* of the command */
 };
 
-/* Returns once no process of the group is left. -errno: the command was not started. Sets ZKFS_FENCE for it. */
+/* Returns once no process of the command is left. -errno: the command was not started. Sets ZKFS_FENCE for it. */
 int supervisor_run(const struct supervisor_job *job, struct supervisor_result *result);
 
 #endif

@@ -205,6 +205,7 @@ int ctl_wait(const struct ctl_options *o)
     if (err) {
         return say_cannot("watch", o->path, err);
     }
+    signals_stop_at_hangup(true);
     group_init(&group, o->group, o->host, 1);
     err = catch_up(o, &group, deadline_ms);
     int status = err ? say_cannot("reach", o->group, err == -EWOULDBLOCK ? -ETIMEDOUT : err)

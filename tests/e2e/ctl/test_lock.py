@@ -37,8 +37,15 @@ def test_lock_excludes_flock_and_kazoo_and_passes_status_and_fence(bench, ctl, m
 
 
 def test_what_the_command_leaves_behind_is_ended(ctl, mount):
-    assert ctl.run("lock", mount / "l", "--", "sh", "-c", "sleep 1000 & echo $! >pid").returncode == 0
+    done = ctl.run("lock", mount / "l", "--", "sh", "-c", "sleep 1000 & echo $! >pid")
+    assert done.returncode == 0 and "terminating what the command under" in done.stderr
     assert not is_alive(await_pid(ctl))
+
+
+def test_what_the_command_leaves_behind_finishes_under_the_lock(ctl, mount):
+    late = f"while kill -0 $$; do sleep 0.01; done 2>/dev/null; flock -n {mount / 'l/.zk/lock'} true; echo $? >late"
+    done = ctl.run("lock", mount / "l", "--", "sh", "-c", f"({late}) & exit 3")
+    assert (done.returncode, done.stderr, ctl.lines("late")) == (3, "", ["1"])
 
 
 @pytest.mark.slow

@@ -46,3 +46,11 @@ def test_command_is_stopped_while_the_daemon_is_frozen(ctl, mount):
         assert instance.terminate() == 128 + signal.SIGTERM
     finally:
         mount.process.signal(signal.SIGCONT)
+
+
+def test_read_only_mount_refuses_the_registration(ctl, new_mount, zk):
+    zk.create("/web/other", makepath=True)
+    mount = new_mount(options=["ro"])
+    for directory in ("web", "missing"):
+        done = ctl.run("register", mount / directory, "v", "--health", "false", "--", "sleep", "1000")
+        assert done.returncode == 69 and "Read-only file system" in done.stderr

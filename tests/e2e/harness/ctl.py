@@ -41,12 +41,16 @@ def await_log(process, text, count=1):
     wait_for(lambda: f"{text!r} in:\n{process.log()}", lambda: process.log().count(text) >= count)
 
 
-def is_alive(pid):
-    """A zombie is not."""
+def state_of(pid):
+    """The letter that ps shows; Z also for a process that is gone."""
     try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
     except (FileNotFoundError, ProcessLookupError):
-        return False
+        return "Z"
+
+
+def is_alive(pid):
+    return state_of(pid) not in "ZX"
 
 
 def children_of(pid):

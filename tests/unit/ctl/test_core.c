@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "ctl/core/ending.h"
 #include "ctl/core/lease.h"
 #include "ctl/core/report.h"
 #include "ctl/core/words.h"
@@ -39,6 +40,67 @@ static void test_lost_lock_kills_at_once_and_surrender_does_not(void **state)
     assert_int_equal(lease_step(&lease, 1002), 0);
     lease_confirm(&lease, 1003, 0);
     assert_int_equal(lease_step(&lease, 1003), SIGKILL);
+}
+
+static const struct ending_rules unlimited = { .timeout_ms = INT64_MAX,
+                                               .linger_ms = 5000,
+                                               .grace_ms = INT64_MAX,
+                                               .patience_ms = INT64_MAX };
+
+static void begin_under_lock(struct ending *e)
+{
+    struct lease lease = { .phase = LEASE_HELD };
+    lease_confirm(&lease, 0, 30000);
+    ending_init(e, &unlimited, &lease, 0);
+}
+
+static void test_leftovers_linger_and_are_then_ended_within_the_lease(void **state)
+{
+    struct ending e;
+    (void)state;
+    begin_under_lock(&e);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 1000), ENDING_WAIT);
+    assert_int_equal(ending_deadline(&e), 6000);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 5999), ENDING_WAIT);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 6000), ENDING_TERMINATE);
+    assert_int_equal(e.cause, ENDING_BY_LINGER);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 14999), ENDING_WAIT);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 15000), ENDING_KILL);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 1000000), ENDING_WAIT);
+    assert_int_equal(ending_step(&e, ENDING_GONE, 1000001), ENDING_FINISH);
+}
+
+static void test_loss_or_stop_cuts_the_linger_time(void **state)
+{
+    struct ending e;
+    (void)state;
+    begin_under_lock(&e);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 1000), ENDING_WAIT);
+    struct ending stopped = e;
+    lease_confirm(&e.lease, 1001, 0);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 1001), ENDING_KILL);
+    assert_int_equal(e.cause, ENDING_BY_LEASE);
+    assert_int_equal(ending_step(&stopped, ENDING_STOPPED, 1001), ENDING_TERMINATE);
+    assert_int_equal(stopped.cause, ENDING_BY_STOP);
+}
+
+static void test_script_is_terminated_killed_and_given_up(void **state)
+{
+    const struct ending_rules rules = { .timeout_ms = 100, .grace_ms = 10, .patience_ms = 50 };
+    struct ending e;
+    (void)state;
+    ending_init(&e, &rules, NULL, 0);
+    struct ending in_time = e;
+    assert_int_equal(ending_step(&in_time, ENDING_EXITED, 100), ENDING_FINISH);
+    assert_int_equal(in_time.cause, ENDING_NO_CAUSE);
+    assert_int_equal(ending_step(&e, ENDING_RUNNING, 99), ENDING_WAIT);
+    assert_int_equal(ending_step(&e, ENDING_RUNNING, 100), ENDING_TERMINATE);
+    assert_int_equal(ending_step(&e, ENDING_EXITED, 109), ENDING_WAIT);
+    assert_int_equal(ending_step(&e, ENDING_STOPPED, 110), ENDING_KILL);
+    assert_int_equal(ending_deadline(&e), 160);
+    assert_int_equal(ending_step(&e, ENDING_STOPPED, 159), ENDING_WAIT);
+    assert_int_equal(ending_step(&e, ENDING_STOPPED, 160), ENDING_FINISH);
+    assert_int_equal(e.cause, ENDING_BY_TIMEOUT);
 }
 
 static struct report parse(const char *text)
@@ -141,6 +203,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lease_terminates_at_a_third_and_kills_at_half),
         cmocka_unit_test(test_lost_lock_kills_at_once_and_surrender_does_not),
+        cmocka_unit_test(test_leftovers_linger_and_are_then_ended_within_the_lease),
+        cmocka_unit_test(test_loss_or_stop_cuts_the_linger_time),
+        cmocka_unit_test(test_script_is_terminated_killed_and_given_up),
         cmocka_unit_test(test_report_has_a_stable_format),
         cmocka_unit_test(test_long_message_is_cut_between_characters),
         cmocka_unit_test(test_failed_abandoned_or_unknown_turn_holds_the_version),

@@ -1,0 +1,420 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/command.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "common/assert.h"
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "ctl/ctl.h"
+#include "ctl/files.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
+
+enum {
+    LINGER_MS = 5000,
+    SPREAD_MS = 5000,    /* from SIGTERM for the command's own group to SIGTERM for the others */
+    INTERRUPT_MS = 5000, /* a command that fails this soon after ^C was ended by it */
+    GROUP_POLL_MS = 10,  /* no signal reports the end of a process that is not our child */
+    TRACK_MS = 200,      /* between looks at the groups and the terminal, while the command runs */
+    DETACHED_MS =
+        1000, /* a group that has had no parent in the command for this long is a daemon's */
+    RECHECK_FIRST_MS = 10,
+    RECHECK_LAST_MS = 5000,
+    RELAY_MS = 100, /* for sudo to pass SIGTERM on */
+};
+
+/* The lease limits a holder's grace. A reload's patience grows by its timeout, since its rollback should not overlap it. */
+static const struct ending_rules rules_of[] = {
+    [COMMAND_HOLDER] = { .linger_ms = LINGER_MS, .grace_ms = CTL_NEVER, .patience_ms = CTL_NEVER },
+    [COMMAND_SERVER] = { .grace_ms = 5000, .patience_ms = CTL_NEVER },
+    [COMMAND_MEMBER] = { .grace_ms = 5000, .patience_ms = CTL_NEVER },
+    [COMMAND_RELOAD] = { .grace_ms = 1000, .patience_ms = 1000 },
+    [COMMAND_SCRIPT] = { .grace_ms = 1000, .patience_ms = 1000 },
+    [COMMAND_HEALTH] = { .grace_ms = 100, .patience_ms = 1000 },
+};
+
+/* Whether it is the program that the user has put zkfsctl before, and not a script that zkfsctl runs now and then. */
+static bool is_main(const struct command *c)
+{
+    return c->kind == COMMAND_HOLDER || c->kind == COMMAND_SERVER || c->kind == COMMAND_MEMBER;
+}
+
+/* A holder's deadlines must not wait for a full pipe, so another process prints for it. */
+static void take_notice(const struct command *c, char *text)
+{
+    if (c->kind != COMMAND_HOLDER) {
+        say("%s", text);
+    } else if (child_fork_helper() == 0) {
+        say("%s", text);
+        _exit(0);
+    }
+    free(text);
+}
+
+/* ---- starting ---------------------------------------------------------------------------------------------------------- */
+
+static _Noreturn void execute(const struct command_job *job, int gate)
+{
+    char byte;
+    if (gate >= 0) {
+        (void)!read(gate, &byte, 1); /* until the sentinel is in the group */
+    }
+    for (int i = 0; i < 3; i++) {
+        if (job->fds[i] >= 0) {
+            dup2(job->fds[i], i);
+        }
+    }
+    signals_unblock();
+    execvp(job->argv[0], job->argv);
+    int err = -errno;
+    say("cannot run %s: %s", job->argv[0], say_reason(err));
+    _exit(err == -ENOENT ? CTL_EXIT_NOT_FOUND : CTL_EXIT_CANNOT_RUN);
+}
+
+int command_start(struct command *c, const struct command_job *job)
+{
+    zk_assert((job->kind == COMMAND_HOLDER) == (job->lease != NULL));
+    int gate[2] = { -1, -1 };
+    *c = (struct command){
+        .kind = job->kind, .name = job->name, .spread_ms = CTL_NEVER, .recheck_ms = CTL_NEVER
+    };
+    if (terminal_exists() && pipe2(gate, O_CLOEXEC) != 0) {
+        return -errno;
+    }
+    int forked = child_fork(&c->child, false);
+    if (forked == 0) {
+        files_close(gate[1]);
+        execute(job, gate[0]);
+    }
+    if (forked > 0) {
+        struct ending_rules rules = rules_of[job->kind];
+        rules.timeout_ms = job->timeout_ms;
+        if (job->kind == COMMAND_RELOAD) {
+            rules.patience_ms += job->timeout_ms;
+        }
+        ending_init(&c->ending, &rules, job->lease, clock_boot_ms());
+        pgroups_init(&c->groups, c->child.pid);
+        terminal_open(&c->terminal, c->child.pid);
+    }
+    if (forked > 0 && is_main(c)) {
+        prctl(PR_SET_CHILD_SUBREAPER,
+              1); /* a zombie that init does not reap would keep its group */
+        signals_defer_suspension();
+    }
+    if (gate[1] >= 0) {
+        (void)!write(gate[1], "", 1);
+    }
+    files_close(gate[0]);
+    files_close(gate[1]);
+    return forked < 0 ? forked : 0;
+}
+
+/* ---- the terminal ------------------------------------------------------------------------------------------------------ */
+
+/* A member may still stop itself afterwards: runuser does when it finds its child stopped, and editors do after a handler. */
+static void resume(struct command *c)
+{
+    child_signal(&c->child, SIGCONT);
+    c->wants_terminal = false;
+    c->resumed_ms = clock_boot_ms();
+    c->recheck_ms = c->resumed_ms + RECHECK_FIRST_MS;
+}
+
+static void recheck(struct command *c, int64_t now_ms)
+{
+    int64_t age_ms = now_ms - c->resumed_ms;
+    if (!c->wants_terminal && pgroups_has_stopped_member(&c->groups)) {
+        child_signal(&c->child, SIGCONT);
+    }
+    c->recheck_ms = age_ms < RECHECK_LAST_MS ? now_ms + age_ms : CTL_NEVER;
+}
+
+/* In the background, the home group gets the signal too: its shell or an outer zkfsctl must learn of the need. */
+static void on_terminal_needed(struct command *c, int number)
+{
+    pgroups_gather(&c->groups); /* ^C may follow at once */
+    if (terminal_give(&c->terminal)) {
+        resume(c);
+    } else if (!c->wants_terminal) {
+        c->wants_terminal = true;
+        if (is_main(c) && !c->terminal.was_given) {
+            child_signal_home(number);
+        }
+    }
+}
+
+/* Stops the command and zkfsctl until the shell continues the job. whom is the process or group that has not had ^Z yet. */
+static void suspend(struct command *c, pid_t whom)
+{
+    signals_suspend(whom, SIGTSTP);
+    while (terminal_take_signal(&c->terminal) != 0) { /* these are about the same ^Z */
+    }
+    resume(c);
+}
+
+/* A stopped holder would keep the lock from all hosts, and a shell cannot continue a script. */
+static void on_suspended(struct command *c)
+{
+    if ((c->kind == COMMAND_SERVER || c->kind == COMMAND_MEMBER) &&
+        terminal_take_back(&c->terminal)) {
+        suspend(c, 0);
+    } else {
+        resume(c);
+    }
+}
+
+static void on_terminal_signal(struct command *c, int number)
+{
+    if (number == SIGTTIN || number == SIGTTOU) {
+        on_terminal_needed(c, number);
+    } else if (number == SIGTSTP) {
+        on_suspended(c);
+    } else if (number == SIGINT || number == SIGQUIT) {
+        c->result.keyboard_signal = number;
+        c->interrupted_until_ms = signals_after(INTERRUPT_MS);
+        pgroups_gather(&c->groups);
+    } else if (number == SIGSTOP && c->terminal.was_given) {
+        resume(c); /* the keyboard would be dead */
+    }
+}
+
+static void serve_terminal(struct command *c, int64_t now_ms)
+{
+    int stopped_by = c->child.stopped_by;
+    c->child.stopped_by = 0;
+    on_terminal_signal(c, stopped_by);
+    for (int number; (number = terminal_take_signal(&c->terminal)) != 0;) {
+        on_terminal_signal(c, number);
+    }
+    if (c->child.status != CHILD_RUNNING) {
+        terminal_end_sentinel(&c->terminal);
+    }
+    if (c->wants_terminal && terminal_give(&c->terminal)) {
+        resume(c); /* fg sends no signal to a job that runs */
+    }
+    if (now_ms >= c->recheck_ms) {
+        recheck(c, now_ms);
+    }
+}
+
+/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+
+static void say_denial(struct command *c)
+{
+    if (c->groups.denied && !c->is_denial_said) {
+        c->is_denial_said = true;
+        if (c->stop_signal == SIGINT) {
+            terminal_give(
+                &c->terminal); /* the keyboard needs no permission, so the next ^C reaches it */
+        }
+        take_notice(c, xasprintf("cannot signal process %d of %s: %s; waiting for it to end%s",
+                                 (int)c->groups.denied, c->name, strerror(EPERM),
+                                 c->kind == COMMAND_HOLDER
+                                     ? ". Another host gets the lock if the session expires first"
+                                     : ""));
+    }
+}
+
+/* A server may have to stop its other groups in a certain order, so they get the first SIGTERM later. They get SIGINT at once,
+ * since a shell waits for its child before it acts on that. */
+static void pass_stop(struct command *c, int number)
+{
+    pgroups_gather(&c->groups);
+    if (number == SIGTERM && !c->stop_signal) {
+        c->spread_ms = signals_after(SPREAD_MS);
+    } else {
+        pgroups_signal_others(&c->groups, number);
+    }
+    c->stop_signal = number;
+    if (c->groups.own && kill(-c->groups.own, number) != 0 && errno == EPERM) {
+        c->groups.denied = c->groups.own;
+        say_denial(c);
+    }
+}
+
+static void spread_stop(struct command *c)
+{
+    c->spread_ms = CTL_NEVER;
+    if (c->ending.cause == ENDING_NO_CAUSE) {
+        pgroups_gather(&c->groups);
+        pgroups_signal_others(&c->groups, SIGTERM);
+        say_denial(c);
+    }
+}
+
+void command_signal(struct command *c, int number)
+{
+    bool is_running = c->child.status == CHILD_RUNNING;
+    if (number == SIGTERM || number == SIGINT) {
+        pass_stop(c, number);
+    } else if (number == SIGTTIN || number == SIGTTOU) {
+        if (terminal_take_back(&c->terminal)) { /* a pager in the home group needs it */
+            child_signal_home(SIGCONT);
+        }
+        return;
+    } else if (!is_running || (number == SIGTSTP && c->kind == COMMAND_HOLDER)) {
+        return;
+    } else if (number == SIGTSTP) {
+        child_signal(&c->child, SIGTSTP);
+        suspend(c, getpid());
+    } else if (number == SIGCONT) {
+        child_signal(&c->child, SIGCONT);
+        return;
+    } else {
+        if (number != SIGWINCH) {
+            pgroups_gather(&c->groups); /* the command may die of it */
+        }
+        kill(c->kind == COMMAND_SERVER ? c->child.pid : -c->child.pid, number);
+    }
+    if (c->wants_terminal) {
+        resume(c); /* a stopped process does not act on the signal */
+    }
+}
+
+void command_pass_signals(struct command *c)
+{
+    for (int number; (number = signals_take()) != 0;) {
+        command_signal(c, number);
+    }
+}
+
+/* ---- ending ------------------------------------------------------------------------------------------------------------ */
+
+static void terminate(struct command *c)
+{
+    enum ending_cause cause = c->ending.cause;
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    pgroups_freeze(&c->groups);
+    if (cause == ENDING_BY_STOP && c->stop_signal == SIGTERM) {
+        pgroups_signal_others(&c->groups, SIGTERM); /* many programs take a second one for haste */
+    } else {
+        pgroups_signal(&c->groups, SIGTERM);
+    }
+    pgroups_signal(&c->groups, SIGCONT);
+    if (cause == ENDING_BY_LINGER) {
+        take_notice(c, xasprintf("terminating what %s has left running for %d s after its exit",
+                                 c->name, LINGER_MS / 1000));
+    }
+}
+
+static void kill_all(struct command *c)
+{
+    pgroups_freeze(&c->groups);
+    if (c->groups.denied && !c->is_denial_said) {
+        /* There was no time for SIGTERM, the only signal that reaches such a process. */
+        pgroups_signal(&c->groups, SIGTERM);
+        pgroups_signal(&c->groups, SIGCONT);
+        usleep(RELAY_MS * 1000);
+        pgroups_freeze(&c->groups);
+    }
+    pgroups_signal(&c->groups, SIGKILL);
+    if (c->ending.cause == ENDING_BY_STOP) {
+        take_notice(
+            c, xasprintf("killing what %s has left running, which SIGTERM did not end", c->name));
+    }
+}
+
+static bool is_interrupted(const struct command *c, int64_t now_ms)
+{
+    return c->stop_signal || c->child.died_of ||
+           (now_ms < c->interrupted_until_ms && c->child.status != 0);
+}
+
+/* Also keeps the set of groups current. ^C reaches a command that has the terminal before zkfsctl could gather them. */
+static enum ending_state observe(struct command *c, int64_t now_ms)
+{
+    bool is_running = c->child.status == CHILD_RUNNING || c->terminal.sentinel;
+    if (is_running && c->terminal.was_given && now_ms >= c->gather_ms) {
+        pgroups_gather(&c->groups);
+        c->gather_ms = now_ms + TRACK_MS;
+    }
+    if (c->ending.cause == ENDING_NO_CAUSE && !is_interrupted(c, now_ms)) {
+        pgroups_forget(&c->groups, is_running ? now_ms - DETACHED_MS : CTL_NEVER);
+    }
+    bool has_process = pgroups_signal(&c->groups, 0);
+    if (is_running) {
+        return ENDING_RUNNING;
+    }
+    if (!has_process) {
+        return ENDING_GONE;
+    }
+    return is_interrupted(c, now_ms) ? ENDING_STOPPED : ENDING_EXITED;
+}
+
+bool command_step(struct command *c)
+{
+    child_reap();
+    serve_terminal(c, clock_boot_ms());
+    enum ending_state state = observe(c, clock_boot_ms());
+    enum ending_action action = ending_step(&c->ending, state, clock_boot_ms());
+    if (action == ENDING_TERMINATE) {
+        terminate(c);
+    } else if (action == ENDING_KILL) {
+        kill_all(c);
+    } else if (clock_boot_ms() >= c->spread_ms) {
+        spread_stop(c);
+    }
+    if (state != ENDING_GONE && c->ending.cause != ENDING_NO_CAUSE) {
+        say_denial(c);
+    }
+    if (state != ENDING_GONE && c->ending.lease.phase == LEASE_KILLING &&
+        (c->groups.denied || action == ENDING_FINISH)) {
+        c->result.has_survivor = true;
+    }
+    if (state == ENDING_GONE && !is_main(c)) {
+        c->result.has_survivor = false; /* what follows a script no longer overlaps it */
+    }
+    return action != ENDING_FINISH;
+}
+
+void command_poll(const struct command *c, struct pollfd *fds, int count, int64_t deadline_ms)
+{
+    struct pollfd all[SIGNALS_POLL_MAX] = { { .fd = c->terminal.link, .events = POLLIN } };
+    zk_assert(count < SIGNALS_POLL_MAX);
+    for (int i = 0; i < count; i++) {
+        all[i + 1] = fds[i];
+    }
+    deadline_ms = signals_earlier(deadline_ms, ending_deadline(&c->ending));
+    deadline_ms = signals_earlier(deadline_ms, signals_earlier(c->spread_ms, c->recheck_ms));
+    if (c->child.status != CHILD_RUNNING) {
+        deadline_ms = signals_earlier(deadline_ms, signals_after(GROUP_POLL_MS));
+    } else if (c->groups.others.len > 0 || c->terminal.was_given || c->wants_terminal) {
+        deadline_ms = signals_earlier(deadline_ms, signals_after(TRACK_MS));
+    }
+    signals_poll(all, count + 1, deadline_ms);
+    for (int i = 0; i < count; i++) {
+        fds[i].revents = all[i + 1].revents;
+    }
+}
+
+struct command_result command_finish(struct command *c)
+{
+    prctl(PR_SET_CHILD_SUBREAPER, 0); /* a daemon that a later script starts belongs to init */
+    terminal_close(&c->terminal);
+    if (is_main(c)) {
+        signals_allow_suspension();
+    }
+    pgroups_fini(&c->groups);
+    child_release(&c->child);
+    c->result.status = c->child.status;
+    c->result.cause = c->ending.cause;
+    return c->result;
+}
+
+int command_wait(struct command *c)
+{
+    while (command_step(c)) {
+        command_poll(c, NULL, 0, CTL_NEVER);
+        command_pass_signals(c);
+    }
+    struct command_result result = command_finish(c);
+    signals_share_keyboard(result.keyboard_signal);
+    return result.status;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_PGROUPS_H
+#define CTL_PGROUPS_H
+
+/*
+ * The process groups of one command: its own, and each group that has a child of a member of one of these. su, timeout and
+ * setsid -w put their child into such a group. A detached daemon has no parent in the command, so its group is not one of them.
+ *
+ * Only /proc shows the other groups, and only until the parent ends, so a caller gathers them before it sends a signal. Without
+ * /proc the set has the command's own group alone. The kernel reuses the id of an empty group, so a caller that keeps the set
+ * must call pgroups_signal at short intervals, which drops such groups.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/buf.h"
+
+struct pgroups {
+    pid_t own;         /* 0: it is empty */
+    struct buf others; /* array of struct pgroup */
+    pid_t
+        denied; /* a member or group that the caller may not signal, as found since the last pgroups_gather; 0: none */
+};
+
+void pgroups_init(struct pgroups *g, pid_t own);
+void pgroups_fini(struct pgroups *g);
+
+/* Adds the groups that /proc shows now. Returns whether one is new. */
+bool pgroups_gather(struct pgroups *g);
+
+/* Drops the other groups that have had no parent in the command since before this time. */
+void pgroups_forget(struct pgroups *g, int64_t before_ms);
+
+/* Signals all groups, or only the others. The signal may be 0. Returns whether any group has a process. */
+bool pgroups_signal(struct pgroups *g, int number);
+void pgroups_signal_others(struct pgroups *g, int number);
+
+/* Stops all members and gathers their groups, so that none can start or orphan a group before the next signal. */
+void pgroups_freeze(struct pgroups *g);
+
+/* Whether a member of the command's own group is stopped. False if /proc does not show that. */
+bool pgroups_has_stopped_member(const struct pgroups *g);
+
+#endif

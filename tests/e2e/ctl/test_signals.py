@@ -1,0 +1,209 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The signals and the terminal of a command that zkfsctl runs."""
+import fcntl
+import os
+import signal
+
+import pytest
+
+from harness.ctl import ZKFSCTL, is_alive, state_of
+from harness.terminal import CTRL_C, Terminal
+from harness.waiting import wait_for
+
+CTRL_Z = "\x1a"
+VERBS = {"lock": [], "register": ["v", "--drain", "0"], "barrier": ["1"]}
+# It and its worker log each signal, and exit at SIGTERM.
+SERVER = """import os, signal
+every = signal.valid_signals()
+signal.pthread_sigmask(signal.SIG_BLOCK, every)
+with open("master" if os.fork() else "worker", "a", buffering=1) as log:
+    print("ready", file=log)
+    while (number := signal.sigwait(every)) != signal.SIGTERM:
+        print(int(number), file=log)
+"""
+NOT_PASSED = {signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD, signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU}
+
+
+def words(verb, mount):
+    return [verb, str(mount / verb), *VERBS[verb], "--"]
+
+
+def line(verb, mount):
+    return " ".join([str(ZKFSCTL), *words(verb, mount)])
+
+
+def await_pid(ctl):
+    return int(wait_for("the command runs", lambda: ctl.lines("pid"))[0])
+
+
+def await_waiters(zk, count):
+    wait_for(f"{count} in the queue", lambda: sum("__lock__" in name for name in zk.get_children("/l")) == count)
+
+
+@pytest.fixture
+def held(mount):
+    """The open file that holds the lock of the directory l."""
+    (mount / "l").mkdir()
+    with open(mount / "l/.zk/lock") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield file
+
+
+@pytest.fixture
+def shell(bench, mount):
+    """An interactive shell with job control."""
+    terminal = Terminal(bench, ["bash", "--norc", "-i"], env={"PS1": "prompt> ", "HISTFILE": ""})
+    terminal.wait_to_see("prompt> ")
+    yield terminal
+    terminal.popen.send_signal(signal.SIGHUP)
+    terminal.end()
+
+
+# ---- signals
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_every_signal_is_passed_on(ctl, mount, verb):
+    process = ctl.start(*words(verb, mount), "/usr/bin/python3", "-c", SERVER, prefix=["env", "--default-signal"])
+    expected = ["ready"]
+    ctl.await_lines("master", expected)
+    ctl.await_lines("worker", expected)
+    for number in sorted(signal.valid_signals() - NOT_PASSED - {signal.SIGTERM, signal.SIGINT}):
+        process.signal(number)
+        expected.append(str(int(number)))
+        ctl.await_lines("master", expected)
+    ctl.await_lines("worker", ["ready", str(int(signal.SIGCONT))] if verb == "register" else expected)
+    for _ in range(20):
+        process.signal(signal.SIGRTMIN)
+    ctl.await_lines("master", expected + [str(int(signal.SIGRTMIN))] * 20)
+    assert process.terminate() == (128 + signal.SIGTERM if verb == "barrier" else 0)
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_signal_that_kills_the_wrapper_ends_its_job(ctl, mount, verb):
+    process = ctl.start(*words(verb, mount), "sh", "-c", "timeout 1000 sh -c 'echo $$ >pid; exec sleep 1000'; true")
+    pid = await_pid(ctl)
+    process.signal(signal.SIGHUP)
+    assert process.wait() == 128 + signal.SIGHUP and not is_alive(pid)
+
+
+def test_stop_reaches_the_job_that_a_shell_with_a_trap_waits_for(ctl, mount):
+    script = "trap : TERM; timeout 1000 sh -c 'echo $$ >pid; exec sleep 1000'; exit 3"
+    process = ctl.start(*words("lock", mount), "sh", "-c", script)
+    await_pid(ctl)
+    assert process.terminate() == 3
+
+
+@pytest.mark.parametrize("verb", ["lock", "barrier"])
+def test_hangup_ends_a_wait(bench, ctl, mount, zk, held, verb):
+    waiter = ctl.start(verb, mount / "l", *["2", "--name", "w"] * (verb == "barrier"), "--", "touch", "ran")
+    await_waiters(zk, 2) if verb == "lock" else wait_for("it waits", lambda: zk.exists("/l/w"))
+    waiter.signal(signal.SIGHUP)
+    assert waiter.wait() == 128 + signal.SIGHUP and not bench.path("ran").exists()
+
+
+def test_standby_keeps_its_place_at_a_reload(ctl, mount, zk, held):
+    standby = ctl.start("lock", mount / "l", "--campaign", "--", "sh", "-c", "echo standby >>log")
+    await_waiters(zk, 2)
+    later = ctl.start("lock", mount / "l", "--", "sh", "-c", "echo later >>log")
+    await_waiters(zk, 3)
+    for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGRTMIN):
+        standby.signal(number)
+    held.close()
+    assert (standby.wait(), later.wait(), ctl.lines("log")) == (0, 0, ["standby", "later"])
+
+
+# ---- job control
+
+
+@pytest.mark.parametrize("stop", [signal.SIGTSTP, signal.SIGSTOP], ids=lambda number: number.name)
+@pytest.mark.parametrize("locker", ["zkfsctl", "flock"])
+def test_stopped_waiter_leaves_the_queue(ctl, mount, zk, held, shell, locker, stop):
+    lock = f"{ZKFSCTL} lock {mount / 'l'} --" if locker == "zkfsctl" else f"flock {mount / 'l/.zk/lock'}"
+    shell.press(f"{lock} echo ran-$((1 + 1))\n")
+    await_waiters(zk, 2)
+    os.killpg(os.tcgetpgrp(shell.master), stop)
+    shell.wait_to_see("Stopped")
+    held.close()
+    assert ctl.run("lock", mount / "l", "--", "true").returncode == 0
+    shell.press("fg\n")
+    shell.wait_to_see("ran-2")
+
+
+@pytest.mark.parametrize("wrapper", ["", "runuser -u nobody --", "timeout --foreground 1000", "nested"])
+@pytest.mark.parametrize("verb", VERBS)
+def test_command_reads_the_keyboard_and_returns_it(bench, mount, verb, wrapper):
+    wrapper = f"{ZKFSCTL} lock {mount / 'inner'} --" if wrapper == "nested" else wrapper
+    terminal = Terminal(bench, ["sh", "-c", f"{line(verb, mount)} {wrapper} sh -c 'read a; echo inner $a'; read b; echo outer $b"])
+    for word, answer in (("one", "inner one"), ("two", "outer two")):
+        terminal.press(f"{word}\n")
+        terminal.wait_to_see(answer)
+    assert terminal.end() == 0
+
+
+@pytest.mark.parametrize("job", ["", "read a;"], ids=["silent", "prompting"])
+def test_pager_keeps_or_regains_the_keyboard(bench, mount, shell, job):
+    pager = "{ read text; read key </dev/tty; echo $text-$key; touch done; }"
+    shell.press(f"{line('lock', mount)} sh -c 'echo go-$((1 + 1)) >&2; {job} echo page$a; until [ -e done ]; do sleep 0.02; done' | {pager}\n")
+    shell.wait_to_see("go-2")
+    shell.press("1\nq\n" if job else "q\n")
+    shell.wait_to_see("page1-q" if job else "page-q")
+    shell.wait_to_see("prompt> ")
+
+
+def test_background_job_gets_the_keyboard_after_fg(ctl, mount, shell):
+    shell.press(f"{line('lock', mount)} sh -c 'echo $$ >pid; read a; echo got-$a' &\n")
+    pid = await_pid(ctl)
+    wait_for("it needs the terminal", lambda: state_of(pid) == "T")
+    shell.press("fg\n")
+    wait_for("it has the terminal", lambda: os.tcgetpgrp(shell.master) == pid)
+    shell.press("it\n")
+    shell.wait_to_see("got-it")
+
+
+@pytest.mark.parametrize("prompt", ["", "read a;"], ids=["silent", "prompting"])
+@pytest.mark.parametrize("verb", VERBS)
+def test_interrupt_ends_the_script_although_the_command_handles_it(bench, ctl, mount, verb, prompt):
+    job = f"trap \"exit 20\" INT; {prompt} echo $$ >pid; while :; do sleep 0.02; done"
+    terminal = Terminal(bench, ["bash", "-c", f"{line(verb, mount)} sh -c '{job}'; touch went-on"])
+    terminal.press("yes\n")
+    await_pid(ctl)
+    terminal.press(CTRL_C)
+    assert terminal.end() == -signal.SIGINT and not bench.path("went-on").exists()
+
+
+def test_interrupt_ends_the_job_of_a_command_that_has_the_terminal(bench, ctl, mount):
+    job = "setsid -w sh -c \"echo \\$\\$ >pid; exec sleep 1000\" & until [ -s pid ]; do sleep 0.02; done; read a; echo got-$a; wait"
+    terminal = Terminal(bench, ["bash", "-c", f"{line('lock', mount)} sh -c '{job}'; true"])
+    terminal.press("it\n")
+    terminal.wait_to_see("got-it")
+    terminal.press(CTRL_C)
+    assert terminal.end() == -signal.SIGINT and not is_alive(await_pid(ctl))
+
+
+@pytest.mark.parametrize("prompt", ["", "read a;"], ids=["silent", "prompting"])
+def test_server_is_suspended_and_continued(ctl, mount, shell, prompt):
+    shell.press(f"{line('register', mount)} sh -c 'echo go-$((1 + 1)); {prompt} echo $$ >pid; exec sleep 1000'\n")
+    shell.wait_to_see("go-2")
+    shell.press("\n")
+    pid = await_pid(ctl)
+    shell.press(CTRL_Z)
+    shell.wait_to_see("Stopped")
+    wait_for("the server is stopped", lambda: state_of(pid) == "T")
+    shell.press("fg\n")
+    wait_for("it runs", lambda: state_of(pid) != "T")
+    shell.press(CTRL_C)
+    wait_for("it has ended", lambda: not is_alive(pid))
+
+
+def test_holder_is_not_suspended(mount, shell):
+    shell.press(f"{line('lock', mount)} runuser -u nobody -- sh -c 'echo go-$((1 + 1)); while read a; do echo got-$a; done'\n")
+    shell.wait_to_see("go-2")
+    for word in ("one", "two"):
+        shell.press(f"{word}\n")
+        shell.wait_to_see(f"got-{word}")
+        shell.press(CTRL_Z)
+        shell.wait_to_see("^Z")
+    shell.press(CTRL_C)
+    shell.wait_to_see("prompt> ")
+    assert "Stopped" not in shell.shown
