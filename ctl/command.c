@@ -127,13 +127,15 @@ static void resume(struct command *c)
     c->recheck_ms = c->resumed_ms + RECHECK_FIRST_MS;
 }
 
-static void recheck(struct command *c, int64_t now_ms)
+/* Returns whether a look is due, and finds a stopped member. */
+static bool recheck(struct command *c, int64_t now_ms)
 {
-    int64_t age_ms = now_ms - c->resumed_ms;
-    if (!c->wants_terminal && pgroups_has_stopped_member(&c->groups)) {
-        child_signal(&c->child, SIGCONT);
+    if (now_ms < c->recheck_ms) {
+        return false;
     }
+    int64_t age_ms = now_ms - c->resumed_ms;
     c->recheck_ms = age_ms < RECHECK_LAST_MS ? now_ms + age_ms : CTL_NEVER;
+    return pgroups_has_stopped_member(&c->groups);
 }
 
 /* In the background, the home group gets the signal too: its shell or an outer zkfsctl must learn of the need. */
@@ -150,10 +152,11 @@ static void on_terminal_needed(struct command *c, int number)
     }
 }
 
-/* Stops the command and zkfsctl until the shell continues the job. whom is the process or group that has not had ^Z yet. */
+/* Stops the command and zkfsctl until the shell continues the job. whom is as for signals_suspend. */
 static void suspend(struct command *c, pid_t whom)
 {
-    signals_suspend(whom, SIGTSTP);
+    child_signal(&c->child, SIGTSTP);
+    signals_suspend(whom);
     while (terminal_take_signal(&c->terminal) != 0) { /* these are about the same ^Z */
     }
     resume(c);
@@ -162,11 +165,10 @@ static void suspend(struct command *c, pid_t whom)
 /* A stopped holder would keep the lock from all hosts, and a shell cannot continue a script. */
 static void on_suspended(struct command *c)
 {
-    if ((c->kind == COMMAND_SERVER || c->kind == COMMAND_MEMBER) &&
-        terminal_take_back(&c->terminal)) {
-        suspend(c, 0);
-    } else {
+    if (c->kind != COMMAND_SERVER && c->kind != COMMAND_MEMBER) {
         resume(c);
+    } else if (terminal_take_back(&c->terminal)) {
+        suspend(c, 0);
     }
 }
 
@@ -185,8 +187,11 @@ static void on_terminal_signal(struct command *c, int number)
     }
 }
 
+/* Also collects the children that have ended. */
 static void serve_terminal(struct command *c, int64_t now_ms)
 {
+    bool has_stopped_member = recheck(c, now_ms); /* first, since SIGCONT would hide a new ^Z */
+    child_reap();
     int stopped_by = c->child.stopped_by;
     c->child.stopped_by = 0;
     on_terminal_signal(c, stopped_by);
@@ -199,8 +204,8 @@ static void serve_terminal(struct command *c, int64_t now_ms)
     if (c->wants_terminal && terminal_give(&c->terminal)) {
         resume(c); /* fg sends no signal to a job that runs */
     }
-    if (now_ms >= c->recheck_ms) {
-        recheck(c, now_ms);
+    if (has_stopped_member && !c->wants_terminal) {
+        child_signal(&c->child, SIGCONT);
     }
 }
 
@@ -208,8 +213,8 @@ static void serve_terminal(struct command *c, int64_t now_ms)
 
 static void say_denial(struct command *c)
 {
-    if (c->groups.denied && !c->is_denial_said) {
-        c->is_denial_said = true;
+    if (c->groups.denied && !c->result.was_denied) {
+        c->result.was_denied = true;
         if (c->stop_signal == SIGINT) {
             terminal_give(
                 &c->terminal); /* the keyboard needs no permission, so the next ^C reaches it */
@@ -254,15 +259,14 @@ void command_signal(struct command *c, int number)
     bool is_running = c->child.status == CHILD_RUNNING;
     if (number == SIGTERM || number == SIGINT) {
         pass_stop(c, number);
-    } else if (number == SIGTTIN || number == SIGTTOU) {
+    } else if (number == SIGNALS_TERMINAL_NEEDED) {
         if (terminal_take_back(&c->terminal)) { /* a pager in the home group needs it */
             child_signal_home(SIGCONT);
         }
         return;
-    } else if (!is_running || (number == SIGTSTP && c->kind == COMMAND_HOLDER)) {
+    } else if (!is_running || (number == SIGNALS_SUSPEND_KEY && c->kind == COMMAND_HOLDER)) {
         return;
-    } else if (number == SIGTSTP) {
-        child_signal(&c->child, SIGTSTP);
+    } else if (number == SIGNALS_SUSPEND_KEY) {
         suspend(c, getpid());
     } else if (number == SIGCONT) {
         child_signal(&c->child, SIGCONT);
@@ -271,7 +275,9 @@ void command_signal(struct command *c, int number)
         if (number != SIGWINCH) {
             pgroups_gather(&c->groups); /* the command may die of it */
         }
-        kill(c->kind == COMMAND_SERVER ? c->child.pid : -c->child.pid, number);
+        bool would_stop_workers = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
+        bool is_alone = c->kind == COMMAND_SERVER || would_stop_workers;
+        kill(is_alone ? c->child.pid : -c->child.pid, number);
     }
     if (c->wants_terminal) {
         resume(c); /* a stopped process does not act on the signal */
@@ -307,7 +313,7 @@ static void terminate(struct command *c)
 static void kill_all(struct command *c)
 {
     pgroups_freeze(&c->groups);
-    if (c->groups.denied && !c->is_denial_said) {
+    if (c->groups.denied && !c->result.was_denied) {
         /* There was no time for SIGTERM, the only signal that reaches such a process. */
         pgroups_signal(&c->groups, SIGTERM);
         pgroups_signal(&c->groups, SIGCONT);
@@ -350,7 +356,6 @@ static enum ending_state observe(struct command *c, int64_t now_ms)
 
 bool command_step(struct command *c)
 {
-    child_reap();
     serve_terminal(c, clock_boot_ms());
     enum ending_state state = observe(c, clock_boot_ms());
     enum ending_action action = ending_step(&c->ending, state, clock_boot_ms());
@@ -361,15 +366,9 @@ bool command_step(struct command *c)
     } else if (clock_boot_ms() >= c->spread_ms) {
         spread_stop(c);
     }
-    if (state != ENDING_GONE && c->ending.cause != ENDING_NO_CAUSE) {
+    c->result.has_survivor = state != ENDING_GONE && c->ending.cause != ENDING_NO_CAUSE;
+    if (c->result.has_survivor) {
         say_denial(c);
-    }
-    if (state != ENDING_GONE && c->ending.lease.phase == LEASE_KILLING &&
-        (c->groups.denied || action == ENDING_FINISH)) {
-        c->result.has_survivor = true;
-    }
-    if (state == ENDING_GONE && !is_main(c)) {
-        c->result.has_survivor = false; /* what follows a script no longer overlaps it */
     }
     return action != ENDING_FINISH;
 }

@@ -40,7 +40,8 @@ struct command_result {
     int status; /* as a shell reports it; CHILD_RUNNING if the wait was given up before the command ended */
     enum ending_cause cause;
     int keyboard_signal; /* SIGINT or SIGQUIT, if the command alone got that from the terminal; or 0 */
-    bool has_survivor; /* a process ran on after SIGKILL was due */
+    bool was_denied;     /* a process could not be signalled; a message has said so */
+    bool has_survivor; /* the wait was given up, and a process still runs */
 };
 
 struct command {
@@ -52,7 +53,6 @@ struct command {
     struct ending ending;
     struct command_result result;
     int stop_signal;     /* the last SIGTERM or SIGINT that was passed on; 0: none */
-    bool is_denial_said; /* that a process cannot be signalled */
     bool wants_terminal; /* it is stopped until zkfsctl is in the foreground */
     int64_t
         spread_ms; /* when the other groups get the SIGTERM that was passed on; may be CTL_NEVER */
@@ -68,7 +68,7 @@ int command_start(struct command *c, const struct command_job *job);
 /* Does what is due. False: the wait is over, and command_finish must follow. */
 bool command_step(struct command *c);
 
-/* Passes on a signal that zkfsctl has received. SIGTSTP may stop the caller. */
+/* Passes on a signal that zkfsctl has received. SIGNALS_SUSPEND_KEY may stop the caller. */
 void command_signal(struct command *c, int number);
 /* Passes on all that signals_take returns. */
 void command_pass_signals(struct command *c);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/time.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/assert.h"
@@ -24,8 +25,8 @@ static const int suspending[] = { SIGTSTP, SIGTTIN, SIGTTOU };
 enum { SUSPENDING = sizeof(suspending) / sizeof(suspending[0]) };
 
 /* The handler alone writes received, so no real-time signal is lost. */
-static volatile sig_atomic_t received[NSIG];
-static sig_atomic_t taken[NSIG];
+static volatile sig_atomic_t received[SIGNALS_END];
+static sig_atomic_t taken[SIGNALS_END];
 static struct sigaction inherited[NSIG]; /* of those in caught */
 static sigset_t caught;
 static volatile sig_atomic_t stop_signal;
@@ -55,13 +56,24 @@ static bool is_fault(int number)
            number == SIGTRAP || number == SIGSYS || number == SIGXCPU;
 }
 
-/* False for a signal that this process has caused, by a timer, a write or a child. */
-static bool is_for_command(int number, const siginfo_t *info)
+/* Returns what signals_take is to report, or 0 for a signal that zkfsctl has caused: by a timer, a write or a child's end, or by
+ * a supervisor that asks the home group for the terminal. */
+static int classify(int number, const siginfo_t *info)
 {
-    if (info->si_code > 0) {
-        return number != SIGCHLD && number != SIGALRM;
+    siginfo_t child;
+    bool is_from_kernel = info->si_code > 0;
+    if (number == SIGCHLD || (is_from_kernel ? number == SIGALRM : info->si_pid == getpid())) {
+        return 0;
     }
-    return number != SIGCHLD && info->si_pid != getpid();
+    if (!is_suspending(number)) {
+        return number;
+    }
+    if (is_from_kernel || (info->si_code == SI_QUEUE && info->si_pid == getppid())) {
+        return number == SIGTSTP ? SIGNALS_SUSPEND_KEY : SIGNALS_TERMINAL_NEEDED;
+    }
+    bool is_from_child =
+        waitid(P_PID, (id_t)info->si_pid, &child, WEXITED | WNOHANG | WNOWAIT) == 0;
+    return is_from_child ? 0 : number;
 }
 
 static void on_signal(int number, siginfo_t *info, void *context)
@@ -71,8 +83,8 @@ static void on_signal(int number, siginfo_t *info, void *context)
     if (info->si_code > 0 && is_fault(number)) {
         sigaction(number, &inherited[number], NULL);
         raise(number);
-    } else if (is_for_command(number, info)) {
-        received[number]++;
+    } else {
+        received[classify(number, info)]++;
     }
     if (number == SIGINT && info->si_code == SI_KERNEL) {
         has_keyboard_interrupt = 1;
@@ -110,7 +122,6 @@ static void release(int number)
         signal(number, SIG_DFL);
         sigdelset(&caught, number);
     }
-    taken[number] = received[number];
 }
 
 void signals_unblock(void)
@@ -156,6 +167,7 @@ pid_t signals_fork(void)
     for (int number = 1; number < NSIG; number++) {
         release(number);
     }
+    signals_discard();
     stop_signal = 0;
     deferrals = 0;
     close(wake[0]);
@@ -170,13 +182,14 @@ static bool take(int number)
     if (taken[number] == received[number]) {
         return false;
     }
-    taken[number] = number >= SIGRTMIN ? taken[number] + 1 : received[number];
+    bool is_queued = number >= SIGRTMIN && number <= SIGRTMAX;
+    taken[number] = is_queued ? taken[number] + 1 : received[number];
     return true;
 }
 
 int signals_take(void)
 {
-    for (int number = 1; number < NSIG; number++) {
+    for (int number = 1; number < SIGNALS_END; number++) {
         if (take(number)) {
             return number;
         }
@@ -184,9 +197,18 @@ int signals_take(void)
     return 0;
 }
 
+void signals_forward(pid_t child, int number)
+{
+    if (number < NSIG) {
+        kill(child, number);
+    } else {
+        sigqueue(child, number == SIGNALS_SUSPEND_KEY ? SIGTSTP : SIGTTIN, (union sigval){ 0 });
+    }
+}
+
 void signals_discard(void)
 {
-    for (int number = 1; number < NSIG; number++) {
+    for (int number = 1; number < SIGNALS_END; number++) {
         taken[number] = received[number];
     }
 }
@@ -232,21 +254,33 @@ void signals_defer_suspension(void)
     }
 }
 
+static bool take_suspension(void)
+{
+    bool is_taken = take(SIGNALS_SUSPEND_KEY);
+    is_taken = take(SIGNALS_TERMINAL_NEEDED) || is_taken;
+    for (int i = 0; i < SUSPENDING; i++) {
+        is_taken = take(suspending[i]) || is_taken;
+    }
+    return is_taken;
+}
+
 void signals_allow_suspension(void)
 {
     zk_assert(deferrals > 0);
-    deferrals--;
-    for (int i = 0; deferrals == 0 && i < SUSPENDING; i++) {
-        release(suspending[i]);
+    if (--deferrals == 0) {
+        for (int i = 0; i < SUSPENDING; i++) {
+            release(suspending[i]);
+        }
+        take_suspension();
     }
 }
 
-void signals_suspend(pid_t whom, int number)
+void signals_suspend(pid_t whom)
 {
-    zk_assert(deferrals > 0 && is_suspending(number));
-    release(number);
-    kill(whom, number);
-    catch_unless_ignored(number, 0);
+    zk_assert(deferrals > 0);
+    release(SIGTSTP);
+    kill(whom, SIGTSTP);
+    catch_unless_ignored(SIGTSTP, 0);
 }
 
 /* ---- waiting ----------------------------------------------------------------------------------------------------------- */
@@ -285,16 +319,6 @@ bool signals_sleep(int64_t deadline_ms)
     return !stop_signal;
 }
 
-static int take_suspension(void)
-{
-    for (int i = 0; i < SUSPENDING; i++) {
-        if (take(suspending[i])) {
-            return suspending[i];
-        }
-    }
-    return 0;
-}
-
 /* Any signal costs a waiter its place in the queue, so those that would not end the wait are blocked. */
 static int flock_until(int fd, int operation, int64_t deadline_ms)
 {
@@ -328,9 +352,8 @@ int signals_flock(int fd, int operation, int64_t deadline_ms)
     signals_defer_suspension();
     is_in_flock = 1;
     while (err == -EINTR && !stop_signal) {
-        int suspension = take_suspension();
-        if (suspension) {
-            signals_suspend(getpid(), suspension);
+        if (take_suspension()) {
+            signals_suspend(getpid());
             continue;
         }
         err = flock_until(fd, operation, deadline_ms);

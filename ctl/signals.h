@@ -4,11 +4,19 @@
 
 /* Signals as flags, and the two ways to wait that they interrupt: poll and flock. */
 #include <poll.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
 enum { SIGNALS_POLL_MAX = 7 };
+
+/* The signals of job control have these numbers if the terminal has sent them. From a process they are requests to a server. */
+enum {
+    SIGNALS_SUSPEND_KEY = NSIG, /* SIGTSTP */
+    SIGNALS_TERMINAL_NEEDED,    /* SIGTTIN or SIGTTOU */
+    SIGNALS_END,
+};
 
 /* Installs the handlers and unblocks all signals. A signal that the parent ignores stays ignored, as nohup expects. With
  * catches_all it catches every signal that can be passed on to a command, except those of signals_defer_suspension. */
@@ -18,8 +26,8 @@ void signals_init(bool catches_all);
 void signals_defer_suspension(void);
 void signals_allow_suspension(void);
 
-/* Sends such a signal to this process, or with whom 0 to its group, and returns when this process is continued. */
-void signals_suspend(pid_t whom, int number);
+/* Sends SIGTSTP to this process, or with whom 0 to its group, and returns when this process is continued. */
+void signals_suspend(pid_t whom);
 
 /* Forks. The child starts with default handlers and all signals blocked, until it calls signals_init or signals_unblock. */
 pid_t signals_fork(void);
@@ -28,7 +36,9 @@ void signals_unblock(void);
 /* Returns and clears a received signal that a command should get, or 0. */
 int signals_take(void);
 
-/* Clears them all, before a command starts. */
+/* Makes signals_take return the number in a child. */
+void signals_forward(pid_t child, int number);
+/* Clears all received signals, before a command starts. */
 void signals_discard(void);
 
 /* The first stop signal that was received, or 0. It is never cleared. SIGTERM and SIGINT are stop signals. */

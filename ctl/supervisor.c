@@ -160,7 +160,7 @@ static struct progress_message serve(const struct supervisor_job *job, pid_t sup
             if (withholds_stop && number == signals_stop()) {
                 withholds_stop = false;
             } else {
-                kill(supervisor, number);
+                signals_forward(supervisor, number);
             }
         }
         signals_poll(fds, 2, renew_ms);
@@ -204,8 +204,8 @@ static struct supervisor_result conclude(const struct supervisor_job *job,
     } else if (last->result.cause == ENDING_BY_LEASE) {
         result.end = SUPERVISOR_LOCK_LOST;
         say("lost the lock of %s, or could not confirm it; %s", job->path,
-            last->result.has_survivor ? "a process of the command could not be killed, and ran on"
-                                      : "the command was ended");
+            last->result.was_denied ? "the process that could not be signalled may have run on"
+                                    : "the command was ended");
     }
     return result;
 }

@@ -21,7 +21,8 @@ with open("master" if os.fork() else "worker", "a", buffering=1) as log:
     while (number := signal.sigwait(every)) != signal.SIGTERM:
         print(int(number), file=log)
 """
-NOT_PASSED = {signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD, signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU}
+NOT_PASSED = {signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD}
+JOB_CONTROL = [str(int(number)) for number in (signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU)]
 
 
 def words(verb, mount):
@@ -72,7 +73,8 @@ def test_every_signal_is_passed_on(ctl, mount, verb):
         process.signal(number)
         expected.append(str(int(number)))
         ctl.await_lines("master", expected)
-    ctl.await_lines("worker", ["ready", str(int(signal.SIGCONT))] if verb == "register" else expected)
+    to_group = ["ready", str(int(signal.SIGCONT))] if verb == "register" else expected
+    ctl.await_lines("worker", [entry for entry in to_group if entry not in JOB_CONTROL])
     for _ in range(20):
         process.signal(signal.SIGRTMIN)
     ctl.await_lines("master", expected + [str(int(signal.SIGRTMIN))] * 20)
