@@ -29,9 +29,10 @@ struct barrier {
     const char *name;
     char *ready; /* path */
     struct monitor monitor;
-    int member;      /* holds this process's file; -1: none */
-    int64_t arrival; /* its czxid */
-    int64_t round;   /* the czxid up to which members were admitted with it */
+    int member;          /* holds this process's file; -1: none */
+    int64_t arrival;     /* its czxid */
+    int64_t deadline_ms; /* of the present wait */
+    int64_t round;       /* the czxid up to which members were admitted with it */
 };
 
 struct census {
@@ -83,8 +84,9 @@ static int take_census(const struct barrier *b, struct census *c)
 /* Admits the waiting members if they are enough, or else removes .ready if nobody needs it. */
 static int update_ready(const struct barrier *b, struct census *c)
 {
+    int64_t limit_ms = signals_later(b->deadline_ms, signals_after(CTL_ANSWER_MS));
     int lock = files_open_control(b->o->path, NULL, "lock", O_RDONLY);
-    int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, CTL_NEVER);
+    int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, limit_ms);
     if (!err) {
         err = take_census(b, c);
     }
@@ -112,9 +114,14 @@ static int arrive(struct barrier *b)
         int err = files_reach_server(b->o->path);
         return err || files_holds_znode(b->member, b->o->path) ? err : -ECANCELED;
     }
+    /* A create that a silent server has received cannot be interrupted, and a read can. */
+    int err = b->deadline_ms == CTL_NEVER ? 0 : files_ask_server(b->o->path);
+    if (err) {
+        return err;
+    }
     char *path = xasprintf("%s/%s", b->o->path, b->name);
     b->member = files_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
-    int err = b->member < 0 ? b->member : files_read_number(path, "czxid", &b->arrival);
+    err = b->member < 0 ? b->member : files_read_number(path, "czxid", &b->arrival);
     if (b->member >= 0 && (err == -ENOENT || err == -ESTALE)) {
         err = -ECANCELED;
     }
@@ -165,10 +172,23 @@ static int step_leave(struct barrier *b)
     return err && err != -ENOENT ? err : 1;
 }
 
-/* Returns 0, or the exit status. */
-static int await_step(struct barrier *b, int (*step)(struct barrier *b))
+/* Any error but a call that the deadline has interrupted has been reported. */
+static int give_up(const struct barrier *b, int err)
 {
-    int64_t deadline_ms = signals_after(b->o->timeout_ms);
+    if (err == -EINTR) {
+        say_cannot("wait at", b->o->path, -ETIMEDOUT);
+    } else if (!err && files_check_session(b->o->path) != 0) {
+        say_cannot("wait at", b->o->path, -EHOSTDOWN);
+    }
+    say("timed out at %s", b->o->path);
+    return CTL_EXIT_TIMEOUT;
+}
+
+/* Returns 0, or the exit status. */
+static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t deadline_ms)
+{
+    b->deadline_ms = deadline_ms;
+    signals_limit_calls(b->o->timeout_ms > 0 ? deadline_ms : CTL_NEVER);
     while (!signals_stop()) {
         char real[PATH_MAX];
         monitor_begin(&b->monitor);
@@ -180,6 +200,7 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b))
         if (result == 0) {
             result = step(b);
         }
+        result = files_name_outage(b->o->path, result);
         if (result == -ECANCELED || (result == -ENOENT && step == step_confirm)) {
             say("lost the place in %s; the others may have gone on", b->o->path);
             return CTL_EXIT_LOCK_LOST;
@@ -195,8 +216,7 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b))
             return CTL_EXIT_UNAVAILABLE;
         }
         if (clock_boot_ms() >= deadline_ms) {
-            say("timed out at %s", b->o->path);
-            return CTL_EXIT_TIMEOUT;
+            return give_up(b, result);
         }
         if (result < 0) {
             signals_sleep(signals_earlier(deadline_ms, signals_after(CTL_RETRY_MS)));
@@ -215,6 +235,7 @@ static int run_command(char *const *argv)
                                      .argv = argv,
                                      .fds = { -1, -1, -1 },
                                      .timeout_ms = CTL_NEVER };
+    signals_limit_calls(CTL_NEVER);
     signals_discard();
     signals_stop_at_hangup(false);
     if (signals_stop()) {
@@ -241,18 +262,18 @@ int ctl_barrier(const struct ctl_options *o)
     b.name = name;
     b.ready = xasprintf("%s/.ready", o->path);
     signals_stop_at_hangup(true);
-    int status = await_step(&b, step_enter);
+    int status = await_step(&b, step_enter, o->deadline_ms);
     if (!status && o->command) {
         status = run_command(o->command);
     }
     if (!status && o->command) {
-        status = await_step(&b, step_confirm);
+        status = await_step(&b, step_confirm, signals_after(o->timeout_ms));
     }
 
     files_close(b.member);
     b.member = -1;
     if (!status) {
-        status = await_step(&b, step_leave);
+        status = await_step(&b, step_leave, signals_after(o->timeout_ms));
     }
     monitor_fini(&b.monitor);
     free(b.ready);

@@ -14,7 +14,14 @@
 
 #define CTL_NEVER INT64_MAX
 
-enum { CTL_RETRY_MS = 1000 };
+enum {
+    CTL_RETRY_MS = 1000,
+    CTL_ANSWER_MS =
+        1000, /* the ensemble's time to answer a request for a lock, however short --timeout is */
+};
+
+/* An errno of our own: another process holds the lock. EAGAIN and EBUSY have other causes too. */
+enum { CTL_ELOCKED = 4096 };
 
 enum ctl_exit {
     CTL_EXIT_FAILED = 1,
@@ -41,6 +48,7 @@ struct ctl_options {
     const char *to, *group, *failed;
     const char *render, *check, *verify, *health;
     int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms;
+    int64_t deadline_ms; /* of lock and barrier: when --timeout ends the first wait */
     int64_t parallel, hosts, attempts;
     bool nonblock, campaign, retry, until_empty, json, prometheus;
 };

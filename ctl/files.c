@@ -245,18 +245,33 @@ int files_ask_server(const char *dir)
     return getxattr(dir, "user.zk.acl", NULL, 0) >= 0 || errno == EACCES ? 0 : -errno;
 }
 
-int files_reach_server(const char *dir)
+/* -ENOENT: unknown. */
+static int check_session(const char *dir)
 {
     struct buf session = BUF_EMPTY;
     int err = files_read_session(dir, &session);
     char *text = buf_take_str(&session);
     if (!err && !strstr(text, "\nstate connected\n")) {
         err = -EHOSTDOWN;
-    } else if (!err || err == -ENOENT) {
-        err = files_ask_server(dir);
     }
     free(text);
     return err;
+}
+
+int files_reach_server(const char *dir)
+{
+    int err = check_session(dir);
+    return !err || err == -ENOENT ? files_ask_server(dir) : err;
+}
+
+int files_check_session(const char *dir)
+{
+    return check_session(dir) == -EHOSTDOWN ? -EHOSTDOWN : 0;
+}
+
+int files_name_outage(const char *path, int err)
+{
+    return err == -EROFS && !files_is_read_only(path) ? -EHOSTDOWN : err;
 }
 
 bool files_is_permanent(int err)

@@ -47,6 +47,10 @@ int files_reach_server(const char *dir);
 int files_read_session(const char *dir, struct buf *out);
 /* The same for .zk/stats. */
 int files_read_stats(const char *dir, struct buf *out);
+/* -EHOSTDOWN if the mount is known to have no server that takes writes, and else 0. It asks no server. */
+int files_check_session(const char *dir);
+/* Turns the -EROFS of a mount that serves its disk cache, or has a read-only server, into -EHOSTDOWN. Returns other errors. */
+int files_name_outage(const char *path, int err);
 /* Whether the error would recur however long the caller waited for the mount or the ensemble. */
 bool files_is_permanent(int err);
 

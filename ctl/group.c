@@ -114,7 +114,7 @@ int group_take_turn(struct group *g)
     uint64_t first = words_hash(WORDS_HASH_START, g->name, strlen(g->name)) % (uint64_t)g->parallel;
     for (int i = 0; g->parallel > 1 && i < g->parallel; i++) {
         int err = lock_turn(g, ((int)first + i) % g->parallel + 1, 0);
-        if (err != -EWOULDBLOCK) {
+        if (err != -CTL_ELOCKED) {
             return err;
         }
     }
@@ -134,7 +134,7 @@ static int check_other_turn(const char *path, struct report *outcome)
         report_holds_version(&turn, true, outcome->version, outcome);
     }
     files_close(fd);
-    return err == -EWOULDBLOCK ? 0 : err;
+    return err == -CTL_ELOCKED ? 0 : err;
 }
 
 int group_check_turns(const struct group *g, struct monitor *m, struct report *outcome)

@@ -19,7 +19,7 @@
 
 enum { LEADER_TRIES = 20, LEADER_RETRY_MS = 50 };
 
-/* -EBUSY if a host holds or awaits the lock of a file with this name, which may have been removed or become a directory. */
+/* -CTL_ELOCKED if a host holds or awaits the lock of a file with this name, which may have been removed or become a directory. */
 static int check_no_file_lock(const char *path)
 {
     char *real = realpath(path, NULL);
@@ -33,7 +33,7 @@ static int check_no_file_lock(const char *path)
     if (err == -ENOENT || files_is_permanent(err)) {
         return 0;
     }
-    return entries > 0 ? -EBUSY : err;
+    return entries > 0 ? -CTL_ELOCKED : err;
 }
 
 /* A file and a directory of one name have separate queues. Each holder enters its own and then looks at the other, so at most
@@ -45,13 +45,16 @@ static int check_other_queue(const char *path, bool is_file)
         return check_no_file_lock(path);
     }
     int err = files_read_number(path, "numChildren", &children);
-    return children > 0 || err == -ENOENT ? -EBUSY : err;
+    return children > 0 || err == -ENOENT ? -CTL_ELOCKED : err;
 }
 
 /* A missing lock is created as a directory, the form that kazoo and Curator share. Returns the descriptor or -errno. */
 static int open_lock(const char *path, bool must_be_directory, bool *is_file)
 {
-    int err = access(path, F_OK) == 0 ? 0 : check_no_file_lock(path);
+    int err = access(path, F_OK) == 0 ? 0 : -errno;
+    if (err && err != -EINTR) {
+        err = check_no_file_lock(path);
+    }
     if (!err) {
         err = files_make_directory(path);
     }
@@ -80,18 +83,43 @@ static int announce_leader(const char *dir, const char *name)
     return fd;
 }
 
+static bool is_waiting(const struct ctl_options *o)
+{
+    return !o->nonblock && o->timeout_ms > 0;
+}
+
+/* A wait that runs out proves no holder, since the ensemble may not have answered. A refusal of LOCK_NB does. */
+static int acquire(const struct ctl_options *o, int lock, int64_t deadline_ms)
+{
+    if (deadline_ms == CTL_NEVER) {
+        return signals_flock(lock, LOCK_EX, CTL_NEVER);
+    }
+    int64_t answer_ms = signals_later(deadline_ms, signals_after(CTL_ANSWER_MS));
+    int err = signals_flock(lock, LOCK_EX | LOCK_NB, is_waiting(o) ? answer_ms : CTL_NEVER);
+    if (err != -CTL_ELOCKED || clock_boot_ms() >= deadline_ms) {
+        return err;
+    }
+    err = signals_flock(lock, LOCK_EX, deadline_ms);
+    if (err == -ETIMEDOUT && clock_boot_ms() >= deadline_ms && files_check_session(o->path) == 0) {
+        return -CTL_ELOCKED;
+    }
+    return err;
+}
+
 static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
                      struct supervisor_result *result)
 {
     bool is_named = o->name || o->campaign;
     bool is_file;
     signals_stop_at_hangup(!o->campaign); /* a standby gets the SIGHUP that reloads the leader */
+    signals_limit_calls(is_waiting(o) ? deadline_ms : CTL_NEVER);
     int lock = open_lock(o->path, is_named, &is_file);
     signals_defer_suspension(); /* a stopped holder would keep the lock from all hosts */
-    int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, deadline_ms);
+    int err = lock < 0 ? lock : acquire(o, lock, deadline_ms);
     if (!err) {
         err = check_other_queue(o->path, is_file);
     }
+    signals_limit_calls(CTL_NEVER);
     if (!err) {
         const struct supervisor_job job = {
             .lock = lock, .path = o->path, .argv = o->command, .input = -1, .timeout_ms = CTL_NEVER
@@ -110,11 +138,20 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
     return err;
 }
 
+/* Any error but a taken lock has been reported. */
+static int give_up(const char *path, int err)
+{
+    if (err != -CTL_ELOCKED) {
+        return CTL_EXIT_UNAVAILABLE;
+    }
+    say("%s is locked", path);
+    return CTL_EXIT_TIMEOUT;
+}
+
 int ctl_lock(const struct ctl_options *o)
 {
-    int64_t wait_ms = o->nonblock ? 0 : o->timeout_ms;
-    int64_t deadline_ms = signals_after(wait_ms);
-    while (!signals_stop()) {
+    int64_t deadline_ms = o->deadline_ms;
+    for (;;) {
         struct supervisor_result result = { 0 };
         int err = hold_once(o, deadline_ms, &result);
         if (!err && result.end != SUPERVISOR_LOCK_LOST) {
@@ -123,21 +160,28 @@ int ctl_lock(const struct ctl_options *o)
         if (!err && !o->campaign) {
             return CTL_EXIT_LOCK_LOST;
         }
+        if (signals_stop()) {
+            return CTL_EXIT_SIGNAL + signals_stop();
+        }
         if (!err) {
-            deadline_ms = signals_after(wait_ms);
-        } else if (err == -EBUSY && clock_boot_ms() < deadline_ms) {
-            signals_sleep(signals_earlier(deadline_ms, signals_after(CTL_RETRY_MS)));
-        } else if (err == -EWOULDBLOCK || err == -EBUSY) {
-            say("%s is locked", o->path);
-            return CTL_EXIT_TIMEOUT;
-        } else {
-            int status = say_cannot("lock", o->path, err);
-            bool is_final = files_is_permanent(err) || (err == -EROFS && !o->campaign);
-            if (is_final || clock_boot_ms() >= deadline_ms) {
-                return status;
-            }
-            signals_sleep(signals_earlier(deadline_ms, signals_after(CTL_RETRY_MS)));
+            deadline_ms = signals_after(is_waiting(o) ? o->timeout_ms : 0);
+            continue;
+        }
+        err = files_name_outage(o->path, err);
+        if (err == -EINTR && clock_boot_ms() >= deadline_ms) {
+            err = -ETIMEDOUT;
+        }
+        if (err != -CTL_ELOCKED) {
+            say_cannot("lock", o->path, err);
+        }
+        if (files_is_permanent(err) || (err == -EROFS && !o->campaign)) {
+            return CTL_EXIT_UNAVAILABLE;
+        }
+        if (!signals_sleep(signals_earlier(deadline_ms, signals_after(CTL_RETRY_MS)))) {
+            return CTL_EXIT_SIGNAL + signals_stop();
+        }
+        if (clock_boot_ms() >= deadline_ms) {
+            return give_up(o->path, err);
         }
     }
-    return CTL_EXIT_SIGNAL + signals_stop();
 }

@@ -313,7 +313,12 @@ static int check_paths(const struct verb *v, const struct ctl_options *o)
         fail_usage(v, "--failed must not be the queue itself");
     }
     for (size_t i = 0; i < sizeof(mounted) / sizeof(mounted[0]); i++) {
-        if (mounted[i] && files_check_mount(mounted[i]) == -EMEDIUMTYPE) {
+        int err = mounted[i] ? files_check_mount(mounted[i]) : 0;
+        if (err == -EINTR) { /* --timeout is over */
+            say_cannot("reach", mounted[i], -ETIMEDOUT);
+            return v->run == ctl_barrier ? CTL_EXIT_TIMEOUT : CTL_EXIT_UNAVAILABLE;
+        }
+        if (err == -EMEDIUMTYPE) {
             say("%s is not on a zkfs mount", mounted[i]);
             return CTL_EXIT_UNAVAILABLE;
         }
@@ -362,6 +367,10 @@ static int run_verb(const struct verb *v, char **words)
             cut_lock_file(path);
         }
         o.path = path;
+        o.deadline_ms = signals_after(o.nonblock ? 0 : o.timeout_ms);
+        if ((v->run == ctl_lock || v->run == ctl_barrier) && !o.nonblock && o.timeout_ms > 0) {
+            signals_limit_calls(o.deadline_ms);
+        }
         int status = check_paths(v, &o);
         if (status) {
             return status;

@@ -130,7 +130,7 @@ static int store_record(const char *queue, const char *path, const struct report
     return err;
 }
 
-/* -ENOENT: there is no such item, or not yet. -EWOULDBLOCK: another consumer has it. */
+/* -ENOENT: there is no such item, or not yet. -CTL_ELOCKED: another consumer has it. */
 static int claim(struct item *item)
 {
     struct stat opened;
@@ -150,13 +150,13 @@ static int claim(struct item *item)
     }
     int err = signals_flock(item->fd, LOCK_EX, 0);
     if (err) {
-        return err == -ENOLCK ? -EWOULDBLOCK : err; /* a scratch file, until it is stored */
+        return err == -ENOLCK ? -CTL_ELOCKED : err; /* a scratch file, until it is stored */
     }
     if (stat(item->path, &named) != 0) {
         return -errno;
     }
     if (named.st_ino != opened.st_ino) {
-        return -EWOULDBLOCK;
+        return -CTL_ELOCKED;
     }
     err = files_read_number(item->path, "mzxid", &written);
     if (!err) {
@@ -169,7 +169,7 @@ static int claim(struct item *item)
     snprintf(version, sizeof(version), "0x%" PRIx64, (uint64_t)written);
     if (!err && item->report.state == REPORT_UNKNOWN) {
         say_cannot("understand", item->record, -EBADMSG);
-        return -EWOULDBLOCK;
+        return -CTL_ELOCKED;
     }
     if (strcmp(item->report.version, version) != 0) { /* of earlier bytes under this name */
         item->report = (struct report){ .state = REPORT_PENDING };
@@ -354,11 +354,11 @@ static int consume_item(const struct ctl_options *o, const char *name, bool is_p
                          .fd = -1,
                          .path = xasprintf("%s/%s", o->path, name),
                          .record = record_path(o->path, name) };
-    int err = !is_probing && access(item.record, F_OK) == 0 ? -EWOULDBLOCK : claim(&item);
+    int err = !is_probing && access(item.record, F_OK) == 0 ? -CTL_ELOCKED : claim(&item);
     if (!err) {
         err = handle(o, &item);
     }
-    if (err && err != -ENOENT && err != -EWOULDBLOCK && err != -ECANCELED) {
+    if (err && err != -ENOENT && err != -CTL_ELOCKED && err != -ECANCELED) {
         say_cannot("consume", item.path, err);
     }
     files_close(item.fd);
@@ -382,8 +382,8 @@ static int recover_done(const char *queue, const char *done, bool is_probing)
     struct stat after;
     char *path = xasprintf("%s/%s", queue, done);
     char *name = xstrndup(done + 1, strlen(done) - strlen("..done"));
-    int err = stat(path, &before) == 0 ? -EWOULDBLOCK : -errno;
-    if (err == -EWOULDBLOCK && is_probing && signals_sleep(signals_after(CTL_RETRY_MS)) &&
+    int err = stat(path, &before) == 0 ? -CTL_ELOCKED : -errno;
+    if (err == -CTL_ELOCKED && is_probing && signals_sleep(signals_after(CTL_RETRY_MS)) &&
         stat(path, &after) == 0 && after.st_ino == before.st_ino) {
         put_back(queue, name);
     }
@@ -416,7 +416,7 @@ static int consume_listed(const struct ctl_options *o, struct pass *pass, int64_
     bool is_reachable = true;
     for (int i = 0; i < count; i++) {
         struct dirent *entry = names[i];
-        int err = -EWOULDBLOCK;
+        int err = -CTL_ELOCKED;
         if (!signals_stop() && is_reachable) {
             err = entry->d_name[0] == '.' ? recover_done(o->path, entry->d_name, i < probed)
                                           : consume_item(o, entry->d_name, i < probed);
@@ -424,7 +424,7 @@ static int consume_listed(const struct ctl_options *o, struct pass *pass, int64_
         pass->has_consumed = pass->has_consumed || !err;
         if (files_is_permanent(err)) {
             pass->permanent = err;
-        } else if (err && err != -ENOENT && err != -EWOULDBLOCK) {
+        } else if (err && err != -ENOENT && err != -CTL_ELOCKED) {
             is_reachable = false; /* going on would break the order */
         }
         if (err && err != -ENOENT) {

@@ -76,10 +76,9 @@ static void await_change(const struct ctl_options *o, struct monitor *m, const c
     }
 }
 
-/* EROFS also comes from a mount that serves its disk cache or has a read-only server, and then it passes. */
 static bool is_refusal(const char *dir, int err)
 {
-    return files_is_permanent(err) || err == -EEXIST || (err == -EROFS && files_is_read_only(dir));
+    return files_is_permanent(err) || err == -EEXIST || files_name_outage(dir, err) == -EROFS;
 }
 
 static int keep_listed(const struct ctl_options *o, const char *name)
@@ -152,7 +151,7 @@ static void attend(struct command *command, const struct child *lister, int64_t 
 
 static int run(const struct ctl_options *o, const char *name)
 {
-    struct command started;
+    struct command started = { 0 };
     struct command *command = o->command ? &started : NULL;
     struct child lister;
     const struct command_job job = { .kind = COMMAND_SERVER,

@@ -55,6 +55,10 @@ const char *say_reason(int err)
         return "inotify is at its limit; raise fs.inotify.max_user_instances or max_user_watches";
     case EHOSTDOWN:
         return "the mount has no server";
+    case ETIMEDOUT:
+        return "no answer in time";
+    case CTL_ELOCKED:
+        return "it is locked";
     case ESHUTDOWN:
         return "the mount's daemon is stopping";
     case ENOTCONN:

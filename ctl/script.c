@@ -109,7 +109,9 @@ static const char *collect(struct command *c, const struct script_job *job, stru
     for (bool is_waiting = true; is_waiting;) {
         command_poll(c, pipes, 2, CTL_NEVER);
         is_waiting = command_step(c);
-        drain(&pipes[0], job->output, false);
+        if (job->output) {
+            drain(&pipes[0], job->output, false);
+        }
         drain(&pipes[1], errors, job->kind == COMMAND_RELOAD);
         if (buf_readable(errors) > ERROR_TAIL_BYTES) {
             buf_consume(errors, buf_readable(errors) - ERROR_TAIL_BYTES);

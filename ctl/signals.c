@@ -19,7 +19,7 @@
 #include "ctl/ctl.h"
 #include "ctl/say.h"
 
-enum { FLOCK_INTERRUPT_MS = 100 };
+enum { INTERRUPT_EVERY_MS = 100 };
 
 static const int suspending[] = { SIGTSTP, SIGTTIN, SIGTTOU };
 enum { SUSPENDING = sizeof(suspending) / sizeof(suspending[0]) };
@@ -34,6 +34,7 @@ static volatile sig_atomic_t stops_at_hangup;
 static volatile sig_atomic_t has_keyboard_interrupt;
 static volatile sig_atomic_t is_in_flock;
 static int deferrals;
+static int64_t limit_ms = CTL_NEVER; /* of signals_limit_calls */
 static int wake[2] = { -1, -1 };
 
 /* ---- the handler ------------------------------------------------------------------------------------------------------- */
@@ -319,6 +320,25 @@ bool signals_sleep(int64_t deadline_ms)
     return !stop_signal;
 }
 
+/* The timer repeats, since its signal may come just before a call. */
+static void set_timer(int64_t deadline_ms)
+{
+    struct itimerval timer = { 0 };
+    if (deadline_ms != CTL_NEVER) {
+        int64_t left_ms = signals_later(deadline_ms - clock_boot_ms(), 1);
+        timer = (struct itimerval){ .it_value = { left_ms / 1000, left_ms % 1000 * 1000 },
+                                    .it_interval = { 0, INTERRUPT_EVERY_MS * 1000L } };
+    }
+    setitimer(ITIMER_REAL, &timer, NULL);
+}
+
+void signals_limit_calls(int64_t deadline_ms)
+{
+    limit_ms = deadline_ms;
+    set_handler(SIGALRM, 0);
+    set_timer(deadline_ms);
+}
+
 /* Any signal costs a waiter its place in the queue, so those that would not end the wait are blocked. */
 static int flock_until(int fd, int operation, int64_t deadline_ms)
 {
@@ -331,19 +351,18 @@ static int flock_until(int fd, int operation, int64_t deadline_ms)
             sigaddset(&blocked, number);
         }
     }
-    int64_t left_ms = deadline_ms - clock_boot_ms();
-    if (left_ms <= 0) {
+    if (clock_boot_ms() >= deadline_ms) {
         operation |= LOCK_NB;
-    } else if (deadline_ms != CTL_NEVER) {
-        const struct itimerval timer = { .it_value = { left_ms / 1000, left_ms % 1000 * 1000 },
-                                         .it_interval = { 0, FLOCK_INTERRUPT_MS * 1000L } };
-        setitimer(ITIMER_REAL, &timer, NULL);
+        deadline_ms = CTL_NEVER;
     }
+    set_timer(deadline_ms);
     sigprocmask(SIG_BLOCK, &blocked, &before);
     int err = flock(fd, operation) == 0 ? 0 : -errno;
     sigprocmask(SIG_SETMASK, &before, NULL);
-    setitimer(ITIMER_REAL, &(struct itimerval){ 0 }, NULL);
-    return err;
+    if (err == -EINTR && clock_boot_ms() >= deadline_ms) {
+        return -ETIMEDOUT;
+    }
+    return err == -EWOULDBLOCK && (operation & LOCK_NB) ? -CTL_ELOCKED : err;
 }
 
 int signals_flock(int fd, int operation, int64_t deadline_ms)
@@ -357,12 +376,9 @@ int signals_flock(int fd, int operation, int64_t deadline_ms)
             continue;
         }
         err = flock_until(fd, operation, deadline_ms);
-        if (err == -EINTR && clock_boot_ms() >= deadline_ms) {
-            err = -EWOULDBLOCK;
-        }
     }
     is_in_flock = 0;
-    alarm(0);
+    set_timer(limit_ms);
     signals_allow_suspension();
     return err;
 }

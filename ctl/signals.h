@@ -59,8 +59,12 @@ void signals_poll(struct pollfd *fds, int count, int64_t deadline_ms);
 /* Sleeps until the deadline. False: a stop signal was received. */
 bool signals_sleep(int64_t deadline_ms);
 
-/* flock that waits until the deadline: 0, -EWOULDBLOCK after it, -EINTR after a stop signal, or another -errno. At ^Z it
- * leaves the queue, stops, and joins the queue again. */
+/* From the deadline on (CTL_NEVER: not at all), makes calls that block fail with EINTR. A mount ends a call after it has waited
+ * for a second, unless the call has sent a change. It may be used before signals_init. */
+void signals_limit_calls(int64_t deadline_ms);
+
+/* flock that waits until the deadline: 0, -CTL_ELOCKED with LOCK_NB, -ETIMEDOUT at the deadline, -EINTR after a stop signal, or
+ * another -errno. A deadline that has passed means LOCK_NB. At ^Z it leaves the queue, stops, and joins the queue again. */
 int signals_flock(int fd, int operation, int64_t deadline_ms);
 
 /* The deadline after a duration, which may be CTL_NEVER. */
@@ -69,6 +73,11 @@ int64_t signals_after(int64_t duration_ms);
 static inline int64_t signals_earlier(int64_t a_ms, int64_t b_ms)
 {
     return a_ms < b_ms ? a_ms : b_ms;
+}
+
+static inline int64_t signals_later(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
 }
 
 #endif

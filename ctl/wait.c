@@ -208,8 +208,8 @@ int ctl_wait(const struct ctl_options *o)
     signals_stop_at_hangup(true);
     group_init(&group, o->group, o->host, 1);
     err = catch_up(o, &group, deadline_ms);
-    int status = err ? say_cannot("reach", o->group, err == -EWOULDBLOCK ? -ETIMEDOUT : err)
-                     : await_hosts(o, &group, &monitor, deadline_ms);
+    int status =
+        err ? say_cannot("reach", o->group, err) : await_hosts(o, &group, &monitor, deadline_ms);
     group_fini(&group);
     monitor_fini(&monitor);
     return status;

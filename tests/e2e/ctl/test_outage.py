@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl lock and barrier while the mount has no server."""
+import shutil
+
+import pytest
+
+from harness.bench import BROKEN_LINE
+from harness.ctl import ZKFSCTL, await_log
+from harness.waiting import wait_for
+
+VERBS = {"lock": [], "barrier": [1]}
+
+
+@pytest.mark.own_server(tickTime=500)
+@pytest.mark.parametrize("has_cache", [False, True], ids=["plain", "cache_dir"])
+def test_wait_outlasts_an_outage(bench, ctl, new_mount, tap, zk, has_cache):
+    bench.expect_log(BROKEN_LINE, r" WARN +cache no server answers")
+    for verb in VERBS:
+        zk.create(f"/{verb}/.keep", makepath=True)
+    mount = new_mount(hosts=tap.hosts, options=["session_timeout=2", *[f"cache_dir={bench.path('cache')}"] * has_cache])
+    wait_for("there is a copy", lambda: not has_cache or mount.session()["cache"] == "current")
+    tap.cut()
+    wait_for("it is offline", lambda: ctl.run("status", "--timeout", 60, mount.path).returncode == 4, pause=0.1)
+    wait_for("it serves the copy", lambda: not has_cache or mount.session()["cache"] == "serving")
+    waiters = [ctl.start(verb, mount / verb, *VERBS[verb], "--timeout", "1h", "--", "true") for verb in VERBS]
+    for waiter in waiters:
+        await_log(waiter, "the mount has no server")
+    done = ctl.run("lock", mount / "lock", "--nonblock", "--", "true")
+    assert done.returncode == 69 and "the mount has no server" in done.stderr
+    tap.mend()
+    assert [waiter.wait() for waiter in waiters] == [0, 0]
+
+
+@pytest.mark.own_server(maxSessionTimeout=3600000)
+def test_timeout_ends_the_wait_for_a_silent_server(ctl, new_mount, tap):
+    """The mount itself would wait for an hour."""
+    mount = new_mount(hosts=tap.hosts, options=["session_timeout=3600"])
+    for verb in VERBS:
+        assert ctl.run(verb, mount / verb, *VERBS[verb], "--", "true").returncode == 0
+    tap.hold()
+    try:
+        waiters = [
+            (ctl.start(verb, mount / name, *VERBS[verb], "--timeout", 0.2, "--", "true"), status)
+            for verb, status in (("lock", 69), ("barrier", 75))
+            for name in (verb, f"{verb}/unknown/path")
+        ]
+        for waiter, status in waiters:
+            assert waiter.wait() == status and "no answer in time" in waiter.log() and "is locked" not in waiter.log()
+    finally:
+        tap.release()
+
+
+def test_read_only_mount_is_no_outage(ctl, new_mount, zk):
+    zk.create("/d/.keep", makepath=True)
+    mount = new_mount(options=["ro"])
+    for verb in VERBS:
+        done = ctl.run(verb, mount / "d", *VERBS[verb], "--", "true")
+        assert done.returncode == 69 and "Read-only file system" in done.stderr
+
+
+@pytest.mark.no_sanitizer("the leak check needs a process too")
+def test_eagain_of_another_call_is_no_taken_lock(bench, new_mount):
+    mount = new_mount(options=["allow_other", "umask=0"])
+    bench.folder.parent.chmod(0o755)
+    unable_to_fork = ["setpriv", "--reuid=4321", "--regid=4321", "--clear-groups", "prlimit", "--nproc=1"]
+    done = bench.run([*unable_to_fork, shutil.copy(ZKFSCTL, bench.folder), "lock", mount / "l", "--nonblock", "--", "true"], check=False)
+    assert done.returncode == 69 and "Resource temporarily unavailable" in done.stderr
