@@ -119,12 +119,17 @@ int command_start(struct command *c, const struct command_job *job)
 /* ---- the terminal ------------------------------------------------------------------------------------------------------ */
 
 /* A member may still stop itself afterwards: runuser does when it finds its child stopped, and editors do after a handler. */
+static void begin_rechecks(struct command *c)
+{
+    c->resumed_ms = clock_boot_ms();
+    c->recheck_ms = c->resumed_ms + RECHECK_FIRST_MS;
+}
+
 static void resume(struct command *c)
 {
     child_signal(&c->child, SIGCONT);
     c->wants_terminal = false;
-    c->resumed_ms = clock_boot_ms();
-    c->recheck_ms = c->resumed_ms + RECHECK_FIRST_MS;
+    begin_rechecks(c);
 }
 
 /* Returns whether a look is due, and finds a stopped member. */
@@ -141,6 +146,10 @@ static bool recheck(struct command *c, int64_t now_ms)
 /* In the background, the home group gets the signal too: its shell or an outer zkfsctl must learn of the need. */
 static void on_terminal_needed(struct command *c, int number)
 {
+    if (c->terminal.was_given && !c->wants_terminal && terminal_is_with_command(&c->terminal)) {
+        begin_rechecks(c); /* a second report of one stop; SIGCONT could cancel a ^Z */
+        return;
+    }
     pgroups_gather(&c->groups); /* ^C may follow at once */
     if (terminal_give(&c->terminal)) {
         resume(c);

@@ -120,6 +120,14 @@ static bool set_foreground(int tty, pid_t group)
     return is_set;
 }
 
+bool terminal_is_with_command(const struct terminal *t)
+{
+    int tty = open_terminal();
+    bool is_foreground = tty >= 0 && tcgetpgrp(tty) == t->group;
+    files_close(tty);
+    return is_foreground;
+}
+
 bool terminal_give(struct terminal *t)
 {
     int tty = open_terminal();
