@@ -72,6 +72,7 @@ class Held:
         self.versions = []  # all contents of that name since the step
         self.creations = []  # the steps that have created a file of that name since
         self.fetched = 0  # the index of the version that the host has read last while the name was that of the inode
+        self.attributes_set = 0  # the index of the last version that the holder's host has written by `cp -a`
         self.empty_reads = 0  # by a poller
         self.stale_reads = 0  # by a poller: those that failed with ESTALE
         self.was_link_loop = False  # the name has been a symbolic link that the oracle could not resolve
@@ -321,6 +322,8 @@ class Run:
         is_set = step.kind != "rm-cp" and step.host != held.step.host and version is not None
         is_new = held.name in before and self.inodes.get(held.name) != before[held.name]
         held.note_change(step, held.versions[-1:] != [version] or is_new, is_new and not is_set and not is_followed)
+        if (step.kind, step.host, step.f) == ("cp-a", held.step.host, held.name):
+            held.attributes_set = len(held.versions)
         held.versions.append(version)
 
     # ---- the tree -------------------------------------------------------------------------------

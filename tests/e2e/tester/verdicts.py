@@ -90,7 +90,8 @@ def reads_pages_beside_an_older_version(finding):
     if "page_cache" not in finding.setup.options or step.way not in ("sendfile", "splice", "mmap", "mmap-shared"):
         return False
     if finding.check == "look":
-        return is_in_an_older_version(finding.held)
+        # The reply to a SETATTR gives the kernel the size of a descriptor that has not read since the change.
+        return is_in_an_older_version(finding.held) or (holds(finding, "descriptor") and finding.held.attributes_set > finding.held.fetched)
     same_file = [held for held in finding.run.held if (held.step.host, held.name) == (step.host, step.f)]
     return finding.check == "step" and step.kind == "read" and any(map(is_in_an_older_version, same_file))
 
