@@ -179,14 +179,14 @@ static int reserve(struct handle *h, size_t len)
     return len <= h->draft.cap || draft_reserve(&h->draft, len + len / 2 + 64) ? 0 : ENOMEM;
 }
 
-/* Prepares the handle's own draft for a change that ends at this length. is_append: it needs no old bytes. */
-static int prepare(struct handle *h, size_t len, bool is_append)
+/* Prepares the handle's own draft for a change that ends at this length. */
+static int prepare(struct handle *h, size_t len, bool needs_content)
 {
     if (len > handle_limit(h)) {
         return EFBIG;
     }
     h->is_fresh = false;
-    if (is_append || draft_is_whole(&h->draft)) {
+    if (!needs_content || draft_is_whole(&h->draft)) {
         return 0;
     }
     if (!h->value) {
@@ -214,7 +214,7 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
     struct memfile *file = h->inode->memfile;
     struct draft *draft = file ? &file->draft : &h->draft;
     size_t end = (h->writer.appends ? handle_size(h) : (size_t)offset) + len;
-    int err = file ? 0 : prepare(h, end, draft->base == DRAFT_APPENDS);
+    int err = file ? 0 : prepare(h, end, draft->base != DRAFT_APPENDS);
     size_t at = h->writer.appends ? draft->len : (size_t)offset;
     err = err ? err : reserve(h, at + len);
     if (err > 0) {
@@ -242,7 +242,7 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset)
 
 int handle_truncate(struct handle *h, size_t len)
 {
-    int err = prepare(h, len, len == 0);
+    int err = prepare(h, len, len > 0);
     err = err ? err : reserve(h, len);
     if (err) {
         return err;

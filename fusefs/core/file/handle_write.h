@@ -70,7 +70,7 @@ void handle_give_draft(struct handle *h, struct draft *take);
 /* Discards the handle's own draft, but not its error. */
 void handle_drop_draft(struct handle *h);
 
-/* Records that nothing of the open file may be stored. */
+/* Records the error of a failed write, after which nothing of the open file is stored. 0 clears it. */
 void handle_fail(struct handle *h, int err);
 
 /* Writes to the file: 0, HANDLE_NOT_LOADED, or an errno, and then the bytes are unchanged and the handle has failed. */

@@ -66,8 +66,8 @@ void memfile_note_change(struct core *core, struct inode *inode)
     if (inode->local) {
         inode->local->write_error = 0;
     }
-    writeback_timer_schedule(core,
-                             CHANGE_CHECK_MS); /* which skips a file that is empty or has failed */
+    /* The timer has skipped a log without bytes, and a file with an error. */
+    writeback_timer_schedule(core, CHANGE_CHECK_MS);
     file->used_ms = core->now.ms;
     const struct Stat stat = { .dataLength = (int32_t)file->draft.len,
                                .mtime = core->now.wall_ms,
