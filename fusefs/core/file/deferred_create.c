@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/base/acl_metadata.h"
+#include "common/assert.h"
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -134,6 +135,7 @@ static void hand_to_writer(const struct deferred_create *create, const struct St
 {
     struct value *there = create->value;
     if (take->base == DRAFT_EDITS) {
+        zk_assert(stat); /* see rebase */
         there->mzxid = stat->mzxid;
         there->version = stat->version;
         handle_start_new(h, there);
