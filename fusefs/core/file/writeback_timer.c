@@ -36,21 +36,23 @@ static bool has_lines(const struct handle *h)
     return draft_lines_len(&h->draft) > 0 && !handle_write_errno(h);
 }
 
-/* Stores the lines whose time has come. A handle stays in the list until none is left, so a failed store is repeated. */
+/* Stores the lines whose time has come; all of them at shutdown. A handle stays in the list until none is left, so a failed store
+ * is repeated. */
 static void append_writeback_run(struct core *core)
 {
+    bool is_serving = core->phase == CORE_SERVING;
     while (!list_is_empty(&core->appenders)) {
         struct handle *oldest = list_entry(core->appenders.next, struct handle, writeback.link);
         int64_t left_ms = oldest->writeback.since_ms + APPEND_WRITEBACK_MS - core->now.ms;
-        if (left_ms > 0) {
+        if (left_ms > 0 && is_serving) {
             writeback_timer_schedule(core, left_ms);
             return;
         }
         list_remove(&oldest->writeback.link);
-        if (has_lines(oldest) && core->phase == CORE_SERVING) {
+        if (has_lines(oldest) && is_serving) {
             append_writeback_note(oldest);
         }
-        if (has_lines(oldest) && !oldest->commit.in_flight) {
+        if (has_lines(oldest) && !(is_serving && oldest->commit.in_flight)) {
             commit_lines(oldest, NULL, NULL);
         }
     }

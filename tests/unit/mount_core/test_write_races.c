@@ -290,6 +290,17 @@ static void test_lines_that_a_failed_close_leaves_are_logged_once(void **state)
     assert_int_equal(warnings, 1);
 }
 
+static void test_stop_stores_lines_that_are_not_due_yet(void **state)
+{
+    (void)state;
+    open_log();
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_STOP });
+    assert_false(is_settled);
+    serve_all();
+    assert_true(is_settled);
+    assert_stored("/log", "1\n2\n");
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, znodes_begin, znodes_end)
@@ -310,6 +321,7 @@ int main(void)
         TEST(test_append_in_doubt_is_repeated_in_a_log_that_was_emptied),
         TEST(test_log_continues_if_a_successor_cannot_read_an_append_back),
         TEST(test_lines_that_a_failed_close_leaves_are_logged_once),
+        TEST(test_stop_stores_lines_that_are_not_due_yet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
