@@ -273,6 +273,26 @@ static void note_refused(struct core *core, struct memfile *file, int rc)
     file->retry_ms = core->now.ms + RETRY_MS;
 }
 
+static struct deferred_create *create_new(struct core *core, struct inode *inode);
+
+/* Records that the create may have stored a log's bytes. */
+static void note_unknown(const struct deferred_create *create, struct draft *draft)
+{
+    size_t len = create->value ? create->value->len : 0;
+    if (create->write.change.was_in_doubt && len > 0 && len <= draft->len) {
+        draft_on_unknown(draft, 0, len);
+    }
+    draft_on_refused(draft);
+}
+
+/* A log that is still open outlasts an outage, as an existing one does. */
+static bool keeps_log(const struct deferred_create *create, int rc)
+{
+    bool is_outage = in_doubt_is_unknown(rc) || rc == ZKC_OFFLINE || rc == ZNOTREADONLY;
+    return is_outage && create->inode->memfile->draft.base == DRAFT_APPENDS &&
+           open_files_of(create->inode)->writers > 0 && create->core->phase == CORE_SERVING;
+}
+
 static void create_end(struct deferred_create *create, int rc, const struct Stat *stat)
 {
     struct core *core = create->core;
@@ -292,6 +312,11 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
     if (rc == ZOK) {
         /* Deleted, or in another place, since. Without an answer the bytes stay, which is the lesser evil. */
         zk_request_delete(core, create->path, stat ? stat->version : 0, NULL, NULL, NULL);
+    } else if (inode->memfile && !inode->dead && keeps_log(create, rc)) {
+        note_unknown(create, &inode->memfile->draft);
+        inode->memfile->is_complete = false;
+        inode->memfile->retry_ms = core->now.ms + APPEND_WRITEBACK_MS;
+        create_new(core, inode)->flags = create->flags;
     } else if (inode->memfile && !inode->dead) {
         note_refused(core, inode->memfile, rc);
         if (create->must_refetch ||
@@ -312,7 +337,10 @@ static void try_store(struct deferred_create *create);
 static void end_lost_race(struct deferred_create *create, const struct zkc_result *found)
 {
     struct memfile *file = create->inode->memfile;
-    if (file && (file->draft.base == DRAFT_REPLACES || file->draft.len > 0)) {
+    bool is_log = file && file->draft.base == DRAFT_APPENDS;
+    if (is_log) {
+        note_unknown(create, &file->draft);
+    } else if (file && (file->draft.base == DRAFT_REPLACES || file->draft.len > 0)) {
         draft_on_refused(&file->draft);
     }
     if (file && file->draft.base == DRAFT_EDITS && file->draft.is_dirty &&
@@ -322,6 +350,9 @@ static void end_lost_race(struct deferred_create *create, const struct zkc_resul
     }
     value_unref(create->value);
     create->value = value_new(found->value, (size_t)found->value_len, 0, 0);
+    if (is_log && create->value) {
+        draft_resolve(&file->draft, create->value);
+    }
     create_end(create, create->value ? ZOK : ZKC_NO_MEMORY, found->stat);
 }
 
@@ -338,7 +369,8 @@ static void take_found(struct deferred_create *create, const struct zkc_result *
     } else if (!is_new(create)) {
         create->znode_exists = true;
         try_store(create);
-    } else if (create->write.change.was_in_doubt && create->value->len > 0) {
+    } else if (create->write.change.was_in_doubt && create->value->len > 0 &&
+               !(create->inode->memfile && create->inode->memfile->draft.base == DRAFT_APPENDS)) {
         /* Its bytes may have been there, and must not be stored twice. */
         create_end(create, ZSYSTEMERROR, NULL);
     } else {
@@ -727,7 +759,8 @@ bool deferred_create_is_waiting(const struct memfile *file)
 static int64_t due_in_ms(const struct core *core, struct memfile *file)
 {
     if (file->is_new) {
-        return file->made_ms + APPEND_WRITEBACK_MS - core->now.ms;
+        int64_t due_ms = file->retry_ms ? file->retry_ms : file->made_ms + APPEND_WRITEBACK_MS;
+        return due_ms - core->now.ms;
     }
     return core->compat->scratch_due_in_ms(file, core->now.ms);
 }

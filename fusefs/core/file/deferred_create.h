@@ -8,7 +8,7 @@
  *
  * The create of a new file is deferred until it is first stored, so that the znode appears with its contents. Until then other
  * processes on this host read it from memory. An operation that needs the znode (create_barrier.h) creates it empty. If the
- * create fails, close returns the error and the file is discarded. If another client has created the name, its znode is
+ * create fails, close returns the error and the file is discarded; but an open log outlasts an outage. If another client has created the name, its znode is
  * written.
  *
  * compat/scratch.h decides when a scratch file is stored. If its create fails, that is logged and retried. What is still in

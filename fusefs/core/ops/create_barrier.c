@@ -186,6 +186,7 @@ static struct inode *find_synced(const struct core *core, const struct op *op)
 static void on_created(void *arg, int rc)
 {
     struct deferred_op *deferred = arg;
+    deferred->results.create_rc = rc;
     if (rc != ZOK && is_sync(&deferred->op) && request_is_open(&deferred->r)) {
         reply_err(&deferred->r, errno_from_zk(rc));
     }
@@ -198,11 +199,27 @@ static struct deferred_op *hold(struct request *r, const struct op *op)
     return deferred_op_new(r, op, op->kind == OP_FLUSH ? REQUEST_STANDS : REQUEST_READS);
 }
 
+/* The create has failed, and the file is still in memory. RELEASE does not repeat a failed close. */
+static void fail_for_create(struct request *r, const struct op *op, int err)
+{
+    if (op->kind == OP_FLUSH) {
+        struct handle *h = handle_from_fh(r->core, op->file.fh);
+        h->writer.is_flushed = true;
+        h->commit.failure = err;
+    }
+    reply_err(r, err);
+}
+
 static void wait_for_file(struct request *r, const struct op *op, struct inode *inode,
                           bool is_complete)
 {
+    if (r->results && r->results->awaited_ino == inode->ino && r->results->create_rc != ZOK) {
+        fail_for_create(r, op, errno_from_zk(r->results->create_rc));
+        return;
+    }
     struct deferred_op *deferred = hold(r, op);
     if (deferred) {
+        deferred->results.awaited_ino = inode->ino;
         (is_complete ? deferred_create_complete : deferred_create_start)(r->core, inode, on_created,
                                                                          deferred);
     }

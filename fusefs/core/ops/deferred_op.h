@@ -20,6 +20,8 @@ struct query_results {
     int64_t found[PROC_QUERY_COUNT]; /* proc_query.found of those */
     bool has_read;                   /* the operation's one read of a znode is done, */
     int read_rc;                     /* with this result */
+    uint64_t awaited_ino;            /* of the file whose create it has waited for, */
+    int create_rc;                   /* with this result */
     bool has_cleared_privileges;     /* see chmod_defers_write */
 };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* FLUSH, FSYNC and RELEASE. The opener's close stores (opener.h), and so does fsync. A file that was only created
  * or emptied is stored by the last close, if /proc shows which that is. RELEASE stores the rest, but cannot report an error. */
+#include <errno.h>
+
 #include <fuse_lowlevel.h>
 
 #include "fusefs/core/base/st_ino.h"
@@ -179,7 +181,9 @@ static void store_rest(struct handle *h)
         h->ops->release(h);
     } else if (h->writer.is_flushed && memfile_is_new(h->inode) &&
                !deferred_create_is_sent(h->inode)) {
-        cache_learn_gone(&h->core->cache, h->inode); /* its close has reported a failed write */
+        /* Its close has failed. */
+        memfile_drop(h->core, h->inode, h->commit.failure ? h->commit.failure : EIO);
+        cache_learn_gone(&h->core->cache, h->inode);
     } else if (h->is_writable && memfile_is_new(h->inode)) {
         deferred_create_complete(h->core, h->inode, NULL, NULL);
     } else {

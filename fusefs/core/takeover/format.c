@@ -123,6 +123,15 @@ static void format_times(struct record *r, struct times *t)
     FIELD(t->atime.tv_nsec);
 }
 
+static void format_doubt(struct record *r, struct draft_doubt *doubt)
+{
+    FIELD(doubt->len);
+    if (doubt->len > 0) {
+        FIELD(doubt->at);
+        FIELD(doubt->first_len);
+    }
+}
+
 static void format_memfile(struct record *r, struct memfile *s)
 {
     FIELD(s->draft.len);
@@ -215,6 +224,7 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     }
     if (inode->memfile) {
         inode->memfile->appended_at = record_number(r, inode->memfile->appended_at + 1) - 1;
+        format_doubt(r, &inode->memfile->draft.doubt);
     }
 }
 
@@ -315,11 +325,7 @@ void format_file(struct record *r, struct handle *h)
     FIELD(made->cursor);
     FIELD(h->opener.is_shared);
     FIELD(h->writer.has_pages);
-    FIELD(h->draft.doubt.len);
-    if (h->draft.doubt.len > 0) {
-        FIELD(h->draft.doubt.at);
-        FIELD(h->draft.doubt.first_len);
-    }
+    format_doubt(r, &h->draft.doubt);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

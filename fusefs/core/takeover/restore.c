@@ -80,7 +80,7 @@ static struct value *get_value(struct restore *x, uint64_t id)
 /* Fills a draft of which only the length has been restored. */
 static void build_draft(struct restore *x, const struct saved_object *o, struct draft *draft)
 {
-    if (!expect(x, draft->len <= o->bytes.len)) {
+    if (!expect(x, draft->len <= o->bytes.len && draft->doubt.len <= draft->len)) {
         draft->len = 0;
     }
     draft->data = draft->len > 0 ? xmemdup(o->bytes.data, draft->len) : NULL;
@@ -222,7 +222,6 @@ static void build_file(struct restore *x, struct saved_object *o)
         value_unref(get_value(x, head.sent_value));
         expect(x, h->commit.sent.len <= h->draft.len || h->draft.base != DRAFT_APPENDS);
     }
-    expect(x, h->draft.doubt.len <= h->draft.len);
     value_unref(get_value(x, head.service_value));
     control_resume_build(h, head.stage, head.is_released);
     expect(x, !r.is_damaged);

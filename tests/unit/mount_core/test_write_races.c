@@ -278,6 +278,61 @@ static void test_log_continues_if_a_successor_cannot_read_an_append_back(void **
     assert_stored("/log", "1\n2\n3\n");
 }
 
+/* Lets the close of a new log time out. */
+static struct open_file lose_new_log(bool is_applied)
+{
+    struct znode *z;
+    struct open_file f = open_name("log", APPEND);
+    write_text(&f, "1\n");
+    call(op_on(&f, OP_FLUSH));
+    struct zk_request *create = serve_until(ZK_REQUEST_CREATE);
+    if (is_applied) {
+        assert_int_equal(znodes_apply(create, &z), ZOK);
+    }
+    fail_request(create, ZOPERATIONTIMEOUT);
+    assert_int_equal(reply, ETIMEDOUT);
+    return f;
+}
+
+static void test_new_log_outlasts_an_outage(void **state)
+{
+    for (int i = 0; i < 4; i++) {
+        znodes_end(state);
+        znodes_begin(state);
+        struct open_file f = lose_new_log(i & 1);
+        if (i & 2) {
+            replace_daemon();
+            set_connected(true);
+        }
+        assert_int_equal(write_text(&f, "2\n"), 0);
+        serve_timers();
+        serve_timers();
+        assert_stored("/log", "1\n2\n");
+        assert_int_equal(close_file(&f), 0);
+        assert_int_equal(warnings, 0);
+    }
+}
+
+static void test_new_log_is_discarded_after_its_last_close_has_failed(void **state)
+{
+    (void)state;
+    const struct open_file f = lose_new_log(false);
+    perform(op_on(&f, OP_RELEASE));
+    serve_timers();
+    assert_null(znode_find("/log"));
+    assert_int_equal(warnings, 1);
+}
+
+static void test_call_that_needs_a_new_log_fails_with_its_create(void **state)
+{
+    (void)state;
+    lose_new_log(false);
+    call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "log" });
+    fail_request(serve_until(ZK_REQUEST_CREATE), ZKC_OFFLINE);
+    assert_int_equal(reply, EHOSTDOWN);
+    expect_silence();
+}
+
 static void test_lines_that_a_failed_close_leaves_are_logged_once(void **state)
 {
     (void)state;
@@ -320,6 +375,9 @@ int main(void)
         TEST(test_doubt_outlasts_a_conflict),
         TEST(test_append_in_doubt_is_repeated_in_a_log_that_was_emptied),
         TEST(test_log_continues_if_a_successor_cannot_read_an_append_back),
+        TEST(test_new_log_outlasts_an_outage),
+        TEST(test_new_log_is_discarded_after_its_last_close_has_failed),
+        TEST(test_call_that_needs_a_new_log_fails_with_its_create),
         TEST(test_lines_that_a_failed_close_leaves_are_logged_once),
         TEST(test_stop_stores_lines_that_are_not_due_yet),
     };
