@@ -19,12 +19,14 @@
 
 enum {
     LINGER_MS = 5000,
-    SPREAD_MS = 5000,    /* from SIGTERM for the command's own group to SIGTERM for the others */
+    SPREAD_EVERY_MS = 300, /* between looks for a job that a shell waits for after a stop */
+    SPREAD_LOOKS = 10,
+    PROBE_MS = 1000,     /* between looks for a stop that the sentinel cannot report */
+    HOME_STOP_MS = 300,  /* for the home group to act on ^Z */
     INTERRUPT_MS = 5000, /* a command that fails this soon after ^C was ended by it */
     GROUP_POLL_MS = 10,  /* no signal reports the end of a process that is not our child */
     TRACK_MS = 200,      /* between looks at the groups and the terminal, while the command runs */
-    DETACHED_MS =
-        1000, /* a group that has had no parent in the command for this long is a daemon's */
+    DETACHED_MS = 1000,  /* a group without a parent in the command is then a daemon's */
     RECHECK_FIRST_MS = 10,
     RECHECK_LAST_MS = 5000,
     RELAY_MS = 100, /* for sudo to pass SIGTERM on */
@@ -33,7 +35,7 @@ enum {
 /* The lease limits a holder's grace. A reload's patience grows by its timeout, since its rollback should not overlap it. */
 static const struct ending_rules rules_of[] = {
     [COMMAND_HOLDER] = { .linger_ms = LINGER_MS, .grace_ms = CTL_NEVER, .patience_ms = CTL_NEVER },
-    [COMMAND_SERVER] = { .grace_ms = 5000, .patience_ms = CTL_NEVER },
+    [COMMAND_SERVER] = { .grace_ms = 60000, .patience_ms = CTL_NEVER },
     [COMMAND_MEMBER] = { .grace_ms = 5000, .patience_ms = CTL_NEVER },
     [COMMAND_RELOAD] = { .grace_ms = 1000, .patience_ms = 1000 },
     [COMMAND_SCRIPT] = { .grace_ms = 1000, .patience_ms = 1000 },
@@ -65,6 +67,9 @@ static _Noreturn void execute(const struct command_job *job, int gate)
     char byte;
     if (gate >= 0) {
         (void)!read(gate, &byte, 1); /* until the sentinel is in the group */
+        /* bash ignores these in $(...), and a read in the background would then fail. */
+        signal(SIGTTIN, SIG_DFL);
+        signal(SIGTTOU, SIG_DFL);
     }
     for (int i = 0; i < 3; i++) {
         if (job->fds[i] >= 0) {
@@ -82,9 +87,12 @@ int command_start(struct command *c, const struct command_job *job)
 {
     zk_assert((job->kind == COMMAND_HOLDER) == (job->lease != NULL));
     int gate[2] = { -1, -1 };
-    *c = (struct command){
-        .kind = job->kind, .name = job->name, .spread_ms = CTL_NEVER, .recheck_ms = CTL_NEVER
-    };
+    *c = (struct command){ .kind = job->kind,
+                           .name = job->name,
+                           .spread.due_ms = CTL_NEVER,
+                           .probe_ms = CTL_NEVER,
+                           .recheck_ms = CTL_NEVER,
+                           .home_resume_ms = CTL_NEVER };
     if (terminal_exists() && pipe2(gate, O_CLOEXEC) != 0) {
         return -errno;
     }
@@ -104,9 +112,10 @@ int command_start(struct command *c, const struct command_job *job)
         terminal_open(&c->terminal, c->child.pid);
     }
     if (forked > 0 && is_main(c)) {
-        prctl(PR_SET_CHILD_SUBREAPER,
-              1); /* a zombie that init does not reap would keep its group */
+        /* A zombie that init does not reap would keep its group. */
+        prctl(PR_SET_CHILD_SUBREAPER, 1);
         signals_defer_suspension();
+        c->probe_ms = c->terminal.sentinel ? signals_after(PROBE_MS) : CTL_NEVER;
     }
     if (gate[1] >= 0) {
         (void)!write(gate[1], "", 1);
@@ -114,6 +123,27 @@ int command_start(struct command *c, const struct command_job *job)
     files_close(gate[0]);
     files_close(gate[1]);
     return forked < 0 ? forked : 0;
+}
+
+/* ---- the jobs of a shell ----------------------------------------------------------------------------------------------- */
+
+/* Follows a stop signal that only the command's own group has got. The groups must just have been gathered. */
+static void begin_spread(struct command *c, int number)
+{
+    pgroups_owe_stop(&c->groups);
+    c->spread = (struct command_spread){ .number = number,
+                                         .looks_left = SPREAD_LOOKS,
+                                         .due_ms = signals_after(SPREAD_EVERY_MS) };
+}
+
+static void spread_stop(struct command *c)
+{
+    /* An interactive shell waits for a job to which it has passed the terminal. */
+    bool has_job_control = !c->stop_signal && !terminal_is_with(c->child.pid);
+    bool is_owed = c->ending.cause == ENDING_NO_CAUSE && !has_job_control &&
+                   pgroups_stop_awaited(&c->groups, c->spread.number);
+    c->spread.due_ms =
+        is_owed && --c->spread.looks_left > 0 ? signals_after(SPREAD_EVERY_MS) : CTL_NEVER;
 }
 
 /* ---- the terminal ------------------------------------------------------------------------------------------------------ */
@@ -140,13 +170,13 @@ static bool recheck(struct command *c, int64_t now_ms)
     }
     int64_t age_ms = now_ms - c->resumed_ms;
     c->recheck_ms = age_ms < RECHECK_LAST_MS ? now_ms + age_ms : CTL_NEVER;
-    return pgroups_has_stopped_member(&c->groups);
+    return pgroups_has_stopped(&c->groups, PGROUPS_ANY_USER);
 }
 
 /* In the background, the home group gets the signal too: its shell or an outer zkfsctl must learn of the need. */
 static void on_terminal_needed(struct command *c, int number)
 {
-    if (c->terminal.was_given && !c->wants_terminal && terminal_is_with_command(&c->terminal)) {
+    if (c->terminal.was_given && !c->wants_terminal && terminal_is_with(c->child.pid)) {
         begin_rechecks(c); /* a second report of one stop; SIGCONT could cancel a ^Z */
         return;
     }
@@ -191,8 +221,27 @@ static void on_terminal_signal(struct command *c, int number)
         c->result.keyboard_signal = number;
         c->interrupted_until_ms = signals_after(INTERRUPT_MS);
         pgroups_gather(&c->groups);
+        begin_spread(c, number);
     } else if (number == SIGSTOP && c->terminal.was_given) {
         resume(c); /* the keyboard would be dead */
+    }
+}
+
+/* An interactive shell asks for the terminal by sending its group SIGTTIN. Under su it may not signal the sentinel. */
+static void probe(struct command *c)
+{
+    if (!c->terminal.was_given && pgroups_has_stopped(&c->groups, PGROUPS_OTHER_USER)) {
+        on_terminal_needed(c, SIGTTIN);
+    }
+    c->probe_ms = signals_after(PROBE_MS);
+}
+
+/* A shell prompts only when the whole job has stopped. A holder does not stop, so its pager must not stay stopped either. */
+static void resume_home(struct command *c)
+{
+    c->home_resume_ms = CTL_NEVER;
+    if (terminal_is_with(child_home_group())) {
+        child_signal_home(SIGCONT);
     }
 }
 
@@ -216,6 +265,12 @@ static void serve_terminal(struct command *c, int64_t now_ms)
     if (has_stopped_member && !c->wants_terminal) {
         child_signal(&c->child, SIGCONT);
     }
+    if (now_ms >= c->probe_ms) {
+        probe(c);
+    }
+    if (now_ms >= c->home_resume_ms) {
+        resume_home(c);
+    }
 }
 
 /* ---- signals ----------------------------------------------------------------------------------------------------------- */
@@ -225,8 +280,7 @@ static void say_denial(struct command *c)
     if (c->groups.denied && !c->result.was_denied) {
         c->result.was_denied = true;
         if (c->stop_signal == SIGINT) {
-            terminal_give(
-                &c->terminal); /* the keyboard needs no permission, so the next ^C reaches it */
+            terminal_give(&c->terminal); /* the next ^C needs no permission */
         }
         take_notice(c, xasprintf("cannot signal process %d of %s: %s; waiting for it to end%s",
                                  (int)c->groups.denied, c->name, strerror(EPERM),
@@ -236,31 +290,21 @@ static void say_denial(struct command *c)
     }
 }
 
-/* A server may have to stop its other groups in a certain order, so they get the first SIGTERM later. They get SIGINT at once,
- * since a shell waits for its child before it acts on that. */
+/* A server may have to stop its other groups in a certain order, so the first stop signal goes to its own group. */
 static void pass_stop(struct command *c, int number)
 {
-    pgroups_gather(&c->groups);
-    if (number == SIGTERM && !c->stop_signal) {
-        c->spread_ms = signals_after(SPREAD_MS);
+    if (c->stop_signal) {
+        c->spread.due_ms = CTL_NEVER;
+        pgroups_freeze(&c->groups); /* a script whose step got the signal first would run on */
+        pgroups_signal(&c->groups, number);
+        pgroups_signal(&c->groups, SIGCONT);
     } else {
-        pgroups_signal_others(&c->groups, number);
+        pgroups_gather(&c->groups);
+        begin_spread(c, number);
+        pgroups_signal_own(&c->groups, number);
+        pgroups_signal_own(&c->groups, SIGCONT);
     }
     c->stop_signal = number;
-    if (c->groups.own && kill(-c->groups.own, number) != 0 && errno == EPERM) {
-        c->groups.denied = c->groups.own;
-        say_denial(c);
-    }
-}
-
-static void spread_stop(struct command *c)
-{
-    c->spread_ms = CTL_NEVER;
-    if (c->ending.cause == ENDING_NO_CAUSE) {
-        pgroups_gather(&c->groups);
-        pgroups_signal_others(&c->groups, SIGTERM);
-        say_denial(c);
-    }
 }
 
 void command_signal(struct command *c, int number)
@@ -273,7 +317,10 @@ void command_signal(struct command *c, int number)
             child_signal_home(SIGCONT);
         }
         return;
-    } else if (!is_running || (number == SIGNALS_SUSPEND_KEY && c->kind == COMMAND_HOLDER)) {
+    } else if (number == SIGNALS_SUSPEND_KEY && c->kind == COMMAND_HOLDER) {
+        c->home_resume_ms = signals_after(HOME_STOP_MS);
+        return;
+    } else if (!is_running) {
         return;
     } else if (number == SIGNALS_SUSPEND_KEY) {
         suspend(c, getpid());
@@ -308,7 +355,7 @@ static void terminate(struct command *c)
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     pgroups_freeze(&c->groups);
     if (cause == ENDING_BY_STOP && c->stop_signal == SIGTERM) {
-        pgroups_signal_others(&c->groups, SIGTERM); /* many programs take a second one for haste */
+        pgroups_signal_others(&c->groups, SIGTERM); /* a second one can cut a graceful stop */
     } else {
         pgroups_signal(&c->groups, SIGTERM);
     }
@@ -372,8 +419,12 @@ bool command_step(struct command *c)
         terminate(c);
     } else if (action == ENDING_KILL) {
         kill_all(c);
-    } else if (clock_boot_ms() >= c->spread_ms) {
+    } else if (clock_boot_ms() >= c->spread.due_ms) {
         spread_stop(c);
+        if (c->stop_signal && state != ENDING_GONE) {
+            pgroups_gather(&c->groups); /* what sudo has passed the signal to may have ended */
+            say_denial(c);
+        }
     }
     c->result.has_survivor = state != ENDING_GONE && c->ending.cause != ENDING_NO_CAUSE;
     if (c->result.has_survivor) {
@@ -390,7 +441,8 @@ void command_poll(const struct command *c, struct pollfd *fds, int count, int64_
         all[i + 1] = fds[i];
     }
     deadline_ms = signals_earlier(deadline_ms, ending_deadline(&c->ending));
-    deadline_ms = signals_earlier(deadline_ms, signals_earlier(c->spread_ms, c->recheck_ms));
+    deadline_ms = signals_earlier(deadline_ms, signals_earlier(c->spread.due_ms, c->recheck_ms));
+    deadline_ms = signals_earlier(deadline_ms, signals_earlier(c->probe_ms, c->home_resume_ms));
     if (c->child.status != CHILD_RUNNING) {
         deadline_ms = signals_earlier(deadline_ms, signals_after(GROUP_POLL_MS));
     } else if (c->groups.others.len > 0 || c->terminal.was_given || c->wants_terminal) {

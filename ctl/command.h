@@ -44,6 +44,13 @@ struct command_result {
     bool has_survivor; /* the wait was given up, and a process still runs */
 };
 
+/* A stop signal on its way to the jobs that a shell of the command waits for. */
+struct command_spread {
+    int number;
+    int looks_left;
+    int64_t due_ms; /* of the next look, or CTL_NEVER */
+};
+
 struct command {
     enum command_kind kind;
     const char *name;
@@ -54,13 +61,13 @@ struct command {
     struct command_result result;
     int stop_signal;     /* the last SIGTERM or SIGINT that was passed on; 0: none */
     bool wants_terminal; /* it is stopped until zkfsctl is in the foreground */
-    int64_t
-        spread_ms; /* when the other groups get the SIGTERM that was passed on; may be CTL_NEVER */
+    struct command_spread spread;
     int64_t interrupted_until_ms; /* until when a failure is put down to the keyboard_signal */
     int64_t gather_ms;            /* when to gather the groups again, while it has the terminal */
     int64_t resumed_ms;           /* when it was last continued after a stop for the terminal */
-    int64_t
-        recheck_ms; /* when to look for a member that has stopped itself since; may be CTL_NEVER */
+    int64_t recheck_ms;           /* when to look for a stopped member, or CTL_NEVER */
+    int64_t probe_ms;             /* when to look for one of another user, or CTL_NEVER */
+    int64_t home_resume_ms;       /* when to undo a ^Z in the home group, or CTL_NEVER */
 };
 
 int command_start(struct command *c, const struct command_job *job);

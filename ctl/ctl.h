@@ -16,8 +16,7 @@
 
 enum {
     CTL_RETRY_MS = 1000,
-    CTL_ANSWER_MS =
-        1000, /* the ensemble's time to answer a request for a lock, however short --timeout is */
+    CTL_ANSWER_MS = 1000, /* for a lock request, however short --timeout is */
 };
 
 /* An errno of our own: another process holds the lock. EAGAIN and EBUSY have other causes too. */

@@ -4,8 +4,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -18,11 +20,13 @@ enum { FREEZE_ROUNDS_MAX = 4 };
 struct pgroup {
     pid_t id;
     int64_t seen_ms; /* when a member last had its parent in another group of the command */
+    bool is_owed_stop;
 };
 
 struct process {
     pid_t pid;
     pid_t group;
+    pid_t parent;
     pid_t parent_group;
     char state;
 };
@@ -37,9 +41,9 @@ static bool read_process(pid_t pid, struct process *out)
         return false;
     }
     *out = (struct process){ .pid = pid, .state = rest[2] };
-    pid_t parent = (pid_t)strtol(rest + 3, &rest, 10);
+    out->parent = (pid_t)strtol(rest + 3, &rest, 10);
     out->group = (pid_t)strtol(rest, NULL, 10);
-    out->parent_group = parent > 0 ? getpgid(parent) : -1;
+    out->parent_group = out->parent > 0 ? getpgid(out->parent) : -1;
     return true;
 }
 
@@ -58,6 +62,21 @@ static size_t read_processes(struct buf *table)
     }
     closedir(proc);
     return table->len / sizeof(struct process);
+}
+
+static bool is_blocked_in_wait(pid_t pid)
+{
+    char function[32];
+    return process_read(pid, "wchan", function, sizeof(function)) &&
+           strcmp(function, "do_wait") == 0;
+}
+
+static bool is_of_other_user(pid_t pid)
+{
+    char path[32];
+    struct stat st;
+    snprintf(path, sizeof(path), "/proc/%d", (int)pid);
+    return stat(path, &st) == 0 && st.st_uid != geteuid();
 }
 
 /* ---- the set ----------------------------------------------------------------------------------------------------------- */
@@ -175,7 +194,7 @@ void pgroups_signal_others(struct pgroups *g, int number)
     }
 }
 
-static void signal_own(struct pgroups *g, int number)
+void pgroups_signal_own(struct pgroups *g, int number)
 {
     if (g->own && !signal_group(g, g->own, number)) {
         g->own = 0;
@@ -185,7 +204,7 @@ static void signal_own(struct pgroups *g, int number)
 bool pgroups_signal(struct pgroups *g, int number)
 {
     pgroups_signal_others(g, number);
-    signal_own(g, number);
+    pgroups_signal_own(g, number);
     return g->own || count_others(g) > 0;
 }
 
@@ -193,19 +212,64 @@ void pgroups_freeze(struct pgroups *g)
 {
     int rounds = 0;
     do {
-        signal_own(g, SIGSTOP);
+        pgroups_signal_own(g, SIGSTOP);
         pgroups_signal_others(g, SIGSTOP);
     } while (pgroups_gather(g) && ++rounds < FREEZE_ROUNDS_MAX);
 }
 
-bool pgroups_has_stopped_member(const struct pgroups *g)
+void pgroups_owe_stop(struct pgroups *g)
+{
+    for (size_t i = 0; i < count_others(g); i++) {
+        get_other(g, i)->is_owed_stop = true;
+    }
+}
+
+static bool has_sibling_in_further_group(const struct process *p, const struct process *all,
+                                         size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].parent == p->parent && all[i].group != p->group &&
+            all[i].group != p->parent_group) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool pgroups_stop_awaited(struct pgroups *g, int number)
+{
+    struct buf table = BUF_EMPTY;
+    size_t count = read_processes(&table);
+    const struct process *all = (const struct process *)table.data;
+    for (size_t i = 0; i < count; i++) {
+        const struct process *p = &all[i];
+        struct pgroup *other = find_other(g, p->group);
+        const struct pgroup *above = find_other(g, p->parent_group);
+        /* A script whose step got the signal first would run on. */
+        bool has_parent_had_it = above ? !above->is_owed_stop : p->parent_group == g->own;
+        if (other && other->is_owed_stop && has_parent_had_it && is_blocked_in_wait(p->parent) &&
+            !has_sibling_in_further_group(p, all, count)) {
+            other->is_owed_stop = false;
+            signal_group(g, other->id, number);
+        }
+    }
+    buf_fini(&table);
+    bool is_owed = false;
+    for (size_t i = 0; i < count_others(g); i++) {
+        is_owed = is_owed || get_other(g, i)->is_owed_stop;
+    }
+    return is_owed;
+}
+
+bool pgroups_has_stopped(const struct pgroups *g, enum pgroups_member which)
 {
     struct buf table = BUF_EMPTY;
     size_t count = read_processes(&table);
     const struct process *all = (const struct process *)table.data;
     bool is_found = false;
     for (size_t i = 0; i < count && !is_found; i++) {
-        is_found = g->own && all[i].group == g->own && all[i].state == 'T';
+        is_found = g->own && all[i].group == g->own && all[i].state == 'T' &&
+                   (which == PGROUPS_ANY_USER || is_of_other_user(all[i].pid));
     }
     buf_fini(&table);
     return is_found;

@@ -19,8 +19,8 @@
 struct pgroups {
     pid_t own;         /* 0: it is empty */
     struct buf others; /* array of struct pgroup */
-    pid_t
-        denied; /* a member or group that the caller may not signal, as found since the last pgroups_gather; 0: none */
+    /* A member or group that the caller may not signal, found by the last pgroups_gather or since; 0: none. */
+    pid_t denied;
 };
 
 void pgroups_init(struct pgroups *g, pid_t own);
@@ -32,14 +32,25 @@ bool pgroups_gather(struct pgroups *g);
 /* Drops the other groups that have had no parent in the command since before this time. */
 void pgroups_forget(struct pgroups *g, int64_t before_ms);
 
-/* Signals all groups, or only the others. The signal may be 0. Returns whether any group has a process. */
+/* Signals all groups, or only some. The signal may be 0. Returns whether any group has a process. */
 bool pgroups_signal(struct pgroups *g, int number);
+void pgroups_signal_own(struct pgroups *g, int number);
 void pgroups_signal_others(struct pgroups *g, int number);
 
 /* Stops all members and gathers their groups, so that none can start or orphan a group before the next signal. */
 void pgroups_freeze(struct pgroups *g);
 
-/* Whether a member of the command's own group is stopped. False if /proc does not show that. */
-bool pgroups_has_stopped_member(const struct pgroups *g);
+/* Marks the other groups that are known now as owed a stop signal. */
+void pgroups_owe_stop(struct pgroups *g);
+
+/* Sends the signal, once, to each marked group whose parent is blocked in wait and has no child in a further group. Such a parent,
+ * usually a shell, neither passes the signal on nor acts on it before its child has ended. A server that stops several groups in
+ * an order is no such parent. Returns whether a group is still marked. */
+bool pgroups_stop_awaited(struct pgroups *g, int number);
+
+enum pgroups_member { PGROUPS_ANY_USER, PGROUPS_OTHER_USER };
+
+/* Whether such a member of the command's own group is stopped. False if /proc does not show that. */
+bool pgroups_has_stopped(const struct pgroups *g, enum pgroups_member which);
 
 #endif

@@ -140,7 +140,11 @@ void signals_init(bool catches_all)
     }
     set_handler(SIGTERM, 0);
     set_handler(SIGALRM, 0);
-    set_handler(SIGPIPE, 0);
+    if (catches_all) {
+        catch_unless_ignored(SIGPIPE, 0); /* systemd ignores it, and a server may rely on that */
+    } else {
+        set_handler(SIGPIPE, 0);
+    }
     set_handler(SIGCHLD, SA_RESTART);
     catch_unless_ignored(SIGCONT, SA_RESTART);
     for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++) {

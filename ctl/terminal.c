@@ -120,10 +120,10 @@ static bool set_foreground(int tty, pid_t group)
     return is_set;
 }
 
-bool terminal_is_with_command(const struct terminal *t)
+bool terminal_is_with(pid_t group)
 {
     int tty = open_terminal();
-    bool is_foreground = tty >= 0 && tcgetpgrp(tty) == t->group;
+    bool is_foreground = tty >= 0 && tcgetpgrp(tty) == group;
     files_close(tty);
     return is_foreground;
 }

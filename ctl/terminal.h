@@ -34,7 +34,7 @@ int terminal_take_signal(struct terminal *t);
 /* Tells the sentinel to report what it has, and to exit. terminal_take_signal then sets sentinel to 0. */
 void terminal_end_sentinel(const struct terminal *t);
 
-bool terminal_is_with_command(const struct terminal *t);
+bool terminal_is_with(pid_t group);
 
 /* Puts the command's group in the foreground, if the home group is there. Returns whether the command's now is. */
 bool terminal_give(struct terminal *t);

@@ -3,12 +3,13 @@
 import fcntl
 import os
 import signal
+from pathlib import Path
 
 import pytest
 
 from harness.ctl import ZKFSCTL, is_alive, state_of
 from harness.terminal import CTRL_C, Terminal
-from harness.waiting import wait_for
+from harness.waiting import holds_for, wait_for
 
 CTRL_Z = "\x1a"
 VERBS = {"lock": [], "register": ["v", "--drain", "0"], "barrier": ["1"]}
@@ -20,6 +21,16 @@ with open("master" if os.fork() else "worker", "a", buffering=1) as log:
     print("ready", file=log)
     while (number := signal.sigwait(every)) != signal.SIGTERM:
         print(int(number), file=log)
+"""
+# At a stop it waits for the first of its two jobs, and leaves the second behind.
+MANAGER = """import signal, subprocess
+jobs = [subprocess.Popen(["sleep", "1000"], start_new_session=True) for _ in range(2)]
+stops = [signal.SIGTERM, signal.SIGINT]
+signal.pthread_sigmask(signal.SIG_BLOCK, stops)
+print(*(job.pid for job in jobs), file=open("pids", "w"), flush=True)
+signal.sigwait(stops)
+print("yes", file=open("stopping", "w"), flush=True)
+jobs[0].wait()
 """
 NOT_PASSED = {signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD}
 JOB_CONTROL = [str(int(number)) for number in (signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU)]
@@ -94,6 +105,45 @@ def test_stop_reaches_the_job_that_a_shell_with_a_trap_waits_for(ctl, mount):
     process = ctl.start(*words("lock", mount), "sh", "-c", script)
     await_pid(ctl)
     assert process.terminate() == 3
+
+
+@pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGINT], ids=lambda number: number.name)
+def test_server_stops_its_other_groups_itself(ctl, mount, stop):
+    process = ctl.start(*words("register", mount), "/usr/bin/python3", "-c", MANAGER)
+    pids = [int(pid) for pid in wait_for("both run", lambda: ctl.lines("pids"))[0].split()]
+    process.signal(stop)
+    ctl.await_lines("stopping", ["yes"])
+    assert holds_for(1, lambda: all(map(is_alive, pids)))
+    os.kill(pids[0], signal.SIGKILL)
+    assert process.wait() == 0 and not is_alive(pids[1])
+
+
+@pytest.mark.parametrize("shell", ["sh", "bash"])
+@pytest.mark.parametrize("count", [1, 2])
+def test_interrupted_script_does_not_run_its_next_step(bench, ctl, mount, shell, count):
+    script = "timeout 1000 sh -c 'echo $$ >pid; exec sleep 1000'; touch went-on"
+    process = ctl.start(*words("lock", mount), shell, "-c", script)
+    process.killed_by_test = True
+    await_pid(ctl)
+    for _ in range(count):
+        process.signal(signal.SIGINT)
+        wait_for("it is delivered", lambda: not process.is_running() or "ShdPnd:\t0000000000000000" in Path(f"/proc/{process.pid}/status").read_text())
+    assert process.wait() == -signal.SIGINT and not bench.path("went-on").exists()
+
+
+def test_stop_signal_ends_a_stopped_server(ctl, mount):
+    process = ctl.start(*words("register", mount), "sh", "-c", "echo $$ >pid; exec sleep 1000")
+    pid = await_pid(ctl)
+    process.signal(signal.SIGTSTP)
+    wait_for("it has stopped", lambda: state_of(pid) == "T")
+    process.signal(signal.SIGTERM)
+    assert process.wait() == 128 + signal.SIGTERM
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_ignored_signals_stay_ignored(bench, mount, verb):
+    ignoring, show = ["env", "--ignore-signal=PIPE,HUP"], ["grep", "SigIgn", "/proc/self/status"]
+    assert bench.run([*ignoring, ZKFSCTL, *words(verb, mount), *show]).stdout == bench.run([*ignoring, *show]).stdout
 
 
 @pytest.mark.parametrize("verb", ["lock", "barrier"])
@@ -209,3 +259,38 @@ def test_holder_is_not_suspended(mount, shell):
     shell.press(CTRL_C)
     shell.wait_to_see("prompt> ")
     assert "Stopped" not in shell.shown
+
+
+@pytest.mark.parametrize("verb", ["lock", "register"])
+def test_interactive_shell_of_another_user_gets_the_terminal(mount, shell, verb):
+    shell.press(f"{line(verb, mount)} sh -c 'runuser -u nobody -- env PS1=inner-$((1 + 1)) sh -i; true'\n")
+    shell.wait_to_see("inner-2")
+    shell.press("id -un; exit\n")
+    shell.wait_to_see("nobody")
+    shell.wait_to_see("prompt> ")
+
+
+def test_command_substitution_reads_the_keyboard(mount, shell):
+    shell.press(f"echo got-$({line('lock', mount)} sh -c 'echo go-$((1 + 1)) >&2; head -n 1')\n")
+    shell.wait_to_see("go-2")
+    shell.press("it\n")
+    shell.wait_to_see("got-it")
+
+
+def test_interrupt_reaches_the_job_of_a_shell_that_has_the_terminal(bench, ctl, mount):
+    job = 'read a; timeout 1000 sh -c "echo \\$\\$ >pid; exec sleep 1000"; true'
+    terminal = Terminal(bench, ["bash", "-c", f"{line('lock', mount)} bash -c '{job}'; true"])
+    terminal.press("yes\n")
+    pid = await_pid(ctl)
+    terminal.press(CTRL_C)
+    assert terminal.end() == -signal.SIGINT and not is_alive(pid)
+
+
+def test_pager_of_a_holder_is_not_left_suspended(bench, ctl, mount, shell):
+    shell.press(f"{line('lock', mount)} sh -c 'echo $$ >pid; until [ -e done ]; do sleep 0.02; done' | {{ read key </dev/tty; touch done; }}\n")
+    await_pid(ctl)
+    shell.press(CTRL_Z)
+    shell.wait_to_see("^Z")
+    shell.press("q\n")
+    shell.wait_to_see("prompt> ")
+    assert bench.path("done").exists()
