@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A thousand clients sync and read a value of 1 MB at once, and begin to take their replies only after a pause, as on a
-congested link. Another client keeps reading a small value."""
+"""A thousand clients sync and read a value of 1 MB at once, and take their replies only once the server's memory has stopped
+growing, as on a congested link. Another client keeps reading a small value."""
 import multiprocessing
 import time
 from multiprocessing.sharedctypes import Synchronized
@@ -14,7 +14,7 @@ from markdown_table import table
 from programs import say
 
 READERS = 1000
-PAUSE_SECONDS = 3
+PAUSE_SECONDS = 2
 PROBE_SECONDS = 0.01
 
 
@@ -37,7 +37,9 @@ def bench_large_value(bench: Bench) -> dict[str, Any]:
             other = context.Process(target=probe, args=(server.raw(), worst_ms), daemon=True)
             other.start()
             readers.ask()
-            time.sleep(PAUSE_SECONDS)
+            peak_mb = 0
+            while peak_mb < (peak_mb := herd.peak_bytes(server) >> 20):
+                time.sleep(PAUSE_SECONDS)
             disconnected = readers.read()
             assert other.is_alive(), "the other client has failed"
             result = {"peak_mb": herd.peak_bytes(server) >> 20, "disconnected": disconnected, "worst_ms": worst_ms.value}
