@@ -406,8 +406,8 @@ void peer_step(struct peer *p, const struct peer_event *event)
     case PEER_CLIENT_CLOSED:
         peer_on_client_closed(p, event->client);
         break;
-    case PEER_CLIENT_DRAINED:
-        peer_on_drained(p, event->client);
+    case PEER_CLIENT_PROGRESS:
+        peer_on_progress(p, event->client);
         break;
     case PEER_REPLY_ROOM:
         peer_on_reply_room(p, event->room_bytes);

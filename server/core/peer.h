@@ -25,7 +25,7 @@ enum peer_event_type {
     PEER_CLIENT_AUTH,   /* the outcome of an auth packet, which the connection layer checked */
     PEER_CLIENT_SASL,   /* the same of a token of a SASL login */
     PEER_CLIENT_CLOSED, /* the connection is gone: forget and free the client */
-    PEER_CLIENT_DRAINED, /* the output of a client in CLIENT_WAIT_DRAIN has been sent */
+    PEER_CLIENT_PROGRESS, /* a client that is not being read, or is in CLIENT_WAIT_DRAIN, has taken output */
     PEER_REPLY_ROOM,    /* so many bytes of large replies may be built until the next such event */
     PEER_LOG_SYNCED,    /* everything up to zxid is durable in the log */
     PEER_TICK,          /* time has passed; see peer_deadline_ms */
@@ -58,7 +58,7 @@ struct peer_event {
             struct slice token; /* for the client; null when its login is over */
             struct vec ids;     /* what it has proved by then */
         } sasl;
-        struct client *client; /* PEER_CLIENT_CLOSED, PEER_CLIENT_DRAINED */
+        struct client *client; /* PEER_CLIENT_CLOSED, PEER_CLIENT_PROGRESS */
         int64_t room_bytes;    /* PEER_REPLY_ROOM; negative if the limit is exceeded */
         int64_t zxid;          /* PEER_LOG_SYNCED */
         struct zab_event *zab; /* PEER_ZAB; its times are filled in here */

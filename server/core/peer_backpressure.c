@@ -3,9 +3,9 @@
  * Backpressure on replies (W12). A read is deferred, at the head of its client's queue, until its reply fits:
  *
  *      unsent output and the reply are small             it is answered
- *      unsent output exceeds the client's limit          it waits for PEER_CLIENT_DRAINED
+ *      unsent output exceeds the client's limit          it waits until that output is sent
  *      the server has room, and no client waits for it   it is answered
- *      the reply alone is small                          it waits for PEER_CLIENT_DRAINED
+ *      the reply alone is small                          it waits until that output is sent
  *      otherwise                                         it waits for PEER_REPLY_ROOM, first come, first served
  *
  * A read must not see a later write of its session, so it cannot be deferred once such a write is submitted. A write is
@@ -96,19 +96,19 @@ bool peer_may_pass_reads(const struct peer *p, const struct client *c, int64_t r
            p->expected_reply_bytes <= limits->overdraft_bytes / 4;
 }
 
-/* The session is renewed as if the read had just arrived: the shell may have stopped reading the client's pings. */
 static void resume(struct peer *p, struct client *c)
 {
     c->wait = CLIENT_WAIT_NONE;
-    if (c->session) {
-        session_touch(peer_table_of(p, c->session), c->session, p->now_ms);
-    }
     peer_continue_client(p, c);
 }
 
-void peer_on_drained(struct peer *p, struct client *c)
+/* The session is renewed, because the shell may have stopped reading the client's pings. */
+void peer_on_progress(struct peer *p, struct client *c)
 {
-    if (c->wait == CLIENT_WAIT_DRAIN) {
+    if (c->session) {
+        session_touch(peer_table_of(p, c->session), c->session, p->now_ms);
+    }
+    if (c->wait == CLIENT_WAIT_DRAIN && unsent_bytes(c) == 0) {
         resume(p, c);
     }
 }

@@ -86,8 +86,8 @@ bool peer_may_force_reply(const struct peer *p, const struct client *c, const st
                           struct slice body);
 /* Whether a write or sync with this reply_offset may be submitted before the earlier reads are answered. */
 bool peer_may_pass_reads(const struct peer *p, const struct client *c, int64_t reply_offset);
-/* Handle PEER_CLIENT_DRAINED and PEER_REPLY_ROOM. */
-void peer_on_drained(struct peer *p, struct client *c);
+/* Handle PEER_CLIENT_PROGRESS and PEER_REPLY_ROOM. */
+void peer_on_progress(struct peer *p, struct client *c);
 void peer_on_reply_room(struct peer *p, int64_t bytes);
 
 /* ---- peer_connect.c ---- */

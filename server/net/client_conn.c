@@ -220,11 +220,22 @@ static void prolong_end(struct client_conn *conn)
     }
 }
 
+static void report_progress(struct client_conn *conn)
+{
+    if (conn->state == CLIENT_CONN_OPEN) {
+        conn->is_progress_due = true;
+        make_ready(conn);
+    }
+}
+
 /* The client is not stalled, so it is counted again at the back of the list. */
 static void note_progress(struct client_conn *conn)
 {
     count_output(conn, 0);
     prolong_end(conn);
+    if (conn->paused & (CLIENT_CONN_PAUSE_OUTPUT | CLIENT_CONN_PAUSE_PENDING)) {
+        report_progress(conn);
+    }
 }
 
 static void on_socket_full(struct client_conn *conn)
@@ -281,16 +292,16 @@ static void check_output(struct client_conn *conn)
                waiting <= limits->out_pause_bytes / 2) {
         client_conn_resume(conn, CLIENT_CONN_PAUSE_OUTPUT);
     }
-    if (waiting == 0 && conn->awaits_drain) {
-        make_ready(conn);
+    if (conn->awaits_drain) {
+        client_conn_await_drain(conn);
     }
 }
 
 void client_conn_await_drain(struct client_conn *conn)
 {
-    conn->awaits_drain = true;
-    if (conn->state == CLIENT_CONN_OPEN && buf_readable(conn->out) == 0) {
-        make_ready(conn);
+    conn->awaits_drain = buf_readable(conn->out) > 0;
+    if (!conn->awaits_drain) {
+        report_progress(conn);
     }
 }
 
@@ -353,12 +364,13 @@ static void probe_backlogged(struct client_conn_env *env)
 static void drop_stalled(struct client_conn_env *env)
 {
     int64_t now_ms = env->loop->now_ms;
-    if (client_conn_room(env) > 0 || now_ms < env->probe_ms) {
+    if (now_ms < env->probe_ms) {
         return;
     }
     env->probe_ms = now_ms + PROBE_INTERVAL_MS;
     probe_backlogged(env);
-    while (!list_is_empty(&env->backlogged) &&
+    bool is_at_limit = client_conn_room(env) <= 0;
+    while (is_at_limit && !list_is_empty(&env->backlogged) &&
            now_ms - longest_stalled(env)->progress_ms >= env->limits.stall_timeout_ms) {
         drop_slow_reader(longest_stalled(env));
     }
@@ -589,9 +601,9 @@ void client_conn_serve_ready(struct client_conn_env *env)
     }
     while ((link = list_pop_front(&now)) != NULL) {
         struct client_conn *conn = list_entry(link, struct client_conn, ready_link);
-        if (conn->awaits_drain && buf_readable(conn->out) == 0) {
-            conn->awaits_drain = false;
-            env->ops->on_drained(env->arg, conn);
+        if (conn->is_progress_due) {
+            conn->is_progress_due = false;
+            env->ops->on_progress(env->arg, conn);
         }
         if (buf_readable(&conn->in) > 0) {
             cut_buffered(conn);

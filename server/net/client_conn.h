@@ -80,7 +80,8 @@ struct client_conn {
     size_t out_counted; /* its part of env's out_bytes */
     int64_t progress_ms; /* while backlogged: when it last took output, or began to have some */
     int socket_bytes;    /* unacknowledged in the kernel, when the socket last refused output */
-    bool awaits_drain;   /* the user wants on_drained */
+    bool awaits_drain;   /* the user wants on_progress once the output is empty */
+    bool is_progress_due; /* on_progress is to be called */
 };
 
 /* What becomes of a frame that is larger than frame_bytes_max. */
@@ -107,8 +108,9 @@ struct client_conn_ops {
     /* The beginning of a frame that is larger than frame_bytes_max. */
     enum client_conn_verdict (*on_oversized)(void *arg, struct client_conn *conn,
                                              const uint8_t *body);
-    /* The output is empty, after client_conn_await_drain. */
-    void (*on_drained)(void *arg, struct client_conn *conn);
+    /* The client has taken output while its own backlog keeps it from being read; or the output is empty, after
+     * client_conn_await_drain. */
+    void (*on_progress)(void *arg, struct client_conn *conn);
     /* Once, whoever closed it. User and output are not touched afterwards. */
     void (*on_close)(void *arg, struct client_conn *conn);
 };
@@ -145,10 +147,10 @@ struct client_conn_env {
     struct client_conn_limits limits;
     struct client_conn_stats stats;
     size_t out_bytes;   /* in all output buffers, as of each connection's last frame or flush */
-    int64_t probe_ms;   /* at the limit: when all backlogged sockets are next checked for progress */
+    int64_t probe_ms;   /* when all backlogged sockets are next checked for progress */
     struct list backlogged; /* have output; the one that has been stalled longest comes first */
     struct list open;   /* all but the closed ones */
-    struct list ready;  /* have buffered bytes that may be cut now, or are due for on_drained */
+    struct list ready;  /* have buffered bytes that may be cut now, or are due for on_progress */
     struct list closed; /* wait for client_conn_take_closed */
     uint8_t *scratch;   /* owned; CLIENT_CONN_READ_BYTES */
     struct quiet tls_failures;
@@ -179,7 +181,7 @@ void client_conn_attach(struct client_conn *conn, void *user, struct buf *out);
 /* Sends what is in the output, as far as the socket takes it; the rest follows by itself. Fine in
  * any state. */
 void client_conn_flush(struct client_conn *conn);
-/* Requests one on_drained. */
+/* Requests on_progress for when the output is empty. */
 void client_conn_await_drain(struct client_conn *conn);
 /* No frame is delivered while a reason holds. */
 void client_conn_pause(struct client_conn *conn, enum client_conn_pause reason);

@@ -178,10 +178,10 @@ static void on_close(void *arg, struct client_conn *conn)
     runtime_step(&s->rt, &ev);
 }
 
-static void on_drained(void *arg, struct client_conn *conn)
+static void on_progress(void *arg, struct client_conn *conn)
 {
     struct server *s = arg;
-    struct peer_event ev = { .type = PEER_CLIENT_DRAINED, .client = conn->user };
+    struct peer_event ev = { .type = PEER_CLIENT_PROGRESS, .client = conn->user };
     runtime_step(&s->rt, &ev);
 }
 
@@ -209,7 +209,7 @@ static enum client_conn_verdict on_oversized(void *arg, struct client_conn *conn
 }
 
 static const struct client_conn_ops conn_ops = { on_open,      on_certificate, on_word, on_frame,
-                                                 on_oversized, on_drained,     on_close };
+                                                 on_oversized, on_progress,    on_close };
 
 /* ---- events: what the store and the clock say ---------------------------------------------------------- */
 

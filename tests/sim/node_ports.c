@@ -31,7 +31,7 @@ void node_flush_clients(struct world *w, struct node *n)
             net_close(w, l, 1);
             node_forget_client(w, n, c);
         } else if (c->wait == CLIENT_WAIT_DRAIN) {
-            node_step(w, n, &(struct peer_event){ .type = PEER_CLIENT_DRAINED, .client = c });
+            node_step(w, n, &(struct peer_event){ .type = PEER_CLIENT_PROGRESS, .client = c });
         }
     }
 }

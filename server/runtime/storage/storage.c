@@ -373,6 +373,10 @@ static void resume_snapshot_schedule(struct storage *s)
     if (r->txn_count > 0 && (!r->has_sound_snapshot || r->digest_mismatches > 0)) {
         s->rt->outbox.snapshot_due = true;
     }
+    if (s->rt->cfg->purge_interval_ms > 0) {
+        snap_thread_purge(s->snap,
+                          (size_t)s->rt->cfg->purge_retain_count); /* the limits may be new */
+    }
 }
 
 int storage_start(struct storage *s)

@@ -114,8 +114,14 @@ static void on_certificate(void *arg, struct client_conn *conn, X509 *certificat
     fail(); /* nothing here speaks TLS */
 }
 
+static void on_progress(void *arg, struct client_conn *conn)
+{
+    (void)arg;
+    (void)conn;
+}
+
 static const struct client_conn_ops ops = { on_open,      on_certificate, on_word, on_frame,
-                                            on_oversized, NULL,           on_close };
+                                            on_oversized, on_progress,    on_close };
 
 /* As a server's prepare hook: resumed frames, closed connections, output. */
 static bool prepare(void *arg)

@@ -27,7 +27,7 @@ static struct client {
 } clients[CLIENTS];
 static int opened;
 static size_t peak_bytes;
-static int drained_count;
+static int progress_count;
 
 static void on_open(void *arg, struct client_conn *conn)
 {
@@ -67,18 +67,18 @@ static void on_frame(void *arg, struct client_conn *conn, const uint8_t *body, s
     reply(conn->user);
 }
 
-static void on_drained(void *arg, struct client_conn *conn)
+static void on_progress(void *arg, struct client_conn *conn)
 {
     (void)arg;
     (void)conn;
-    drained_count++;
+    progress_count++;
 }
 
 static int open_clients(void **state)
 {
     (void)state;
     static const struct client_conn_ops ops = {
-        .on_open = on_open, .on_word = on_word, .on_frame = on_frame, .on_drained = on_drained
+        .on_open = on_open, .on_word = on_word, .on_frame = on_frame, .on_progress = on_progress
     };
     static const struct channel_options plain = { CHANNEL_PLAIN, NULL };
     const struct client_conn_limits limits = { 1000,          600000,      PAUSE_BYTES,
@@ -88,6 +88,7 @@ static int open_clients(void **state)
     const int socket_bytes = 4096;
     opened = 0;
     peak_bytes = 0;
+    progress_count = 0;
     assert_int_equal(loop_init(&loop), 0);
     client_conn_env_init(&env, &loop, &limits, &ops, NULL);
     for (int i = 0; i < CLIENTS; i++) {
@@ -184,11 +185,26 @@ static void test_below_the_limit_a_stalled_client_stays(void **state)
     pass_ms(2 * STALL_MS);
     assert_int_equal(env.stats.dropped, 0);
     while (buf_readable(&clients[0].out) > 0) {
-        assert_int_equal(drained_count, 0);
+        assert_int_equal(progress_count, 0);
         read_some(0);
         pass_ms(1);
     }
-    assert_int_equal(drained_count, 1);
+    assert_int_equal(progress_count, 1);
+}
+
+static void test_progress_of_a_paused_client_is_reported(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        reply(&clients[0]);
+    }
+    client_conn_flush(clients[0].conn);
+    assert_false(client_conn_is_reading(clients[0].conn));
+    pass_ms(1000);
+    assert_int_equal(progress_count, 0);
+    read_some(0);
+    pass_ms(1000);
+    assert_int_equal(progress_count, 1);
 }
 
 int main(void)
@@ -201,6 +217,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_at_the_limit_only_a_stalled_client_is_closed,
                                         open_clients, close_clients),
         cmocka_unit_test_setup_teardown(test_below_the_limit_a_stalled_client_stays, open_clients,
+                                        close_clients),
+        cmocka_unit_test_setup_teardown(test_progress_of_a_paused_client_is_reported, open_clients,
                                         close_clients),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

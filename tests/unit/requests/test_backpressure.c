@@ -17,7 +17,7 @@ static void grant(int64_t bytes)
 static void drain(struct client *c)
 {
     buf_reset(&c->out);
-    step(&w, (struct peer_event){ .type = PEER_CLIENT_DRAINED, .client = c });
+    step(&w, (struct peer_event){ .type = PEER_CLIENT_PROGRESS, .client = c });
 }
 
 static void get(struct client *c, int32_t xid, const char *path)
@@ -189,6 +189,18 @@ static void test_W12_a_deferred_read_keeps_no_session_alive(void **state)
     assert_int_equal(a->state, CLIENT_CLOSING);
 }
 
+static void test_W12_a_client_that_takes_output_keeps_its_session(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 50; i++) {
+        tick(&w, 1000);
+        step(&w, (struct peer_event){ .type = PEER_CLIENT_PROGRESS, .client = a });
+    }
+    sync_log(&w);
+    assert_int_equal(a->state, CLIENT_READY);
+    assert_int_equal(b->state, CLIENT_CLOSING);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -203,6 +215,7 @@ int main(void)
         TEST(test_W12_a_large_listing_waits),
         TEST(test_W12_a_read_that_cannot_wait_has_a_bounded_overdraft),
         TEST(test_W12_a_deferred_read_keeps_no_session_alive),
+        TEST(test_W12_a_client_that_takes_output_keeps_its_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
