@@ -87,6 +87,19 @@ static char *find_live_dir(const char *dir, char **suffix)
     return live;
 }
 
+/* After `restore` or `initialize`, only the old snapshots record where the log was. */
+static void find_former_log(const char *suffix, struct replay_files *f)
+{
+    char *former = find_paired_log(f->snapshot_dir);
+    char *aside = former ? volume_aside_path(&fsops_posix, former, suffix) : NULL;
+    if (aside && is_dir(aside)) {
+        free(f->log_dir);
+        f->log_dir = xstrdup(aside);
+    }
+    free(aside);
+    free(former);
+}
+
 /* With a dataLogDir, a server sets snapshots and logs aside in two places. A directory without a snapshot has only
  * the end of a log, which continues what is still in version-2. */
 static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
@@ -95,6 +108,8 @@ static void find_replaced(const char *live, const char *suffix, struct replay_fi
     if (live_logs) {
         free(f->log_dir);
         f->log_dir = volume_aside_path(&fsops_posix, live_logs, suffix);
+    } else {
+        find_former_log(suffix, f);
     }
     if (has_prefix(suffix, "replaced-") && count_files(f->snapshot_dir, VERSION_SNAPSHOT) == 0 &&
         count_files(live, VERSION_SNAPSHOT) > 0) {

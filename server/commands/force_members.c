@@ -8,7 +8,9 @@
 #include "common/owner.h"
 #include "server/config/config_dynamic.h"
 #include "server/config/member_record.h"
+#include "server/store/epoch_file.h"
 #include "server/store/number_file.h"
+#include "server/store/restore.h"
 #include "server/commands/data_dirs.h"
 #include "server/commands/tool_config.h"
 #include "server/commands/tools.h"
@@ -79,6 +81,14 @@ static bool record(const struct config *cfg, const char *dir, const char *source
     return ok;
 }
 
+/* The lost members may have given out later zxids than this server has seen. */
+static bool begin_epoch(const char *dir)
+{
+    int64_t epoch = restore_take_epoch(restore_next_epoch(&fsops_posix, dir, dir, 0));
+    int err = epochs_write_accepted(&fsops_posix, dir, epoch);
+    return check(err != 0 ? err : restore_owner(dir, "acceptedEpoch"), "begin an epoch in", dir);
+}
+
 static bool force(const struct config *cfg, const struct data_dir *dir)
 {
     const char *source = cfg->dynamic_config_file ? cfg->dynamic_config_file : cfg->path;
@@ -91,7 +101,8 @@ static bool force(const struct config *cfg, const struct data_dir *dir)
     if (count > 1 || (count == 1 && !cfg->standalone_enabled)) {
         return record(cfg, dir->path, source);
     }
-    if (!check(member_record_remove(&fsops_posix, dir->path), "remove the members in", dir->path)) {
+    if (!begin_epoch(dir->path) ||
+        !check(member_record_remove(&fsops_posix, dir->path), "remove the members in", dir->path)) {
         return false;
     }
     printf("%s names no other member: this server will run standalone\n", source);

@@ -113,8 +113,9 @@ static bool replace(const struct fsops *fs, const struct config *cfg, const stru
     const char *log_dir = dirs.dirs[dirs.count - 1].path;
     int64_t epoch = restore_next_epoch(fs, snapshots->path, log_dir, backup->zxid);
     epoch = restore_take_epoch(epoch > options->epoch ? epoch : options->epoch);
-    bool ok = data_dirs_prepare(&dirs) && fill(fs, cfg, backup, snapshots, epoch) &&
-              data_dirs_replace(&dirs);
+    bool ok = epoch <= INT32_MAX || complain(snapshots->path, "all epochs are used up");
+    ok = ok && data_dirs_prepare(&dirs) && fill(fs, cfg, backup, snapshots, epoch) &&
+         data_dirs_replace(&dirs);
     if (ok) {
         tell(cfg, options, snapshots->path, backup, epoch);
     }

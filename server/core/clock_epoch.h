@@ -3,7 +3,7 @@
 #define SERVER_CORE_CLOCK_EPOCH_H
 
 /*
- * The epoch of a wall-clock time: the seconds since 2024 (D4). A history that holds fewer than one election per second
+ * The epoch of a wall-clock time: the seconds since 2024 (D4, D7). A history that holds fewer than one election per second
  * stays below it, so it exceeds every epoch in use even if no disk records them any more. Pure.
  */
 #include <stdint.h>

@@ -304,6 +304,11 @@ void leader_begin(struct zab *z)
         /* Alone there is nobody to agree with, and zxids just go on, as Apache's do. */
         l->epoch = zxid_epoch(z->history.logged_zxid);
         l->next_zxid = z->history.logged_zxid + 1;
+        if (z->accepted_epoch > l->epoch) {
+            /* D4: it was restored as a member, or has been separated from its ensemble. */
+            l->epoch = z->accepted_epoch;
+            l->next_zxid = zxid_make(l->epoch, 1);
+        }
         leader_activate(z);
         return;
     }

@@ -39,7 +39,7 @@ static void send_leaderinfo(struct zab *z, struct handler *h)
 /* An epoch further ahead is no election's: it would soon use up all epochs there are. */
 enum { EPOCHS_AHEAD_MAX = 1 << 20 };
 
-/* Elections that may have been held while the leader was away, and that no member of its quorum remembers. */
+/* Elections that no member of a quorum may remember, for a leader whose clock is wrong. */
 enum { EPOCHS_FORGOTTEN_MAX = 1000 };
 
 /* A restore takes its epoch from a clock, which may be any amount ahead of this server's. */
@@ -77,8 +77,8 @@ static bool remembers_epochs(const struct handler *h, const void *arg)
            !may_be_unrelated(arg, h);
 }
 
-/* D7: a quorum that needs a member with an emptied disk may not know the latest epoch. It skips those that an absent
- * member may have seen, but does not overtake the clock, on which the next restore relies (D4). */
+/* D7: a quorum that needs a member with an emptied disk may not know the latest epoch. It takes that of the clock,
+ * as a restore does (D4). */
 static int64_t choose_epoch(const struct zab *z, int64_t highest)
 {
     if (z->accepted_epoch == 0 || zab_is_unused(z) || MUTANT(D7) ||
@@ -86,7 +86,7 @@ static int64_t choose_epoch(const struct zab *z, int64_t highest)
         return highest + 1;
     }
     int64_t by_clock = clock_epoch_at(z->wall_ms);
-    if (by_clock == 0 || by_clock > highest + EPOCHS_FORGOTTEN_MAX) {
+    if (by_clock == 0 || by_clock + EPOCHS_FORGOTTEN_MAX < highest) {
         return highest + EPOCHS_FORGOTTEN_MAX;
     }
     return by_clock > highest ? by_clock : highest + 1;

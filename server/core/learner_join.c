@@ -16,6 +16,13 @@ static int64_t zxid_that_asks_for_snap(const struct learner *l)
     return zxid_make(l->epoch + 1, 0);
 }
 
+/* D4: members that were restored one after the other have different epochs, and Apache's leader does not move to a
+ * higher one. No leader has counted on an epoch that a restore has set. */
+static bool is_allowed_after_restore(const struct zab *z, int64_t epoch)
+{
+    return z->accepted_epoch == z->restored_epoch && epoch >= z->current_epoch;
+}
+
 void learner_on_leaderinfo(struct zab *z, const struct quorum_packet *packet)
 {
     struct learner *l = &z->learner;
@@ -23,6 +30,7 @@ void learner_on_leaderinfo(struct zab *z, const struct quorum_packet *packet)
     int32_t current = (int32_t)z->current_epoch;
     /* Nobody counts on what one without a vote has promised. */
     bool may_follow = epoch >= z->accepted_epoch || z->role == STATE_OBSERVING ||
+                      is_allowed_after_restore(z, epoch) ||
                       !ensemble_is_voter(&z->ensemble, z->ensemble.self_sid);
     if (l->state != LEARNER_INFO || !may_follow) {
         zab_look(z, "the leader's epoch is older than one accepted before");

@@ -575,6 +575,7 @@ void zab_init(struct zab *z, const struct zab_config *config, const struct zab_s
     z->next_leader = NOBODY;
     z->accepted_epoch = start->accepted_epoch;
     z->current_epoch = start->current_epoch;
+    z->restored_epoch = start->restored_epoch;
     handover_init(z);
     history_init(&z->history, start->last_zxid, config->commit_log_count);
     recall_log(z, start);

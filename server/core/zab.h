@@ -193,6 +193,7 @@ struct zab {
     int64_t wall_ms;
     int64_t accepted_epoch;
     int64_t current_epoch;
+    int64_t restored_epoch; /* see struct zab_start */
     int64_t last_link;  /* given to CONNECT; the shell's own ids for accepted links are negative */
     struct ensemble ensemble;
     struct history history;
@@ -218,6 +219,7 @@ struct zab_start {
     int64_t current_epoch;
     const struct history_tail *tail; /* of the log; may be NULL */
     int64_t log_from_zxid; /* the log has all from here on, without a gap (S8) */
+    int64_t restored_epoch; /* the accepted_epoch that a restore has set; 0: none */
 };
 
 void zab_init(struct zab *z, const struct zab_config *config, const struct zab_start *start,

@@ -390,7 +390,13 @@ static int begin(struct server *s)
 {
     struct epochs epochs = { 0 };
     struct history_tail tail = { .entries = BUF_EMPTY };
-    if (!runtime_is_standalone(&s->rt)) {
+    const char *dir = s->storage.recovered.snapshot_dir;
+    if (runtime_is_standalone(&s->rt)) {
+        int err = epochs_read_accepted(&fsops_posix, dir, &epochs.accepted);
+        if (err < 0) {
+            log_warn("server", "ignoring %s/acceptedEpoch: %s", dir, strerror(-err));
+        }
+    } else {
         int err = storage_read_epochs_and_tail(&s->storage, &s->storage.recovered, &epochs, &tail);
         if (err < 0) {
             return err;
@@ -403,7 +409,8 @@ static int begin(struct server *s)
                                      .accepted_epoch = epochs.accepted,
                                      .current_epoch = epochs.current,
                                      .tail = &tail,
-                                     .log_from_zxid = s->storage.recovered.snapshot_zxid };
+                                     .log_from_zxid = s->storage.recovered.snapshot_zxid,
+                                     .restored_epoch = epochs.restored };
     int64_t killed = peer_start(s->rt.peer, &start);
     buf_fini(&tail.entries);
     if (killed > 0) {

@@ -14,6 +14,7 @@
 struct epochs {
     int64_t accepted; /* of the newest leader that this server has promised to follow */
     int64_t current;  /* of the newest leader whose history it has */
+    int64_t restored; /* the acceptedEpoch that a restore has set; 0: none */
 };
 
 /*
@@ -25,7 +26,12 @@ struct epochs {
  */
 int epochs_read(const struct fsops *fs, const char *dir, int64_t last_zxid, struct epochs *out);
 
+/* For a standalone server, which creates neither file. Leaves *epoch alone if there is none. 0 or -errno. */
+int epochs_read_accepted(const struct fsops *fs, const char *dir, int64_t *epoch);
+
 int epochs_write_accepted(const struct fsops *fs, const char *dir, int64_t epoch);
 int epochs_write_current(const struct fsops *fs, const char *dir, int64_t epoch);
+/* Sets acceptedEpoch, and records that it is no promise to a leader. */
+int epochs_write_restored(const struct fsops *fs, const char *dir, int64_t epoch);
 
 #endif

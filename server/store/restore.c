@@ -118,7 +118,7 @@ int restore_write(const struct fsops *fs, const struct backup_tree *backup, cons
     /* An ensemble begins the epoch with its next leader. Who is alone counts on from its last zxid. */
     int err =
         backup_tree_write(backup, fs, new_dir, is_member ? backup->zxid : zxid_make(epoch, 0));
-    err = err != 0 ? err : epochs_write_accepted(fs, new_dir, epoch);
+    err = err != 0 ? err : epochs_write_restored(fs, new_dir, epoch);
     err = err != 0 ? err : copy_record(fs, old_dir, new_dir, "members");
     return err != 0 ? err : copy_record(fs, old_dir, new_dir, "members.next");
 }

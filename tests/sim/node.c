@@ -221,8 +221,8 @@ static void start_peer(struct world *w, struct node *n, const struct recovery *s
     };
     struct history_tail tail = { .entries = BUF_EMPTY };
     node_read_tail(w, n, state->last_zxid, &tail);
-    const struct zab_start start = { state->last_zxid, epochs->accepted, epochs->current, &tail,
-                                     state->snapshot_zxid };
+    const struct zab_start start = { state->last_zxid,     epochs->accepted, epochs->current, &tail,
+                                     state->snapshot_zxid, epochs->restored };
     outbox_init(&n->outbox);
     n->peer = peer_new(&config, n->tree, node_now_ms(w, n));
     node_restore_sessions(w, n, state);

@@ -480,8 +480,8 @@ static int reload(struct world *w, struct node *n)
     node_read_tail(w, n, state.last_zxid, &tail);
     node_replace_tree(w, n, &state);
     node_reopen_log(n, state.last_zxid);
-    const struct zab_start disk = { state.last_zxid, epochs.accepted, epochs.current, &tail,
-                                    state.snapshot_zxid };
+    const struct zab_start disk = { state.last_zxid, epochs.accepted,     epochs.current,
+                                    &tail,           state.snapshot_zxid, epochs.restored };
     recovery_fini(&state);
     world_saw(w, SEEN_RELOAD);
     truth_durable(w, n, disk.last_zxid);

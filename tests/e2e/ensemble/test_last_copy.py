@@ -189,16 +189,45 @@ def test_a_returning_member_does_not_undo_a_serving_quorum(bench, new_ensemble, 
     assert any("/earlier" in children_of_app(bench, kept) for kept in returning.data.glob("version-2.replaced-*"))
 
 
+@pytest.mark.parametrize("is_restored", [False, True])
+def test_zxids_do_not_go_back_when_one_member_continues_alone(bench, new_ensemble, is_restored):
+    ensemble = new_ensemble().start_led_by_the_last()
+    survivor, _, leader = ensemble.servers
+    write(survivor, "/paid")
+    backup = shutil.copy(tool(bench, "snapshot", survivor.config).stdout.strip(), bench.folder)
+    survivor.stop()
+    write(leader, "/lost", 20)
+    seen = leader.zxid()
+    ensemble.close()
+    if is_restored:
+        shutil.rmtree(survivor.data / "version-2")
+        tool(bench, "restore", backup, survivor.config)
+    survivor.settings.update({"server.2": None, "server.3": None})
+    survivor.write_config()
+    if not is_restored:
+        tool(bench, "force-members", survivor.config)
+    for _ in range(2):
+        assert survivor.start().raw(last_zxid=seen).ping().err == 0
+        assert survivor.zxid() > seen and survivor.client().exists("/paid")
+        seen = survivor.zxid()
+        survivor.close_clients()
+        survivor.stop()
+
+
 @pytest.mark.apache
-def test_apaches_members_follow_and_lead_a_restored_ensemble(bench, new_ensemble):
+def test_apaches_server_leads_members_that_were_restored_later(bench, new_ensemble):
     ensemble = new_ensemble(["zkserver", "apache", "apache"]).start()
     ours, *theirs = ensemble.servers
     write(ours, "/paid")
     backup = shutil.copy(tool(bench, "snapshot", ours.config).stdout.strip(), bench.folder)
     ensemble.close()
-    for server in ensemble.servers:
-        tool(bench, "restore", backup, server.config)
-    restored = ensemble.start().wait_until_applied()
+    for server in theirs:
+        tool(bench, "restore", "--epoch=700000000", backup, server.config)
+        server.start(wait=False)
+    ensemble.wait_until_serving()
+    tool(bench, "restore", "--epoch=700000009", backup, ours.config)
+    ours.start()
+    restored = ensemble.wait_until_applied()
     assert restored > 1 << 53
     for server in theirs:
         server.restart()

@@ -170,6 +170,8 @@ def test_zxids_do_not_go_back_on_a_rebuilt_host(ours, tool, bench):
     status, text = tool("restore", ahead_of_the_clock)
     assert status == 1 and "the clock of this host is behind" in text
     assert "epoch 700000001 begins" in tool("restore", "--epoch=1", ahead_of_the_clock)[1]
+    assert tool("restore", "--epoch=0x7fffffff", backup)[0] == 0
+    assert "all epochs are used up" in tool("restore", backup)[1]
 
 
 def test_clients_that_are_ahead_are_admitted_after_a_restore_of_the_own_state(ours, tool):
@@ -215,6 +217,15 @@ def test_stop_spares_another_program_that_names_the_configuration(ours, tool, be
     (ours.data / "zookeeper_server.pid").write_text(str(viewer.pid))
     assert tool("stop")[0] == 0 and viewer.is_running()
     viewer.terminate()
+
+
+def test_export_finds_the_log_that_initialize_has_set_aside(ours, tool):
+    put(ours.start(), "/logged")
+    ours.close_clients()
+    ours.stop()
+    assert tool("initialize", "--force")[0] == 0
+    status, text = tool("export", "/logged", *ours.data.glob("version-2.before-*"), config=False)
+    assert status == 0 and "warning" not in text, text
 
 
 def test_initialize_names_a_missing_myid(ours, tool):

@@ -18,7 +18,10 @@ static void test_D7_a_quorum_with_an_emptied_member_skips_epochs(void **state)
         int64_t clock_epoch;
         int64_t epoch;
     } cases[] = {
-        { 3, 90000000, 5 }, { 0, 90000000, 1004 }, { 0, -1, 1004 }, { 0, 60, 60 }, { 0, 2, 5 },
+        { 3, 90000000, 5 },
+        { 0, 90000000, 90000000 },
+        { 0, -1, 1004 },
+        { 0, 2, 5 },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct fixture f;
@@ -62,12 +65,34 @@ static void test_D4_a_member_restored_by_a_fast_clock_is_admitted(void **state)
     fini(&f);
 }
 
+static void test_D4_a_restored_member_follows_a_lower_epoch(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t restored_epoch;
+        int64_t leaders_epoch;
+        bool follows;
+    } cases[] = { { 90, 80, true }, { 90, 3, false }, { 89, 80, false } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        struct zab_start start = at_4_10;
+        start.accepted_epoch = 90;
+        start.restored_epoch = cases[i].restored_epoch;
+        follow(&f, 1, start);
+        receive(&f, ZAB_LEADERINFO, zxid_make(cases[i].leaders_epoch, 0));
+        assert_int_equal(sends(&f, ZAB_ACKEPOCH), cases[i].follows);
+        assert_int_equal(f.z.accepted_epoch, 90);
+        fini(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_D7_a_quorum_with_an_emptied_member_skips_epochs),
         cmocka_unit_test(test_D8_a_serving_quorum_moves_past_a_returning_member),
         cmocka_unit_test(test_D4_a_member_restored_by_a_fast_clock_is_admitted),
+        cmocka_unit_test(test_D4_a_restored_member_follows_a_lower_epoch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
