@@ -162,6 +162,13 @@ static void learn_written(struct commit *c, const struct Stat *stat)
     }
     /* The watch has told of it, or the server has forgotten that: docs/reference/files.md. */
     watch_state_step(&c->node->watch, WATCH_DATA_FIRED);
+    if (c->handle && c->handle->draft.base == DRAFT_APPENDS) {
+        struct open_files *open = c->node->open;
+        if (open->appended_to_mzxid != c->write.change.mzxid) {
+            open->appended_from_mzxid = c->write.change.mzxid;
+        }
+        open->appended_to_mzxid = stat->mzxid;
+    }
     if (c->handle) {
         for (struct handle *other; c->truncates && (other = find_earlier_truncation(c)) != NULL;) {
             draft_on_sent(&other->draft);
@@ -300,8 +307,11 @@ static void on_read(void *arg, int rc)
 
 static void on_set(void *arg, const struct zk_write_outcome *outcome)
 {
+    const struct commit *c = arg;
     int rc = learn_settled(arg, outcome);
-    take_step(arg, &(struct commit_event){ .answered = COMMIT_ACTION_SET, .rc = rc });
+    bool is_rebased = rc == ZBADVERSION && c->handle && handle_follow_appends(c->handle);
+    take_step(arg, &(struct commit_event){
+                       .answered = COMMIT_ACTION_SET, .rc = rc, .is_rebased = is_rebased });
 }
 
 static void on_guarded(void *arg, const struct zkc_result *result)

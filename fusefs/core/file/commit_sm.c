@@ -57,6 +57,8 @@ static void on_set(struct commit_sm *c, const struct commit_event *ev, struct co
     out->rc = ev->rc;
     if (ev->rc == ZBADVERSION && ev->is_change && ++c->tries < COMMIT_TRIES_MAX) {
         start(c, ev, out);
+    } else if (ev->is_rebased && ++c->tries < COMMIT_TRIES_MAX) {
+        set(ev, out);
     }
 }
 

@@ -43,6 +43,7 @@ struct commit_event {
     bool is_appending; /* another append to the file has its turn */
     bool has_data;     /* those of the file are known */
     bool is_gone;      /* the file is deleted */
+    bool is_rebased;   /* after a version conflict, the edit applies to the present version */
 };
 
 struct commit_actions {

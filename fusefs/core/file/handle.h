@@ -53,6 +53,9 @@ struct open_files {
     int64_t poll_state;    /* the state that poll(2) reports, see notify/poll.h */
     bool is_appending;     /* an append is in flight, see commit_sm.h */
     struct list appends;   /* struct commit, queued after it */
+    /* Between these two versions the file has changed only by this host's appends. */
+    int64_t appended_from_mzxid;
+    int64_t appended_to_mzxid;
 };
 
 /* Returns the inode's open files; an empty set if it has none. */

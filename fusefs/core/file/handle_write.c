@@ -117,7 +117,8 @@ int handle_write_errno(const struct handle *h)
 
 int handle_store_errno(const struct handle *h)
 {
-    if (h->draft.error) {
+    bool is_unlinked = h->node->dead && h->node->memfile && !h->node->memfile->error;
+    if (h->draft.error && !is_unlinked) {
         return h->draft.error;
     }
     bool has_bytes = h->is_writable && (h->draft.is_dirty || h->node->memfile);
@@ -255,6 +256,22 @@ int handle_truncate(struct handle *h, size_t len)
     h->writer.has_one_write = false;
     note_change(h);
     return 0;
+}
+
+bool handle_follow_appends(struct handle *h)
+{
+    const struct open_files *open = open_files_of(h->node);
+    const struct value *base = h->value;
+    const struct value *now = h->node->value;
+    if (h->draft.base != DRAFT_EDITS || h->draft.error || !base || !now ||
+        h->draft.len != base->len || base->mzxid < open->appended_from_mzxid ||
+        base->mzxid >= now->mzxid || now->mzxid != open->appended_to_mzxid ||
+        !value_is_prefix(base, now) || reserve(h, now->len) != 0) {
+        return false;
+    }
+    draft_write(&h->draft, base->len, now->bytes + base->len, now->len - base->len);
+    handle_advance(h);
+    return true;
 }
 
 void handle_discard_appended(struct handle *h, int err)

@@ -79,6 +79,10 @@ int handle_write(struct handle *h, const char *bytes, size_t len, off_t offset);
 /* Sets the length of a znode's file, with the same results. Length 0 always succeeds, and a failure is not recorded. */
 int handle_truncate(struct handle *h, size_t len);
 
+/* Adds what this host has appended since the version of an edit, if that is all that has changed and the edit has kept the length.
+ * A lock's release can store those lines first, which must not make the edit fail. Returns whether it has. */
+bool handle_follow_appends(struct handle *h);
+
 /* After this error has been reported: lets an appender continue without the bytes that it has not stored. */
 void handle_discard_appended(struct handle *h, int err);
 

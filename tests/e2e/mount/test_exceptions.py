@@ -94,6 +94,14 @@ def test_any_close_stores_an_append_or_a_locked_file(zk, f, mode):
         assert b"new" in zk.get("/f")[0]
 
 
+def test_o_append_that_is_set_later_leaves_a_change_in_place(zk, f):
+    fd = os.open(f, os.O_WRONLY)
+    fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
+    os.write(fd, b"line\n")
+    zk.set("/f", b"other")
+    fails_with(errno.ESTALE, os.close, fd)
+
+
 def test_appended_bytes_follow_a_renamed_file(mount, zk, f):
     with open(f, "ab", buffering=0) as file:
         file.write(b"new")

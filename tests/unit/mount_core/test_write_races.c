@@ -193,6 +193,40 @@ static void test_second_writer_builds_on_the_unstored_bytes_of_the_creator(void 
     assert_stored("/f", "First");
 }
 
+static void test_close_of_an_unlinked_scratch_file_succeeds_after_a_failed_write(void **state)
+{
+    (void)state;
+    struct open_file f = open_name("f.tmp", REPLACE);
+    write_too_much(&f);
+    perform((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f.tmp" });
+    assert_int_equal(close_file(&f), 0);
+}
+
+static void test_edit_keeps_what_this_host_has_appended_and_nothing_else(void **state)
+{
+    static const struct {
+        const char *edit;
+        int flags; /* of the other writer */
+        const char *written;
+        const char *stored;
+        int err;
+    } cases[] = { { "2", APPEND, "0", "20", 0 },
+                  { "2", REPLACE, "10", "10", ESTALE },
+                  { "22", APPEND, "0", "10", ESTALE } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        znodes_end(state);
+        znodes_begin(state);
+        znode_put("/f", "1");
+        struct open_file editor = open_name("f", O_RDWR);
+        write_text(&editor, cases[i].edit);
+        struct open_file other = open_name("f", cases[i].flags);
+        write_text(&other, cases[i].written);
+        assert_int_equal(close_file(&other), 0);
+        assert_int_equal(close_file(&editor), cases[i].err);
+        assert_stored("/f", cases[i].stored);
+    }
+}
+
 /* ---- appends of unknown outcome ---------------------------------------------------------------------------------------- */
 
 /* Loses the reply to the next setData, and that to the read which follows. */
@@ -370,6 +404,8 @@ int main(void)
         TEST(test_scratch_file_that_starts_over_is_stored),
         TEST(test_store_succeeds_if_the_file_is_unlinked_here_meanwhile),
         TEST(test_second_writer_builds_on_the_unstored_bytes_of_the_creator),
+        TEST(test_close_of_an_unlinked_scratch_file_succeeds_after_a_failed_write),
+        TEST(test_edit_keeps_what_this_host_has_appended_and_nothing_else),
         TEST(test_applied_append_is_not_sent_again),
         TEST(test_append_that_is_applied_late_is_found_after_two_outages),
         TEST(test_doubt_outlasts_a_conflict),
