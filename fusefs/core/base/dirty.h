@@ -12,7 +12,15 @@
 
 #include "common/list.h"
 
-enum dirty_kind { DIRTY_INODE, DIRTY_FILE, DIRTY_DIR, DIRTY_LOCK, DIRTY_ACL, DIRTY_KIND_COUNT };
+enum dirty_kind {
+    DIRTY_INODE,
+    DIRTY_FILE,
+    DIRTY_DIR,
+    DIRTY_LOCK,
+    DIRTY_ACL,
+    DIRTY_LOCKER,
+    DIRTY_KIND_COUNT
+};
 
 struct dirty_set {
     bool is_saved;                        /* each step is; otherwise gone stays empty */

@@ -28,6 +28,7 @@ enum record_type {
     RECORD_NAMES = 11,
     RECORD_NAME = 12,
     RECORD_FORMER_ACL = 13,
+    RECORD_LOCKER = 14,
     /* Those of the I/O layer. */
     RECORD_SESSION = 32,
     RECORD_REQUEST = 33,

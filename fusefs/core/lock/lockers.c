@@ -11,12 +11,6 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/step/action.h"
 
-struct locker {
-    struct hlink by_thread; /* its hash is the thread */
-    struct list link;
-    uint64_t last[LOCKER_KIND_COUNT]; /* number of its last lock of each kind; 0: none */
-};
-
 void lockers_init(struct lockers *lockers)
 {
     htable_init(&lockers->by_thread);
@@ -39,9 +33,11 @@ static struct locker *find(const struct lockers *lockers, pid_t thread)
 
 static void on_checked(void *arg, const struct proc_query *p)
 {
-    struct lockers *lockers = arg;
+    struct core *core = arg;
+    struct lockers *lockers = core->lockers;
     struct locker *locker = p->found ? NULL : find(lockers, p->thread);
     if (locker) {
+        dirty_end(&core->cache.table.dirty, DIRTY_LOCKER, &locker->dirty, locker_id(locker));
         htable_remove(&lockers->by_thread, &locker->by_thread);
         list_remove(&locker->link);
         free(locker);
@@ -56,8 +52,17 @@ static void check_next(struct core *core)
     const struct proc_query query = { .kind = PROC_QUERY_IS_ALIVE,
                                       .thread = (pid_t)locker->by_thread.hash };
     if (query.thread != 0) {
-        action_proc_query(core, query, on_checked, lockers);
+        action_proc_query(core, query, on_checked, core);
     }
+}
+
+struct locker *lockers_add(struct core *core, pid_t thread)
+{
+    struct locker *locker = xcalloc(1, sizeof(*locker));
+    htable_insert(&core->lockers->by_thread, &locker->by_thread, (uint64_t)thread);
+    list_push_back(&core->lockers->all, &locker->link);
+    dirty_begin(&core->cache.table.dirty, DIRTY_LOCKER, &locker->dirty);
+    return locker;
 }
 
 void lockers_note(struct core *core, pid_t thread, enum locker_kind kind)
@@ -69,10 +74,9 @@ void lockers_note(struct core *core, pid_t thread, enum locker_kind kind)
         check_next(core);
     }
     if (!locker) {
-        locker = xcalloc(1, sizeof(*locker));
-        htable_insert(&lockers->by_thread, &locker->by_thread, (uint64_t)thread);
-        list_push_back(&lockers->all, &locker->link);
+        locker = lockers_add(core, thread);
     }
+    dirty_note(&locker->dirty);
     locker->last[kind] = ++lockers->count;
 }
 

@@ -19,6 +19,7 @@
 
 #include "common/htable.h"
 #include "common/list.h"
+#include "fusefs/core/base/dirty.h"
 
 struct core;
 struct handle;
@@ -26,12 +27,26 @@ struct handle;
 /* Above this number of threads, each new one checks whether two of them still run. */
 enum { LOCKERS_UNCHECKED_MAX = 256 };
 
+/* The takeover state has them in this order. */
 enum locker_kind {
     LOCKER_LOCK,   /* flock(2) or fcntl(2), also by another thread on a file that it has opened */
     LOCKER_CLAIM,  /* mkdir or an exclusive create, which few programs mean as a lock */
     LOCKER_OPENER, /* a lock of another process, such as flock(1), on a file that it has opened */
     LOCKER_KIND_COUNT,
 };
+
+struct locker {
+    struct hlink by_thread; /* its hash is the thread */
+    struct list link;
+    struct dirty_mark dirty;
+    uint64_t last[LOCKER_KIND_COUNT]; /* number of its last lock of each kind; 0: none */
+};
+
+/* Returns the id of its takeover record, which must not be 0. */
+static inline uint64_t locker_id(const struct locker *locker)
+{
+    return locker->by_thread.hash + 1;
+}
 
 struct lockers {
     uint64_t count; /* locks taken so far, which numbers them */
@@ -41,6 +56,9 @@ struct lockers {
 
 void lockers_init(struct lockers *lockers);
 void lockers_fini(struct lockers *lockers);
+
+/* Adds a thread that is not known yet, without a lock. */
+struct locker *lockers_add(struct core *core, pid_t thread);
 
 /* Records that the thread has taken a lock. */
 void lockers_note(struct core *core, pid_t thread, enum locker_kind kind);

@@ -7,6 +7,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/notify/poll.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/takeover/takeover.h"
@@ -326,6 +327,7 @@ void format_file(struct record *r, struct handle *h)
     FIELD(h->opener.is_shared);
     FIELD(h->writer.has_pages);
     format_doubt(r, &h->draft.doubt);
+    FIELD(h->reader.last_lock);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)
@@ -363,4 +365,11 @@ void format_lock(struct record *r, struct lock *l)
     FIELD(l->sm.is_dir);
     FIELD(l->sm.session_id);
     FIELD(l->sm.fence);
+}
+
+void format_locker(struct record *r, struct locker *locker)
+{
+    for (int kind = 0; kind < LOCKER_KIND_COUNT; kind++) {
+        FIELD(locker->last[kind]);
+    }
 }

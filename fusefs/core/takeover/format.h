@@ -19,6 +19,7 @@ struct dir_handle;
 struct handle;
 struct listing;
 struct lock;
+struct locker;
 struct record;
 struct saved_mount;
 
@@ -92,6 +93,7 @@ void format_dir_head(struct record *r, struct dir_head *head);
 void format_dir(struct record *r, struct dir_handle *d);
 void format_lock_head(struct record *r, struct lock_head *head);
 void format_lock(struct record *r, struct lock *l);
+void format_locker(struct record *r, struct locker *locker);
 void format_bytes(struct record *r, struct saved_bytes *b);
 
 #endif

@@ -129,6 +129,7 @@ static void apply(struct saved_state *s, struct record *r)
     case RECORD_DIR:
     case RECORD_LOCK:
     case RECORD_FORMER_ACL:
+    case RECORD_LOCKER:
         get(s, r->type, r->id)->record = *r;
         break;
     case RECORD_NODE:

@@ -21,6 +21,7 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/notify/poll.h"
@@ -191,6 +192,24 @@ static uint64_t begin_fh(struct core *core, uint64_t id)
     return last_fh;
 }
 
+/* Later locks must get greater numbers than the saved ones. */
+static void note_lock_number(struct core *core, uint64_t number)
+{
+    if (number > core->lockers->count) {
+        core->lockers->count = number;
+    }
+}
+
+static void build_locker(struct restore *x, struct saved_object *o)
+{
+    struct locker *locker = lockers_add(x->core, (pid_t)(o->record.id - 1));
+    format_locker(&o->record, locker);
+    for (int kind = 0; kind < LOCKER_KIND_COUNT; kind++) {
+        note_lock_number(x->core, locker->last[kind]);
+    }
+    expect(x, !o->record.is_damaged);
+}
+
 static void build_file(struct restore *x, struct saved_object *o)
 {
     struct core *core = x->core;
@@ -208,6 +227,7 @@ static void build_file(struct restore *x, struct saved_object *o)
     inode->open->poll_state = saved_state_find(&x->state, RECORD_NODE, head.inode)->poll_state;
     o->restored = h;
     format_file(&r, h);
+    note_lock_number(core, h->reader.last_lock);
     handle_note_writer(h);
     if (h->is_writable && memfile_is_new(inode)) {
         handle_fail(h, h->draft.error); /* 0.2.0 saved another error for the file */
@@ -447,6 +467,7 @@ bool takeover_restore(struct core *core, const uint8_t *log, size_t len)
         for_each(&x, RECORD_FILE, build_file);
         for_each(&x, RECORD_DIR, build_dir);
         for_each(&x, RECORD_LOCK, check_lock);
+        for_each(&x, RECORD_LOCKER, build_locker);
         for_each(&x, RECORD_FORMER_ACL, build_former_acl);
     }
     if (!x.is_damaged) {

@@ -18,6 +18,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/read/background.h"
@@ -247,6 +248,15 @@ static void save_former_acl(struct core *core, struct record_log *log, struct di
     former_acl_save(list_entry(mark, struct former_acl, dirty), log);
 }
 
+static void save_locker(struct core *core, struct record_log *log, struct dirty_mark *mark)
+{
+    struct locker *locker = list_entry(mark, struct locker, dirty);
+    struct record r = record_begin(log, RECORD_LOCKER, locker_id(locker));
+    (void)core;
+    format_locker(&r, locker);
+    record_end(&r);
+}
+
 static const struct {
     enum record_type type;
     void (*save)(struct core *core, struct record_log *log, struct dirty_mark *mark);
@@ -256,6 +266,7 @@ static const struct {
     [DIRTY_DIR] = { RECORD_DIR, save_dir },
     [DIRTY_LOCK] = { RECORD_LOCK, save_lock },
     [DIRTY_ACL] = { RECORD_FORMER_ACL, save_former_acl },
+    [DIRTY_LOCKER] = { RECORD_LOCKER, save_locker },
 };
 
 static void save_gone(struct core *core, struct record_log *log, const struct dirty_gone *g)
@@ -317,6 +328,9 @@ void takeover_begin_copy(struct core *core)
     }
     list_for_each (l, &core->locks->all) {
         dirty_note(&list_entry(l, struct lock, link)->dirty);
+    }
+    list_for_each (l, &core->lockers->all) {
+        dirty_note(&list_entry(l, struct locker, link)->dirty);
     }
     list_for_each (l, &core->former_acls->all) {
         dirty_note(&list_entry(l, struct former_acl, link)->dirty);

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from harness.takeover import PATIENT, prepare_successor
 from harness.waiting import TIMEOUT
 
 pytestmark = [pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["zkserver"])]
@@ -88,6 +89,22 @@ def test_lock_of_a_child_moves_a_sequential_reader_only_if_that_mixes_nothing(mo
 @BOTH_READ_MODES
 def test_lock_of_a_child_applies_to_a_later_jump(mount, zk):
     assert read_after_a_lock(mount, zk, "child", b"a2b2c2", lambda fd: os.read(fd, 1) + os.pread(fd, 2, 4)) == b"bc2"
+
+
+@pytest.mark.parametrize("options", [[], ["page_cache"]], ids=["default", "page_cache"])
+@pytest.mark.parametrize("lock", ["flock", "mkdir"])
+def test_lock_applies_to_a_read_after_a_takeover(new_mount, zk, lock, options):
+    zk.create("/lock")
+    zk.create("/records", b"a1b1c1")
+    mount = new_mount(options=[*PATIENT, *options])
+    take_over = prepare_successor(mount)
+    with open(mount / "records", "rb", buffering=0) as records, open(mount / "lock", "rb") as file:
+        assert records.read(2) == b"a1"
+        put(mount, zk, "/records", b"a2b2c2")
+        fcntl.flock(file, fcntl.LOCK_EX) if lock == "flock" else os.mkdir(mount / "claim")
+        mount.kill9()
+        assert take_over()
+        assert os.pread(records.fileno(), 2, 4) == b"c2"
 
 
 @BOTH_READ_MODES
