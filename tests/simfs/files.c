@@ -384,7 +384,9 @@ static void see(const struct look *l, const char *bytes, int len, enum way way)
     struct view *v = l->view;
     const struct entry *e = ensemble_entry(file_paths[l->file]);
     uint64_t hash = ensemble_hash(bytes, len);
+    v->created[l->file] = 0;
     if (bytes && is_of_creator(l, hash)) {
+        v->created[l->file] = hash;
         exemption_use(was_never_stored(l->ino) ? EXEMPT_NEVER_STORED : EXEMPT_BEING_CREATED);
         return;
     }
@@ -726,7 +728,9 @@ void files_check_known(const struct view *v, int file)
     const struct entry *e = ensemble_entry(file_paths[file]);
     const struct moment *seen = &e->moments[v->seen[file]];
     const struct moment *last = &e->moments[e->count - 1];
-    if (seen->is_there != last->is_there || seen->data_hash != last->data_hash) {
+    bool has_read_last = last->is_there && v->created[file] == last->data_hash;
+    if (!has_read_last &&
+        (seen->is_there != last->is_there || seen->data_hash != last->data_hash)) {
         timeline_fail("%s on machine %d was not told of %s at %" PRIx64 "; it knows %" PRIx64,
                       v->who, machine_index(), e->path, last->zxid, seen->zxid);
     }

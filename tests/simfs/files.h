@@ -16,6 +16,7 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum { DIRS = 2, DIR_FILES = 3, FILES = DIRS * DIR_FILES };
 
@@ -26,6 +27,7 @@ extern const char *const file_paths[FILES];
 struct view {
     const char *who;
     size_t seen[FILES];
+    uint64_t created[FILES]; /* hash of its last read, if that was of a new file; else 0 */
 };
 
 /* Some are there when the run begins. */
