@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A thousand clients sync and read a value of 1 MB at once, and take their replies only once the server's memory has stopped
 growing, as on a congested link. Another client keeps reading a small value."""
+import ctypes
 import multiprocessing
 import time
-from multiprocessing.sharedctypes import Synchronized
 from typing import Any
 
 from harness import herd
@@ -18,7 +18,7 @@ PAUSE_SECONDS = 2
 PROBE_SECONDS = 0.01
 
 
-def probe(conn: z.RawConn, worst_ms: "Synchronized[float]") -> None:
+def probe(conn: z.RawConn, worst_ms: ctypes.c_double) -> None:
     while True:
         begin = time.monotonic()
         conn.ok(z.GET_DATA, z.watched("/"))
@@ -31,7 +31,7 @@ def bench_large_value(bench: Bench) -> dict[str, Any]:
     herd.allow_many_descriptors()
     server = Server(bench, "zkserver", "large-value", **herd.SETTINGS).start()
     context = multiprocessing.get_context("fork")
-    worst_ms = context.Value("d", 0.0)
+    worst_ms = context.RawValue(ctypes.c_double, 0.0)
     try:
         with herd.Herd(server, READERS) as readers:
             other = context.Process(target=probe, args=(server.raw(), worst_ms), daemon=True)

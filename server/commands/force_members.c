@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/clock.h"
 #include "common/owner.h"
 #include "server/config/config_dynamic.h"
 #include "server/config/member_record.h"
+#include "server/core/clock_epoch.h"
 #include "server/store/epoch_file.h"
 #include "server/store/number_file.h"
 #include "server/store/restore.h"
@@ -49,6 +51,26 @@ static int restore_owner(const char *dir, const char *name)
     return err;
 }
 
+/* The lost members may have given out later zxids than this server has seen (D4). */
+static bool begin_epoch(const char *dir, bool is_standalone)
+{
+    int64_t epoch = restore_next_epoch(&fsops_posix, dir, dir, 0);
+    if (clock_epoch_is_wrong(clock_epoch_at(clock_wall_ms()), epoch)) {
+        fprintf(stderr, "warning: the clock of this host gives no usable epoch; skipping %d\n",
+                CLOCK_EPOCH_SKIP);
+        epoch += CLOCK_EPOCH_SKIP;
+    }
+    epoch = restore_take_epoch(epoch);
+    int err = epochs_write_restored(&fsops_posix, dir, epoch);
+    err = err != 0 ? err : restore_owner(dir, "restoredEpoch");
+    err = err != 0 ? err : restore_owner(dir, "acceptedEpoch");
+    if (err == 0 && is_standalone) { /* no leader will, and Apache's members need it */
+        err = epochs_write_current(&fsops_posix, dir, epoch);
+        err = err != 0 ? err : restore_owner(dir, "currentEpoch");
+    }
+    return check(err, "begin an epoch in", dir);
+}
+
 static bool record(const struct config *cfg, const char *dir, const char *source)
 {
     int64_t sid;
@@ -64,8 +86,7 @@ static bool record(const struct config *cfg, const char *dir, const char *source
     ensemble_init(&e, sid, cfg->members, cfg->next_members);
     int err = member_record_force(&fsops_posix, dir, &e, !cfg->reconfig_enabled);
     err = err != 0 ? err : restore_owner(dir, "members");
-    err = err != 0 ? err : restore_owner(dir, "acceptedEpoch");
-    bool ok = check(err, "record the members in", dir);
+    bool ok = check(err, "record the members in", dir) && begin_epoch(dir, false);
     if (ok && cfg->reconfig_enabled) {
         err = config_dynamic_save_next(cfg->path, NULL);
         ok = check(err, "remove the proposed configuration of", cfg->path);
@@ -81,14 +102,6 @@ static bool record(const struct config *cfg, const char *dir, const char *source
     return ok;
 }
 
-/* The lost members may have given out later zxids than this server has seen. */
-static bool begin_epoch(const char *dir)
-{
-    int64_t epoch = restore_take_epoch(restore_next_epoch(&fsops_posix, dir, dir, 0));
-    int err = epochs_write_accepted(&fsops_posix, dir, epoch);
-    return check(err != 0 ? err : restore_owner(dir, "acceptedEpoch"), "begin an epoch in", dir);
-}
-
 static bool force(const struct config *cfg, const struct data_dir *dir)
 {
     const char *source = cfg->dynamic_config_file ? cfg->dynamic_config_file : cfg->path;
@@ -101,7 +114,7 @@ static bool force(const struct config *cfg, const struct data_dir *dir)
     if (count > 1 || (count == 1 && !cfg->standalone_enabled)) {
         return record(cfg, dir->path, source);
     }
-    if (!begin_epoch(dir->path) ||
+    if (!begin_epoch(dir->path, true) ||
         !check(member_record_remove(&fsops_posix, dir->path), "remove the members in", dir->path)) {
         return false;
     }

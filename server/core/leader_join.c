@@ -39,9 +39,6 @@ static void send_leaderinfo(struct zab *z, struct handler *h)
 /* An epoch further ahead is no election's: it would soon use up all epochs there are. */
 enum { EPOCHS_AHEAD_MAX = 1 << 20 };
 
-/* Elections that no member of a quorum may remember, for a leader whose clock is wrong. */
-enum { EPOCHS_FORGOTTEN_MAX = 1000 };
-
 /* A restore takes its epoch from a clock, which may be any amount ahead of this server's. */
 static bool is_possible_epoch(const struct zab *z, int64_t epoch)
 {
@@ -86,8 +83,8 @@ static int64_t choose_epoch(const struct zab *z, int64_t highest)
         return highest + 1;
     }
     int64_t by_clock = clock_epoch_at(z->wall_ms);
-    if (by_clock == 0 || by_clock + EPOCHS_FORGOTTEN_MAX < highest) {
-        return highest + EPOCHS_FORGOTTEN_MAX;
+    if (clock_epoch_is_wrong(by_clock, highest)) {
+        return highest + CLOCK_EPOCH_SKIP;
     }
     return by_clock > highest ? by_clock : highest + 1;
 }

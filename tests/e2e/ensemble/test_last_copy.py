@@ -189,13 +189,15 @@ def test_a_returning_member_does_not_undo_a_serving_quorum(bench, new_ensemble, 
     assert any("/earlier" in children_of_app(bench, kept) for kept in returning.data.glob("version-2.replaced-*"))
 
 
-@pytest.mark.parametrize("is_restored", [False, True])
-def test_zxids_do_not_go_back_when_one_member_continues_alone(bench, new_ensemble, is_restored):
-    ensemble = new_ensemble().start_led_by_the_last()
+@pytest.mark.parametrize("is_restored, standalone", [(False, "true"), (True, "true"), (False, "false")])
+def test_zxids_do_not_go_back_when_one_member_continues_alone(bench, new_ensemble, is_restored, standalone):
+    ensemble = new_ensemble(standaloneEnabled=standalone).start_led_by_the_last()
     survivor, _, leader = ensemble.servers
     write(survivor, "/paid")
     backup = shutil.copy(tool(bench, "snapshot", survivor.config).stdout.strip(), bench.folder)
     survivor.stop()
+    for _ in range(3):
+        leader.restart()
     write(leader, "/lost", 20)
     seen = leader.zxid()
     ensemble.close()
