@@ -264,14 +264,25 @@ static void tell_of_others(const struct control *c)
     }
 }
 
+/* As instance_running_pid, but 0 if the number has gone to another program. */
+static pid_t read_server_pid(const struct control *c, const struct files *files)
+{
+    pid_t pid = instance_running_pid(files->pid_path);
+    return pid > 0 && !process_uses(c->cfg, pid) && !process_is_server(pid) ? 0 : pid;
+}
+
 int control_stop(const struct control *c)
 {
     struct files files;
     files_init(&files, c->cfg);
     int status = 0;
-    pid_t pid = instance_running_pid(files.pid_path);
-    if (pid > 0 && !process_uses(c->cfg, pid) && !process_is_server(pid)) {
-        pid = 0; /* the number has gone to another program */
+    pid_t pid = read_server_pid(c, &files);
+    if (pid == 0) {
+        /* A start holds the lock until its server runs. */
+        files.lock_fd = open(files.pid_path, O_RDONLY | O_CLOEXEC);
+        if (files.lock_fd >= 0 && flock(files.lock_fd, LOCK_EX) == 0) {
+            pid = read_server_pid(c, &files);
+        }
     }
     printf("Stopping zookeeper ... ");
     fflush(stdout);

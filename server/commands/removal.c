@@ -48,6 +48,7 @@ struct removal_finder {
     bool is_root_reaped;    /* the server has deleted it, as a container or TTL znode, since then */
     bool is_root_back;      /* it was created again after that */
     int64_t write_count;
+    int64_t writes_at_gap; /* write_count at the last gap */
     int64_t
         gap_end_ms; /* of the first txn after the last gap; 0: no gap; INT64_MAX: the next txn is that one */
     int64_t new_sessions[NEW_SESSIONS_MAX]; /* the last ones created since then */
@@ -115,7 +116,9 @@ static bool may_continue_from_gap(const struct removal_finder *f, const struct t
             return false;
         }
     }
-    return f->gap_end_ms != 0 && hdr->time_ms - f->gap_end_ms <= BUSY_PAUSE_MS_MAX;
+    bool was_busy = f->write_count > f->writes_at_gap;
+    return f->gap_end_ms != 0 &&
+           hdr->time_ms - f->gap_end_ms <= (was_busy ? BUSY_PAUSE_MS_MAX : PAUSE_MS_MAX);
 }
 
 static struct series *begin_series(struct removal_finder *f, const struct txn_header *hdr)
@@ -286,6 +289,7 @@ static void take_delete(void *arg, const struct txn_op *op)
 void removal_finder_take_gap(struct removal_finder *f)
 {
     f->gap_end_ms = INT64_MAX;
+    f->writes_at_gap = f->write_count;
     f->new_session_count = 0;
 }
 

@@ -124,6 +124,17 @@ int member_record_load(const struct fsops *fs, const char *dir, struct ensemble 
     return err;
 }
 
+bool member_record_has_others(const struct fsops *fs, const char *dir)
+{
+    struct record r;
+    int64_t current_epoch;
+    bool has = read_one(fs, dir, active_name, &r) == 0 && r.config && r.config->server_count > 1 &&
+               read_epoch(fs, dir, current_name, &current_epoch) == 0 &&
+               !ensemble_record_is_stale(r.epoch, current_epoch);
+    quorum_config_unref(r.config);
+    return has;
+}
+
 /* ---- writing ----------------------------------------------------------------------------------- */
 
 static int write_one(const struct fsops *fs, const char *dir, const char *name,

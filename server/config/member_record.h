@@ -24,6 +24,8 @@ enum {
  * record, or an older one. 0, one of the above, or -errno with *name, a constant string, for the file. */
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,
                        const char **name);
+/* Whether dir has a record of several members that is not stale. */
+bool member_record_has_others(const struct fsops *fs, const char *dir);
 /* Durable and whole when it returns 0; else -errno. */
 int member_record_save(const struct fsops *fs, const char *dir, const struct ensemble *e);
 /* Notes that the record is valid up to acceptedEpoch, if e uses it. Call it before currentEpoch is written. 0 or

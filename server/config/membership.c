@@ -26,7 +26,8 @@ static int refuse(const char *text)
 
 static int check_members(const struct config *cfg)
 {
-    if (cfg->members->voter_count < (cfg->standalone_enabled ? 2 : 1)) {
+    bool needs_two = cfg->standalone_enabled && cfg->members->server_count > 1;
+    if (cfg->members->voter_count < (needs_two ? 2 : 1)) {
         return refuse("an ensemble needs at least two servers that vote (:participant); one is "
                       "enough with standaloneEnabled=false");
     }
@@ -147,11 +148,18 @@ static int recall_members(struct membership *m, bool is_reconfig_enabled)
     return 0;
 }
 
-int membership_init(struct membership *m, const struct config *cfg)
+/* F1: a list that has shrunk to one line is a wish like any other. The recorded members may still be serving. */
+static bool is_standalone(const struct config *cfg, const char *record_dir)
 {
     size_t count = cfg->members->server_count;
-    *m = (struct membership){ .is_alone = count == 0 || (count == 1 && cfg->standalone_enabled) };
-    m->record_dir = fs_join(cfg->data_dir, "version-2");
+    return count == 0 || (count == 1 && cfg->standalone_enabled &&
+                          !member_record_has_others(&fsops_posix, record_dir));
+}
+
+int membership_init(struct membership *m, const struct config *cfg)
+{
+    *m = (struct membership){ .record_dir = fs_join(cfg->data_dir, "version-2") };
+    m->is_alone = is_standalone(cfg, m->record_dir);
     if (m->is_alone) {
         ensemble_init_alone(&m->ensemble, STANDALONE_SID);
         int err = check_client_port(cfg);

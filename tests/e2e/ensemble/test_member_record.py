@@ -7,6 +7,7 @@ import pytest
 
 from harness.bench import ZKSERVER
 from harness.members import CONFIG, Changing, Filed, everybody_has, join
+from harness.waiting import wait_for
 
 OURS, APACHE = "zkserver", "apache"
 THREE = (1, 2, 3)
@@ -112,3 +113,17 @@ def test_replicas_agree_on_the_mzxid_of_the_config(bench, kind, reconfig):
     mzxids = {ensemble.client([server]).get(CONFIG)[1].mzxid for server in ensemble.servers}
     assert len(mzxids) == 1 and (mzxids != {0}) == reconfig
     ensemble.close()
+
+
+def test_a_list_of_one_member_does_not_split_the_ensemble(new_ensemble):
+    ensemble = new_ensemble().start_led_by_the_last()
+    remaining, *leaving = ensemble.servers
+    remaining.settings.update({"server.2": None, "server.3": None})
+    remaining.write_config()
+    remaining.stop()
+    ensemble.client(leaving).create("/paid")
+    remaining.start()
+    assert ensemble.mode(remaining) != "standalone" and ensemble.client([remaining]).exists("/paid")
+    wait_for("it is the only member", lambda: "server.2" not in record(remaining).read_text())
+    ensemble.close()
+    assert ensemble.mode(remaining.start()) == "standalone" and remaining.client().exists("/paid")
