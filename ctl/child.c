@@ -94,6 +94,16 @@ void child_signal_home(int number)
     }
 }
 
+bool child_is_known(pid_t pid)
+{
+    list_for_each (i, &children) {
+        if (list_entry(i, struct child, link)->pid == pid) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void note_status(struct child *c, int status)
 {
     if (WIFEXITED(status)) {

@@ -34,6 +34,9 @@ pid_t child_fork_helper(void);
 pid_t child_home_group(void);
 void child_signal_home(int number);
 
+/* Whether child_fork has started the process, and it is not yet released. */
+bool child_is_known(pid_t pid);
+
 /* Collects all children that have ended, orphans included, and sets their status. */
 void child_reap(void);
 

@@ -21,6 +21,7 @@ enum {
     LINGER_MS = 5000,
     SPREAD_EVERY_MS = 300, /* between looks for a job that a shell waits for after a stop */
     SPREAD_LOOKS = 10,
+    SAME_STOP_MS = 200,  /* stop signals this close count as one */
     PROBE_MS = 1000,     /* between looks for a stop that the sentinel cannot report */
     HOME_STOP_MS = 300,  /* for the home group to act on ^Z */
     INTERRUPT_MS = 5000, /* a command that fails this soon after ^C was ended by it */
@@ -140,8 +141,9 @@ static void spread_stop(struct command *c)
 {
     /* An interactive shell waits for a job to which it has passed the terminal. */
     bool has_job_control = !c->stop_signal && !terminal_is_with(c->child.pid);
-    bool is_owed = c->ending.cause == ENDING_NO_CAUSE && !has_job_control &&
-                   pgroups_stop_awaited(&c->groups, c->spread.number);
+    /* A shell that survives SIGTERM has a trap, and may rely on its step to finish. */
+    bool is_owed = c->spread.number != SIGTERM && c->ending.cause == ENDING_NO_CAUSE &&
+                   !has_job_control && pgroups_stop_awaited(&c->groups, c->spread.number);
     c->spread.due_ms =
         is_owed && --c->spread.looks_left > 0 ? signals_after(SPREAD_EVERY_MS) : CTL_NEVER;
 }
@@ -221,6 +223,8 @@ static void on_terminal_signal(struct command *c, int number)
         c->result.keyboard_signal = number;
         c->interrupted_until_ms = signals_after(INTERRUPT_MS);
         pgroups_gather(&c->groups);
+        /* The key may already have ended the parent of a step that no look has seen. */
+        pgroups_gather_orphans(&c->groups, clock_boot_ms() - DETACHED_MS);
         begin_spread(c, number);
     } else if (number == SIGSTOP && c->terminal.was_given) {
         resume(c); /* the keyboard would be dead */
@@ -293,9 +297,11 @@ static void say_denial(struct command *c)
 /* A server may have to stop its other groups in a certain order, so the first stop signal goes to its own group. */
 static void pass_stop(struct command *c, int number)
 {
-    if (c->stop_signal) {
+    /* A signal to all processes of zkfsctl reaches the supervisor twice. */
+    if (c->stop_signal && clock_boot_ms() >= c->stopped_ms + SAME_STOP_MS) {
         c->spread.due_ms = CTL_NEVER;
         pgroups_freeze(&c->groups); /* a script whose step got the signal first would run on */
+        pgroups_owe_stop(&c->groups);
         pgroups_signal(&c->groups, number);
         pgroups_signal(&c->groups, SIGCONT);
     } else {
@@ -303,6 +309,9 @@ static void pass_stop(struct command *c, int number)
         begin_spread(c, number);
         pgroups_signal_own(&c->groups, number);
         pgroups_signal_own(&c->groups, SIGCONT);
+    }
+    if (!c->stop_signal) {
+        c->stopped_ms = clock_boot_ms();
     }
     c->stop_signal = number;
 }
@@ -397,8 +406,10 @@ static enum ending_state observe(struct command *c, int64_t now_ms)
         pgroups_gather(&c->groups);
         c->gather_ms = now_ms + TRACK_MS;
     }
-    if (c->ending.cause == ENDING_NO_CAUSE && !is_interrupted(c, now_ms)) {
-        pgroups_forget(&c->groups, is_running ? now_ms - DETACHED_MS : CTL_NEVER);
+    /* A group that is first seen after a stop signal may be a daemon that a trap has started. */
+    bool is_stopped = c->stop_signal || (c->result.keyboard_signal && is_interrupted(c, now_ms));
+    if (c->ending.cause == ENDING_NO_CAUSE && (is_stopped || !c->child.died_of)) {
+        pgroups_forget(&c->groups, is_running ? now_ms - DETACHED_MS : CTL_NEVER, is_stopped);
     }
     bool has_process = pgroups_signal(&c->groups, 0);
     if (is_running) {

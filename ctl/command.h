@@ -60,6 +60,7 @@ struct command {
     struct ending ending;
     struct command_result result;
     int stop_signal;     /* the last SIGTERM or SIGINT that was passed on; 0: none */
+    int64_t stopped_ms;  /* when the first was */
     bool wants_terminal; /* it is stopped until zkfsctl is in the foreground */
     struct command_spread spread;
     int64_t interrupted_until_ms; /* until when a failure is put down to the keyboard_signal */

@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,10 +18,16 @@
 /* A member that cannot be stopped could start new groups without end. */
 enum { FREEZE_ROUNDS_MAX = 4 };
 
+enum pgroup_mark {
+    PGROUP_UNMARKED, /* it was not known at a stop signal */
+    PGROUP_OWED,     /* it was, and has not had that signal */
+    PGROUP_SIGNALLED,
+};
+
 struct pgroup {
     pid_t id;
     int64_t seen_ms; /* when a member last had its parent in another group of the command */
-    bool is_owed_stop;
+    enum pgroup_mark mark;
 };
 
 struct process {
@@ -29,20 +36,26 @@ struct process {
     pid_t parent;
     pid_t parent_group;
     char state;
+    int64_t started_ms;
 };
 
 /* ---- /proc ------------------------------------------------------------------------------------------------------------- */
 
 static bool read_process(pid_t pid, struct process *out)
 {
-    char text[256];
+    enum { FIELDS_FROM_SESSION_TO_START = 16 };
+    char text[PROCESS_LINE_BYTES];
     char *rest = process_read(pid, "stat", text, sizeof(text)) ? strrchr(text, ')') : NULL;
     if (!rest || strlen(rest) < strlen(") S 1 1")) {
         return false;
     }
     *out = (struct process){ .pid = pid, .state = rest[2] };
     out->parent = (pid_t)strtol(rest + 3, &rest, 10);
-    out->group = (pid_t)strtol(rest, NULL, 10);
+    out->group = (pid_t)strtol(rest, &rest, 10);
+    for (int i = 0; i < FIELDS_FROM_SESSION_TO_START; i++) {
+        (void)strtoll(rest, &rest, 10);
+    }
+    out->started_ms = strtoll(rest, NULL, 10) * 1000 / sysconf(_SC_CLK_TCK);
     out->parent_group = out->parent > 0 ? getpgid(out->parent) : -1;
     return true;
 }
@@ -64,11 +77,37 @@ static size_t read_processes(struct buf *table)
     return table->len / sizeof(struct process);
 }
 
+/* Any other program that survives SIGINT in wait has a handler, and has put its job into another group to spare it. */
+static bool is_shell(pid_t pid)
+{
+    static const char *const shells[] = { "sh",  "ash",   "bash", "busybox", "dash",
+                                          "ksh", "ksh93", "mksh", "zsh" };
+    char path[32];
+    char program[PATH_MAX] = "";
+    snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
+    const char *slash =
+        readlink(path, program, sizeof(program) - 1) > 0 ? strrchr(program, '/') : NULL;
+    for (size_t i = 0; slash && i < sizeof(shells) / sizeof(shells[0]); i++) {
+        if (strcmp(slash + 1, shells[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_blocked_in_wait(pid_t pid)
 {
     char function[32];
     return process_read(pid, "wchan", function, sizeof(function)) &&
            strcmp(function, "do_wait") == 0;
+}
+
+static bool ignores(pid_t pid, int number)
+{
+    char status[4096];
+    const char *line =
+        process_read(pid, "status", status, sizeof(status)) ? strstr(status, "\nSigIgn:") : NULL;
+    return !line || (strtoull(line + strlen("\nSigIgn:"), NULL, 16) >> (number - 1) & 1) != 0;
 }
 
 static bool is_of_other_user(pid_t pid)
@@ -125,8 +164,8 @@ static bool has_group(const struct pgroups *g, pid_t id)
 /* Returns whether the process adds a group. It may have joined one of zkfsctl's, and kill takes -1 for all processes. */
 static bool add_group_of(struct pgroups *g, const struct process *p, int64_t now_ms)
 {
-    if (p->group == p->parent_group || !has_group(g, p->parent_group) || p->group <= 1 ||
-        p->group == g->own || p->group == getpgrp() || p->group == child_home_group()) {
+    if (p->group == p->parent_group || p->group <= 1 || p->group == g->own ||
+        p->group == getpgrp() || p->group == child_home_group()) {
         return false;
     }
     struct pgroup *known = find_other(g, p->group);
@@ -149,7 +188,9 @@ bool pgroups_gather(struct pgroups *g)
     for (bool has_grown = true; has_grown;) {
         has_grown = false;
         for (size_t i = 0; i < count; i++) {
-            has_grown = add_group_of(g, &all[i], now_ms) || has_grown;
+            if (has_group(g, all[i].parent_group) && add_group_of(g, &all[i], now_ms)) {
+                has_grown = true;
+            }
         }
     }
     g->denied = 0;
@@ -163,10 +204,25 @@ bool pgroups_gather(struct pgroups *g)
     return count_others(g) > known;
 }
 
-void pgroups_forget(struct pgroups *g, int64_t before_ms)
+void pgroups_gather_orphans(struct pgroups *g, int64_t since_ms)
+{
+    struct buf table = BUF_EMPTY;
+    size_t count = read_processes(&table);
+    const struct process *all = (const struct process *)table.data;
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].parent == getpid() && all[i].started_ms >= since_ms &&
+            getsid(all[i].pid) == getsid(0) && !child_is_known(all[i].pid)) {
+            add_group_of(g, &all[i], clock_boot_ms());
+        }
+    }
+    buf_fini(&table);
+}
+
+void pgroups_forget(struct pgroups *g, int64_t before_ms, bool keeps_marked)
 {
     for (size_t i = count_others(g); i-- > 0;) {
-        if (get_other(g, i)->seen_ms < before_ms) {
+        const struct pgroup *other = get_other(g, i);
+        if (other->seen_ms < before_ms && (!keeps_marked || other->mark == PGROUP_UNMARKED)) {
             drop_other(g, i);
         }
     }
@@ -220,7 +276,7 @@ void pgroups_freeze(struct pgroups *g)
 void pgroups_owe_stop(struct pgroups *g)
 {
     for (size_t i = 0; i < count_others(g); i++) {
-        get_other(g, i)->is_owed_stop = true;
+        get_other(g, i)->mark = PGROUP_OWED;
     }
 }
 
@@ -246,17 +302,18 @@ bool pgroups_stop_awaited(struct pgroups *g, int number)
         struct pgroup *other = find_other(g, p->group);
         const struct pgroup *above = find_other(g, p->parent_group);
         /* A script whose step got the signal first would run on. */
-        bool has_parent_had_it = above ? !above->is_owed_stop : p->parent_group == g->own;
-        if (other && other->is_owed_stop && has_parent_had_it && is_blocked_in_wait(p->parent) &&
+        bool has_parent_had_it = above ? above->mark != PGROUP_OWED : p->parent_group == g->own;
+        if (other && other->mark == PGROUP_OWED && has_parent_had_it && is_shell(p->parent) &&
+            is_blocked_in_wait(p->parent) && !ignores(p->parent, number) &&
             !has_sibling_in_further_group(p, all, count)) {
-            other->is_owed_stop = false;
+            other->mark = PGROUP_SIGNALLED;
             signal_group(g, other->id, number);
         }
     }
     buf_fini(&table);
     bool is_owed = false;
     for (size_t i = 0; i < count_others(g); i++) {
-        is_owed = is_owed || get_other(g, i)->is_owed_stop;
+        is_owed = is_owed || get_other(g, i)->mark == PGROUP_OWED;
     }
     return is_owed;
 }

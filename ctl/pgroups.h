@@ -29,8 +29,12 @@ void pgroups_fini(struct pgroups *g);
 /* Adds the groups that /proc shows now. Returns whether one is new. */
 bool pgroups_gather(struct pgroups *g);
 
-/* Drops the other groups that have had no parent in the command since before this time. */
-void pgroups_forget(struct pgroups *g, int64_t before_ms);
+/* Adds the groups of the orphans that the caller has adopted as a subreaper, and that have started since this time.
+ * A daemon has another session, and is left out. */
+void pgroups_gather_orphans(struct pgroups *g, int64_t since_ms);
+
+/* Drops the other groups that have had no parent in the command since before this time, or only those without a mark. */
+void pgroups_forget(struct pgroups *g, int64_t before_ms, bool keeps_marked);
 
 /* Signals all groups, or only some. The signal may be 0. Returns whether any group has a process. */
 bool pgroups_signal(struct pgroups *g, int number);
@@ -43,9 +47,9 @@ void pgroups_freeze(struct pgroups *g);
 /* Marks the other groups that are known now as owed a stop signal. */
 void pgroups_owe_stop(struct pgroups *g);
 
-/* Sends the signal, once, to each marked group whose parent is blocked in wait and has no child in a further group. Such a parent,
- * usually a shell, neither passes the signal on nor acts on it before its child has ended. A server that stops several groups in
- * an order is no such parent. Returns whether a group is still marked. */
+/* Sends the signal, once, to each marked group whose parent is a shell that is blocked in wait, does not ignore the signal, and
+ * has no child in a further group. Such a shell does not act on SIGINT before its child has ended. Returns whether a marked group
+ * has not had the signal yet. */
 bool pgroups_stop_awaited(struct pgroups *g, int number);
 
 enum pgroups_member { PGROUPS_ANY_USER, PGROUPS_OTHER_USER };

@@ -11,6 +11,7 @@
 #include <sys/file.h>
 #include <sys/time.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/assert.h"
@@ -19,7 +20,7 @@
 #include "ctl/ctl.h"
 #include "ctl/say.h"
 
-enum { INTERRUPT_EVERY_MS = 100 };
+enum { INTERRUPT_EVERY_MS = 100, BRIEF_STOP_MS = 200 };
 
 static const int suspending[] = { SIGTSTP, SIGTTIN, SIGTTOU };
 enum { SUSPENDING = sizeof(suspending) / sizeof(suspending[0]) };
@@ -57,24 +58,22 @@ static bool is_fault(int number)
            number == SIGTRAP || number == SIGSYS || number == SIGXCPU;
 }
 
-/* Returns what signals_take is to report, or 0 for a signal that zkfsctl has caused: by a timer, a write or a child's end, or by
- * a supervisor that asks the home group for the terminal. */
+/* Returns what signals_take is to see, or 0 for a signal that this process has caused by a timer, a write or a child's end. */
 static int classify(int number, const siginfo_t *info)
 {
     siginfo_t child;
     bool is_from_kernel = info->si_code > 0;
-    if (number == SIGCHLD || (is_from_kernel ? number == SIGALRM : info->si_pid == getpid())) {
-        return 0;
-    }
+    bool is_own =
+        is_from_kernel ? number == SIGALRM : info->si_code == SI_TIMER || info->si_pid == getpid();
     if (!is_suspending(number)) {
-        return number;
+        return is_own || number == SIGCHLD ? 0 : number;
     }
     if (is_from_kernel || (info->si_code == SI_QUEUE && info->si_pid == getppid())) {
         return number == SIGTSTP ? SIGNALS_SUSPEND_KEY : SIGNALS_TERMINAL_NEEDED;
     }
     bool is_from_child =
         waitid(P_PID, (id_t)info->si_pid, &child, WEXITED | WNOHANG | WNOWAIT) == 0;
-    return is_from_child ? 0 : number;
+    return is_own || is_from_child ? SIGNALS_TERMINAL_ASKED : number;
 }
 
 static void on_signal(int number, siginfo_t *info, void *context)
@@ -192,9 +191,29 @@ static bool take(int number)
     return true;
 }
 
+/* sudo passes the terminal on only when its own child stops of SIGTTIN. A holder must not stay stopped, so a timer continues it. */
+static void stop_briefly(void)
+{
+    timer_t timer;
+    struct sigevent event = { .sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGCONT };
+    const struct timespec pause = { .tv_nsec = BRIEF_STOP_MS * 1000000L };
+    if (deferrals == 0 || timer_create(CLOCK_MONOTONIC, &event, &timer) != 0) {
+        return;
+    }
+    if (timer_settime(timer, 0, &(struct itimerspec){ pause, pause }, NULL) == 0) {
+        release(SIGTTIN);
+        raise(SIGTTIN);
+        catch_unless_ignored(SIGTTIN, 0);
+    }
+    timer_delete(timer);
+}
+
 int signals_take(void)
 {
-    for (int number = 1; number < SIGNALS_END; number++) {
+    if (take(SIGNALS_TERMINAL_ASKED)) {
+        stop_briefly();
+    }
+    for (int number = 1; number <= SIGNALS_TERMINAL_NEEDED; number++) {
         if (take(number)) {
             return number;
         }

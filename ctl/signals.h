@@ -15,6 +15,7 @@ enum { SIGNALS_POLL_MAX = 7 };
 enum {
     SIGNALS_SUSPEND_KEY = NSIG, /* SIGTSTP */
     SIGNALS_TERMINAL_NEEDED,    /* SIGTTIN or SIGTTOU */
+    SIGNALS_TERMINAL_ASKED, /* these, from zkfsctl for its command; signals_take acts on it, and does not return it */
     SIGNALS_END,
 };
 

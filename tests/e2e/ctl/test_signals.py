@@ -22,9 +22,9 @@ with open("master" if os.fork() else "worker", "a", buffering=1) as log:
     while (number := signal.sigwait(every)) != signal.SIGTERM:
         print(int(number), file=log)
 """
-# At a stop it waits for the first of its two jobs, and leaves the second behind.
-MANAGER = """import signal, subprocess
-jobs = [subprocess.Popen(["sleep", "1000"], start_new_session=True) for _ in range(2)]
+# At a stop it waits for the first of its jobs, and leaves the rest behind.
+MANAGER = """import signal, subprocess, sys
+jobs = [subprocess.Popen(["sleep", "1000"], start_new_session=True) for _ in range(int(sys.argv[1]))]
 stops = [signal.SIGTERM, signal.SIGINT]
 signal.pthread_sigmask(signal.SIG_BLOCK, stops)
 print(*(job.pid for job in jobs), file=open("pids", "w"), flush=True)
@@ -67,7 +67,8 @@ def shell(bench, mount):
     terminal = Terminal(bench, ["bash", "--norc", "-i"], env={"PS1": "prompt> ", "HISTFILE": ""})
     terminal.wait_to_see("prompt> ")
     yield terminal
-    terminal.popen.send_signal(signal.SIGHUP)
+    # bash can miss a SIGHUP that comes while it returns to its prompt.
+    wait_for("it ends", lambda: terminal.popen.send_signal(signal.SIGHUP) or terminal.popen.poll() is not None, pause=0.1)
     terminal.end()
 
 
@@ -100,22 +101,37 @@ def test_signal_that_kills_the_wrapper_ends_its_job(ctl, mount, verb):
     assert process.wait() == 128 + signal.SIGHUP and not is_alive(pid)
 
 
-def test_stop_reaches_the_job_that_a_shell_with_a_trap_waits_for(ctl, mount):
-    script = "trap : TERM; timeout 1000 sh -c 'echo $$ >pid; exec sleep 1000'; exit 3"
+@pytest.mark.parametrize("trap, stop", [(":", signal.SIGTERM), ("''", signal.SIGINT)], ids=["deferred", "ignored"])
+def test_step_of_a_script_with_a_trap_gets_only_the_second_stop(ctl, mount, trap, stop):
+    script = f"trap {trap} {stop.name[3:]}; timeout 1000 env --default-signal sh -c 'echo $$ >pid; exec sleep 1000'; exit 3"
     process = ctl.start(*words("lock", mount), "sh", "-c", script)
+    pid = await_pid(ctl)
+    process.signal(stop)
+    assert holds_for(1, lambda: is_alive(pid))
+    wait_for("it ends", lambda: process.signal(stop) or not process.is_running(), pause=0.5)
+    assert process.wait() == 3 and not is_alive(pid)
+
+
+def test_daemon_that_a_trap_starts_survives_the_stop(bench, ctl, mount):
+    bench.path("start").write_text("setsid sh -c 'echo $$ >daemon; exec sleep 1000' & sleep 1")
+    process = ctl.start(*words("lock", mount), "sh", "-c", "trap 'sh start; exit 3' TERM; echo $$ >pid; while :; do sleep 0.02; done")
     await_pid(ctl)
     assert process.terminate() == 3
+    daemon = int(wait_for("it runs", lambda: ctl.lines("daemon"))[0])
+    assert is_alive(daemon)
+    os.kill(daemon, signal.SIGKILL)
 
 
 @pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGINT], ids=lambda number: number.name)
-def test_server_stops_its_other_groups_itself(ctl, mount, stop):
-    process = ctl.start(*words("register", mount), "/usr/bin/python3", "-c", MANAGER)
-    pids = [int(pid) for pid in wait_for("both run", lambda: ctl.lines("pids"))[0].split()]
+@pytest.mark.parametrize("jobs", [1, 2])
+def test_server_stops_its_other_groups_itself(ctl, mount, stop, jobs):
+    process = ctl.start(*words("register", mount), "/usr/bin/python3", "-c", MANAGER, jobs)
+    pids = [int(pid) for pid in wait_for("they run", lambda: ctl.lines("pids"))[0].split()]
     process.signal(stop)
     ctl.await_lines("stopping", ["yes"])
     assert holds_for(1, lambda: all(map(is_alive, pids)))
     os.kill(pids[0], signal.SIGKILL)
-    assert process.wait() == 0 and not is_alive(pids[1])
+    assert process.wait() == 0 and not is_alive(pids[-1])
 
 
 @pytest.mark.parametrize("shell", ["sh", "bash"])
@@ -277,9 +293,11 @@ def test_command_substitution_reads_the_keyboard(mount, shell):
     shell.wait_to_see("got-it")
 
 
-def test_interrupt_reaches_the_job_of_a_shell_that_has_the_terminal(bench, ctl, mount):
+@pytest.mark.parametrize("shell", ["bash", "sh"], ids=["that waits", "that dies"])
+def test_interrupt_reaches_the_job_of_a_shell_that_has_the_terminal(bench, ctl, mount, shell):
     job = 'read a; timeout 1000 sh -c "echo \\$\\$ >pid; exec sleep 1000"; true'
-    terminal = Terminal(bench, ["bash", "-c", f"{line('lock', mount)} bash -c '{job}'; true"])
+    bench.path("job").write_text(job)
+    terminal = Terminal(bench, ["bash", "-c", f"{line('lock', mount)} {shell} job; true"])
     terminal.press("yes\n")
     pid = await_pid(ctl)
     terminal.press(CTRL_C)
@@ -294,3 +312,15 @@ def test_pager_of_a_holder_is_not_left_suspended(bench, ctl, mount, shell):
     shell.press("q\n")
     shell.wait_to_see("prompt> ")
     assert bench.path("done").exists()
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_command_gets_the_terminal_from_sudo_in_a_pipeline(bench, mount, shell, verb):
+    bench.path("sudoers").write_text("Defaults !fqdn, !syslog, use_pty\nroot ALL=(ALL) ALL\n")
+    bench.path("sudoers").chmod(0o440)
+    sudo = "unshare -m sh -c 'mount --bind sudoers /etc/sudoers && exec sudo -E \"$@\"' sh"
+    shell.press(f"{sudo} {line(verb, mount)} sh -c 'echo go-$((1 + 1)); read a; echo got-$a' | cat\n")
+    shell.wait_to_see("go-2")
+    shell.press("it\r")
+    shell.wait_to_see("got-it")
+    shell.wait_to_see("prompt> ")
