@@ -203,6 +203,16 @@ static void test_a_removal_that_reaches_into_a_gap_is_not_trusted(void **state)
     assert_false(best(w)->is_cut_short);
 }
 
+static void test_a_removal_may_have_paused_across_the_end_of_a_gap(void **state)
+{
+    struct world *w = *state;
+    removal_finder_take_gap(w->finder);
+    run(w, APP, OP_CREATE_SESSION, (union txn_body){ .create_session = { 1000 } });
+    w->now_ms += 3000;
+    drop_children(w, 0, MANY, 0);
+    assert_true(best(w)->is_cut_short);
+}
+
 static void test_a_script_may_use_a_session_for_each_delete(void **state)
 {
     struct world *w = *state;
@@ -243,6 +253,7 @@ int main(void)
         TEST(test_a_root_that_clients_create_again_does_not_hide_the_removal),
         TEST(test_a_partial_removal_wins_over_one_that_was_undone),
         TEST(test_a_removal_that_reaches_into_a_gap_is_not_trusted),
+        TEST(test_a_removal_may_have_paused_across_the_end_of_a_gap),
         TEST(test_a_script_may_use_a_session_for_each_delete),
         TEST(test_a_container_that_expires_afterwards_does_not_hide_the_removal),
     };
