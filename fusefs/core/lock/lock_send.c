@@ -26,6 +26,9 @@
 /* More than a process has of one file. */
 enum { MINE_MAX = 16 };
 
+/* Between deletes that a read-only server refuses. */
+enum { READ_ONLY_RETRY_MS = 1000 };
+
 /* The GUIDs of the owner's locks of this file. */
 static size_t collect_mine(const struct lock *l, const char *mine[MINE_MAX])
 {
@@ -175,11 +178,22 @@ void lock_on_committed(void *lock, int rc)
     take_answer(lock, &ev);
 }
 
+static void on_delete_refused(void *arg, bool is_due)
+{
+    struct lock_event ev = { .action = LOCK_ACTION_DELETE, .rc = ZNOTREADONLY, .err = EROFS };
+    (void)is_due;
+    take_answer(arg, &ev);
+}
+
 static void on_deleted(void *arg, const struct zkc_result *result)
 {
     struct lock *l = arg;
     struct lock_event ev = answer_to(LOCK_ACTION_DELETE, result);
     l->has_removed_queue = l->has_removed_queue && result->rc == ZOK;
+    if (result->rc == ZNOTREADONLY) {
+        zk_request_timer(l->core, READ_ONLY_RETRY_MS, on_delete_refused, l);
+        return;
+    }
     if (result->rc == ZNOAUTH) {
         action_log(l->core, LOG_WARN, "lock",
                    "cannot delete the lock znodes; they stay until the session ends queue=%s: %s",

@@ -352,8 +352,10 @@ static void on_committed(struct lock_sm *l, const struct lock_event *ev, struct 
 static void on_deleted(struct lock_sm *l, const struct lock_event *ev, struct lock_actions *out)
 {
     bool was_not_sent = ev->err == EHOSTDOWN || ev->err == ENOMEM || ev->rc == ZTHROTTLEDOP;
+    /* The session can outlast a read-only server, and the entries with it. */
+    bool is_refused_for_now = ev->rc == ZNOTREADONLY;
     answer(l, out, farewell(l));
-    if (ev->rc == ZNONODE || in_doubt_is_unknown(ev->rc) || was_not_sent) {
+    if (ev->rc == ZNONODE || in_doubt_is_unknown(ev->rc) || was_not_sent || is_refused_for_now) {
         request(l, out, LOCK_ACTION_SWEEP);
     } else {
         end(l, out);

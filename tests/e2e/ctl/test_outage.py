@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfsctl lock and barrier while the mount has no server."""
+import fcntl
 import shutil
 
 import pytest
 
 from harness.bench import BROKEN_LINE
 from harness.ctl import ZKFSCTL, await_log
+from harness.mounts import Mount
 from harness.waiting import wait_for
 
 VERBS = {"lock": [], "barrier": [1]}
@@ -48,6 +50,29 @@ def test_timeout_ends_the_wait_for_a_silent_server(ctl, new_mount, tap):
             assert waiter.wait() == status and "no answer in time" in waiter.log() and "is locked" not in waiter.log()
     finally:
         tap.release()
+
+
+@pytest.mark.slow
+def test_lock_released_on_a_read_only_server_is_free_when_the_quorum_returns(bench, new_ensemble):
+    bench.expect_log(r" WARN ", r"ERROR")
+    ensemble = new_ensemble(["zkserver"] * 3, maxSessionTimeout=3600000, **{"readonlymode.enabled": "true"}).start()
+    last, *others = ensemble.servers
+    mount = Mount(bench, last.hosts, options=["ro_ok", "session_timeout=3600"]).start()
+    try:
+        (mount / "l").mkdir()
+        with open(mount / "l/.zk/lock") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            for server in others:
+                server.kill9()
+            wait_for("it reads only", lambda: mount.session()["state"] == "read-only")
+            fcntl.flock(file, fcntl.LOCK_UN)
+        waiter = bench.spawn([ZKFSCTL, "lock", mount / "l", "--timeout", 100, "--", "true"], "waiter")
+        await_log(waiter, "the mount has no server")
+        for server in others:
+            server.start(wait=False)
+        assert waiter.wait() == 0
+    finally:
+        mount.close()
 
 
 def test_read_only_mount_is_no_outage(ctl, new_mount, zk):
