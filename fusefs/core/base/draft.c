@@ -47,12 +47,12 @@ void draft_make_whole(struct draft *draft, enum draft_base base, const char *byt
     }
 }
 
-void draft_make_appends(struct draft *draft, const struct value *stored)
+void draft_make_appends(struct draft *draft, const char *stored, size_t len)
 {
-    if (draft_is_whole(draft) && !draft->error && stored->len < draft->len &&
-        memcmp(stored->bytes, draft->data, stored->len) == 0) {
+    if (draft_is_whole(draft) && !draft->error && len < draft->len &&
+        memcmp(stored, draft->data, len) == 0) {
         draft->base = DRAFT_APPENDS;
-        draft_consume(draft, stored->len);
+        draft_consume(draft, len);
     }
 }
 
@@ -152,7 +152,7 @@ struct value *draft_value(const struct draft *draft, size_t len, const struct va
 
 size_t draft_lines_len(const struct draft *draft)
 {
-    if (draft->base != DRAFT_APPENDS || draft->len == 0 || draft->error) {
+    if (draft->len == 0 || draft->error) {
         return 0;
     }
     const char *last = memrchr(draft->data, '\n', draft->len);

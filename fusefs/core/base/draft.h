@@ -49,7 +49,7 @@ void draft_reset(struct draft *draft, enum draft_base base);
 void draft_make_whole(struct draft *draft, enum draft_base base, const char *bytes, size_t len);
 
 /* Turns a whole content that begins with the stored bytes into appends to them. Leaves any other draft as it is. */
-void draft_make_appends(struct draft *draft, const struct value *stored);
+void draft_make_appends(struct draft *draft, const char *stored, size_t len);
 
 /* Writes at the offset. A gap before it is filled with zeros. */
 void draft_write(struct draft *draft, size_t offset, const char *bytes, size_t len);
@@ -74,7 +74,7 @@ void draft_consume(struct draft *draft, size_t len);
 /* Returns a new value of the first len bytes, after those of stored if they are appended; NULL without memory. stored may be NULL. */
 struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored);
 
-/* Returns the length of the complete lines that were appended and may be stored. */
+/* Returns the length of its complete lines; 0 after a failed write. */
 size_t draft_lines_len(const struct draft *draft);
 
 /* Returns the bytes; never NULL. */

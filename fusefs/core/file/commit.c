@@ -126,16 +126,20 @@ static int prepare(struct commit *c)
 }
 
 /* Has the handle go on from the version that it has just written. */
-static void adopt_written(struct handle *h, size_t sent)
+static void adopt_written(const struct commit *c)
 {
+    struct handle *h = c->handle;
     if (h->node->value) {
         value_unref(h->value);
         h->value = value_ref(h->node->value);
     }
-    if (h->writer.appends && draft_is_whole(&h->draft) && !h->draft.is_dirty) {
-        handle_drop_draft(h); /* what other clients append from now on stays */
-    } else if (h->draft.base == DRAFT_APPENDS && sent <= h->draft.len) {
-        draft_consume(&h->draft, sent);
+    /* An appender that had truncated the file keeps what other clients append from now on. */
+    if (h->draft.base == DRAFT_APPENDS && c->sent <= h->draft.len) {
+        draft_consume(&h->draft, c->sent);
+    } else if (h->writer.appends && draft_is_whole(&h->draft) && !h->draft.is_dirty) {
+        handle_drop_draft(h);
+    } else if (h->writer.appends && c->value && c->sent <= c->value->len && c->truncates) {
+        draft_make_appends(&h->draft, c->value->bytes, c->sent);
     }
 }
 
@@ -174,7 +178,7 @@ static void learn_written(struct commit *c, const struct Stat *stat)
             draft_on_sent(&other->draft);
             dirty_note(&other->dirty);
         }
-        adopt_written(c->handle, c->sent);
+        adopt_written(c);
     }
 }
 
@@ -546,7 +550,7 @@ void commit_log_rest(const struct handle *h)
 {
     int err = handle_store_errno(h);
     err = err ? err : h->commit.failure;
-    if (h->draft.base == DRAFT_APPENDS && h->draft.is_dirty && !inode_is_unlinked_here(h->node)) {
+    if (h->writer.appends && h->draft.is_dirty && !inode_is_unlinked_here(h->node)) {
         commit_log_discarded(h->core, h->node, h->draft.len, err ? err : EIO);
     }
 }

@@ -140,7 +140,7 @@ static void hand_to_writer(const struct deferred_create *create, const struct St
         there->version = stat->version;
         handle_start_new(h, there);
     } else if (h->writer.appends && there) {
-        draft_make_appends(take, there);
+        draft_make_appends(take, there->bytes, there->len);
     }
     handle_give_draft(h, take);
     append_writeback_note(h);

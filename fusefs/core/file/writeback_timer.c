@@ -22,18 +22,18 @@ void writeback_timer_init(struct writeback_timer *c)
     c->due_ms = INT64_MAX;
 }
 
+static bool has_lines(const struct handle *h)
+{
+    return h->writer.appends && !h->ops && draft_lines_len(&h->draft) > 0 && !handle_write_errno(h);
+}
+
 void append_writeback_note(struct handle *h)
 {
-    if (draft_lines_len(&h->draft) > 0 && list_is_empty(&h->writeback.link)) {
+    if (has_lines(h) && list_is_empty(&h->writeback.link)) {
         h->writeback.since_ms = h->core->now.ms;
         list_push_back(&h->core->appenders, &h->writeback.link);
         writeback_timer_schedule(h->core, APPEND_WRITEBACK_MS);
     }
-}
-
-static bool has_lines(const struct handle *h)
-{
-    return draft_lines_len(&h->draft) > 0 && !handle_write_errno(h);
 }
 
 /* Stores the lines whose time has come; all of them at shutdown. A handle stays in the list until none is left, so a failed store
@@ -60,7 +60,7 @@ static void append_writeback_run(struct core *core)
 
 static bool is_log_with_lines(const struct memfile *file)
 {
-    return memfile_is_new(file->inode) && draft_lines_len(&file->draft) > 0;
+    return !file->inode->dead && deferred_create_is_log(file) && draft_lines_len(&file->draft) > 0;
 }
 
 bool append_writeback_has_lines(const struct core *core)

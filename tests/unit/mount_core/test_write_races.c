@@ -379,6 +379,24 @@ static void test_lines_that_a_failed_close_leaves_are_logged_once(void **state)
     assert_int_equal(warnings, 1);
 }
 
+static void test_log_that_its_writer_has_emptied_is_still_a_log(void **state)
+{
+    for (int by_open = 0; by_open < 2; by_open++) {
+        znodes_end(state);
+        znodes_begin(state);
+        znode_put("/log", "old\n");
+        struct open_file f = open_name("log", by_open ? APPEND | O_TRUNC : APPEND);
+        assert_int_equal(by_open ? 0 : truncate_file(&f, 0), 0);
+        write_text(&f, "1\n2");
+        serve_timers();
+        assert_stored("/log", "1\n");
+        znode_put("/log", "1\nother\n");
+        write_text(&f, "\n");
+        assert_int_equal(close_file(&f), 0);
+        assert_stored("/log", "1\nother\n2\n");
+    }
+}
+
 static void test_stop_stores_lines_that_are_not_due_yet(void **state)
 {
     (void)state;
@@ -415,6 +433,7 @@ int main(void)
         TEST(test_new_log_is_discarded_after_its_last_close_has_failed),
         TEST(test_call_that_needs_a_new_log_fails_with_its_create),
         TEST(test_lines_that_a_failed_close_leaves_are_logged_once),
+        TEST(test_log_that_its_writer_has_emptied_is_still_a_log),
         TEST(test_stop_stores_lines_that_are_not_due_yet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
