@@ -162,6 +162,10 @@ class Signals:
             signal.signal(number, before)
 
 
+class Version(bytes):
+    appended_on = None  # the mount whose append has made it
+
+
 class Opened:
     """One of several descriptors of a file, and what it is to see and to do: a reader sees one
     version in each read, and never an older one than before; an editor changes the version that
@@ -179,6 +183,7 @@ class Opened:
     def __init__(self, place, kind, versions):
         self.kind, self.versions = kind, versions  # of the file, shared by all of them
         self.fd = os.open(place, self.FLAGS[kind])
+        self.mount = os.stat(os.path.dirname(place) or ".").st_dev
         self.seen = len(versions) - 1
         self.data = bytearray(versions[-1] if kind == "editor" else b"")
         self.is_dirty = False
@@ -205,14 +210,22 @@ class Opened:
         self.data[offset : offset + len(data)] = data
         self.is_dirty = True
 
+    def follow_appends(self):
+        """An edit that has kept the length keeps what its own mount has appended since."""
+        mounts = {getattr(version, "appended_on", None) for version in self.versions[self.seen + 1 :]}
+        if mounts != {self.mount} or len(self.data) != len(self.versions[self.seen]):
+            fail(errno.ESTALE)
+        self.data += self.versions[-1][len(self.data) :]
+
     def commit(self):
         """The file is what this one has made of it, or ESTALE."""
         if not self.is_dirty:
             return
         if self.kind == "editor" and self.seen != len(self.versions) - 1:
-            fail(errno.ESTALE)
-        before = self.versions[-1] if self.adds else b""
-        self.versions.append(before + bytes(self.data))
+            self.follow_appends()
+        version = Version((self.versions[-1] if self.adds else b"") + bytes(self.data))
+        version.appended_on = self.mount if self.adds else None
+        self.versions.append(version)
         self.seen = len(self.versions) - 1
         self.is_dirty = False
         if self.adds:

@@ -420,8 +420,11 @@ static void take_step(struct commit *c, struct commit_event *ev)
         dirty_note(&c->handle->dirty);
     }
     if (c->is_flush) {
-        /* While another one is under way, that may carry out what this one is for. */
-        c->requester->kind = out.action == COMMIT_ACTION_WAIT ? REQUEST_STANDS : REQUEST_CHANGES;
+        /* While another one is under way, that may carry out what this one is for. An append reads first, which must not give
+         * a killed writer's signal the time to cancel it. */
+        bool stands =
+            out.action == COMMIT_ACTION_WAIT || (ev->is_change && c->core->session.is_connected);
+        c->requester->kind = stands ? REQUEST_STANDS : REQUEST_CHANGES;
     }
     carry_out(c, &out);
 }

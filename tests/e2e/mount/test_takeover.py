@@ -71,8 +71,8 @@ def test_descriptors_locks_and_services_survive(bench, mount, new_mount, zk, how
     service = os.open(mount / "app/.zk/service/web", os.O_CREAT | os.O_WRONLY)
     directory = os.open(mount / "app", os.O_RDONLY)
     try:
-        assert os.read(reader, 5) == b"first"
         fcntl.flock(job, fcntl.LOCK_EX)
+        assert os.read(reader, 5) == b"first"
         os.write(log, b"half a ")
         os.write(new, b"written before, ")
         os.write(service, b"host:80")

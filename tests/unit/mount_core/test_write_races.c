@@ -397,6 +397,19 @@ static void test_log_that_its_writer_has_emptied_is_still_a_log(void **state)
     }
 }
 
+static void test_close_of_a_killed_appender_stores_its_lines(void **state)
+{
+    (void)state;
+    const struct open_file f = open_log();
+    call(op_on(&f, OP_FLUSH));
+    const struct request *r = list_entry(core->requests.waiting.next, struct request, link);
+    query_results[PROC_QUERY_SIGNALS] = CALLER_DIES;
+    run_notifier((struct mount_event){ .kind = MOUNT_ON_SIGNAL, .id = r->id });
+    pass_time();
+    perform(op_on(&f, OP_RELEASE));
+    assert_stored("/log", "1\n2\n");
+}
+
 static void test_stop_stores_lines_that_are_not_due_yet(void **state)
 {
     (void)state;
@@ -434,6 +447,7 @@ int main(void)
         TEST(test_call_that_needs_a_new_log_fails_with_its_create),
         TEST(test_lines_that_a_failed_close_leaves_are_logged_once),
         TEST(test_log_that_its_writer_has_emptied_is_still_a_log),
+        TEST(test_close_of_a_killed_appender_stores_its_lines),
         TEST(test_stop_stores_lines_that_are_not_due_yet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
