@@ -118,8 +118,19 @@ static void forget_failed_write(struct inode *inode)
     }
 }
 
-int memfile_setattr(struct core *core, struct inode *inode, const struct stat *attr,
-                    unsigned to_set)
+/* Whether the handle empties a new log of which no byte can have reached a server. What another client stores first is then kept. */
+static bool empties_unsent_log(const struct handle *by, off_t size)
+{
+    if (!by || !by->writer.appends || size > 0) {
+        return false;
+    }
+    const struct memfile *file = by->inode->memfile;
+    return file->draft.base == DRAFT_APPENDS && file->draft.doubt.len == 0 && file->create &&
+           !deferred_create_is_sent(by->inode);
+}
+
+int memfile_setattr(struct core *core, struct inode *inode, const struct handle *by,
+                    const struct stat *attr, unsigned to_set)
 {
     struct memfile *file = inode->memfile;
     if (to_set & FUSE_SET_ATTR_SIZE) {
@@ -127,7 +138,9 @@ int memfile_setattr(struct core *core, struct inode *inode, const struct stat *a
         if (err) {
             return err;
         }
-        file->draft.base = DRAFT_REPLACES;
+        if (!empties_unsent_log(by, attr->st_size)) {
+            file->draft.base = DRAFT_REPLACES;
+        }
         file->appended_at = -1;
         draft_resize(&file->draft, (size_t)attr->st_size);
         if (attr->st_size == 0 && file->draft.error) {

@@ -96,8 +96,8 @@ static inline int memfile_write_errno(const struct memfile *file)
 }
 
 /* Sets its size, or the present as its time, as the FUSE_SET_ATTR_ bits say. Errors as for memfile_reserve. */
-int memfile_setattr(struct core *core, struct inode *inode, const struct stat *attr,
-                    unsigned to_set);
+int memfile_setattr(struct core *core, struct inode *inode, const struct handle *by,
+                    const struct stat *attr, unsigned to_set);
 
 /* Takes over the ACL that its znode is to get. */
 void memfile_set_acl(struct memfile *file, struct ACL_vector *take_acl);

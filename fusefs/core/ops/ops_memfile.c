@@ -48,7 +48,8 @@ struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct f
     memfile_note_settled(h);
     if ((fi->flags & O_TRUNC) && (h->writer.appends || inode->memfile->draft.len > 0 ||
                                   memfile_write_errno(inode->memfile))) {
-        (void)memfile_setattr(r->core, inode, &(struct stat){ .st_size = 0 }, FUSE_SET_ATTR_SIZE);
+        (void)memfile_setattr(r->core, inode, NULL, &(struct stat){ .st_size = 0 },
+                              FUSE_SET_ATTR_SIZE);
     }
     if (fi->flags & O_TRUNC) {
         inode_note_size(inode, 0);

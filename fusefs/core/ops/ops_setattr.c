@@ -252,7 +252,7 @@ static int setattr_at_once(struct core *core, struct inode *inode, struct handle
         return set_times(core, inode, &op->attr, to_set); /* a setData would look like a rename */
     }
     if (memfile_is(inode)) {
-        int err = memfile_setattr(core, inode, &op->attr, to_set);
+        int err = memfile_setattr(core, inode, h, &op->attr, to_set);
         return err ? err : set_times(core, inode, &op->attr, to_set);
     }
     if (inode->kind == INODE_CONTROL_LOCK || (!is_told && inode_is_control(inode))) {

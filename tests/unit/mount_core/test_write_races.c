@@ -410,6 +410,18 @@ static void test_close_of_a_killed_appender_stores_its_lines(void **state)
     assert_stored("/log", "1\n2\n");
 }
 
+static void test_new_log_that_its_writer_has_emptied_keeps_the_lines_of_others(void **state)
+{
+    (void)state;
+    struct open_file f = open_name("log", APPEND);
+    write_text(&f, "0\n");
+    assert_int_equal(truncate_file(&f, 0), 0);
+    znode_put("/log", "other\n");
+    write_text(&f, "1\n");
+    assert_int_equal(close_file(&f), 0);
+    assert_stored("/log", "other\n1\n");
+}
+
 static void test_stop_stores_lines_that_are_not_due_yet(void **state)
 {
     (void)state;
@@ -447,6 +459,7 @@ int main(void)
         TEST(test_call_that_needs_a_new_log_fails_with_its_create),
         TEST(test_lines_that_a_failed_close_leaves_are_logged_once),
         TEST(test_log_that_its_writer_has_emptied_is_still_a_log),
+        TEST(test_new_log_that_its_writer_has_emptied_keeps_the_lines_of_others),
         TEST(test_close_of_a_killed_appender_stores_its_lines),
         TEST(test_stop_stores_lines_that_are_not_due_yet),
     };
