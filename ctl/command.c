@@ -265,6 +265,9 @@ static void serve_terminal(struct command *c, int64_t now_ms)
     }
     if (c->wants_terminal && terminal_give(&c->terminal)) {
         resume(c); /* fg sends no signal to a job that runs */
+    } else if (c->wants_terminal && !terminal_exists()) {
+        child_signal(&c->child, SIGHUP); /* as the kernel does to a stopped group at a logout */
+        resume(c);
     }
     if (has_stopped_member && !c->wants_terminal) {
         child_signal(&c->child, SIGCONT);

@@ -26,7 +26,7 @@
 /* More than a process has of one file. */
 enum { MINE_MAX = 16 };
 
-/* Between deletes that a read-only server refuses. */
+/* Between attempts to remove entries through a read-only server. */
 enum { READ_ONLY_RETRY_MS = 1000 };
 
 /* The GUIDs of the owner's locks of this file. */
@@ -128,9 +128,18 @@ static void on_queue_made_early(void *arg, const struct zkc_result *result)
     lock_unref(l);
 }
 
+/* A read-only server does not show a create that it has logged, and that the next quorum will commit. */
+static bool may_hide_entries(const struct lock *l, const struct zkc_result *listing)
+{
+    return l->sm.has_unknown && l->core->session.is_read_only && l->core->phase == CORE_SERVING &&
+           (listing->rc == ZOK || listing->rc == ZNONODE);
+}
+
 static void on_listed(void *arg, const struct zkc_result *result)
 {
-    struct lock_event ev = answer_to(LOCK_ACTION_LOOK, result);
+    const struct zkc_result refusal = { .rc = ZNOTREADONLY };
+    struct lock_event ev =
+        answer_to(LOCK_ACTION_LOOK, may_hide_entries(arg, result) ? &refusal : result);
     take_answer(arg, &ev);
 }
 
@@ -202,8 +211,19 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     take_answer(arg, &ev);
 }
 
+static void sweep_again(void *arg, bool is_due)
+{
+    (void)is_due;
+    lock_send(arg, LOCK_ACTION_SWEEP, NULL);
+}
+
 static void on_swept(void *arg, const struct zkc_result *result)
 {
+    struct lock *l = arg;
+    if (may_hide_entries(l, result)) {
+        zk_request_timer(l->core, READ_ONLY_RETRY_MS, sweep_again, l);
+        return;
+    }
     struct lock_event ev = answer_to(LOCK_ACTION_SWEEP, result);
     take_answer(arg, &ev);
 }

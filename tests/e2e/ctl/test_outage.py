@@ -7,6 +7,7 @@ import pytest
 
 from harness.bench import BROKEN_LINE
 from harness.ctl import ZKFSCTL, await_log
+from harness.ensemble import freeze, log_bytes
 from harness.mounts import Mount
 from harness.waiting import wait_for
 
@@ -70,6 +71,28 @@ def test_lock_released_on_a_read_only_server_is_free_when_the_quorum_returns(ben
         await_log(waiter, "the mount has no server")
         for server in others:
             server.start(wait=False)
+        assert waiter.wait() == 0
+    finally:
+        mount.close()
+
+
+@pytest.mark.slow
+def test_lock_requested_as_the_quorum_goes_is_granted_when_it_returns(bench, new_ensemble):
+    bench.expect_log(r" WARN ", r"ERROR")
+    ensemble = new_ensemble(["zkserver"] * 3, maxSessionTimeout=3600000, **{"readonlymode.enabled": "true"}).start()
+    leader, followers = ensemble.leader(), ensemble.followers()
+    mount = Mount(bench, leader.hosts, options=["ro_ok", "session_timeout=3600"]).start()
+    try:
+        (mount / "l").mkdir()
+        assert b"__lock__" not in log_bytes(leader)
+        freeze(*followers)
+        waiter = bench.spawn([ZKFSCTL, "lock", mount / "l", "--timeout", 60, "--", "true"], "waiter")
+        wait_for("only the leader has logged the request", lambda: b"__lock__" in log_bytes(leader))
+        for server in followers:
+            server.kill9()
+        wait_for("it reads only", lambda: mount.session()["state"] == "read-only")
+        await_log(waiter, "the mount has no server")
+        followers[0].start(wait=False)
         assert waiter.wait() == 0
     finally:
         mount.close()

@@ -223,10 +223,20 @@ def test_background_job_gets_the_keyboard_after_fg(ctl, mount, shell):
     shell.press(f"{line('lock', mount)} sh -c 'echo $$ >pid; read a; echo got-$a' &\n")
     pid = await_pid(ctl)
     wait_for("it needs the terminal", lambda: state_of(pid) == "T")
-    shell.press("fg\n")
+    shell.press("fg || fg\n")  # zkfsctl stops once, briefly, to ask for the terminal; that may end the first fg
     wait_for("it has the terminal", lambda: os.tcgetpgrp(shell.master) == pid)
     shell.press("it\n")
     shell.wait_to_see("got-it")
+
+
+def test_logout_ends_a_background_job_that_needs_the_terminal(bench, ctl, mount):
+    job = f"{line('lock', mount)} sh -c 'echo $$ >pid; read a' &"
+    terminal = Terminal(bench, ["bash", "-mc", f"{job} disown; until [ -e logout ]; do sleep 0.02; done"])
+    pid = await_pid(ctl)
+    wait_for("it needs the terminal", lambda: state_of(pid) == "T")
+    bench.path("logout").touch()
+    wait_for("it has ended", lambda: not is_alive(pid))
+    assert terminal.end() == 0
 
 
 @pytest.mark.parametrize("prompt", ["", "read a;"], ids=["silent", "prompting"])
