@@ -220,12 +220,18 @@ static void on_terminal_signal(struct command *c, int number)
     } else if (number == SIGTSTP) {
         on_suspended(c);
     } else if (number == SIGINT || number == SIGQUIT) {
+        bool is_first = c->result.keyboard_signal == 0;
         c->result.keyboard_signal = number;
         c->interrupted_until_ms = signals_after(INTERRUPT_MS);
         pgroups_gather(&c->groups);
         /* The key may already have ended the parent of a step that no look has seen. */
         pgroups_gather_orphans(&c->groups, clock_boot_ms() - DETACHED_MS);
-        begin_spread(c, number);
+        if (is_first) {
+            pgroups_owe_stop(
+                &c->groups); /* no spread: the step may be one that a trap has just started */
+        } else {
+            begin_spread(c, number);
+        }
     } else if (number == SIGSTOP && c->terminal.was_given) {
         resume(c); /* the keyboard would be dead */
     }

@@ -303,13 +303,16 @@ def test_command_substitution_reads_the_keyboard(mount, shell):
     shell.wait_to_see("got-it")
 
 
-@pytest.mark.parametrize("shell", ["bash", "sh"], ids=["that waits", "that dies"])
-def test_interrupt_reaches_the_job_of_a_shell_that_has_the_terminal(bench, ctl, mount, shell):
+@pytest.mark.parametrize("shell", ["bash", "sh"])
+def test_only_a_second_interrupt_reaches_the_job_of_a_shell_that_has_the_terminal(bench, ctl, mount, shell):
+    """The first cannot tell the job from a cleanup that a trap has just started."""
     job = 'read a; timeout 1000 sh -c "echo \\$\\$ >pid; exec sleep 1000"; true'
     bench.path("job").write_text(job)
     terminal = Terminal(bench, ["bash", "-c", f"{line('lock', mount)} {shell} job; true"])
     terminal.press("yes\n")
     pid = await_pid(ctl)
+    terminal.press(CTRL_C)
+    assert holds_for(1, lambda: is_alive(pid))
     terminal.press(CTRL_C)
     assert terminal.end() == -signal.SIGINT and not is_alive(pid)
 
