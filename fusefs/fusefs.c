@@ -52,6 +52,7 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
     to->hosts = copy_str(from->hosts);
     to->control_name = copy_str(from->control_name);
     to->dirs = copy_str(from->dirs);
+    to->replace = copy_str(from->replace);
     to->dir_data = copy_str(from->dir_data);
     to->lock_dir = copy_str(from->lock_dir);
     to->cache_dir = copy_str(from->cache_dir);
