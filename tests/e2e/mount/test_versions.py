@@ -107,13 +107,13 @@ def test_lock_applies_to_a_read_after_a_takeover(new_mount, zk, lock, options):
         assert os.pread(records.fileno(), 2, 4) == b"c2"
 
 
+def connect(host):
+    return contextlib.closing(sqlite3.connect(f"file:{host / 'db'}?vfs=unix-dotfile", uri=True, isolation_level=None, timeout=TIMEOUT))
+
+
 @BOTH_READ_MODES
 def test_sqlite_sees_a_commit_that_changes_only_its_header(mount, new_mount):
     other = new_mount("other")
-
-    def connect(host):
-        return contextlib.closing(sqlite3.connect(f"file:{host / 'db'}?vfs=unix-dotfile", uri=True, isolation_level=None, timeout=TIMEOUT))
-
     with connect(other) as writer:
         writer.execute("create table t(a)")
         mount.sync()
@@ -123,6 +123,20 @@ def test_sqlite_sees_a_commit_that_changes_only_its_header(mount, new_mount):
                 other.sync()
                 writer.execute(f"pragma user_version={version + 1}")
                 mount.sync()
+
+
+@BOTH_READ_MODES
+def test_sqlite_goes_on_after_a_vacuum(mount, new_mount):
+    """It shrinks the file after its last fsync, and keeps it open."""
+    other = new_mount("other")
+    with connect(mount) as first:
+        first.executescript("create table t(a); insert into t values(zeroblob(50000)); delete from t; vacuum")
+        other.sync()
+        with connect(other) as second:
+            second.execute("insert into t values(1)")
+        mount.sync()
+        first.execute("insert into t values(2)")
+        assert first.execute("select a from t").fetchall() == [(1,), (2,)]
 
 
 @pytest.mark.parametrize("pattern", ["*.json", "/x:/www/*.json", "/w*"])
