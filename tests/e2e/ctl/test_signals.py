@@ -224,7 +224,7 @@ def test_background_job_gets_the_keyboard_after_fg(ctl, mount, shell):
     pid = await_pid(ctl)
     wait_for("it needs the terminal", lambda: state_of(pid) == "T")
     shell.press("fg || fg\n")  # zkfsctl stops once, briefly, to ask for the terminal; that may end the first fg
-    wait_for("it has the terminal", lambda: os.tcgetpgrp(shell.master) == pid)
+    wait_for("it continues", lambda: state_of(pid) != "T")
     shell.press("it\n")
     shell.wait_to_see("got-it")
 
