@@ -46,7 +46,8 @@ static struct election_conn *conn_new(struct loop *loop, int fd,
     return conn;
 }
 
-struct election_conn *election_conn_accept(struct loop *loop, int fd, const struct members *members,
+struct election_conn *election_conn_accept(struct loop *loop, int fd,
+                                           const struct members *members,
                                            int handshake_timeout_ms,
                                            const struct election_conn_ops *ops, void *arg)
 {
@@ -90,7 +91,8 @@ void election_conn_free(struct election_conn *conn)
 static bool flush(struct election_conn *conn)
 {
     while (buf_readable(&conn->out) > 0) {
-        ssize_t sent = channel_send(&conn->channel, buf_head(&conn->out), buf_readable(&conn->out));
+        ssize_t sent =
+            channel_send(&conn->channel, buf_head(&conn->out), buf_readable(&conn->out));
         if (sent < 0 && sent != -EAGAIN) {
             return false;
         }
@@ -113,8 +115,8 @@ void election_conn_send(struct election_conn *conn, const void *body, size_t len
 }
 
 struct election_conn *election_conn_dialled(struct loop *loop, int fd, int64_t sid,
-                                            const struct members *members, const char *host,
-                                            struct slice handshake,
+                                            const struct members *members,
+                                            const char *host, struct slice handshake,
                                             const struct election_conn_ops *ops, void *arg)
 {
     struct election_conn *conn = conn_new(loop, fd, ops, arg);
@@ -220,7 +222,8 @@ static void take_handshake(struct election_conn *conn)
 {
     int64_t sid;
     struct slice addresses = SLICE_NULL;
-    ssize_t taken = parse_handshake(buf_head(&conn->in), buf_readable(&conn->in), &sid, &addresses);
+    ssize_t taken =
+        parse_handshake(buf_head(&conn->in), buf_readable(&conn->in), &sid, &addresses);
     if (taken < 0) {
         lose(conn, "malformed election handshake");
     } else if (taken > 0) {
@@ -295,7 +298,7 @@ static void on_login(void *arg)
     }
     take_on(conn);
     if (is_ours && conn->state == ELECTION_CONN_OPEN && election_conn_is_drained(conn)) {
-        conn->ops->on_progress(conn->arg, conn);
+        conn->ops->on_drained(conn->arg, conn);
     }
 }
 
@@ -336,7 +339,7 @@ static void on_event(void *arg, uint32_t events)
         if (!flush(conn)) {
             lose(conn, "connection error");
         } else if (election_conn_is_drained(conn)) {
-            conn->ops->on_progress(conn->arg, conn);
+            conn->ops->on_drained(conn->arg, conn);
         }
     }
     if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) && conn->state != ELECTION_CONN_CLOSED) {

@@ -64,7 +64,7 @@ struct election_conn_ops {
                          struct slice addresses);
     void (*on_message)(void *arg, struct election_conn *conn, const uint8_t *body, size_t len);
     /* Nothing is on its way out any more. */
-    void (*on_progress)(void *arg, struct election_conn *conn);
+    void (*on_drained)(void *arg, struct election_conn *conn);
     /* The other side, or an error, has ended it; why is static text. It is closed when this returns. */
     void (*on_lost)(void *arg, struct election_conn *conn, const char *why);
 };

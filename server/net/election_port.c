@@ -18,9 +18,9 @@ enum {
      * that was lost would be sent again no earlier. */
     DIAL_TIMEOUT_MS_MAX = 1000,
     REDIAL_MS = 250,
-    LISTEN_MS = 20,        /* what it takes to look up our own name */
+    LISTEN_MS = 20, /* what it takes to look up our own name */
     REDIAL_FOR_MS = 10000, /* longer than an election waits until it repeats a message */
-    DIAL_BACK_MS = 300,    /* how long a higher one has for it before we dial again */
+    DIAL_BACK_MS = 300, /* how long a higher one has for it before we dial again */
     STRANGERS_MAX = 64,
 };
 
@@ -33,7 +33,7 @@ struct election_peer {
     struct quorum_address told;       /* host owned; NULL: it has named none that we do not have */
     struct quorum_address *addresses; /* where it is dialled; owned, the hosts are borrowed */
     size_t address_count;             /* 0: a guest that has not said where it is */
-    struct election_conn *conn;       /* NULL: none */
+    struct election_conn *conn; /* NULL: none */
     struct eager_dialer dialer;
     struct seeker seeker;       /* busy while it is missing */
     struct loop_timer redial;   /* after a dial that failed */
@@ -297,8 +297,7 @@ static struct election_peer *welcome(struct election_port *port, int64_t sid,
     if (!peer && sid >= 0 && sid != port->members->self_sid &&
         port->peer_count < QUORUM_SERVERS_MAX) {
         peer = add_peer(port, sid);
-        log_info("net", "server.%" PRId64 ", which is not in the configuration, comes to vote",
-                 sid);
+        log_info("net", "server.%" PRId64 ", which is not in the configuration, comes to vote", sid);
     }
     if (peer) {
         learn_address(peer, addresses);
@@ -344,7 +343,8 @@ static void on_secured(void *arg, struct election_conn *conn)
     }
 }
 
-static void on_handshake(void *arg, struct election_conn *conn, int64_t sid, struct slice addresses)
+static void on_handshake(void *arg, struct election_conn *conn, int64_t sid,
+                         struct slice addresses)
 {
     struct election_port *port = arg;
     port->stranger_count--;
@@ -374,7 +374,7 @@ static void on_message(void *arg, struct election_conn *conn, const uint8_t *bod
     port->ops->on_message(port->arg, conn->sid, body, len);
 }
 
-static void on_progress(void *arg, struct election_conn *conn)
+static void on_drained(void *arg, struct election_conn *conn)
 {
     struct election_port *port = arg;
     struct election_peer *peer = find_peer(port, conn->sid);
@@ -389,7 +389,8 @@ static void on_progress(void *arg, struct election_conn *conn)
 static void on_lost(void *arg, struct election_conn *conn, const char *why)
 {
     struct election_port *port = arg;
-    bool is_stranger = conn->state == ELECTION_CONN_HANDSHAKE || conn->state == ELECTION_CONN_LOGIN;
+    bool is_stranger =
+        conn->state == ELECTION_CONN_HANDSHAKE || conn->state == ELECTION_CONN_LOGIN;
     if (election_conn_refusal(conn) && quiet_may_tell(&port->refused, clock_now_ms())) {
         if (is_stranger) {
             log_warn("net", "election connection from unidentified peer %s failed: %s",
@@ -417,7 +418,7 @@ static void on_lost(void *arg, struct election_conn *conn, const char *why)
 }
 
 static const struct election_conn_ops conn_ops = { on_secured, on_handshake, on_message,
-                                                   on_progress, on_lost };
+                                                   on_drained, on_lost };
 
 /* ---- connections that come up --------------------------------------------------------------------------- */
 
@@ -432,7 +433,8 @@ static void on_accept(void *arg, int fd, const struct sockaddr_storage *address)
     }
     member_socket_tune(fd);
     struct election_conn *conn =
-        election_conn_accept(port->loop, fd, port->members, HANDSHAKE_TIMEOUT_MS, &conn_ops, port);
+        election_conn_accept(port->loop, fd, port->members, HANDSHAKE_TIMEOUT_MS,
+                             &conn_ops, port);
     if (conn) {
         port->stranger_count++;
         list_push_back(&port->strangers, &conn->link);
@@ -452,7 +454,8 @@ static void on_dialled(void *arg, int fd, const char *host, const char *error)
     }
     struct slice handshake = { port->handshake.data, (int32_t)port->handshake.len };
     struct election_conn *conn =
-        election_conn_dialled(port->loop, fd, sid, port->members, host, handshake, &conn_ops, port);
+        election_conn_dialled(port->loop, fd, sid, port->members, host, handshake,
+                              &conn_ops, port);
     if (!conn) {
         return;
     }
@@ -465,7 +468,7 @@ static void on_dialled(void *arg, int fd, const char *host, const char *error)
     list_push_back(&port->announcements, &conn->link);
     peer->dial_back_until_ms = clock_now_ms() + DIAL_BACK_MS;
     if (election_conn_is_drained(conn)) {
-        on_progress(port, conn);
+        on_drained(port, conn);
     }
 }
 
