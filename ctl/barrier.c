@@ -144,6 +144,10 @@ static int step_enter(struct barrier *b)
     if (!err && c.admitted < b->arrival && c.waiting >= b->o->hosts) {
         err = update_ready(b, &c);
     }
+    if (!err && c.admitted < b->arrival) {
+        say_waiting("waiting at %s: %d of %" PRId64 " members have arrived", b->o->path, c.waiting,
+                    b->o->hosts);
+    }
     if (err || c.admitted < b->arrival) {
         return err;
     }
@@ -165,6 +169,9 @@ static int step_leave(struct barrier *b)
 {
     struct census c;
     int err = take_census(b, &c);
+    if (!err && c.of_round > 0 && b->o->command) {
+        say_waiting("waiting at %s for the other members to finish", b->o->path);
+    }
     if (err || c.of_round > 0) {
         return err;
     }

@@ -91,7 +91,7 @@ static bool is_waiting(const struct ctl_options *o)
 /* A wait that runs out proves no holder, since the ensemble may not have answered. A refusal of LOCK_NB does. */
 static int acquire(const struct ctl_options *o, int lock, int64_t deadline_ms)
 {
-    if (deadline_ms == CTL_NEVER) {
+    if (deadline_ms == CTL_NEVER && !say_has_terminal()) {
         return signals_flock(lock, LOCK_EX, CTL_NEVER);
     }
     int64_t answer_ms = signals_later(deadline_ms, signals_after(CTL_ANSWER_MS));
@@ -99,6 +99,7 @@ static int acquire(const struct ctl_options *o, int lock, int64_t deadline_ms)
     if (err != -CTL_ELOCKED || clock_boot_ms() >= deadline_ms) {
         return err;
     }
+    say_waiting("waiting for the lock of %s", o->path);
     err = signals_flock(lock, LOCK_EX, deadline_ms);
     if (err == -ETIMEDOUT && clock_boot_ms() >= deadline_ms && files_check_session(o->path) == 0) {
         return -CTL_ELOCKED;

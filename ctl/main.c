@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/spelling.h"
 #include "common/version.h"
 #include "common/xalloc.h"
 #include "ctl/child.h"
@@ -206,6 +207,20 @@ static void set_option(const struct verb *v, const struct option *option, const 
     }
 }
 
+static _Noreturn void fail_unknown_option(const struct verb *v, const char *word)
+{
+    int len = (int)strcspn(word, "=");
+    struct spelling s = { .typed = word + strspn(word, "-") };
+    for (const struct option *option = v->options; option->name; option++) {
+        spelling_offer(&s, option->name);
+    }
+    if (s.best) {
+        fail_usage(v, "unknown option %.*s; did you mean --%s?", len, word, s.best);
+    }
+    fail_usage(v, "unknown option %.*s%s", len, word,
+               v->command == COMMAND_NONE ? "" : "; a command must follow --");
+}
+
 /* Returns how many further words the option has taken. */
 static int parse_option(const struct verb *v, char **words, struct ctl_options *o)
 {
@@ -221,8 +236,7 @@ static int parse_option(const struct verb *v, char **words, struct ctl_options *
         option++;
     }
     if (!option->name) {
-        fail_usage(v, "unknown option %.*s%s", (int)len, word,
-                   v->command == COMMAND_NONE ? "" : "; a command must follow --");
+        fail_unknown_option(v, word);
     }
     bool is_joined = word[len] == '=';
     const char *value = is_joined ? word + len + 1 : words[1];
@@ -402,11 +416,17 @@ int main(int argc, char **argv)
         puts("zkfsctl " ZKFS_VERSION);
         return 0;
     }
+    struct spelling s = { .typed = argv[1] };
     for (int i = 0; i < VERB_COUNT; i++) {
         if (strcmp(argv[1], verbs[i].name) == 0) {
             return run_verb(&verbs[i], argv + 2);
         }
+        spelling_offer(&s, verbs[i].name);
     }
-    say("unknown command '%s'; `zkfsctl --help` lists the commands", argv[1]);
+    if (s.best) {
+        say("unknown command '%s'; did you mean %s?", argv[1], s.best);
+    } else {
+        say("unknown command '%s'; `zkfsctl --help` lists the commands", argv[1]);
+    }
     return CTL_EXIT_USAGE;
 }

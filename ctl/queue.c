@@ -41,6 +41,9 @@ static int read_item(const char *file, struct buf *out, mode_t *mode)
     struct stat st;
     bool is_input = strcmp(file, "-") == 0;
     int fd = is_input ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
+    if (is_input && isatty(STDIN_FILENO)) {
+        say_waiting("waiting for the item on standard input; end it with ^D");
+    }
     int err = fd < 0 ? -errno : files_read(fd, out, ITEM_BYTES_MAX);
     const char *name = is_input ? "standard input" : file;
     /* The item gets another group. A file without a name is a shell's here-document. */
@@ -458,6 +461,7 @@ int ctl_consume(const struct ctl_options *o)
     }
     int status = 0;
     int64_t revisit_ms = 0;
+    bool has_waited = false;
     while (!signals_stop() && !status) {
         struct pass pass = { 0 };
         monitor_begin(&monitor);
@@ -484,6 +488,11 @@ int ctl_consume(const struct ctl_options *o)
             signals_sleep(signals_after(CTL_RETRY_MS));
         } else if (!pass.has_consumed) {
             int64_t deadline_ms = pass.left > 0 ? revisit_ms : CTL_NEVER;
+            if (!has_waited) {
+                say_waiting("waiting for %s in %s", pass.left > 0 ? "a free item" : "items",
+                            o->path);
+            }
+            has_waited = true;
             while (!signals_stop() && clock_boot_ms() < deadline_ms &&
                    !monitor_wait(&monitor, -1, deadline_ms)) {
                 child_reap();

@@ -7,10 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/xalloc.h"
 #include "ctl/core/words.h"
 #include "ctl/ctl.h"
+#include "ctl/denial.h"
 
 static uint64_t last_hash;
 
@@ -42,6 +44,30 @@ void say(const char *format, ...)
     free(text);
 }
 
+/* Says the text, unless it was the last message. */
+static void say_once(char *take_text)
+{
+    if (words_hash(WORDS_HASH_START, take_text, strlen(take_text)) != last_hash) {
+        say("%s", take_text);
+    }
+    free(take_text);
+}
+
+bool say_has_terminal(void)
+{
+    return isatty(STDERR_FILENO);
+}
+
+void say_waiting(const char *format, ...)
+{
+    if (say_has_terminal()) {
+        va_list ap;
+        va_start(ap, format);
+        say_once(xvasprintf(format, ap));
+        va_end(ap);
+    }
+}
+
 const char *say_reason(int err)
 {
     switch (-err) {
@@ -70,10 +96,10 @@ const char *say_reason(int err)
 
 int say_cannot(const char *verb, const char *path, int err)
 {
-    char *text = xasprintf("cannot %s %s: %s", verb, path, say_reason(err));
-    if (err != -EINTR && words_hash(WORDS_HASH_START, text, strlen(text)) != last_hash) {
-        say("%s", text);
+    if (err != -EINTR) {
+        char *denial = denial_describe(path, err);
+        say_once(xasprintf("cannot %s %s: %s", verb, path, denial ? denial : say_reason(err)));
+        free(denial);
     }
-    free(text);
     return CTL_EXIT_UNAVAILABLE;
 }

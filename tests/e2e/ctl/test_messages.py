@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl explains a refusal, and on a terminal a wait."""
+import fcntl
+import shutil
+
+from kazoo.security import make_acl, make_digest_acl
+
+from harness.ctl import ZKFSCTL, Ctl
+from harness.terminal import CTRL_D, Terminal
+
+COMMANDS = ["lock {} -- true", "barrier {} 1", "register {} v", "consume {} -- true", "enqueue {}"]
+
+
+def test_mistyped_option_or_command_gets_a_suggestion(bench):
+    for words, suggestion in {
+        "lock x --timout=3 -- true": "--timeout",
+        "lock x -nonblock -- true": "--nonblock",
+        "consume x --until_empty -- true": "--until-empty",
+        "folow": "follow",
+        "lock x --bogus -- true": None,
+    }.items():
+        done = Ctl(bench).run(*words.split())
+        assert done.returncode == 2
+        assert f"did you mean {suggestion}?" in done.stderr if suggestion else "did you mean" not in done.stderr
+
+
+def test_denial_by_an_acl_is_named(ctl, mount, zk):
+    zk.create("/hidden", None, acl=[make_digest_acl("web", "secret", all=True)])
+    zk.create("/fixed", None, acl=[make_acl("world", "anyone", read=True)])
+    zk.create("/file", b"v")
+    mount.shows("hidden", "fixed", "file")
+    for command in COMMANDS:
+
+        def refusal(name):
+            done = ctl.run(*command.format(mount / name / "x").split(), stdin="item")
+            assert done.returncode == 69, command
+            return done.stderr
+
+        assert f"the ACL of {mount / 'hidden'} does not let the mount read it" in refusal("hidden")
+        assert "ACL" in refusal("fixed")
+        assert "Not a directory" in refusal("file")
+
+
+def test_denial_by_the_mode_is_named(bench, new_mount):
+    mount = new_mount(options=["allow_other"])
+    bench.folder.parent.chmod(0o755)
+    program = shutil.copy(ZKFSCTL, bench.path("zkfsctl"))
+    as_nobody = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
+    done = bench.run([*as_nobody, program, "lock", mount / "job", "--", "true"], check=False)
+    assert done.returncode == 69 and f"{mount.path} has mode 0755, owner 0 and group 0" in done.stderr
+
+
+def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount):
+    def start(*words):
+        return Terminal(bench, [ZKFSCTL, *words])
+
+    (mount / "job").mkdir()
+    with open(mount / "job/.zk/lock") as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        assert "waiting" not in ctl.run("lock", mount / "job", "--timeout", 0.3, "--", "true").stderr
+        lock = start("lock", mount / "job", "--", "true")
+        lock.wait_to_see(f"waiting for the lock of {mount / 'job'}")
+    assert lock.end() == 0
+    free = start("lock", mount / "job", "--", "true")
+    assert free.end() == 0 and free.shown == ""
+
+    barrier = start("barrier", mount / "step", 2)
+    barrier.wait_to_see("1 of 2 members have arrived")
+    assert ctl.run("barrier", mount / "step", 2).stderr == ""
+    assert barrier.end() == 0
+
+    consume = start("consume", mount / "queue", "--", "tr", "a-z", "A-Z")
+    consume.wait_to_see(f"waiting for items in {mount / 'queue'}")
+    enqueue = start("enqueue", mount / "queue")
+    enqueue.wait_to_see("waiting for the item on standard input")
+    enqueue.press("order\n" + CTRL_D)
+    assert enqueue.end() == 0
+    consume.wait_to_see("ORDER")
+    consume.popen.terminate()
+    assert consume.end() == 0
