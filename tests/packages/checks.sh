@@ -36,7 +36,12 @@ files() {
 # As an ordinary user, with the PATH that Debian gives one.
 play_tutorial() {
     setpriv --reuid=65534 --regid=65534 --clear-groups \
-        env -i HOME=/tmp PATH=/usr/local/bin:/usr/bin:/bin ZKFS_TIMEOUT=30 python3 /story/tutorial.py
+        env -i HOME=/tmp PATH=/usr/local/bin:/usr/bin:/bin ZKFS_TIMEOUT=30 python3 /story/tutorial.py docs/tutorial.md
+}
+
+# As root, on the server of the installation. Removes what the session leaves.
+play_readme() {
+    ZKFS_TIMEOUT=30 python3 /story/tutorial.py README.md && rmdir /mnt/zk && zkcli delete /greeting && zkcli deleteall /web
 }
 
 zkcli() { command zkcli -server 127.0.0.1:2181 "$@"; }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Plays the README's tour and the tutorial with the installed programs, in the tutorial's form for one machine."""
+"""tutorial.py PAGE: plays a page with the installed programs, the tutorial in its form for one machine."""
 import sys
 import tempfile
 from pathlib import Path
@@ -11,5 +11,4 @@ from harness.transcript import play
 
 with tempfile.TemporaryDirectory() as folder:
     bench = Bench("tutorial", Path(folder) / "home")
-    play(bench, "README.md")
-    play(bench, "docs/tutorial.md", [("web1:2191", "localhost:2191")])
+    play(bench, sys.argv[1], [("web1:2191", "localhost:2191")])

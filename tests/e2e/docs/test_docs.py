@@ -12,7 +12,7 @@ from harness.transcript import play_on
 
 TOUR = "README.md"
 TUTORIAL = "docs/tutorial.md"
-SHELL = "docs/guides/zkcli.md"
+SHELL = "docs/guides/from-zkcli.md"
 # Each with the host where `$ ` is typed.
 ENSEMBLE = {
     "docs/guides/servers.md": "admin",
@@ -33,8 +33,8 @@ ALONE = {
 
 
 def test_the_tour_of_the_readme(bench, new_network):
-    """On a host that has only the programs in its PATH, as after each way to install."""
-    play_on(bench, Machines(bench, new_network(["host"]), ["host"], []), {TOUR: "host"})
+    """On a host whose server runs, as after the installation of the packages."""
+    play_on(bench, Machines(bench, new_network(["host"]), ["host"], ["host"]), {TOUR: "host"})
 
 
 def test_the_tutorial(bench, new_network):

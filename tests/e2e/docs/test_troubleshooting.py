@@ -11,7 +11,7 @@ from harness.ports import free_port
 
 PAGE = "docs/reference/troubleshooting.md"
 IN_A_MOUNT = "A program fails in a mount"
-OF_OTHERS = ["target is busy"]  # umount's
+OF_OTHERS = ["target is busy", "zkfs: not found"]  # of umount, and of the shell that mount.fuse3 runs
 # What printf puts between the parts of a message: the text of an error number, too, and zkCli's names of errors.
 PUT_IN = "|".join(re.escape(os.strerror(number)) for number in errno.errorcode)
 SEPARATE = re.compile(rf"(?:[ :]*(?:\.\.\.|{PUT_IN})[ :]*)+|(?<=KeeperErrorCode =) | for (?=\.\.\.)")
@@ -20,7 +20,7 @@ STRINGS = re.compile(r'(?:"(?:[^"\\\n]|\\.)*"\s*)+')
 
 def read_topics():
     """{heading: [(message, name of the error number or "")]} of the tables whose first column is a message."""
-    topics = (REPO / PAGE).read_text().split("\n## ")[1:]
+    topics = [topic for topic in (REPO / PAGE).read_text().split("\n## ") if "\n| message |" in topic]
     rows = r"^\| `(.+?)`(?: \((E[A-Z]+)\))? \|"
     return {topic.split("\n")[0]: re.findall(rows, topic, re.M) for topic in topics}
 
