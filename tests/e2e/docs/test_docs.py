@@ -146,16 +146,16 @@ def is_a_test(name, sources):
 def test_each_guarantee_and_exception_has_a_test():
     """If this fails after an edit of the page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
     page = (REPO / "docs/reference/guarantees.md").read_text()
-    rows = "".join(re.findall(r"^\| guarantee .*\n.*\n((?:\|.*\n)+)", page, re.M)).splitlines()
-    exceptions = {row.split("|")[1].strip(): re.sub(r"\[(.*?)\]\(.*?\)", r"\1", row.split("|")[2]).strip() for row in rows}
+    sections = page.split("\n## Consistency\n")[1].split("\n## Unknown callers\n")[0]
+    items = [item.split("\n  - ") for item in re.findall(r"^- (.*\n(?:  .*\n)*)", sections, re.M)]
+    exceptions = {guarantee: [re.sub(r"\[(.*?)\]\(.*?\)", r"\1", text) for text in rest] for guarantee, *rest in items}
     listed = (REPO / "tests/e2e/mount/guarantees.txt").read_text()
     entries = dict(re.findall(r"^([^#\s].*)\n(    .*\n(?:  .*\n)*)", listed, re.M))
-    assert len(rows) > 30
+    assert len(items) > 30
     assert_one_entry_each(exceptions, entries)
     for words, entry in entries.items():
-        text = next(text for guarantee, text in exceptions.items() if guarantee.startswith(words))
-        sentences = [one for one in re.split(r"(?<=\.) (?=[A-Z`])", text) if one and not one.startswith("See ")]
-        assert_one_entry_each(sentences, re.findall(r"^  - (.*)\n    ", entry, re.M))
+        texts = next(texts for guarantee, texts in exceptions.items() if guarantee.startswith(words))
+        assert_one_entry_each(texts, re.findall(r"^  - (.*)\n    ", entry, re.M))
     files = [*REPO.glob("tests/e2e/mount/test_*.py"), *REPO.glob("tests/unit/mount_core/*.c")]
     sources = "".join(file.read_text() for file in files)
     assert [name for name in re.findall(r"^    (.*)", listed, re.M) if not is_a_test(name, sources)] == []

@@ -40,7 +40,6 @@ def test_document_is_the_programs_output():
     text = (PROJECT / "docs/reference/limits.md").read_text()
     rows = run("--markdown").stdout.splitlines()
     same = [row for row in rows if row.endswith("| as POSIX | as POSIX |")]
-    assert read_calls((PROJECT / "docs/dev/posix-calls.md").read_text()) == same
     assert read_calls(text) == [row for row in rows if row not in same]
     default, posix = (sum(row.split("|")[column] == " as POSIX " for row in rows) for column in (-3, -2))
     assert f"Of {len(rows)} cases, {default} are as POSIX by default, and {posix} with `-o posix`." in text

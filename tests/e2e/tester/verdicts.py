@@ -139,7 +139,7 @@ EXCUSES = [
     Excuse(
         "bind-mount-of-uncached-bytes",
         "reference/guarantees.md",
-        "Bytes that the mount has not cached, as of a file that was not read since its last change: ESTALE.",
+        "A read fails with ESTALE if the mount has not cached those bytes, as when the file was not read since its last change.",
         lambda f: holds(f, "bind") and f.held.displaced_by and not f.held.is_cached and failed_with(f, errno.ESTALE),
     ),
     Excuse(
