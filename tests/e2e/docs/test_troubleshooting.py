@@ -100,6 +100,19 @@ def test_mounts(bench, server, expect):
     bench.run(["umount", full])
 
 
+def test_files_and_directories(bench, mount, zk):
+    """Both errors, and the remedies of the section."""
+    zk.create("/app", b"")
+    zk.create("/port", None)
+    mount.sync()
+    for command, text, remedy in [("mkdir app/x", "Not a directory", "directory app"), ("echo 1 > port", "Is a directory", "file port")]:
+        assert text in bench.run(["sh", "-c", command], cwd=mount.path, check=False).stderr
+        bench.sh(f"setfattr -n user.zk.kind -v {remedy}", cwd=mount.path)
+        mount.sync()
+        bench.sh(command, cwd=mount.path)
+    assert zk.get_children("/app") == ["x"] and zk.get("/port")[0] == b"1\n"
+
+
 def write_config(bench, name, **settings):
     path = bench.path(f"{name}.cfg")
     settings = {"dataDir": bench.path(name), "clientPort": free_port(), "admin.enableServer": "false"} | settings
