@@ -69,23 +69,27 @@ static int is_listed(const struct dirent *e)
            strcmp(e->d_name, files_control_name()) != 0;
 }
 
-static int read_file(struct content *c, const char *real, const char *path, const struct stat *st,
-                     bool is_in_mounted_directory)
+static int open_local(const char *path)
 {
-    /* An editor's scratch file exists on this host only, and has no attributes. */
-    if (is_in_mounted_directory && st->st_size > 0 && getxattr(real, "user.zk.kind", NULL, 0) < 0 &&
-        errno == ENODATA) {
-        return -ENOENT;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+static int read_file(struct content *c, const char *real, const char *path, const struct stat *st,
+                     struct monitor *m)
+{
+    int fd = m ? files_open_stored(real, 0) : open_local(real);
+    if (m && fd == -ENOENT) {
+        monitor_look_again(m); /* it may be a scratch file, whose store raises no event */
     }
-    int fd = open(real, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) {
-        return -errno;
+    if (fd < 0 && fd != -ENODATA) {
+        return fd;
     }
     struct content_entry *e = add_entry(c, path, st->st_mode, st->st_gid);
     e->origin = xstrdup(real);
-    int err = files_read(fd, &e->bytes, BYTES_MAX - c->bytes);
+    int err = fd < 0 ? 0 : files_read(fd, &e->bytes, BYTES_MAX - c->bytes);
     c->bytes += buf_readable(&e->bytes);
-    close(fd);
+    files_close(fd);
     return err;
 }
 
@@ -101,7 +105,7 @@ static int read_node(struct content *c, const char *real, const char *path, stru
         return depth > DEPTH_MAX ? -ELOOP : -EFBIG;
     }
     if (S_ISREG(st.st_mode)) {
-        return read_file(c, real, path, &st, m && depth > 0);
+        return read_file(c, real, path, &st, m);
     }
     if (!S_ISDIR(st.st_mode)) {
         return m && depth > 0 ? -ENOENT : -EINVAL; /* a fifo, socket or device has no contents */

@@ -28,8 +28,8 @@ struct content {
     size_t bytes;
 };
 
-/* Reads from a mount and adds watches for all that it read, also if it fails. A directory that is empty only for lack of a
- * server is an error. */
+/* Reads the stored bytes from a mount, which are what other hosts read (files_open_stored). Adds watches for all that it read,
+ * also if it fails. A directory that is empty only for lack of a server is an error. */
 int content_read_watched(struct content *out, const char *path, struct monitor *m);
 /* Reads a local file or directory. */
 int content_read(struct content *out, const char *path);

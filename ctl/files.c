@@ -17,7 +17,7 @@
 
 #include "common/xalloc.h"
 
-enum { TEXT_BYTES_MAX = 2 << 20 };
+enum { TEXT_BYTES_MAX = 2 << 20, REOPENS_MAX = 10 };
 
 void files_close(int fd)
 {
@@ -57,6 +57,47 @@ int files_read_path(const char *path, struct buf *out)
     int err = fd < 0 ? -errno : files_read(fd, out, TEXT_BYTES_MAX);
     files_close(fd);
     return err;
+}
+
+/* Listing the attributes comes first: reading one would create the znode, and other hosts would see the file empty. */
+static int check_stored(int fd)
+{
+    char length[16] = "";
+    ssize_t len = flistxattr(fd, NULL, 0);
+    if (len == 0) {
+        return -ENOENT;
+    }
+    if (len < 0 || fgetxattr(fd, "user.zk.dataLength", length, sizeof(length) - 1) < 0) {
+        return errno == ESTALE ? 0 : -errno; /* a replaced file keeps its last stored bytes */
+    }
+    return strcmp(length, "0") == 0 ? -ENODATA : 0;
+}
+
+int files_open_stored(const char *path, int flags)
+{
+    for (int reopens = 0; reopens < REOPENS_MAX; reopens++) {
+        struct stat st;
+        char byte;
+        int fd = open(path, flags | O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        if (fd < 0) {
+            return -errno;
+        }
+        int err = check_stored(fd);
+        if (err == -ENOENT || err == -ENODATA) {
+            /* The mount raises an event at the store only if the file was read before it. */
+            (void)!pread(fd, &byte, 1, 0);
+            err = check_stored(fd);
+        }
+        if (!err) {
+            return fd;
+        }
+        bool is_unlinked = err == -ENOENT && fstat(fd, &st) == 0 && st.st_nlink == 0;
+        close(fd);
+        if (!is_unlinked) { /* or else another file may have the name */
+            return err;
+        }
+    }
+    return -ESTALE;
 }
 
 int files_open_memory(const struct buf *bytes)

@@ -16,6 +16,11 @@ int files_write(int fd, const void *bytes, size_t len);
 /* Appends the rest of the file: -EFBIG if out would exceed the limit. */
 int files_read(int fd, struct buf *out, size_t limit);
 int files_read_path(const char *path, struct buf *out);
+/* Opens a file of a mount for reading, with these further flags, if its reads return stored bytes. The writer's host also shows
+ * a file whose first contents are still being written, and scratch files. Returns the descriptor, -ENOENT if the file has no
+ * znode yet, -ENODATA if its znode is empty, or another -errno. A watcher gets an event when the file is stored, unless it is a
+ * scratch file. */
+int files_open_stored(const char *path, int flags);
 /* Returns the descriptor of an unnamed file with these bytes (NULL: none), at offset 0; or -errno. */
 int files_open_memory(const struct buf *bytes);
 /* The caller frees the results. */

@@ -43,7 +43,7 @@ int monitor_init(struct monitor *m)
 {
     *m = (struct monitor){ .inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK),
                            .mounts = -1,
-                           .remounted_ms = CTL_NEVER };
+                           .again_ms = CTL_NEVER };
     if (m->inotify < 0) {
         return errno == EMFILE ? -ETOOMANYREFS : -errno;
     }
@@ -89,6 +89,11 @@ int monitor_add(struct monitor *m, const char *path, const char *name)
     }
     buf_append(&m->watches, &watch, sizeof(watch));
     return 0;
+}
+
+void monitor_look_again(struct monitor *m)
+{
+    m->again_ms = signals_after(CTL_RETRY_MS);
 }
 
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device)
@@ -204,13 +209,13 @@ static bool read_events(const struct monitor *m)
 /* fds: the inotify descriptor and the mount table, after a poll. Returns whether there is reason to look again. */
 static bool take_events(struct monitor *m, const struct pollfd fds[2])
 {
-    bool is_due = clock_boot_ms() >= m->remounted_ms;
+    bool is_due = clock_boot_ms() >= m->again_ms;
     if (fds[1].revents) {
         m->device = 0;
         /* A mount is listed before it raises events. */
-        m->remounted_ms = signals_after(CTL_RETRY_MS);
+        monitor_look_again(m);
     } else if (is_due) {
-        m->remounted_ms = CTL_NEVER;
+        m->again_ms = CTL_NEVER;
     }
     return (fds[0].revents && read_events(m)) || fds[1].revents || is_due;
 }
@@ -232,6 +237,6 @@ bool monitor_wait(struct monitor *m, int held, int64_t deadline_ms)
     struct pollfd fds[] = { { .fd = m->inotify, .events = POLLIN },
                             { .fd = m->mounts, .events = POLLPRI },
                             { .fd = held } };
-    signals_poll(fds, 3, signals_earlier(deadline_ms, m->remounted_ms));
+    signals_poll(fds, 3, signals_earlier(deadline_ms, m->again_ms));
     return take_events(m, fds) || fds[2].revents;
 }

@@ -15,11 +15,11 @@
 
 struct monitor {
     int inotify;
-    int mounts;           /* /proc/self/mountinfo; -1: unavailable */
-    struct buf watches;   /* array of struct watch */
-    struct buf stale;     /* those of the previous look, between monitor_begin and monitor_end */
-    dev_t device;         /* of a zkfs mount, as checked since the mounts last changed; 0: none */
-    int64_t remounted_ms; /* when to look once more after a change of the mounts */
+    int mounts;         /* /proc/self/mountinfo; -1: unavailable */
+    struct buf watches; /* array of struct watch */
+    struct buf stale;   /* those of the previous look, between monitor_begin and monitor_end */
+    dev_t device;       /* of a zkfs mount, as checked since the mounts last changed; 0: none */
+    int64_t again_ms;   /* when to look once more without an event */
 };
 
 int monitor_init(struct monitor *m);
@@ -29,6 +29,9 @@ void monitor_end(struct monitor *m);
 
 /* Watches a file's contents, or a directory's entries and their contents. With a name, only whether the directory has it. */
 int monitor_add(struct monitor *m, const char *path, const char *name);
+
+/* Makes monitor_wait report a reason to look again within CTL_RETRY_MS, for a change that will raise no event. */
+void monitor_look_again(struct monitor *m);
 
 /* files_check_mount for an existing path on this device. It remembers a success, which saves requests to the daemon. */
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device);

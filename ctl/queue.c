@@ -139,13 +139,18 @@ static int claim(struct item *item)
     struct stat opened;
     struct stat named;
     int64_t written = 0;
-    item->fd = open(item->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (item->fd < 0 || fstat(item->fd, &opened) != 0) {
-        int cause = errno;
-        bool is_special = lstat(item->path, &named) == 0 && !S_ISREG(named.st_mode);
-        return is_special || cause == ELOOP || cause == ESTALE ? -ENOENT : -cause;
+    if (lstat(item->path, &named) == 0 && !S_ISREG(named.st_mode)) {
+        return -ENOENT;
     }
-    if (!S_ISREG(opened.st_mode) || opened.st_size == 0) {
+    item->fd = files_open_stored(item->path, O_NOFOLLOW);
+    if (item->fd < 0 || fstat(item->fd, &opened) != 0) {
+        int cause = item->fd < 0 ? -item->fd : errno;
+        if (cause == ENOENT && access(item->path, F_OK) == 0) {
+            return -CTL_ELOCKED; /* only this host has it, until it is stored */
+        }
+        return cause == ENODATA || cause == ELOOP || cause == ESTALE ? -ENOENT : -cause;
+    }
+    if (!S_ISREG(opened.st_mode)) {
         return -ENOENT;
     }
     if (fgetxattr(item->fd, "user.zk.kind", NULL, 0) == (ssize_t)strlen("directory")) {
@@ -153,7 +158,7 @@ static int claim(struct item *item)
     }
     int err = signals_flock(item->fd, LOCK_EX, 0);
     if (err) {
-        return err == -ENOLCK ? -CTL_ELOCKED : err; /* a scratch file, until it is stored */
+        return err == -ENOLCK ? -CTL_ELOCKED : err;
     }
     if (stat(item->path, &named) != 0) {
         return -errno;
