@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/xalloc.h"
@@ -56,11 +57,22 @@ static int create_file(const char *path)
     return err;
 }
 
+/* Stops the mount from reading every other host's report and turn. A follower opens again whatever it gets an event for, so it
+ * misses none. A mount of 0.2.0 refuses the attribute, which only costs requests. */
+static int make_quiet_directory(const char *path)
+{
+    int err = files_make_directory(path);
+    if (!err) {
+        (void)setxattr(path, "user.zk.quiet", "1", 1, 0);
+    }
+    return err;
+}
+
 static int join(struct group *g, const struct buf *text)
 {
     files_close(g->entry);
     g->entry = -1;
-    int err = files_make_directory(g->hosts);
+    int err = make_quiet_directory(g->hosts);
     if (!err) {
         err = create_file(g->retry);
     }
@@ -93,7 +105,7 @@ int group_publish(struct group *g, const struct report *report)
 static int lock_turn(struct group *g, int number, int64_t deadline_ms)
 {
     char *path = xasprintf("%s/%d", g->turns, number);
-    int err = files_make_directory(g->turns);
+    int err = make_quiet_directory(g->turns);
     if (!err) {
         err = create_file(path);
     }
