@@ -48,7 +48,7 @@ struct ctl_options {
     const char *render, *check, *verify, *health;
     int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms;
     int64_t deadline_ms; /* of lock and barrier: when --timeout ends the first wait */
-    int64_t parallel, hosts, attempts;
+    int64_t parallel, hosts, attempts, failures;
     bool nonblock, campaign, retry, until_empty, json, prometheus;
 };
 

@@ -91,6 +91,7 @@ static const struct verb verbs[] = {
       "zkfsctl register /zk/services/web 10.0.0.7:8000 --health 'curl -fsS localhost:8000/health' -- ./server",
       { { "name", OPTION_NAME, AT(name), NULL, "name of the file, instead of VALUE" },
         { "health", OPTION_SCRIPT, AT(health), NULL, "the instance is listed while this succeeds" },
+        { "failures", OPTION_COUNT, AT(failures), "1", "remove it after this many failed checks in a row" },
         { "interval", OPTION_TIME, AT(interval_ms), "1", "pause between health checks" },
         { "timeout", OPTION_TIME, AT(timeout_ms), "5", "limit of a health check" },
         { "drain", OPTION_TIME, AT(drain_ms), "2", "time from the removal to the command's SIGTERM" } } },

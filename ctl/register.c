@@ -47,19 +47,25 @@ static int list_instance(const struct ctl_options *o, const char *name)
     return fd;
 }
 
-static bool check_health(const struct ctl_options *o, bool is_reported)
+/* Counts the failed checks in a row. Returns whether this one has succeeded. */
+static bool check_health(const struct ctl_options *o, bool is_listed, int64_t *failures)
 {
     const struct script_job job = { .kind = COMMAND_HEALTH,
                                     .role = "health check",
                                     .script = o->health,
                                     .timeout_ms = o->timeout_ms };
     char *failure = o->health ? script_run(&job, NULL) : NULL;
-    bool is_healthy = !failure;
-    if (failure && is_reported && !signals_stop()) {
-        say("not listed: %s", failure);
+    *failures = failure ? *failures + 1 : 0;
+    if (failure && !signals_stop()) {
+        if (is_listed && *failures < o->failures) {
+            say("still listed after failure %d of %d: %s", (int)*failures, (int)o->failures,
+                failure);
+        } else if (is_listed || *failures == 1) {
+            say("not listed: %s", failure);
+        }
     }
     free(failure);
-    return is_healthy;
+    return *failures == 0;
 }
 
 /* Waits until the next health check, or without one until the entry may be lost. */
@@ -86,11 +92,14 @@ static int keep_listed(const struct ctl_options *o, const char *name)
     struct monitor monitor;
     int entry = -1;
     bool was_listed = false;
-    bool is_healthy = true;
+    int64_t failures = 0;
     (void)monitor_init(&monitor); /* without it the entry is polled */
     while (!signals_stop()) {
-        is_healthy = check_health(o, is_healthy);
-        if (!signals_stop() && (!is_healthy || !files_holds_znode(entry, o->path))) {
+        bool is_healthy = check_health(o, entry >= 0, &failures);
+        /* Only a successful check lists the instance, also after its entry was lost. */
+        bool must_change =
+            is_healthy ? !files_holds_znode(entry, o->path) : failures >= o->failures;
+        if (!signals_stop() && must_change) {
             files_close(entry);
             entry = is_healthy ? list_instance(o, name) : -EAGAIN;
             if (is_refusal(o->path, entry) && !was_listed && !signals_stop()) {

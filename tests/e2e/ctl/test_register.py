@@ -54,3 +54,15 @@ def test_read_only_mount_refuses_the_registration(ctl, new_mount, zk):
     for directory in ("web", "missing"):
         done = ctl.run("register", mount / directory, "v", "--health", "false", "--", "sleep", "1000")
         assert done.returncode == 69 and "Read-only file system" in done.stderr
+
+
+def test_only_failures_in_a_row_remove_the_instance(bench, ctl, mount, zk):
+    """Each check notes whether the instance is listed, and then takes its result from a list."""
+    bench.path("results").write_text("\n".join("1 0 1 1 0 1 1 1 1 0 0".split()) + "\n")
+    health = f"""result=$(sed -n "$(($(wc -l <seen) + 1))p" results); [ -n "$result" ] || exit 0
+        ls {mount / 'web'} | wc -l >>seen; exit $result"""
+    bench.path("seen").touch()
+    instance = ctl.start("register", mount / "web", "v", "--health", health, "--failures", 3, "--interval", "20ms")
+    ctl.await_lines("seen", "0 0 1 1 1 1 1 1 0 0 1".split())
+    assert instance.log().count("not listed") == 2 and instance.log().count("still listed after failure 2 of 3") == 2
+    assert zk.get_children("/web") == ["v"]
