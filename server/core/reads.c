@@ -372,7 +372,7 @@ void read_request(struct peer *p, struct client *c, int32_t xid, int32_t type, s
     wire_init(&r.wire, body.data, slice_size(body));
     enum zk_err err = answer(&r);
     if (err == ZK_UNIMPLEMENTED) {
-        /* Apache closes the connection after this; we keep it (docs/reference/differences.md). */
+        /* Apache closes the connection after this; we keep it (docs/dev/differences.md). */
         reply_header_only(c, xid, -1, err);
     } else if (err != ZK_OK) {
         reply_header_only(c, xid, p->tree->last_zxid, err);

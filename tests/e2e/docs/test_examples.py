@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every example does what its README says, on a server of its own and on Apache's."""
+"""Every example prints what its file `expected` has, on a server of its own and on Apache's."""
 import pytest
 
 from harness.bench import BIN, REPO
