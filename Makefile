@@ -163,10 +163,10 @@ deb: ## install what is missing, build, make the Debian packages zkserver, zkfs 
 
 # ---- run ----------------------------------------------------------------------------------------
 .PHONY: run stop
-run: ## install what is missing, build, mount at MNT=./mnt; ZK=host:2181 mounts that ensemble
+run: ## install what is missing, build, mount at MNT=./mnt; ZK=host:2181 mounts that ensemble, with -o posix only if POSIX=1
 	@scripts/deps build run
 	@IS_INNER=yes $(MAKE) --no-print-directory -s all
-	@MNT='$(MNT)' ZK='$(ZK)' scripts/run
+	@MNT='$(MNT)' ZK='$(ZK)' POSIX='$(POSIX)' scripts/run
 
 stop: ## unmount MNT=./mnt and end its daemon and server
 	@MNT='$(MNT)' scripts/stop

@@ -379,6 +379,12 @@ def test_make_run_on_an_existing_ensemble(bench, server, zk, checkout):
     try:
         bench.run([*MAKE_RUN, *where])
         assert (point / "f").read_bytes() == b"v"
+        (point / "plain").write_bytes(b"v")
+        bench.run(["make", "stop", *where])
+        assert len(zk.get_acls("/plain")[0]) == 1
+        bench.run([*MAKE_RUN, *where, "POSIX=1"])
+        (point / "with-mode").write_bytes(b"v")
+        assert len(zk.get_acls("/with-mode")[0]) == 2
     finally:
         bench.run(["make", "stop", *where])
     assert not is_mounted(point)
