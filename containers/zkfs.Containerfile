@@ -4,7 +4,7 @@ FROM debian:${DEBIAN}-slim
 
 COPY build/deb/zkfs_*.deb /tmp/
 RUN apt-get update && \
-    apt-get install -y --no-install-recommends /tmp/*.deb && \
+    apt-get install -y --no-install-recommends libsasl2-modules /tmp/*.deb && \
     rm -rf /tmp/*.deb /var/lib/apt/lists/* && \
     echo user_allow_other >>/etc/fuse.conf && \
     groupadd --gid 1000 zkfs && \

@@ -289,3 +289,9 @@ def test_pods_of_the_example_are_an_ensemble(bench, new_network):
         if Path(f"/proc/{pid}/comm").read_text() == "zkserver\n":
             os.kill(pid, signal.SIGTERM)
     assert [pod.wait() for pod in pods] == [0, 0, 0]
+
+
+@pytest.mark.parametrize("image", ["zkfs", "zkserver"])
+def test_image_has_the_plugin_for_a_password_login(image):
+    """The packages only recommend it."""
+    assert re.search(r"apt-get install .* libsasl2-modules ", (REPO / f"containers/{image}.Containerfile").read_text())
