@@ -12,12 +12,20 @@
 #include "common/xalloc.h"
 #include "client/ticket.h"
 
-/* Returns the system's CA bundle: Debian's path, unless only Red Hat's exists. */
+/* Returns the first CA bundle that exists, or else Debian's path for the message. */
 static char *system_ca(void)
 {
-    static char debian[] = "/etc/ssl/certs/ca-certificates.crt";
-    static char red_hat[] = "/etc/pki/tls/certs/ca-bundle.crt";
-    return access(debian, F_OK) != 0 && access(red_hat, F_OK) == 0 ? red_hat : debian;
+    static char bundles[][64] = {
+        "/etc/ssl/certs/ca-certificates.crt",                /* Debian */
+        "/etc/pki/tls/certs/ca-bundle.crt",                  /* Red Hat */
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora without that link */
+    };
+    for (size_t i = 0; i < sizeof(bundles) / sizeof(bundles[0]); i++) {
+        if (access(bundles[i], F_OK) == 0) {
+            return bundles[i];
+        }
+    }
+    return bundles[0];
 }
 
 /* ---- the texts ------------------------------------------------------------------------------- */

@@ -145,3 +145,13 @@ def test_client_configuration_of_zkcli_sh(bench, zkcli, authority, pkcs12, close
     assert "it may have been revoked" in zkcli("-client-configuration", str(path), "ls", "/")[2]
     assert zkcli("-client-configuration", "/nowhere", "ls", "/")[::2] == (
         MISUSED, "/nowhere: No such file or directory\n")
+
+
+@pytest.mark.parametrize("closed_server", ["zkserver"], indirect=True)
+@pytest.mark.parametrize(
+    "bundle", ["ssl/certs/ca-certificates.crt", "pki/tls/certs/ca-bundle.crt", "pki/ca-trust/extracted/pem/tls-ca-bundle.pem"]
+)
+def test_authorities_of_the_system(bench, closed_server, authority, bundle):
+    story = f"""mount -t tmpfs none /etc; echo 127.0.0.1 localhost >/etc/hosts; install -D {authority.pem} /etc/{bundle}
+        {ZKCLI} -server {closed_server.secure_hosts} -o tls,tls_cert={authority.folder}/client.pem ls /"""
+    assert bench.run(["unshare", "-m", "sh", "-ec", story]).stdout == "[zookeeper]\n"
