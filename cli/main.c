@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/install_path.h"
+#include "common/spelling.h"
 #include "common/version.h"
 #include "cli/cli.h"
 #include "cli/interrupt.h"
@@ -38,6 +39,21 @@ struct options {
     bool ends_at_failure;
     struct security security; /* owned */
 };
+
+static void report_unknown(const char *word, const char *name)
+{
+    static const char *const names[] = { "server", "timeout", "client-configuration",
+                                         "waitforconnection", "json" };
+    struct spelling s = { .typed = name };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        spelling_offer(&s, names[i]);
+    }
+    fprintf(stderr, "zkcli: unknown option %s", word);
+    if (s.best) {
+        fprintf(stderr, "; did you mean -%s?", s.best);
+    }
+    fprintf(stderr, "\n%s", usage);
+}
 
 /* Returns where the command begins, or -1: what is wrong has been said. */
 static int read_options(int argc, char **argv, struct options *o)
@@ -76,7 +92,7 @@ static int read_options(int argc, char **argv, struct options *o)
         } else if (strcmp(name, "e") == 0) {
             o->ends_at_failure = true;
         } else {
-            fprintf(stderr, "zkcli: unknown option %s\n%s", argv[i], usage);
+            report_unknown(argv[i], name);
             return -1;
         }
     }

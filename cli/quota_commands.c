@@ -288,6 +288,13 @@ enum cli_status command_setquota(struct cli *cli, const struct command_args *arg
         rc = set_limits(&cli->client, dir, &wanted);
         status = rc == ZOK ? CLI_OK : cli_refuse(cli, rc, path);
     }
+    /* No request shows a client that key. */
+    if (status == CLI_OK && (wanted.count_hard >= 0 || wanted.bytes_hard >= 0) &&
+        !cli->stdin_is_commands) {
+        fputs("zkcli: a hard limit rejects writes only if every server has enforceQuota=true, "
+              "which is off by default\n",
+              stderr);
+    }
     free(dir);
     return status;
 }

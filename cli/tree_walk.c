@@ -74,6 +74,15 @@ static void visit_children(struct walk *w, const char *path, struct String_vecto
     }
 }
 
+/* A pin has no children, and often an ACL of another login. */
+static bool is_pin(const struct client *c, const char *path)
+{
+    char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));
+    bool is_below_root = client_is_pin_root(c, parent);
+    free(parent);
+    return is_below_root;
+}
+
 /* The first znode must be there; another one may have gone since it was listed. */
 static int walk_on(struct walk *w, char **failed)
 {
@@ -90,7 +99,8 @@ static int walk_on(struct walk *w, char **failed)
             }
         }
         answer_free(next.asked);
-        if (rc != ZOK && (rc != ZNONODE || is_first)) {
+        bool is_leaf = rc == ZNONODE || (rc == ZNOAUTH && is_pin(w->client, next.path));
+        if (rc != ZOK && (!is_leaf || is_first)) {
             *failed = next.path;
             return rc;
         }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/spelling.h"
 #include "common/xalloc.h"
 
 enum kind {
@@ -64,10 +65,15 @@ static char *parse_option(struct security *s, char *text)
     if (value) {
         *value++ = '\0';
     }
+    struct spelling spelling = { .typed = text };
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         if (strcmp(options[i].name, text) == 0) {
             return store(s, &options[i], value);
         }
+        spelling_offer(&spelling, options[i].name);
+    }
+    if (spelling.best) {
+        return xasprintf("-o %s: there is no such option; did you mean %s?", text, spelling.best);
     }
     return xasprintf("-o %s: there is no such option", text);
 }

@@ -286,3 +286,17 @@ def test_a_value_that_is_too_large(bench, zkcli, megabytes, status):
     for done in (zkcli("set", "-file", value, "/f"), zkcli(stdin=f"create -file {value} /g\n")):
         assert done[0] == status and done[2].count("too large") == 1, done
     assert zkcli("get", "/f")[1] == "old\n"
+
+
+def test_hard_quota_names_the_key_that_enforces_it(zkcli):
+    zkcli("create", "/q")
+    assert zkcli("setquota", "-n", "2", "/q") == (OK, "", "")
+    for option in "-N", "-B":
+        status, _, err = zkcli("setquota", option, "2", "/q")
+        assert status == OK and "enforceQuota=true" in err
+
+
+def test_mistyped_option_gets_a_suggestion(zkcli):
+    for words, suggestion in (["-sever", "x"], "-server"), (["-o", "authfile=x"], "auth_file"):
+        status, _, err = zkcli(*words, "ls", "/")
+        assert status == MISUSED and f"did you mean {suggestion}?" in err

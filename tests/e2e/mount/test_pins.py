@@ -169,3 +169,15 @@ def test_apache_restarts_after_keys_were_replaced_during_a_snapshot(bench, serve
     for name in ("one", "two"):
         assert zk.get(f"/b/{name}")[0] == b"new"
         assert zk.get_acls(f"/b/{name}")[0] == [*OPEN_ACL_UNSAFE, entry(mode)]
+
+
+def test_pins_of_other_logins_are_removed(bench, server, zk, new_mount):
+    login = bench.path("login")
+    login.write_text("digest:bob:secret\n")
+    login.chmod(0o600)
+    mount = new_mount(options=["posix", f"auth_file={login}", "acl=auth::cdrwa"])
+    mount.write("f", b"v")
+    mount.unmount()
+    assert zk.get_children(ROOT)
+    bench.run([ZKCLI, "-server", server.hosts, "deleteall", ROOT])
+    assert not zk.exists(ROOT)
