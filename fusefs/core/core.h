@@ -105,6 +105,7 @@ struct core {
 
     /* step/ */
     struct requests requests;
+    struct denial_log *denials;
 
     /* read/ */
     struct background *background;
@@ -118,8 +119,8 @@ struct core {
     /* file/ */
     const struct compat_hooks *compat;
     void (*free_handle_parts)(struct handle *h); /* those of the layers above */
-    struct htable files; /* struct handle by fh, until it is freed */
-    uint64_t last_fh;    /* of files and directories */
+    struct htable files;                         /* struct handle by fh, until it is freed */
+    uint64_t last_fh;                            /* of files and directories */
     struct deferred_creates *creates;
     struct former_acls *former_acls;
     struct access_retries *access_retries;
@@ -146,8 +147,8 @@ struct core {
     struct list services; /* see control_service.h */
 
     /* ops/ */
-    struct list dirs;              /* struct dir_handle that the kernel has open */
-    struct htable dirs_by_fh;      /* the same */
+    struct list dirs;         /* struct dir_handle that the kernel has open */
+    struct htable dirs_by_fh; /* the same */
     struct create_run *create_run;
 
     /* takeover/ */

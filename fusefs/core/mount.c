@@ -43,6 +43,7 @@
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/step/denial_log.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/takeover/takeover.h"
@@ -74,6 +75,7 @@ struct core *mount_new(const struct mount_setup *setup)
 {
     struct core *core = xcalloc(1, sizeof(*core));
     const char *chroot = strchr(setup->options->hosts, '/');
+    core->denials = xcalloc(1, sizeof(*core->denials));
     core->background = xcalloc(1, sizeof(*core->background));
     core->refetch = xcalloc(1, sizeof(*core->refetch));
     core->tree_watches = xcalloc(1, sizeof(*core->tree_watches));
@@ -144,6 +146,8 @@ void mount_free(struct core *core)
     lockers_fini(core->lockers);
     htable_fini(&core->files);
     htable_fini(&core->dirs_by_fh);
+    denial_log_fini(core->denials);
+    free(core->denials);
     free(core->background);
     free(core->refetch);
     free(core->tree_watches);
@@ -203,6 +207,7 @@ static void on_reply(struct core *core, struct zk_request *take, const struct zk
     if (zk_request_is_refused(core, take, result->rc)) {
         zk_request_retry(core, take, result->rc, refetch_on_refused(core, take->path));
     } else {
+        denial_log_on_reply(core, take, result);
         zk_request_on_reply(core, take, result);
     }
 }
@@ -286,6 +291,9 @@ static void take_event(struct core *core, const struct mount_event *ev)
         if (!core->session.is_connected) {
             refetch_note_unarmed(core, core->cache.table.root);
         }
+        break;
+    case MOUNT_ON_READY:
+        denial_log_open(core);
         break;
     case MOUNT_ON_OP:
         on_op(core, ev->op);

@@ -304,6 +304,7 @@ enum mount_event_kind {
     MOUNT_ON_START,     /* the first one */
     MOUNT_ON_RESTORE,   /* saved: the next one, if the mount is taken over */
     MOUNT_ON_MOUNTED,   /* the kernel has the file system */
+    MOUNT_ON_READY,     /* the mount's caller has been answered, and the log is in place */
     MOUNT_ON_OP,        /* op */
     MOUNT_ON_SIGNAL,    /* id: FUSE_INTERRUPT for an operation that is or was pending */
     MOUNT_ON_REPLY,     /* zk_request, result */

@@ -84,7 +84,7 @@ struct handle *ops_memfile_open(struct request *r, struct inode *inode, struct f
 /* ops_open.c: whether the ACL has to be read before a file is opened for write, or is truncated by that open. */
 bool write_check_must_ask(const struct core *core, const struct inode *node, bool truncates);
 /* ops_open.c: returns 0, or why a change that needs this ZOO_PERM_ bit would fail, once fetch_perms has ended with rc. */
-int ops_acl_errno(const struct core *core, const struct inode *node, int perm, int rc);
+int ops_acl_errno(struct core *core, const struct inode *node, int perm, int rc);
 
 /* ops_close.c: stores what was written and closed, in place of RELEASE requests that the unmount has discarded. */
 void ops_store_closed(struct core *core);

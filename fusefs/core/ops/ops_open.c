@@ -31,6 +31,7 @@
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/step/denial_log.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
@@ -53,12 +54,19 @@ bool write_check_must_ask(const struct core *core, const struct inode *node, boo
            (truncates && (is_acl_stale || !is_there || !core->session.is_connected));
 }
 
-int ops_acl_errno(const struct core *core, const struct inode *node, int perm, int rc)
+int ops_acl_errno(struct core *core, const struct inode *node, int perm, int rc)
 {
     if (rc != ZOK && rc != ZNOAUTH) {
         return errno_of_inode(rc);
     }
-    return node->dead ? ESTALE : is_refused(node, perm) ? EACCES : precheck_open_write(core);
+    if (node->dead) {
+        return ESTALE;
+    }
+    if (is_refused(node, perm)) {
+        denial_log_note(core, node->path, perm);
+        return EACCES;
+    }
+    return precheck_open_write(core);
 }
 
 /* ---- the open file ----------------------------------------------------------------------------------------------------- */

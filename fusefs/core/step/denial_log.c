@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/step/denial_log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/base/ensemble.h"
+#include "client/security.h"
+#include "common/log.h"
+#include "common/xalloc.h"
+#include "fusefs/core/base/st_ino.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/mount.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/options/options.h"
+
+enum { FORGET_AFTER_MS = 3600 * 1000 };
+
+/* The caller frees the result. */
+static char *parent_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash && slash > path ? xstrndup(path, (size_t)(slash - path)) : xstrdup("/");
+}
+
+static const char *name_perm(int perm)
+{
+    if (perm == ZOO_PERM_READ) {
+        return "read";
+    }
+    if (perm == ZOO_PERM_WRITE) {
+        return "write";
+    }
+    if (perm == ZOO_PERM_CREATE) {
+        return "create";
+    }
+    return perm == ZOO_PERM_DELETE ? "delete" : "admin";
+}
+
+/* Prints user names, but no password. The credentials of an unknown scheme may all be secret. */
+static void print_logins(const struct core *core, struct buf *out)
+{
+    const struct auth_list *auths = &core->options->security.auths;
+    const char *separator = "";
+    bool has_digest = false;
+    for (size_t i = 0; i < auths->count; i++) {
+        const struct auth *auth = &auths->entry[i];
+        if (strcmp(auth->scheme, "sasl") == 0) {
+            continue; /* core.identity has it */
+        }
+        buf_printf(out, "%s%s", separator, auth->scheme);
+        const char *colon = strchr(auth->credentials, ':');
+        if (colon && strcmp(auth->scheme, "digest") == 0) {
+            buf_printf(out, ":%.*s", (int)(colon - auth->credentials), auth->credentials);
+            has_digest = true;
+        }
+        separator = ",";
+    }
+    if (core->identity.has_login) {
+        buf_printf(out, "%ssasl:%s", separator, core->identity.name);
+        separator = ",";
+    }
+    if (core->identity.subject[0]) {
+        buf_printf(out, "%sx509:%s", separator, core->identity.subject);
+    } else if (!separator[0]) {
+        buf_append_str(out, "none");
+    }
+    if (has_digest) {
+        buf_append_str(out, "; check the password too, since a server accepts a wrong one");
+    }
+}
+
+static void flush(struct core *core)
+{
+    struct denial_log *log = core->denials;
+    if (log->state == DENIAL_LOG_HOLDING) {
+        return;
+    }
+    const char *lines = (const char *)log->held.data;
+    for (size_t at = 0; at < log->held.len; at += strlen(lines + at) + 1) {
+        action_log(core, LOG_INFO, "acl", "%s", lines + at);
+    }
+    buf_fini(&log->held);
+}
+
+void denial_log_note(struct core *core, const char *path, int perm)
+{
+    struct denial_log *log = core->denials;
+    if (log->count == DENIALS_MAX) {
+        if (core->now.ms - log->since_ms < FORGET_AFTER_MS) {
+            return;
+        }
+        log->count = 0;
+    }
+    char *parent = parent_of(path);
+    const struct denial denial = { st_ino_walk(0, path), st_ino_walk(0, parent), perm };
+    free(parent);
+    int sibling_reads = 0;
+    for (size_t i = 0; i < log->count; i++) {
+        const struct denial *seen = &log->seen[i];
+        if (seen->perm == perm && seen->znode == denial.znode) {
+            return;
+        }
+        sibling_reads += perm == ZOO_PERM_READ && seen->perm == perm && seen->dir == denial.dir;
+    }
+    if (sibling_reads == DENIALS_READS_PER_DIR) {
+        return;
+    }
+    if (log->count == 0) {
+        log->since_ms = core->now.ms;
+    }
+    log->seen[log->count++] = denial;
+    buf_printf(&log->held,
+               "permission denied by the znode's ACL path=%s permission=%s login=", path,
+               name_perm(perm));
+    print_logins(core, &log->held);
+    if (log->count == DENIALS_MAX) {
+        buf_append_str(&log->held, "; further denials are not logged for up to an hour");
+    } else if (sibling_reads + 1 == DENIALS_READS_PER_DIR) {
+        buf_append_str(&log->held, "; further unreadable znodes of its directory are not logged");
+    }
+    buf_append(&log->held, "", 1);
+    flush(core);
+}
+
+/* A create and a delete are decided by the parent's ACL. */
+static void note_step(struct core *core, enum zkc_step_type type, const char *path)
+{
+    if (type == ZKC_STEP_CHECK || type == ZKC_STEP_SET) {
+        denial_log_note(core, path, type == ZKC_STEP_SET ? ZOO_PERM_WRITE : ZOO_PERM_READ);
+        return;
+    }
+    char *parent = parent_of(path);
+    denial_log_note(core, parent, type == ZKC_STEP_CREATE ? ZOO_PERM_CREATE : ZOO_PERM_DELETE);
+    free(parent);
+}
+
+void denial_log_on_reply(struct core *core, const struct zk_request *request,
+                         const struct zkc_result *result)
+{
+    if (result->rc != ZNOAUTH || request->refusal != ZOK) {
+        return;
+    }
+    switch (request->kind) {
+    case ZK_REQUEST_SET:
+        note_step(core, ZKC_STEP_SET, request->path);
+        break;
+    case ZK_REQUEST_CREATE:
+        note_step(core, ZKC_STEP_CREATE, request->path);
+        break;
+    case ZK_REQUEST_DELETE:
+        note_step(core, ZKC_STEP_DELETE, request->path);
+        break;
+    case ZK_REQUEST_SET_ACL:
+        denial_log_note(core, request->path, ZOO_PERM_ADMIN);
+        break;
+    case ZK_REQUEST_MULTI:
+        for (int i = 0; result->results && i < request->count; i++) {
+            if (result->results[i].err == ZNOAUTH) {
+                note_step(core, request->steps[i].type, request->steps[i].path);
+            }
+        }
+        break;
+    default:
+        denial_log_note(core, request->path, ZOO_PERM_READ);
+        break;
+    }
+}
+
+void denial_log_open(struct core *core)
+{
+    core->denials->state = DENIAL_LOG_OPEN;
+    flush(core);
+}
+
+void denial_log_fini(struct denial_log *log)
+{
+    buf_fini(&log->held);
+}
