@@ -46,8 +46,8 @@ static char *describe(const char *path, const struct stat *st, int err)
         return NULL;
     }
     if (st->st_uid != getuid() && is_denied_by_mode(path, st)) {
-        return xasprintf("Permission denied: %s has mode %04o, owner %u and group %u; see gid= "
-                         "and umask= in zkfs(8)",
+        return xasprintf("Permission denied: %s has mode %04o, owner %u and group %u; mount with "
+                         "uid=, or gid= and umask=002, or with posix and use chown",
                          path, st->st_mode & 07777, st->st_uid, st->st_gid);
     }
     if (!(st->st_mode & 0222)) {

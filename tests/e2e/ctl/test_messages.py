@@ -46,8 +46,14 @@ def test_denial_by_the_mode_is_named(bench, new_mount):
     bench.folder.parent.chmod(0o755)
     program = shutil.copy(ZKFSCTL, bench.path("zkfsctl"))
     as_nobody = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
-    done = bench.run([*as_nobody, program, "lock", mount / "job", "--", "true"], check=False)
-    assert done.returncode == 69 and f"{mount.path} has mode 0755, owner 0 and group 0" in done.stderr
+    (mount / "job").mkdir()
+    for command in COMMANDS:
+        for path, denied in (mount / "new", mount.path), (mount / "job", mount / "job"):
+            if command.startswith(("lock", "consume")) and path == denied:
+                continue  # reading is enough to lock, and to wait for items
+            done = bench.run([*as_nobody, program, *command.format(path).split()], stdin="item", check=False)
+            assert done.returncode == 69, command
+            assert f"{denied} has mode 0755, owner 0 and group 0; mount with uid=, or gid= and umask=002" in done.stderr
 
 
 def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount):
