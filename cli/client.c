@@ -282,7 +282,9 @@ static void look_up(struct client *c, const char *hosts)
     for (size_t i = 0; i < c->server_count; i++) {
         struct address *found;
         size_t count;
-        if (address_find(&c->servers[i], AI_ADDRCONFIG, &found, &count) == NULL) {
+        /* AI_ADDRCONFIG does not count the loopback interface. */
+        if (address_find(&c->servers[i], AI_ADDRCONFIG, &found, &count) == NULL ||
+            address_find(&c->servers[i], 0, &found, &count) == NULL) {
             c->addresses =
                 xrealloc(c->addresses, (c->address_count + count) * sizeof(*c->addresses));
             memcpy(c->addresses + c->address_count, found, count * sizeof(*found));

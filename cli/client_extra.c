@@ -55,23 +55,13 @@ static bool ask_again(struct client *c, const struct watch_entry *entry)
     return true;
 }
 
-/* The library puts brackets around an IPv6 address. */
-static bool is_same_address(const char *text, const char *server)
-{
-    size_t bracket = *server == '[';
-    size_t len = strcspn(server + bracket, "]");
-    return bracket
-               ? strncmp(text, server + 1, len) == 0 && strcmp(text + len, server + len + 2) == 0
-               : strcmp(text, server) == 0;
-}
-
 /* To the server that libzookeeper is connected with. It only has a name for a read-only one. */
 static bool connect_side(struct client *c)
 {
     const char *server = c->zh ? zoo_get_current_server(c->zh) : NULL;
     for (size_t i = 0; server && i < c->address_count; i++) {
         const struct address *address = &c->addresses[i];
-        if (is_same_address(address->text, server)) {
+        if (strcmp(address->text, server) == 0) {
             const struct connection_plan plan = {
                 .tls = c->tls, .security = &c->security, .may_wait = true, .host = address->host
             };
@@ -174,8 +164,7 @@ int client_remove_watches(struct client *c, const char *path, unsigned kinds, bo
     watch_list_remove(&c->watches, path, there);
     for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
         if (there & told[i].kinds) {
-            c->on_event(c->arg, "SyncConnected", told[i].event, path,
-                        EVENT_ZXID_UNKNOWN);
+            c->on_event(c->arg, "SyncConnected", told[i].event, path, EVENT_ZXID_UNKNOWN);
         }
     }
     give_back_side(c);

@@ -20,9 +20,10 @@ bool address_print(const struct sockaddr *socket, socklen_t len, char out[ADDRES
 {
     char name[ADDRESS_BYTES];
     char port[8];
+    bool is_ipv6 = socket->sa_family == AF_INET6;
     return getnameinfo(socket, len, name, sizeof(name), port, sizeof(port),
                        NI_NUMERICHOST | NI_NUMERICSERV) == 0 &&
-           snprintf(out, ADDRESS_BYTES, "%s:%s", name, port) < ADDRESS_BYTES;
+           snprintf(out, ADDRESS_BYTES, is_ipv6 ? "[%s]:%s" : "%s:%s", name, port) < ADDRESS_BYTES;
 }
 
 const char *address_find(const struct host *host, int flags, struct address **out, size_t *count)

@@ -14,7 +14,7 @@ struct host;
 enum { ADDRESS_BYTES = 80 };
 
 struct address {
-    char text[ADDRESS_BYTES]; /* "10.0.0.1:2181", as libzookeeper takes it */
+    char text[ADDRESS_BYTES]; /* "10.0.0.1:2181" or "[fd00::1]:2181" */
     const char *host;         /* borrowed: the configured name, "zk1:2181" */
     bool is_learned;          /* from the ensemble, and not given by the user */
 };

@@ -15,9 +15,8 @@
 static int parse_address(const char *address, struct addrinfo **out)
 {
     char host[ADDRESS_BYTES];
-    snprintf(host, sizeof(host), "%s", address);
-    char *colon = strrchr(host, ':');
-    *colon = '\0';
+    address_copy_host(address, host, sizeof(host));
+    const char *colon = strrchr(address, ':');
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM,
                                     .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV };
     return getaddrinfo(host, colon + 1, &hints, out);

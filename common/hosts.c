@@ -132,13 +132,28 @@ struct host *hosts_split(const char *hosts, size_t *count)
         size_t len = strcspn(hosts + at, ",/");
         const char *colon = memrchr(hosts + at, ':', len);
         size_t name_len = colon ? (size_t)(colon - hosts) - at : len;
-        out[*count].text = xstrndup(hosts + at, len);
-        out[*count].name = xstrndup(hosts + at, name_len);
-        out[*count].port = colon ? out[*count].text + name_len + 1 : "";
-        (*count)++;
+        size_t bracket = hosts[at] == '[' && name_len >= 2;
+        struct host *host = &out[(*count)++];
+        host->name = xstrndup(hosts + at + bracket, name_len - 2 * bracket);
+        host->text = xasprintf(strchr(host->name, ':') ? "[%s]%.*s" : "%s%.*s", host->name,
+                               (int)(len - name_len), hosts + at + name_len);
+        host->port = colon ? strrchr(host->text, ':') + 1 : "";
         at += len + 1;
     }
     return out;
+}
+
+char *hosts_print(const char *hosts)
+{
+    size_t count;
+    struct host *all = hosts_split(hosts, &count);
+    struct buf out = BUF_EMPTY;
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(&out, "%s%s", i > 0 ? "," : "", all[i].text);
+    }
+    buf_append_str(&out, hosts_chroot(hosts));
+    hosts_free(all, count);
+    return buf_take_str(&out);
 }
 
 void hosts_free(struct host *hosts, size_t count)

@@ -11,14 +11,16 @@ int hosts_parse(const char *hosts, char **out, char **error);
 
 /* One server of such a text. */
 struct host {
-    char *text;       /* owned: "zk1:2181" */
+    char *text;       /* owned: "zk1:2181" or "[fd00::1]:2181" */
     char *name;       /* owned: a name, or an address without brackets */
     const char *port; /* in text */
 };
 
-/* The servers of what hosts_parse has given, for hosts_free. */
+/* The servers of what hosts_parse or hosts_print has given, for hosts_free. */
 struct host *hosts_split(const char *hosts, size_t *count);
 void hosts_free(struct host *hosts, size_t count);
+/* Returns such a text for a message, with IPv6 addresses in brackets. The caller frees it. */
+char *hosts_print(const char *hosts);
 /* "/a/b" at its end, or "". */
 const char *hosts_chroot(const char *hosts);
 

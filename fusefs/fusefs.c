@@ -50,6 +50,7 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
     to->uid = from->uid >= 0 ? from->uid : (int)getuid();
     to->gid = from->gid >= 0 ? from->gid : (int)getgid();
     to->hosts = copy_str(from->hosts);
+    to->shown_hosts = copy_str(from->shown_hosts);
     to->control_name = copy_str(from->control_name);
     to->dirs = copy_str(from->dirs);
     to->replace = copy_str(from->replace);
@@ -67,6 +68,21 @@ static void copy_options(struct fusefs_options *to, const struct fusefs_options 
 
 /* ---- FUSE -------------------------------------------------------------------------------------------------------- */
 
+/* The kernel lists selinuxfs whenever SELinux is enabled, also in a container that has not mounted it. */
+static bool may_have_selinux(void)
+{
+    FILE *file = fopen("/proc/filesystems", "re");
+    bool is_listed = file == NULL;
+    char line[128];
+    while (!is_listed && fgets(line, sizeof(line), file)) {
+        is_listed = strstr(line, "selinuxfs") != NULL;
+    }
+    if (file) {
+        fclose(file);
+    }
+    return is_listed;
+}
+
 static struct fuse_session *new_session(struct fusefs *fs)
 {
     struct fuse_lowlevel_ops ops;
@@ -75,8 +91,10 @@ static struct fuse_session *new_session(struct fusefs *fs)
     ops.init = negotiate_init;
     fuse_opt_add_arg(&args, "zkfs");
     if (fs->options.mount_options && fs->options.mount_options[0]) {
+        char *words = fusefs_options_for_libfuse(&fs->options, may_have_selinux());
         fuse_opt_add_arg(&args, "-o");
-        fuse_opt_add_arg(&args, fs->options.mount_options);
+        fuse_opt_add_arg(&args, words);
+        free(words);
     }
     if (fs->options.debug) {
         fuse_opt_add_arg(&args, "-d");
@@ -250,7 +268,7 @@ struct ready {
     struct fusefs *fs;
     void (*on_ready)(void *arg);
     void *arg;
-    int error; /* why it never came to that; 0 or -errno */
+    int error;      /* why it never came to that; 0 or -errno */
     bool has_ended; /* its thread; by the lock */
 };
 
@@ -298,6 +316,7 @@ static void wait_ready(struct ready *ready)
     }
     notifier_release(fs); /* a notifier can outlast a crash, which only an armed guard handles */
     negotiate_log(fs);
+    step(fs, MOUNT_ON_READY);
 }
 
 static void wait_until_settled(struct fusefs *fs)

@@ -23,7 +23,7 @@ $(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | li
 # of serialize_SetWatches and serialize_CreateRequest; the object that defines those functions keeps its names.
 $(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
-	@$(OBJCOPY) $(foreach f,send recv poll close,--redefine-sym $(f)=transport_$(f)) \
+	@$(OBJCOPY) $(foreach f,send recv poll close getaddrinfo,--redefine-sym $(f)=transport_$(f)) \
 		--redefine-sym serialize_CreateRequest=transport_serialize_create \
 		--redefine-sym serialize_SetWatches=transport_serialize_watches $(ZOOKEEPER_A) $@ $(or_missing)
 	@$(AR) d $@ libzkmt_la-mt_adaptor.o

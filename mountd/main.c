@@ -65,18 +65,18 @@ static int serve(struct mountd_options *o, const char *mountpoint)
     return exit_code;
 }
 
-/* Returns its absolute name, or NULL with *error set. The caller frees either. */
-static char *find_mountpoint(const struct mountd_options *o, char **error)
+/* Finds its absolute name. 0, or -errno with *error set. The caller frees either. */
+static int find_mountpoint(const struct mountd_options *o, char **mountpoint, char **error)
 {
-    char *mountpoint = o->takeover ? mountpoint_find_guarded(o->mountpoint) : NULL;
-    int err = mountpoint != NULL ? 0 : mountpoint_check(o->mountpoint, &mountpoint, error);
+    *mountpoint = o->takeover ? mountpoint_find_guarded(o->mountpoint) : NULL;
+    int err = *mountpoint != NULL ? 0 : mountpoint_check(o->mountpoint, mountpoint, error);
     if (err == -EBUSY && o->takeover) {
         free(*error);
         *error = xasprintf("cannot take over %s: it has no guard of this user in this network "
                            "namespace, or is of an earlier release; its daemon keeps serving",
                            o->mountpoint);
     }
-    return mountpoint;
+    return err;
 }
 
 static int run(struct mountd_options *o, char *const argv[])
@@ -100,8 +100,13 @@ static int run(struct mountd_options *o, char *const argv[])
     if (security_begin(&o->fs.security, &error) != 0) {
         return complain(EXIT_USAGE, error);
     }
-    char *mountpoint = find_mountpoint(o, &error);
-    if (mountpoint == NULL) {
+    char *mountpoint;
+    int err = find_mountpoint(o, &mountpoint, &error);
+    if (err == -EBUSY && !o->foreground && remount_is_renamed_mount(o)) {
+        free(error);
+        return EXIT_OK;
+    }
+    if (err != 0) {
         return complain(EXIT_MOUNT_FAILED, error);
     }
     find_program_exclude(mountpoint);

@@ -45,9 +45,9 @@ struct mount {
     char *ensemble;                 /* owned, as the next; see fusefs_setup */
     char *settings;
     struct successor successor;
-    bool is_inherited;              /* the mount was taken over */
-    struct holder_fds inherited;    /* by lock; until the guard is armed */
-    struct fusefs *fs;              /* owned; set before the watcher starts */
+    bool is_inherited;           /* the mount was taken over */
+    struct holder_fds inherited; /* by lock; until the guard is armed */
+    struct fusefs *fs;           /* owned; set before the watcher starts */
     pthread_t watcher;
     bool has_watcher;
     int watcher_end_fd;     /* eventfd; ends the watcher */
@@ -308,7 +308,7 @@ static int start_server(struct mount *m)
 static void log_connect_error(struct mount *m, int err)
 {
     char *trouble = fusefs_describe_trouble(m->fs);
-    char *text = successor_describe_connect_error(m->options->fs.hosts, err,
+    char *text = successor_describe_connect_error(m->options->fs.shown_hosts, err,
                                                   m->options->mount_timeout_ms, trouble);
     log_error(MODULE, "%s", text);
     free(text);
@@ -319,7 +319,7 @@ static void log_no_server(struct mount *m)
 {
     char *trouble = fusefs_describe_trouble(m->fs);
     log_warn(MODULE, "no server of %s has answered yet%s%s%s; mounting anyway, and retrying",
-             m->options->fs.hosts, *trouble ? " (" : "", trouble, *trouble ? ")" : "");
+             m->options->fs.shown_hosts, *trouble ? " (" : "", trouble, *trouble ? ")" : "");
     free(trouble);
 }
 
@@ -387,7 +387,8 @@ static void fail_to_start(struct mount *m, int err)
         abandon_takeover(m, err);
     }
     log_error(MODULE, "cannot start the file system for %s: %s", m->mountpoint, strerror(-err));
-    fail(m, EXIT_SYSTEM);
+    bool is_exhausted = err == -EAGAIN || err == -ENOMEM || err == -EMFILE || err == -ENFILE;
+    fail(m, is_exhausted ? EXIT_SYSTEM : EXIT_MOUNT_FAILED);
 }
 
 /* Forks the helper processes, while there is one thread and before a running daemon is asked to leave. Then takes the mount over,
@@ -534,11 +535,11 @@ static void on_ready(void *arg)
     }
     if (m->options->prints_address && m->daemon->report_fd >= 0) {
         /* In the foreground the log says so. */
-        fprintf(stderr, "zkfs: the embedded server listens on %s\n", m->options->fs.hosts);
+        fprintf(stderr, "zkfs: the embedded server listens on %s\n", m->options->fs.shown_hosts);
     }
     daemonise_report(m->daemon, EXIT_OK);
     log_set_level(m->options->log_level);
-    log_info(MODULE, "%s mounted on %s%s", m->options->fs.hosts, m->mountpoint,
+    log_info(MODULE, "%s mounted on %s%s", m->options->fs.shown_hosts, m->mountpoint,
              m->is_inherited ? ", taken over from the previous daemon" : "");
 }
 

@@ -11,6 +11,7 @@
 #include "common/buf.h"
 #include "common/install_path.h"
 #include "common/log.h"
+#include "common/spelling.h"
 #include "common/xalloc.h"
 #include "fusefs/options/option_table.h"
 
@@ -164,7 +165,9 @@ static int on_rest(void *arg, const char *text, int key, struct fuse_args *outar
 static int positionals_apply(struct mountd_options *o, const struct positionals *p, char **error)
 {
     if (p->bad_option != NULL) {
-        *error = xasprintf("unknown option: %s; see --help", p->bad_option);
+        struct spelling s = { .typed = p->bad_option };
+        option_table_offer(command_rows, &s);
+        *error = option_describe_unknown(&s);
         return -EINVAL;
     }
     int wanted = o->is_embedded && p->count != 2 ? 1 : 2;
@@ -201,6 +204,7 @@ static void mountd_options_init(struct mountd_options *o)
 void mountd_options_fini(struct mountd_options *o)
 {
     fusefs_options_fini(&o->fs);
+    free(o->source);
     free(o->mountpoint);
     free(o->embedded_dir);
     free(o->pid_file);
@@ -227,7 +231,9 @@ static int parse(struct mountd_options *o, struct fuse_args *args, char **error)
     fuse_opt_parse(args, &p, NULL, on_rest);
     err = positionals_apply(o, &p, error);
     if (err == 0) {
-        o->fs.source = p.count == 2 ? p.values[0] : NULL;
+        o->source = p.count == 2 ? xstrdup(p.values[0]) : NULL;
+        o->fs.source = o->source;
+        o->fs.other_rows = o_rows;
         err = fusefs_options_parse(&o->fs, args, error);
         o->fs.source = NULL;
     }

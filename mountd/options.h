@@ -18,6 +18,7 @@
 
 struct mountd_options {
     struct fusefs_options fs;
+    char *source;     /* owned; the first operand of two, as it was given; or NULL */
     char *mountpoint; /* owned; as it was given */
     bool help;        /* --help: print and end, as the next two */
     bool version;

@@ -130,22 +130,29 @@ static bool is_given(char *const argv[], const char *name)
     return false;
 }
 
-char *remount_find_in_table(const char *table, const char *mountpoint)
+enum table_field { TABLE_SOURCE, TABLE_OPTIONS };
+
+static char *find_field(const char *table, const char *mountpoint, enum table_field field)
 {
     FILE *file = setmntent(table, "re");
-    char *options = NULL;
+    char *found = NULL;
     for (const struct mntent *e; file != NULL && (e = getmntent(file)) != NULL;) {
         size_t len = strlen(mountpoint);
         if (strncmp(e->mnt_dir, mountpoint, len) == 0 &&
             e->mnt_dir[len + strspn(e->mnt_dir + len, "/")] == '\0') {
-            free(options);
-            options = xstrdup(e->mnt_opts);
+            free(found);
+            found = xstrdup(field == TABLE_SOURCE ? e->mnt_fsname : e->mnt_opts);
         }
     }
     if (file != NULL) {
         endmntent(file);
     }
-    return options;
+    return found;
+}
+
+char *remount_find_in_table(const char *table, const char *mountpoint)
+{
+    return find_field(table, mountpoint, TABLE_OPTIONS);
 }
 
 /* Returns the value in `name=value` lines for the caller to free, or NULL. */
@@ -264,6 +271,36 @@ static char *find_other_change(const struct mountd_options *o, char *const argv[
     free(c.running);
     free(in_fstab);
     return obstacle;
+}
+
+bool remount_is_renamed_mount(const struct mountd_options *o)
+{
+    char *mountpoint = mountpoint_find_guarded(o->mountpoint);
+    if (mountpoint == NULL) {
+        return false;
+    }
+    struct holder_fds fds;
+    holder_connect(mountpoint, &fds);
+    int state_fd = fds.fd[HOLDER_STATE];
+    char *source = find_field("/proc/self/mounts", mountpoint, TABLE_SOURCE);
+    char *shown = remount_find_in_table("/proc/self/mounts", mountpoint);
+    const struct comparison c = { .is_complete = true,
+                                  .running = state_fd >= 0 ? fusefs_read_settings(state_fd) : NULL,
+                                  .defaults = print_defaults() };
+    char *other = NULL;
+    bool is_same = o->source != NULL && source != NULL && strcmp(source, o->source) != 0 &&
+                   c.running != NULL && shown != NULL &&
+                   remount_find_lifted(&o->fs, shown) == NULL &&
+                   (other = compare_flags(&c, o, mountpoint, state_fd)) == NULL &&
+                   (other = compare_options(&c, o)) == NULL;
+    holder_close(&fds);
+    free(other);
+    free(c.defaults);
+    free(c.running);
+    free(shown);
+    free(source);
+    free(mountpoint);
+    return is_same;
 }
 
 int remount(const struct mountd_options *o, char *const argv[], char **error)

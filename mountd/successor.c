@@ -229,12 +229,12 @@ static char *check_ensemble(const struct successor *s, int state_fd)
     char *obstacle = NULL;
     int err = fusefs_try_connection(&o->fs, state_fd, timeout_ms, s->signal_fd, &trouble);
     if (err == -ETIMEDOUT) {
-        obstacle = xasprintf("no server of %s answered within %d ms%s%s%s", o->fs.hosts, timeout_ms,
-                             *trouble ? " (" : "", trouble, *trouble ? ")" : "");
+        obstacle = xasprintf("no server of %s answered within %d ms%s%s%s", o->fs.shown_hosts,
+                             timeout_ms, *trouble ? " (" : "", trouble, *trouble ? ")" : "");
     } else if (err == -EPERM) {
         obstacle = xstrdup(trouble);
     } else if (err != 0) {
-        obstacle = successor_describe_connect_error(o->fs.hosts, err, timeout_ms, trouble);
+        obstacle = successor_describe_connect_error(o->fs.shown_hosts, err, timeout_ms, trouble);
     }
     free(trouble);
     return obstacle;

@@ -261,6 +261,19 @@ int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
     return ready;
 }
 
+/* The library asks for AI_ADDRCONFIG, with which a host that has only IPv6 cannot parse 127.0.0.1, and the reverse. */
+int transport_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
+                          struct addrinfo **out)
+{
+    struct addrinfo any_family = *hints;
+    any_family.ai_flags &= ~AI_ADDRCONFIG;
+    host += *host == '[';
+    char *bare = xstrndup(host, strcspn(host, "]"));
+    int status = getaddrinfo(bare, port, &any_family, out);
+    free(bare);
+    return status;
+}
+
 int transport_close(int fd)
 {
     pthread_mutex_lock(&lock);

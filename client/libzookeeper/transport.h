@@ -7,6 +7,7 @@
  * per request and three per reply. Each of its sockets has a struct connection from the first byte until the library
  * closes it. A thread may use the connection whenever it may use the library's handle.
  */
+#include <netdb.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -73,6 +74,9 @@ ssize_t transport_recv(int fd, void *data, size_t len, int flags);
 /* At most one of the descriptors may be a connection. */
 int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms);
 int transport_close(int fd);
+/* Takes a numeric address, with brackets if it is of IPv6. */
+int transport_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
+                          struct addrinfo **out);
 /* The library calls this in place of serialize_SetWatches. */
 int transport_serialize_watches(struct oarchive *out, const char *tag, struct SetWatches *watches);
 /* The same for serialize_CreateRequest. */

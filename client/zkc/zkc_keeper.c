@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/clock.h"
+#include "common/hosts.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "client/base/errno_map.h"
@@ -149,10 +150,12 @@ void *zkc_keeper_main(void *arg)
                 z->callbacks.on_state(z->callbacks.owner, ZKC_DOUBTFUL);
             }
             if (went_offline) {
+                char *hosts = hosts_print(z->options->hosts);
                 log_warn("zkc",
                          "no server reachable for a whole session timeout; the mount is offline "
                          "hosts=%s",
-                         z->options->hosts);
+                         hosts);
+                free(hosts);
                 z->callbacks.on_state(z->callbacks.owner, ZKC_WENT_OFFLINE);
             }
             if (reopen) {

@@ -265,7 +265,9 @@ void zkc_session_retry(struct zkc *z, int err)
     z->open_error = err;
     pthread_mutex_unlock(&z->lock);
     if (is_news) {
-        log_warn("zkc", "cannot open a session with %s: %s", z->options->hosts, strerror(-err));
+        char *hosts = hosts_print(z->options->hosts);
+        log_warn("zkc", "cannot open a session with %s: %s", hosts, strerror(-err));
+        free(hosts);
     }
 }
 

@@ -11,6 +11,7 @@
 
 #include "common/assert.h"
 #include "common/buf.h"
+#include "common/spelling.h"
 #include "common/xalloc.h"
 
 enum { ROWS_MAX = 96, HELP_COLUMN = 32 };
@@ -236,6 +237,22 @@ int option_table_parse(const struct option_row *rows, struct fuse_args *args, vo
     /* fuse_opt itself refuses only an option without its argument; it has said so on stderr. */
     *error = first_error != NULL ? first_error : xstrdup("an option lacks its argument");
     return -EINVAL;
+}
+
+void option_table_offer(const struct option_row *rows, struct spelling *s)
+{
+    for (const struct option_row *row = rows; row->templ != NULL; row++) {
+        spelling_offer(s, row->templ);
+    }
+}
+
+char *option_describe_unknown(const struct spelling *s)
+{
+    /* Any letter is one mistake away from any other. */
+    if (s->best == NULL || (s->best[0] == '-' && s->best[1] != '-')) {
+        return xasprintf("unknown option: %s; see --help", s->typed);
+    }
+    return xasprintf("unknown option: %s; did you mean %s?", s->typed, s->best);
 }
 
 void option_table_help(const struct option_row *rows, struct buf *out)

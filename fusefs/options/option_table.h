@@ -18,6 +18,7 @@
 
 struct buf;
 struct fuse_args;
+struct spelling;
 
 enum option_type {
     OPTION_FLAG,  /* bool: set to row.value != 0; no argument */
@@ -47,6 +48,11 @@ struct option_row {
  * *error set to one line that the caller frees. */
 int option_table_parse(const struct option_row *rows, struct fuse_args *args, void *data,
                        char **error);
+
+/* Offers the name of each row. */
+void option_table_offer(const struct option_row *rows, struct spelling *s);
+/* Returns the message for s->typed, with the closest name that was offered. The caller frees it. */
+char *option_describe_unknown(const struct spelling *s);
 
 /* Appends one indented line for each row that has a help text. */
 void option_table_help(const struct option_row *rows, struct buf *out);

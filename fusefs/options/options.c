@@ -12,6 +12,7 @@
 #include "common/buf.h"
 #include "common/hosts.h"
 #include "common/log.h"
+#include "common/spelling.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/options/option_table.h"
@@ -166,7 +167,7 @@ static const struct option_row rows[] = {
     FLAG("default_permissions", default_permissions, "let the kernel check the mode bits"),
     FLAG("debug", debug, "log each request; stay in the foreground"),
 
-    /* Flags of the mount itself, which libfuse passes on. */
+    /* Flags of the mount itself, which libfuse passes on: see fusefs_options_for_libfuse. */
     MOUNT("nosuid"), MOUNT("nodev"), MOUNT("noexec"), MOUNT("exec"), MOUNT("noatime"),
     MOUNT("atime"), MOUNT("nodiratime"), MOUNT("diratime"), MOUNT("sync"), MOUNT("async"),
     MOUNT("dirsync"), MOUNT("norelatime"), MOUNT("strictatime"),
@@ -212,6 +213,7 @@ void fusefs_options_init(struct fusefs_options *o)
 void fusefs_options_fini(struct fusefs_options *o)
 {
     free(o->hosts);
+    free(o->shown_hosts);
     free(o->control_name);
     free(o->dirs);
     free(o->replace);
@@ -234,7 +236,9 @@ int fusefs_options_set_hosts(struct fusefs_options *o, const char *hosts, char *
     int err = hosts_parse(hosts, &text, error);
     if (err == 0) {
         free(o->hosts);
+        free(o->shown_hosts);
         o->hosts = text;
+        o->shown_hosts = hosts_print(text);
     }
     return err;
 }
@@ -291,7 +295,12 @@ static int on_rest(void *arg, const char *text, int key, struct fuse_args *outar
     if (*rest->error == NULL && refusal) {
         *rest->error = xasprintf("unsupported option: %s: %s", text, refusal);
     } else if (*rest->error == NULL) {
-        *rest->error = xasprintf("unknown option: %s; see --help", text);
+        struct spelling s = { .typed = text };
+        option_table_offer(rows, &s);
+        if (rest->o->other_rows != NULL) {
+            option_table_offer(rest->o->other_rows, &s);
+        }
+        *rest->error = option_describe_unknown(&s);
     }
     return -1;
 }
@@ -414,14 +423,40 @@ static const char *find_id_fault(const struct acl_reader *r)
         fault = "expected an address or a network, such as ip:10.0.0.0/24";
     } else if (strncmp(r->entry, "world:", 6) == 0 && strcmp(id, "anyone") != 0) {
         fault = "expected world:anyone";
-    } else if (strncmp(r->entry, "digest:", 7) == 0 && !strchr(id, ':')) {
-        fault = "expected digest:USER:HASH";
     }
     free(id);
     return fault;
 }
 
-/* An ACL that the ensemble would refuse at every creation is refused now. */
+/* Whether the text is the base64 of a digest that a server's digestAlg can name: MD5, SHA-1, SHA-2 or SHA-3. */
+static bool is_hash(const char *text)
+{
+    static const size_t sizes[] = { 16, 20, 28, 32, 48, 64 };
+    size_t digits =
+        strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
+    size_t padding = strspn(text + digits, "=");
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        if (digits == (sizes[i] * 4 + 2) / 3 && padding == (3 - sizes[i] % 3) % 3) {
+            return text[digits + padding] == '\0';
+        }
+    }
+    return false;
+}
+
+/* A generated password can look like a hash, so the mount's own are compared too. */
+static bool is_digest_id(const struct acl_reader *r, const struct auth_list *auths)
+{
+    char *id = xstrndup(r->id, r->id_len);
+    const char *colon = strchr(id, ':');
+    bool is_valid = colon && is_hash(colon + 1);
+    for (size_t i = 0; is_valid && i < auths->count; i++) {
+        is_valid = strcmp(auths->entry[i].credentials, id) != 0;
+    }
+    free(id);
+    return is_valid;
+}
+
+/* Refuses an ACL that the ensemble would refuse at every creation, or that would publish a password and admit no login. */
 static int acl_check(const struct fusefs_options *o, char **error)
 {
     struct acl_reader r;
@@ -430,6 +465,12 @@ static int acl_check(const struct fusefs_options *o, char **error)
     acl_reader_init(&r, o->acl, strlen(o->acl));
     while ((status = acl_reader_next(&r)) > 0) {
         needs_auth = needs_auth || strncmp(r.entry, "auth:", 5) == 0;
+        if (strncmp(r.entry, "digest:", 7) == 0 && !is_digest_id(&r, &o->security.auths)) {
+            *error = xasprintf("acl=digest:%.*s:...: expected digest:USER:HASH:PERMS, with a hash "
+                               "and not the password; acl=auth::PERMS names the mount's own login",
+                               (int)strcspn(r.id, ":"), r.id);
+            return -EINVAL;
+        }
         const char *fault = find_id_fault(&r);
         if (fault) {
             *error = xasprintf("acl=%.*s: %s", (int)r.entry_len, r.entry, fault);
@@ -505,6 +546,43 @@ int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char 
         err = security_check(&o->security, error);
     }
     return err == 0 && o->acl != NULL ? acl_check(o, error) : err;
+}
+
+struct libfuse_words {
+    char *kept;
+    bool has_selinux;
+    bool is_noatime;
+};
+
+static int on_libfuse_word(void *arg, const char *text, int key, struct fuse_args *outargs)
+{
+    (void)key;
+    (void)outargs;
+    struct libfuse_words *w = arg;
+    size_t name_len = strcspn(text, "=");
+    if (strcmp(text, "atime") == 0 || strcmp(text, "noatime") == 0) {
+        w->is_noatime = *text == 'n';
+    }
+    /* FUSE never updates an atime. mount(8) drops contexts in the same way. */
+    bool is_dropped = memmem(text, name_len, "atime", 5) ||
+                      (!w->has_selinux && memmem(text, name_len, "context", 7));
+    if (!is_dropped && fuse_opt_add_opt_escaped(&w->kept, text) != 0) {
+        xalloc_fail();
+    }
+    return 0;
+}
+
+char *fusefs_options_for_libfuse(const struct fusefs_options *o, bool has_selinux)
+{
+    struct libfuse_words w = { .has_selinux = has_selinux };
+    char *argv[] = { (char[]){ "zkfs" }, (char[]){ "-o" }, o->mount_options, NULL };
+    struct fuse_args args = FUSE_ARGS_INIT(3, argv);
+    if (fuse_opt_parse(&args, &w, NULL, on_libfuse_word) != 0 ||
+        (w.is_noatime && fuse_opt_add_opt(&w.kept, "noatime") != 0)) {
+        xalloc_fail();
+    }
+    fuse_opt_free_args(&args);
+    return w.kept;
 }
 
 void fusefs_options_help(struct buf *out)

@@ -14,8 +14,9 @@
 
 struct buf;
 struct fuse_args;
+struct option_row;
 
-/* Set on the root directory, to whatever value, it ends the refusal of changes that the ro option has begun. The kernel
+/* Set on any file, such as the top of a bind mount, and to whatever value, it ends the refusal of changes that the ro option has begun. The kernel
  * leaves attributes of this kind to privileged processes. */
 #define FUSEFS_WRITABLE_ATTRIBUTE "trusted.zkfs.rw"
 
@@ -39,7 +40,10 @@ enum fusefs_control {
 };
 
 struct fusefs_options {
-    char *hosts;        /* owned: "h1:2181,h2:2181/chroot", ready for zookeeper_init */
+    char *hosts;       /* owned: "h1:2181,h2:2181/chroot", ready for zookeeper_init */
+    char *shown_hosts; /* owned: hosts for messages, see hosts_print */
+    const struct option_row
+        *other_rows;    /* borrowed, as the next: more names to suggest; NULL: none */
     const char *source; /* borrowed, until all is parsed: what the mount table shows; NULL: hosts */
     int session_timeout_ms; /* asked for; the server may change it */
     int timeout_ms;         /* how long a request waits for the ensemble; 0: the session timeout */
@@ -98,6 +102,10 @@ int fusefs_options_set_hosts(struct fusefs_options *o, const char *hosts, char *
  * must be set before. What fstab lines carry for other readers (_netdev, x-systemd.* ...) is
  * ignored; an unknown option is an error, unless is_sloppy. 0, or -errno with *error set as above. */
 int fusefs_options_parse(struct fusefs_options *o, struct fuse_args *args, char **error);
+
+/* Returns mount_options without the words that some libfuse or this kernel refuses, and that would have no effect. The caller
+ * frees it. */
+char *fusefs_options_for_libfuse(const struct fusefs_options *o, bool has_selinux);
 
 /* Appends the lines of --help that belong to -o. */
 void fusefs_options_help(struct buf *out);

@@ -165,7 +165,10 @@ static char *find_obstacle(const struct journal_header *theirs, const struct jou
         return xstrdup("it was mounted in another PID namespace");
     }
     if (!is_same_tree(theirs->ensemble, ours->ensemble)) {
-        return xasprintf("it shows %s; keep the path and at least one server", theirs->ensemble);
+        char *hosts = hosts_print(theirs->ensemble);
+        char *obstacle = xasprintf("it shows %s; keep the path and at least one server", hosts);
+        free(hosts);
+        return obstacle;
     }
     if (!is_equivalent(theirs->fixed_options, ours->fixed_options, "") &&
         !was_remounted(theirs->fixed_options, ours->fixed_options, shown)) {

@@ -433,7 +433,7 @@ static int check_owner(struct core *core, const struct op *op, struct inode *ino
 void ops_setxattr(struct request *r, const struct op *op)
 {
     const char *attribute = attribute_of(op->name);
-    if (op->ino == FUSE_ROOT_ID && strcmp(op->name, FUSEFS_WRITABLE_ATTRIBUTE) == 0) {
+    if (strcmp(op->name, FUSEFS_WRITABLE_ATTRIBUTE) == 0) {
         r->core->is_read_only = false;
         reply_err(r, 0);
         return;

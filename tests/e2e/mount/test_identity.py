@@ -2,6 +2,7 @@
 """Who the mount is to the ensemble, and who may use it on this host."""
 import errno
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -39,6 +40,67 @@ UNREADABLE = {kind: "--w-------" if tells else "----------" for kind, tells in T
 
 
 # ---- identities ----------------------------------------------------------------------------------
+
+
+def denials(log):
+    return re.findall(r"denied by the znode's ACL path=(\S+) permission=(\w+) login=([^;\s]+)", log)
+
+
+@pytest.mark.parametrize("chroot", ["", "/web"])
+def test_wrong_password_is_logged_once(bench, server, bob, chroot):
+    """In the background, where the first denials come before the log is open."""
+    bob.create("/web", None, acl=[BOB])
+    bob.create("/web/conf", b"v", acl=[BOB])
+    point, log, login = bench.path("mnt"), bench.path("daemon-output"), bench.path("login")
+    point.mkdir()
+    login.write_text("digest:bob:mistyped\n")
+    login.chmod(0o600)
+    assert bench.run([ZKFS, server.hosts + chroot, point, "-o", f"auth_file={login},log_file={log}"]).stderr == ""
+    try:
+        for _ in range(3):
+            with pytest.raises(OSError):
+                (point / ("conf" if chroot else "web/conf")).read_bytes()
+    finally:
+        bench.run(["umount", point])
+    wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
+    found = denials(log.read_text())
+    assert ("/" if chroot else "/web", "read", "digest:bob") in found and len(found) == len(set(found))
+    assert "mistyped" not in log.read_text()
+
+
+def test_denied_change_is_logged_with_the_znode_that_decides(mount, bob):
+    bob.create("/d", None, acl=[BOB, READ_ONLY])
+    bob.create("/d/f", b"v", acl=[BOB, READ_ONLY])
+    mount.shows("d/f")
+    for _ in range(2):
+        fails_with(errno.EACCES, mount.write, "d/f", b"w")
+        fails_with(errno.EACCES, os.mkdir, mount / "d/new")
+        fails_with(errno.EACCES, os.unlink, mount / "d/f")
+        fails_with(errno.EACCES, os.setxattr, mount / "d", "user.zk.acl", b"world:anyone:r")
+    expected = [("/d/f", "write", "none"), *(("/d", permission, "none") for permission in ("create", "delete", "admin"))]
+    wait_for(mount.process.log, lambda: denials(mount.process.log()) == expected)
+
+
+def test_many_unreadable_znodes_do_not_fill_the_log(mount, bob):
+    for directory, count in ("many", 30), ("one", 1):
+        bob.create(f"/{directory}", None)
+        for n in range(count):
+            bob.create(f"/{directory}/{n}", b"v", acl=[BOB])
+        mount.shows(*(f"{directory}/{n}" for n in range(count)))
+    wait_for("the last one is logged", lambda: ("/one/0", "read", "none") in denials(mount.process.log()))
+    assert len(denials(mount.process.log())) == 11
+    assert "further unreadable znodes of its directory are not logged" in mount.process.log()
+
+
+def test_password_in_the_acl_option_is_refused(bench):
+    """Also a generated one, which looks like a hash."""
+    login = bench.path("login")
+    for password in "secret", "fyVmFCpVbTJYrznoSu1koqYEdr0=":
+        login.write_text(f"digest:bob:{password}\n")
+        login.chmod(0o600)
+        options = f"auth_file={login},acl=digest:bob:{password}:cdrwa"
+        done = bench.run([ZKFS, "127.0.0.1:1", bench.folder, "-o", options], check=False)
+        assert done.returncode == 1 and "not the password" in done.stderr and password not in done.stderr
 
 
 @pytest.mark.apache_ci

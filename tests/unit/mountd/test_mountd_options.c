@@ -106,8 +106,12 @@ static void test_options_go_to_their_part(void **state)
     mountd_options_fini(&o);
 
     refuse("zkfs a /mnt -o bogus", "unknown option: bogus");
-    refuse("zkfs a /mnt -q", "unknown option: -q");
+    refuse("zkfs a /mnt -q", "unknown option: -q; see --help");
     refuse("zkfs a /mnt --embed", "unknown option: --embed");
+    refuse("zkfs a /mnt --embeded", "did you mean --embedded?");
+    refuse("zkfs a /mnt -o allow-other", "did you mean allow_other?");
+    refuse("zkfs a /mnt -o logfile=/x", "did you mean log_file=?");
+    refuse("zkfs a /mnt -o timeout", "did you mean timeout=?");
     refuse("zkfs a /mnt -o mount_timeout=soon", "mount_timeout=soon: expected seconds");
     refuse("zkfs a /mnt -o", "lacks its argument");
 }
@@ -180,7 +184,8 @@ static void test_ids_that_no_server_accepts_are_refused(void **state)
     (void)state;
     struct mountd_options o;
     accept(&o, "zkfs a /mnt -o acl=ip:010.0.0.0/24:r,acl=ip:10.0.0.1:r,acl=ip:fd00::/64:r,"
-               "acl=digest:bob:aGFzaA==:r,acl=world:anyone:r,acl=plugin:x:r");
+               "acl=digest:bob:fyVmFCpVbTJYrznoSu1koqYEdr0=:r,"
+               "acl=world:anyone:r,acl=plugin:x:r");
     mountd_options_fini(&o);
     refuse("zkfs a /mnt -o acl=ip:127.0.0/24:cdrwa", "expected an address");
     refuse("zkfs a /mnt -o acl=ip:127.0.0:cdrwa", "expected an address");
@@ -189,6 +194,8 @@ static void test_ids_that_no_server_accepts_are_refused(void **state)
     refuse("zkfs a /mnt -o acl=ip:fd00:::1:cdrwa", "expected an address");
     refuse("zkfs a /mnt -o acl=world:everyone:cdrwa", "expected world:anyone");
     refuse("zkfs a /mnt -o acl=digest:bob:cdrwa", "expected digest:USER:HASH");
+    refuse("zkfs a /mnt -o acl=digest:bob:secret:cdrwa", "acl=digest:bob:...: expected");
+    refuse("zkfs a /mnt -o acl=digest:bob:fyVmFCpVbTJYrznoSu1koqYEdr0:r", "not the password");
 }
 
 static void test_help_and_version_need_nothing_else(void **state)

@@ -116,6 +116,12 @@ static void test_hosts_are_split(void **state)
         assert_string_equal(hosts[i].port, want[i][1]);
     }
     hosts_free(hosts, count);
+    char *printed = hosts_print(text);
+    char *again = hosts_print(printed);
+    assert_string_equal(printed, "zk1:2181,[::1]:2182,10.0.0.1:3/x,y");
+    assert_string_equal(again, printed);
+    free(again);
+    free(printed);
     assert_string_equal(hosts_chroot(text), "/x,y");
     assert_string_equal(hosts_chroot("a:1"), "");
 }
@@ -125,10 +131,11 @@ static void test_values_arrive(void **state)
     (void)state;
     struct fusefs_options o;
     char *error;
-    int err = parse(&o,
-                    "session_timeout=2.5,timeout=1500ms,offline=error,ro,ro_ok,strict,uid=7,gid=8,"
-                    "umask=077,max_data=2048,child_watches=0,control=off,control_name=.ctl,direct_io",
-                    &error);
+    int err =
+        parse(&o,
+              "session_timeout=2.5,timeout=1500ms,offline=error,ro,ro_ok,strict,uid=7,gid=8,"
+              "umask=077,max_data=2048,child_watches=0,control=off,control_name=.ctl,direct_io",
+              &error);
     assert_int_equal(err, 0);
     assert_int_equal(o.session_timeout_ms, 2500);
     assert_int_equal(o.timeout_ms, 1500);
@@ -191,6 +198,32 @@ static void test_fstab_words_are_ignored(void **state)
                         "subtype=zkfs,fsname=h:2181,allow_other,default_permissions,"
                         "exec,nosuid,noatime");
     fusefs_options_fini(&o);
+}
+
+static void test_libfuse_gets_only_words_that_it_knows(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *given;
+        bool has_selinux;
+        const char *passed;
+    } cases[] = {
+        { "noatime,nodiratime,sync", false, ",sync,noatime" },
+        { "noatime,atime,strictatime,norelatime", false, "" },
+        { "context=u:r:t:s0", false, "" },
+        { "context=u:r:t:s0:c1\\,c2", true, ",context=u:r:t:s0:c1\\,c2" },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        static const char start[] = "subtype=zkfs,fsname=h:2181";
+        struct fusefs_options o;
+        char *error;
+        assert_int_equal(parse(&o, cases[i].given, &error), 0);
+        char *passed = fusefs_options_for_libfuse(&o, cases[i].has_selinux);
+        assert_memory_equal(passed, start, strlen(start));
+        assert_string_equal(passed + strlen(start), cases[i].passed);
+        free(passed);
+        fusefs_options_fini(&o);
+    }
 }
 
 static void test_hosts_with_commas_stay_one_mount_option(void **state)
@@ -312,6 +345,7 @@ int main(void)
         cmocka_unit_test(test_values_arrive),
         cmocka_unit_test(test_bad_values_are_named),
         cmocka_unit_test(test_fstab_words_are_ignored),
+        cmocka_unit_test(test_libfuse_gets_only_words_that_it_knows),
         cmocka_unit_test(test_hosts_with_commas_stay_one_mount_option),
         cmocka_unit_test(test_auth_file),
         cmocka_unit_test(test_acl),
