@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -296,95 +295,4 @@ bool content_is_wider(const struct content *copy, const struct content *source)
         }
     }
     return false;
-}
-
-/* ---- writing ----------------------------------------------------------------------------------------------------------- */
-
-static int copy_permissions(int fd, const char *like, const struct stat *st)
-{
-    static const char *const attributes[] = { "system.posix_acl_access", "security.selinux" };
-    char value[XATTR_SIZE_MAX];
-    if (fchown(fd, st->st_uid, st->st_gid) != 0) {
-        return -errno;
-    }
-    fremovexattr(fd, attributes[0]); /* inherited from the directory */
-    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
-        ssize_t len = getxattr(like, attributes[i], value, sizeof(value));
-        if (len > 0 && fsetxattr(fd, attributes[i], value, (size_t)len, 0) != 0 &&
-            errno != EOPNOTSUPP) {
-            return -errno;
-        }
-    }
-    return fchmod(fd, (st->st_mode & 07777) | (S_ISDIR(st->st_mode) ? S_IRWXU : 0)) == 0 ? 0
-                                                                                         : -errno;
-}
-
-static int set_permissions(int fd, const struct content_entry *e, const char *like)
-{
-    struct stat st;
-    if (stat(like, &st) == 0 && S_ISDIR(st.st_mode) == S_ISDIR(e->mode)) {
-        if (e->path[0] || S_ISDIR(e->mode)) {
-            st.st_mode &=
-                e->allowed | ~(mode_t)(st.st_gid == getegid() ? S_IRWXG | S_IRWXO : S_IRWXO);
-        }
-        return copy_permissions(fd, like, &st);
-    }
-    mode_t mask = umask(0);
-    umask(mask);
-    mode_t mode = (e->allowed & ~mask) | (S_ISDIR(e->mode) ? S_IRWXU : S_IRUSR);
-    mode_t of_group_only = mode & S_IRWXG & ~(mode << 3);
-    if (of_group_only && fchown(fd, (uid_t)-1, e->group) != 0) {
-        mode &= ~of_group_only;
-    }
-    return fchmod(fd, mode) == 0 ? 0 : -errno;
-}
-
-static int write_entry(const struct content_entry *e, const char *path, const char *like)
-{
-    int fd = -1;
-    if (!S_ISDIR(e->mode)) {
-        fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    } else if (mkdir(path, 0700) == 0) {
-        fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    }
-    if (fd < 0) {
-        return -errno;
-    }
-    int err = files_write(fd, buf_head(&e->bytes), buf_readable(&e->bytes));
-    if (!err && like) {
-        err = set_permissions(fd, e, like);
-    }
-    if (!err && like && fsync(fd) != 0) {
-        err = -errno;
-    }
-    return close(fd) != 0 && !err ? -errno : err;
-}
-
-int content_write(const struct content *c, const char *path, const char *like)
-{
-    int err = 0;
-    for (size_t i = 0; i < c->count && !err; i++) {
-        char *to = xasprintf("%s%s", path, c->entries[i].path);
-        char *counterpart = like ? xasprintf("%s%s", like, c->entries[i].path) : NULL;
-        err = write_entry(&c->entries[i], to, counterpart);
-        free(counterpart);
-        free(to);
-    }
-    return err;
-}
-
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *place)
-{
-    (void)st;
-    (void)type;
-    (void)place;
-    (void)remove(path);
-    return 0;
-}
-
-void content_remove(const char *path)
-{
-    if (unlink(path) != 0 && errno != ENOENT) {
-        nftw(path, remove_entry, DEPTH_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-    }
 }

@@ -47,10 +47,4 @@ bool content_equals(const struct content *a, const struct content *b);
 /* Whether an entry of a directory's copy is readable by others, although its source is not. Both must be equal. */
 bool content_is_wider(const struct content *copy, const struct content *source);
 
-/* Creates path, which must not exist. Each file gets the mode, owner and ACL of its counterpart in like, or else its own mode.
- * In a directory it loses what allowed does not give to others, or to the default group. With like the files are also synced; NULL is for a temporary copy. */
-int content_write(const struct content *c, const char *path, const char *like);
-/* rm -rf, which follows no link and leaves no file system. */
-void content_remove(const char *path);
-
 #endif

@@ -12,6 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "ctl/copy.h"
+
 #define CTL_NEVER INT64_MAX
 
 enum {
@@ -19,8 +21,12 @@ enum {
     CTL_ANSWER_MS = 1000, /* for a lock request, however short --timeout is */
 };
 
-/* An errno of our own: another process holds the lock. EAGAIN and EBUSY have other causes too. */
-enum { CTL_ELOCKED = 4096 };
+/* Errnos of our own, for causes that share theirs with others. */
+enum {
+    CTL_ELOCKED = 4096, /* another process holds the lock */
+    CTL_EOWNER,         /* the process may not give a file its owner or group */
+    CTL_EMOUNTPOINT,    /* a mount point cannot be renamed over */
+};
 
 enum ctl_exit {
     CTL_EXIT_FAILED = 1,
@@ -44,12 +50,13 @@ struct ctl_options {
     char **command; /* after "--"; NULL: none */
     const char *host;
     const char *name; /* NULL: not given */
-    const char *to, *group, *failed;
+    const char *to, *group, *failed, *check_dir;
     const char *render, *check, *verify, *health;
     int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms;
     int64_t deadline_ms; /* of lock and barrier: when --timeout ends the first wait */
     int64_t parallel, hosts, attempts, failures;
-    bool nonblock, campaign, retry, until_empty, json, prometheus;
+    struct copy_access access;
+    bool once, nonblock, campaign, retry, until_empty, json, prometheus;
 };
 
 /* Each returns the exit status. */

@@ -115,6 +115,12 @@ int files_open_memory(const struct buf *bytes)
     return fd;
 }
 
+const char *files_base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
 char *files_parent(const char *path)
 {
     char *copy = xstrdup(path);

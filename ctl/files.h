@@ -23,6 +23,7 @@ int files_read_path(const char *path, struct buf *out);
 int files_open_stored(const char *path, int flags);
 /* Returns the descriptor of an unnamed file with these bytes (NULL: none), at offset 0; or -errno. */
 int files_open_memory(const struct buf *bytes);
+const char *files_base_name(const char *path);
 /* The caller frees the results. */
 char *files_parent(const char *path);
 char *files_absolute(const char *path);

@@ -1,32 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * zkfsctl follow: keeps a local file equal to a source in the tree, and reloads its user.
- *
- *      read --> render --> stage --> check --> [turn] --> install --> reload --> verify --> applied
- *                  |                   |          |                      |          |
- *                  +----> refused <----+         held                    +-> restore, reload, verify --> failed
- *
- * Every wake-up reads the source anew and compares it with the last one that was settled, so no event needs to be understood.
+ * zkfsctl follow: keeps a local file equal to a source in the tree, and reloads its user. core/follow_sm.h decides. This file
+ * performs the operations on the mount, and apply.c those on the host.
  */
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "common/assert.h"
 #include "common/clock.h"
 #include "common/xalloc.h"
+#include "ctl/apply.h"
 #include "ctl/child.h"
 #include "ctl/content.h"
+#include "ctl/core/follow_sm.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/group.h"
-#include "ctl/say.h"
-#include "ctl/script.h"
-#include "ctl/signals.h"
-#include "ctl/target.h"
 #include "ctl/monitor.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
 
 enum {
     EMPTY_WAIT_MS = 2000, /* cp creates an empty file, and then writes it */
@@ -35,215 +29,41 @@ enum {
 
 struct follower {
     const struct ctl_options *o;
+    struct follow sm;
     struct monitor monitor;
-    struct target target; /* with --to */
-    struct group group;   /* with --group */
+    struct apply apply;
+    struct group group; /* with --group */
     struct content source;
-    struct report report;   /* about source; REPORT_PENDING and REPORT_HELD are not settled */
-    struct content value;   /* what --render made of it */
-    uint64_t loaded;        /* without --to: hash of what the command last accepted; 0: nothing */
     bool is_file;           /* the source has been a file, so a directory is no version of it */
-    bool is_due;            /* the source is to be tried again although it is settled */
-    bool is_overlapped;     /* a reload of this install could not be ended, and still runs */
-    char *copy;             /* of a source that is a directory, while commands may read it */
-    char *temporary;        /* without --to: the directory that contains it */
-    struct report turn;     /* the outcome that the group's turn still lacks; REPORT_NONE: none */
     int64_t empty_until_ms; /* when a source that is empty counts; 0: it is not empty */
     uint64_t logged;        /* hash of the last outcome that was printed */
+    int error;              /* the last one of this pass; 0: none */
+    int64_t give_up_ms;     /* with --once, after the first error; 0: there has been none */
 };
 
-static const struct content *value_of(const struct follower *f)
+/* Returns the event for the result of an operation, and prints its error. */
+static enum follow_event conclude(struct follower *f, int err, const char *verb, const char *path)
 {
-    return f->o->render ? &f->value : &f->source;
+    if (!err) {
+        return FOLLOW_ON_OK;
+    }
+    say_cannot(verb, path, err);
+    f->error = err;
+    return FOLLOW_ON_ERROR;
 }
 
-static char *run(struct follower *f, const char *role, const char *script,
-                 const struct content *input, struct buf *output)
-{
-    const struct script_job job = { .kind = script ? COMMAND_SCRIPT : COMMAND_RELOAD,
-                                    .role = role,
-                                    .script = script,
-                                    .argv = f->o->command,
-                                    .input = input->count > 0 ? &input->entries[0].bytes : NULL,
-                                    .output = output,
-                                    .timeout_ms = f->o->timeout_ms };
-    return script_run(&job, script ? NULL : &f->is_overlapped);
-}
+/* ---- the source -------------------------------------------------------------------------------------------------------- */
 
-/* ---- before the install ------------------------------------------------------------------------------------------------ */
-
-static void discard_copies(struct follower *f)
-{
-    if (f->copy) {
-        content_remove(f->temporary ? f->temporary : f->copy);
-    }
-    free(f->copy);
-    free(f->temporary);
-    f->copy = f->temporary = NULL;
-    target_unstage(&f->target);
-    content_free(&f->value);
-}
-
-/* Commands read a directory from a copy, which neither changes nor vanishes under them. */
-static int copy_source(struct follower *f)
-{
-    if (f->o->to) {
-        f->copy = xstrdup(f->target.source);
-        content_remove(f->copy);
-    } else {
-        const char *dir = getenv("TMPDIR");
-        f->temporary = xasprintf("%s/zkfsctl.XXXXXX", dir && dir[0] ? dir : "/tmp");
-        if (!mkdtemp(f->temporary)) {
-            return -errno;
-        }
-        f->copy = xasprintf("%s/source", f->temporary);
-    }
-    return content_write(&f->source, f->copy, NULL);
-}
-
-static int refuse_locally(struct follower *f, const char *path, int err)
-{
-    report_set(&f->report, REPORT_REFUSED, "cannot write %s: %s", path, say_reason(err));
-    return err;
-}
-
-/* Sets the report to applied or refused, or leaves it pending with a candidate that has passed the check. */
-static int prepare(struct follower *f)
-{
-    const struct ctl_options *o = f->o;
-    discard_copies(f);
-    if (o->to && (!target_exists(&f->target) || (content_is_directory(&f->source) && !o->render))) {
-        content_restrict(&f->source);
-    }
-    if (content_is_directory(&f->source) && (o->render || !o->to)) {
-        int err = copy_source(f);
-        if (err) {
-            return refuse_locally(f, f->copy ? f->copy : f->temporary, err);
-        }
-    }
-    setenv("ZKFS_SOURCE", f->copy ? f->copy : "/dev/stdin", 1);
-    char *failure = NULL;
-    if (o->render) {
-        struct buf output = BUF_EMPTY;
-        failure = run(f, "render", o->render, &f->source, &output);
-        content_derive(&f->value, &output, &f->source);
-    }
-    const struct content *value = value_of(f);
-    if (!failure && (o->to ? target_has(&f->target, value) : f->loaded == content_hash(value))) {
-        report_set(&f->report, REPORT_APPLIED, "%s", "");
-        return 0;
-    }
-    int err = !failure && o->to ? target_stage(&f->target, value) : 0;
-    if (err) {
-        return refuse_locally(f, f->target.path, err);
-    }
-    const char *unstaged = f->copy && !o->render ? f->copy : "/dev/stdin";
-    if (!failure) {
-        setenv("ZKFS_FILE", o->to ? f->target.staged : unstaged, 1);
-    }
-    if (!failure && o->check) {
-        failure = run(f, "check", o->check, value, NULL);
-    }
-    if (failure) {
-        report_set(&f->report, REPORT_REFUSED, "%s", failure);
-    }
-    free(failure);
-    return 0;
-}
-
-/* ---- install, reload, verify ------------------------------------------------------------------------------------------- */
-
-/* Returns the failure, or NULL. A stop signal does not interrupt it: an unfinished turn would halt the group. */
-static char *reload(struct follower *f, const struct content *value)
-{
-    const struct ctl_options *o = f->o;
-    if (o->to) {
-        setenv("ZKFS_FILE", f->target.path, 1);
-    }
-    char *failure = o->command ? run(f, "reload", NULL, value, NULL) : NULL;
-    if (!failure && o->verify) {
-        for (int64_t end_ms = signals_after(o->settle_ms); clock_boot_ms() < end_ms;) {
-            signals_poll(NULL, 0, end_ms);
-        }
-        failure = run(f, "verify", o->verify, value, NULL);
-    }
-    if (!failure && o->to) {
-        target_confirm(&f->target);
-    }
-    return failure;
-}
-
-/* Returns what became of the host. */
-static char *roll_back(struct follower *f)
-{
-    int err = target_restore(&f->target);
-    if (err == -ENOENT) {
-        return xstrdup("there is no previous file, so the new one stays");
-    }
-    if (err) {
-        return xasprintf("cannot restore the previous file: %s", say_reason(err));
-    }
-    struct content previous;
-    (void)content_read(&previous, f->target.path);
-    char *failure = reload(f, &previous);
-    char *text;
-    if (failure) {
-        text = xasprintf("the previous file is restored, but %s", failure);
-    } else if (f->is_overlapped) {
-        text =
-            xstrdup("the previous file is restored, but that process may still load the new one");
-    } else {
-        text = xstrdup("the previous file is restored and reloaded");
-    }
-    content_free(&previous);
-    free(failure);
-    return text;
-}
-
-static int install(struct follower *f)
-{
-    int err = f->o->to ? target_install(&f->target) : 0;
-    if (err) {
-        return refuse_locally(f, f->target.path, err);
-    }
-    f->loaded = 0;
-    f->is_overlapped = false;
-    char *failure = reload(f, value_of(f));
-    if (!failure) {
-        report_set(&f->report, REPORT_APPLIED, "%s", "");
-        f->loaded = content_hash(value_of(f));
-        return 0;
-    }
-    char *result = f->o->to ? roll_back(f) : NULL;
-    report_set(&f->report, REPORT_FAILED, "%s\n%s", failure, result ? result : "");
-    free(result);
-    free(failure);
-    return 0;
-}
-
-/* ---- the source and the group ------------------------------------------------------------------------------------------ */
-
-static int publish(struct follower *f, const struct report *report)
-{
-    int err = f->o->group ? group_publish(&f->group, report) : 0;
-    if (err == -EEXIST) {
-        say_cannot("join under a name that another follower has; use --name:", f->o->group, err);
-    } else if (err) {
-        say_cannot("join", f->o->group, err);
-    }
-    return err;
-}
-
-static int check_not_being_created(struct follower *f, const struct content *source)
+static bool is_being_created(struct follower *f, const struct content *source)
 {
     if (content_is_directory(source) || source->bytes > 0) {
         f->empty_until_ms = 0;
-        return 0;
+        return false;
     }
     if (f->empty_until_ms == 0) {
         f->empty_until_ms = signals_after(EMPTY_WAIT_MS);
     }
-    return clock_boot_ms() < f->empty_until_ms ? -EAGAIN : 0;
+    return clock_boot_ms() < f->empty_until_ms;
 }
 
 /* A reload command that expects a file on its standard input would take a directory for an empty one. */
@@ -253,116 +73,112 @@ static bool may_be_directory(const struct ctl_options *o)
     return o->to || o->render || (slash && !slash[1]);
 }
 
-/* Reads the source. If it is another version, the report becomes pending and *is_new is set. */
-static int read_source(struct follower *f, bool *is_new)
+static enum follow_event read_content(struct follower *f, struct content *source, struct buf *cause)
 {
-    struct content source;
-    char version[REPORT_VERSION_BYTES] = "";
-    monitor_begin(&f->monitor);
-    int err = content_read_watched(&source, f->o->path, &f->monitor);
-    if (!err && !content_is_directory(&source)) {
+    int err = content_read_watched(source, f->o->path, &f->monitor);
+    if (!err && !content_is_directory(source)) {
         f->is_file = true;
     } else if (!err && (f->is_file || !may_be_directory(f->o))) {
         err = -EISDIR;
     }
-    if (err) {
-        f->empty_until_ms = 0;
-        bool needs_slash = err == -EISDIR && !f->is_file;
-        say_cannot(needs_slash ? "follow a directory without --to, --render or a final slash:"
-                               : "read",
-                   f->o->path, err);
-        if (files_is_permanent(err) || err == -EISDIR) {
-            content_free(&f->source);
-            report_set(&f->report, REPORT_PENDING, "cannot read the source: %s", say_reason(err));
-        }
-    } else {
-        err = check_not_being_created(f, &source);
+    if (!err) {
+        return is_being_created(f, source) ? FOLLOW_ON_ERROR : FOLLOW_ON_OK;
     }
+    f->empty_until_ms = 0;
+    bool needs_slash = err == -EISDIR && !f->is_file;
+    conclude(f, err,
+             needs_slash ? "follow a directory without --to, --render or a final slash:" : "read",
+             f->o->path);
+    if (!files_is_permanent(err) && err != -EISDIR) {
+        return FOLLOW_ON_ERROR;
+    }
+    content_free(&f->source);
+    buf_printf(cause, "cannot read the source: %s", say_reason(err));
+    return FOLLOW_ON_UNREADABLE;
+}
+
+static enum follow_event read_source(struct follower *f, struct buf *detail)
+{
+    struct content source;
+    char version[REPORT_VERSION_BYTES] = "";
+    monitor_begin(&f->monitor);
+    enum follow_event event = read_content(f, &source, detail);
     if (f->o->group) {
-        (void)monitor_add(&f->monitor, f->group.hosts,
-                          f->group.name); /* publish repairs its loss */
+        /* If the host's entry is removed, the next pass creates it again. */
+        (void)monitor_add(&f->monitor, f->group.hosts, f->group.name);
     }
-    if (!err && f->o->group) {
-        err = group_version(&f->group, &source, &f->monitor, version);
-        if (err) {
-            say_cannot("read", f->group.retry, err);
-        }
+    if (event == FOLLOW_ON_OK && f->o->group) {
+        int err = group_version(&f->group, &source, &f->monitor, version);
+        event = conclude(f, err, "read", f->group.retry);
     }
     monitor_end(&f->monitor);
-    *is_new =
-        !err && (strcmp(version, f->report.version) != 0 || !content_equals(&source, &f->source) ||
-                 content_is_wider(&f->source, &source));
-    if (*is_new) {
-        content_free(&f->source);
-        f->source = source;
-        memcpy(f->report.version, version, sizeof(version));
-        report_set(&f->report, REPORT_PENDING, "%s", "");
-    } else {
+    if (event == FOLLOW_ON_OK && strcmp(version, f->sm.report.version) == 0 &&
+        content_equals(&source, &f->source) && !content_is_wider(&f->source, &source)) {
+        event = FOLLOW_ON_SAME;
+    }
+    if (event != FOLLOW_ON_OK) {
         content_free(&source);
+        return event;
     }
-    return err;
-}
-
-static int record_turn(struct follower *f)
-{
-    int err = f->turn.state == REPORT_NONE ? 0 : group_end_turn(&f->group, &f->turn);
-    if (err) {
-        say_cannot("record the outcome in", f->group.turns, err);
-    } else {
-        f->turn.state = REPORT_NONE;
-    }
-    return err;
-}
-
-/* The source may have changed during the wait. It is prepared again within the turn, so that a busy source starves no host. */
-static int install_in_turn(struct follower *f)
-{
-    bool is_new = false;
-    int err = group_take_turn(&f->group);
-    if (err) {
-        say_cannot("take a turn in", f->o->group, err);
-        return err;
-    }
-    err = read_source(f, &is_new);
-    if (is_new) {
-        err = prepare(f);
-    }
-    if (err || f->report.state != REPORT_PENDING || signals_stop()) {
-        return err;
-    }
-    struct report running = f->report;
-    running.state = REPORT_RUNNING;
-    err = group_check_turns(&f->group, &f->monitor, &f->report);
-    if (!err && f->report.state == REPORT_PENDING) {
-        f->turn = f->report; /* what to record if the write fails, yet is applied */
-        err = group_begin_turn(&f->group, &running);
-    }
-    if (err) {
-        say_cannot("take a turn in", f->o->group, err);
-    } else if (f->report.state == REPORT_PENDING) {
-        (void)publish(f, &running);
-        err = install(f);
-        f->turn = f->report;
-        (void)record_turn(f);
-    }
-    return err;
+    content_free(&f->source);
+    f->source = source;
+    buf_append_str(detail, version);
+    return FOLLOW_ON_NEW;
 }
 
 /* Without a server, the mount's disk cache may be older than the installed file. */
-static int install_alone(struct follower *f)
+static enum follow_event confirm_source(struct follower *f)
 {
-    int err = f->o->to && target_exists(&f->target) ? files_reach_server(f->o->path) : 0;
-    if (err) {
-        say_cannot("confirm the version of", f->o->path, err);
-        return err;
-    }
-    return install(f);
+    int err = f->o->to && !apply_has_nothing(&f->apply) ? files_reach_server(f->o->path) : 0;
+    return conclude(f, err, "confirm the version of", f->o->path);
 }
+
+/* ---- the group --------------------------------------------------------------------------------------------------------- */
+
+static enum follow_event publish(struct follower *f)
+{
+    int err = f->o->group ? group_publish(&f->group, &f->sm.report) : 0;
+    const char *verb =
+        err == -EEXIST ? "join under a name that another follower has; use --name:" : "join";
+    return conclude(f, err, verb, f->o->group);
+}
+
+static enum follow_event record_turn(struct follower *f)
+{
+    int err = f->sm.turn.state == REPORT_NONE ? 0 : group_end_turn(&f->group, &f->sm.turn);
+    return conclude(f, err, "record the outcome in", f->group.turns);
+}
+
+static enum follow_event check_turns(struct follower *f, struct buf *cause)
+{
+    struct report outcome = f->sm.report;
+    int err = group_check_turns(&f->group, &f->monitor, &outcome);
+    if (err || outcome.state == REPORT_PENDING) {
+        return conclude(f, err, "take a turn in", f->o->group);
+    }
+    buf_append_str(cause, outcome.message);
+    return outcome.state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;
+}
+
+static enum follow_event find_outdated_turn(struct follower *f)
+{
+    int err = f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version) : -ENOENT;
+    return err == -ENOENT ? FOLLOW_ON_NONE : conclude(f, err, "read", f->group.turns);
+}
+
+static enum follow_event erase_turn(struct follower *f)
+{
+    struct report pending = f->sm.report;
+    report_set(&pending, REPORT_PENDING, "%s", "");
+    return conclude(f, group_end_turn(&f->group, &pending), "end a hold in", f->group.turns);
+}
+
+/* ---- between passes ---------------------------------------------------------------------------------------------------- */
 
 static void log_outcome(struct follower *f)
 {
-    const struct report *r = &f->report;
-    bool has_nothing = f->o->to && !target_exists(&f->target);
+    const struct report *r = &f->sm.report;
+    bool has_nothing = f->sm.outcome != FOLLOW_CHANGED && apply_has_nothing(&f->apply);
     char *text = xasprintf("%s: %s%s%s%s", f->o->path, report_state_name(r->state),
                            r->message[0] ? ": " : "", r->message,
                            has_nothing ? "; nothing is installed until a version passes" : "");
@@ -374,36 +190,16 @@ static void log_outcome(struct follower *f)
     free(text);
 }
 
-/* Brings the host to the present version, if it can. -errno: to be tried again after a while. */
-static int settle(struct follower *f)
+static enum follow_event report(struct follower *f)
 {
-    bool is_new;
-    int err = record_turn(f);
-    if (!err) {
-        err = publish(f, &f->report); /* a host that wait cannot see must not install */
-    }
-    if (err) {
-        return err;
-    }
-    err = read_source(f, &is_new);
-    if (!err &&
-        (f->is_due || f->report.state == REPORT_PENDING || f->report.state == REPORT_HELD)) {
-        report_set(&f->report, REPORT_PENDING, "%s", "");
-        err = prepare(f);
-        if (f->report.state == REPORT_PENDING && !signals_stop()) {
-            err = f->o->group ? install_in_turn(f) : install_alone(f);
-        }
-        group_release_turn(&f->group);
-        discard_copies(f);
-        log_outcome(f);
-        f->is_due = err && f->report.state == REPORT_REFUSED; /* the local disk may recover */
-    }
-    int unpublished = publish(f, &f->report);
-    return err ? err : unpublished;
+    group_release_turn(&f->group);
+    apply_discard(&f->apply);
+    log_outcome(f);
+    return publish(f);
 }
 
 /* Waits for a change, and then until changes pause. SIGHUP ends the wait. */
-static void await_change(struct follower *f, int64_t deadline_ms)
+static enum follow_event await_change(struct follower *f, int64_t deadline_ms)
 {
     int64_t latest_ms = CTL_NEVER;
     int held = deadline_ms == CTL_NEVER ? f->group.entry : -1; /* its error would recur at once */
@@ -411,12 +207,11 @@ static void await_change(struct follower *f, int64_t deadline_ms)
         child_reap();
         for (int number; (number = signals_take()) != 0;) {
             if (number == SIGHUP) {
-                f->is_due = true;
-                return;
+                return FOLLOW_ON_HANGUP;
             }
         }
         if (clock_boot_ms() >= deadline_ms) {
-            break;
+            return FOLLOW_ON_OK;
         }
         if (monitor_wait(&f->monitor, held, deadline_ms)) {
             held = -1;
@@ -425,42 +220,149 @@ static void await_change(struct follower *f, int64_t deadline_ms)
             deadline_ms = signals_earlier(latest_ms, signals_after(f->o->debounce_ms));
         }
     }
+    return FOLLOW_ON_STOP;
 }
 
-static void start_locally(struct follower *f)
+/* --once waits only for what time can mend, and at most for --timeout. */
+static bool gives_up(struct follower *f)
 {
-    target_init(&f->target, f->o->to);
-    content_remove(f->target.candidate);
-    content_remove(f->target.source);
-    if (target_is_interrupted(&f->target)) {
-        char *result = roll_back(f);
-        say("the last install of %s was interrupted; %s", f->target.path, result);
-        free(result);
-    } else if (!target_exists(&f->target)) {
-        say("nothing is installed at %s; the first version that passes will be", f->target.path);
+    int err = f->error;
+    if (f->give_up_ms == 0) {
+        f->give_up_ms = signals_after(signals_later(f->o->timeout_ms, EMPTY_WAIT_MS));
     }
+    return f->sm.outcome == FOLLOW_UNWRITABLE || files_is_permanent(err) || err == -ENOENT ||
+           err == -EISDIR || err == -EEXIST || err == -CTL_ELOCKED ||
+           clock_boot_ms() >= f->give_up_ms;
+}
+
+static enum follow_event back_off(struct follower *f)
+{
+    if (f->o->once && gives_up(f)) {
+        return FOLLOW_ON_STOP;
+    }
+    f->error = 0;
+    return await_change(f, signals_after(CTL_RETRY_MS));
+}
+
+/* ---- the loop ---------------------------------------------------------------------------------------------------------- */
+
+/* The only error of apply.c, but for a stop signal, is that another follower has the target. */
+static enum follow_event note_claim(struct follower *f, enum follow_event event)
+{
+    if (event == FOLLOW_ON_ERROR) {
+        f->error = -CTL_ELOCKED;
+    }
+    return event;
+}
+
+static enum follow_event perform(struct follower *f, struct buf *detail)
+{
+    const char *group = f->o->group;
+    switch (f->sm.state) {
+    case FOLLOW_RECOVER:
+        return note_claim(f, apply_recover(&f->apply));
+    case FOLLOW_RECORD:
+    case FOLLOW_END_TURN:
+    case FOLLOW_ABORT_TURN:
+        return record_turn(f);
+    case FOLLOW_JOIN:
+    case FOLLOW_ANNOUNCE:
+        return publish(f);
+    case FOLLOW_READ:
+    case FOLLOW_READ_IN_TURN:
+    case FOLLOW_READ_TO_ERASE:
+        return read_source(f, detail);
+    case FOLLOW_PREPARE:
+        group_release_turn(&f->group);
+        return note_claim(f, apply_prepare(&f->apply, &f->source, detail));
+    case FOLLOW_PREPARE_IN_TURN:
+        return note_claim(f, apply_prepare(&f->apply, &f->source, detail));
+    case FOLLOW_TAKE_TURN:
+        return group ? conclude(f, group_take_turn(&f->group), "take a turn in", group)
+                     : FOLLOW_ON_ALONE;
+    case FOLLOW_CONFIRM:
+        return confirm_source(f);
+    case FOLLOW_CHECK_TURNS:
+        return check_turns(f, detail);
+    case FOLLOW_BEGIN_TURN:
+        return conclude(f, group_begin_turn(&f->group, &f->sm.report), "take a turn in", group);
+    case FOLLOW_INSTALL:
+        return apply_install(&f->apply, detail);
+    case FOLLOW_SURVEY:
+        return group && group_runs_elsewhere(&f->group, &f->sm.report) ? FOLLOW_ON_OK
+                                                                       : FOLLOW_ON_NONE;
+    case FOLLOW_INSPECT:
+    case FOLLOW_INSPECT_CHANGED:
+        return apply_inspect(&f->apply, &f->monitor, detail);
+    case FOLLOW_FIND_OUTDATED:
+        return find_outdated_turn(f);
+    case FOLLOW_ERASE:
+        return erase_turn(f);
+    case FOLLOW_REPORT:
+    case FOLLOW_REPORT_ERROR:
+        return report(f);
+    case FOLLOW_IDLE:
+        return f->o->once ? FOLLOW_ON_STOP : await_change(f, CTL_NEVER);
+    case FOLLOW_BACK_OFF:
+        return back_off(f);
+    case FOLLOW_DONE:
+        break;
+    }
+    zk_assert(false);
+    return FOLLOW_ON_STOP;
+}
+
+/* The exit status of --once. last is the state in which the follower stopped. */
+static int status_of(const struct follower *f, enum follow_state last)
+{
+    if (last == FOLLOW_IDLE && f->sm.outcome != FOLLOW_PENDING) {
+        return f->sm.outcome == FOLLOW_APPLIED ? 0 : CTL_EXIT_FAILED;
+    }
+    if (signals_stop()) {
+        return CTL_EXIT_SIGNAL + signals_stop();
+    }
+    if (f->sm.outcome == FOLLOW_UNWRITABLE) {
+        return CTL_EXIT_FAILED;
+    }
+    return f->error == -CTL_ELOCKED ? CTL_EXIT_TIMEOUT : CTL_EXIT_UNAVAILABLE;
+}
+
+/* One round trip brings the changes that the server has applied. Without a server, the disk cache may answer instead. */
+static void catch_up(const char *path)
+{
+    char *parent = files_parent(path);
+    if (files_reach_server(parent) == -EHOSTDOWN) {
+        say("the mount has no server, so its copy of %s may be out of date", path);
+    }
+    free(parent);
 }
 
 int ctl_follow(const struct ctl_options *o)
 {
-    struct follower f = { .o = o, .report.state = REPORT_PENDING };
+    struct follower f = { .o = o };
     int err = monitor_init(&f.monitor);
     if (err) {
         return say_cannot("watch", o->path, err);
     }
-    snprintf(f.report.host, sizeof(f.report.host), "%s", o->name ? o->name : o->host);
-    group_init(&f.group, o->group ? o->group : "", f.report.host, (int)o->parallel);
-    if (o->to) {
-        start_locally(&f);
+    follow_init(&f.sm, o->name ? o->name : o->host);
+    group_init(&f.group, o->group ? o->group : "", f.sm.report.host, (int)o->parallel);
+    apply_init(&f.apply, o);
+    if (o->once) {
+        catch_up(o->path);
     }
-    while (!signals_stop()) {
-        err = settle(&f);
-        bool is_retried = err || f.turn.state != REPORT_NONE;
-        await_change(&f, is_retried ? signals_after(CTL_RETRY_MS) : CTL_NEVER);
+    enum follow_state last = f.sm.state;
+    while (f.sm.state != FOLLOW_DONE) {
+        struct buf detail = BUF_EMPTY;
+        bool stops = signals_stop() && follow_accepts(&f.sm, FOLLOW_ON_STOP);
+        enum follow_event event = stops ? FOLLOW_ON_STOP : perform(&f, &detail);
+        char *text = buf_take_str(&detail);
+        last = f.sm.state;
+        follow_step(&f.sm, event, text);
+        free(text);
     }
+    apply_fini(&f.apply);
     group_fini(&f.group);
-    target_fini(&f.target);
     monitor_fini(&f.monitor);
     content_free(&f.source);
-    return 0;
+    return o->once ? status_of(&f, last) : 0;
 }

@@ -15,6 +15,7 @@
 #include "common/xalloc.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
+#include "ctl/say.h"
 #include "ctl/signals.h"
 
 void group_init(struct group *g, const char *path, const char *name, int parallel)
@@ -72,7 +73,11 @@ static int join(struct group *g, const struct buf *text)
 {
     files_close(g->entry);
     g->entry = -1;
+    bool is_new = access(g->hosts, F_OK) != 0 && errno == ENOENT;
     int err = make_quiet_directory(g->hosts);
+    if (!err) {
+        err = make_quiet_directory(g->turns);
+    }
     if (!err) {
         err = create_file(g->retry);
     }
@@ -81,6 +86,11 @@ static int join(struct group *g, const struct buf *text)
         return fd;
     }
     g->entry = fd;
+    if (is_new) { /* the name may be mistyped */
+        char *path = files_parent(g->hosts);
+        say("created the group %s", path);
+        free(path);
+    }
     return 0;
 }
 
@@ -194,6 +204,63 @@ int group_end_turn(struct group *g, const struct report *outcome)
         err = files_write_report(g->turn, outcome);
     }
     group_release_turn(g);
+    return err;
+}
+
+bool group_runs_elsewhere(const struct group *g, const struct report *failure)
+{
+    struct content hosts;
+    bool runs = false;
+    if (content_read(&hosts, g->hosts) == 0 && content_is_directory(&hosts)) {
+        struct report *reports = xcalloc(hosts.count, sizeof(*reports));
+        for (size_t i = 1; i < hosts.count; i++) {
+            const struct buf *text = &hosts.entries[i].bytes;
+            report_parse(&reports[i - 1], buf_head(text), buf_readable(text));
+        }
+        runs = report_runs_on_all_others(reports, hosts.count - 1, failure);
+        free(reports);
+    }
+    content_free(&hosts);
+    return runs;
+}
+
+/* The host that had the turn may have finished it during the wait: -ENOENT. */
+static int take_if_outdated(struct group *g, int number, const char *version)
+{
+    struct report turn;
+    char *path = xasprintf("%s/%d", g->turns, number);
+    int err = lock_turn(g, number, CTL_NEVER);
+    if (!err) {
+        err = files_read_report(path, &turn);
+    }
+    if (!err && !report_is_outdated(&turn, version)) {
+        err = -ENOENT;
+    }
+    if (err) {
+        group_release_turn(g);
+    }
+    free(path);
+    return err;
+}
+
+int group_take_outdated_turn(struct group *g, const char *version)
+{
+    struct content turns;
+    group_release_turn(g);
+    int err = content_read(&turns, g->turns);
+    size_t count = err ? 0 : turns.count;
+    err = err ? err : -ENOENT;
+    for (size_t i = 1; i < count && err == -ENOENT; i++) {
+        const struct content_entry *e = &turns.entries[i];
+        struct report turn;
+        char *end;
+        long number = strtol(e->path + 1, &end, 10);
+        report_parse(&turn, buf_head(&e->bytes), buf_readable(&e->bytes));
+        if (*end == '\0' && number > 0 && number < INT_MAX && report_is_outdated(&turn, version)) {
+            err = take_if_outdated(g, (int)number, version);
+        }
+    }
+    content_free(&turns);
     return err;
 }
 

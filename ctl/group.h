@@ -10,7 +10,8 @@
  *      GROUP/retry        each write makes the source a new version, which all hosts try again
  *
  * A host writes "running" into its turn before it installs, and reads every turn before that. So each turn lets a version fail
- * once, and at most as many hosts fail as there are turns.
+ * once, and at most as many hosts fail as there are turns. A turn keeps a failure only while that concerns the present version
+ * and protects another host.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -47,6 +48,10 @@ int group_check_turns(const struct group *g, struct monitor *m, struct report *o
 int group_begin_turn(struct group *g, const struct report *running);
 /* Replaces that record. If the lock was lost meanwhile it locks the turn again, so it can be repeated after a failure. */
 int group_end_turn(struct group *g, const struct report *outcome);
+/* Whether the version of this host's failure runs on all other listed hosts. If that is unknown, it does not. */
+bool group_runs_elsewhere(const struct group *g, const struct report *failure);
+/* Waits for a turn that may hold another version, so that group_end_turn can replace its report: -ENOENT if there is none. */
+int group_take_outdated_turn(struct group *g, const char *version);
 void group_release_turn(struct group *g);
 
 #endif

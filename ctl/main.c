@@ -2,7 +2,9 @@
 /* zkfsctl's command line. */
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +22,7 @@
 #include "ctl/say.h"
 #include "ctl/signals.h"
 
-enum { COUNT_MAX = 100000, OPTIONS_MAX = 10 };
+enum { COUNT_MAX = 100000, OPTIONS_MAX = 14 };
 
 enum option_type {
     OPTION_FLAG,
@@ -28,10 +30,13 @@ enum option_type {
     OPTION_PATH,
     OPTION_NAME,
     OPTION_TIME,
-    OPTION_COUNT
+    OPTION_COUNT,
+    OPTION_MODE,
+    OPTION_OWNER,
 };
 
-static const char *const placeholders[] = { "", "SCRIPT", "PATH", "NAME", "TIME", "N" };
+static const char *const placeholders[] = { "",     "SCRIPT", "PATH", "NAME",
+                                            "TIME", "N",      "MODE", "USER:GROUP" };
 
 struct option {
     const char *name;
@@ -61,14 +66,18 @@ static const struct verb verbs[] = {
     { "follow", ctl_follow, 1, 1, COMMAND_OPTIONAL, "SOURCE [-- RELOAD...]",
       "install each version of a file or directory, and reload",
       "zkfsctl follow /zk/web/nginx.conf --to /etc/nginx/nginx.conf --group /zk/web/rollout \\\n"
-      "      --check 'nginx -t -c \"$ZKFS_FILE\"' --verify 'curl -fsS localhost/health' -- nginx -s reload",
+      "      --check 'nginx -t -c \"$ZKFS_FILE\"' --verify 'curl -fsS localhost/health' -- zkfs-reload-nginx",
       { { "to", OPTION_PATH, AT(to), NULL, "install here; without it, RELOAD only gets the value as input" },
+        { "mode", OPTION_MODE, AT(access), NULL, "octal mode of the installed files; a directory gets x for each r" },
+        { "owner", OPTION_OWNER, AT(access), NULL, "their owner, their group, or both" },
         { "render", OPTION_SCRIPT, AT(render), NULL, "prints the file to install, from its input or $ZKFS_SOURCE" },
         { "check", OPTION_SCRIPT, AT(check), NULL, "must accept $ZKFS_FILE before it is installed" },
+        { "check-dir", OPTION_PATH, AT(check_dir), NULL, "check the candidate in this directory, not beside the target" },
         { "verify", OPTION_SCRIPT, AT(verify), NULL, "must succeed after the reload, or the previous file returns" },
         { "settle", OPTION_TIME, AT(settle_ms), "0.5", "pause between the reload and --verify" },
         { "debounce", OPTION_TIME, AT(debounce_ms), "0.1", "wait until changes pause for this long" },
         { "timeout", OPTION_TIME, AT(timeout_ms), "30", "limit of each command" },
+        { "once", OPTION_FLAG, AT(once), NULL, "apply the present version, and exit with the outcome" },
         { "group", OPTION_PATH, AT(group), NULL, "take turns with the followers of this directory" },
         { "parallel", OPTION_COUNT, AT(parallel), "1", "hosts of the group that may reload at a time" },
         { "name", OPTION_NAME, AT(name), NULL, "name in the group, instead of the host name" } } },
@@ -184,6 +193,42 @@ static int64_t parse_count(const struct verb *v, const char *what, const char *t
     return count;
 }
 
+static int parse_mode(const struct verb *v, const char *text)
+{
+    long mode = strtol(text, NULL, 8);
+    if (text[strspn(text, "01234567")] != '\0' || mode > 0777 || !(mode & S_IRUSR)) {
+        fail_usage(v, "--mode takes an octal mode from 400 to 777, such as 640, not '%s'", text);
+    }
+    return (int)mode;
+}
+
+static id_t parse_id(const struct verb *v, const char *what, const char *text)
+{
+    unsigned long long id = strtoull(text, NULL, 10);
+    if (text[strspn(text, "0123456789")] != '\0' || id >= (id_t)-1) {
+        fail_usage(v, "--owner: there is no %s '%s'", what, text);
+    }
+    return (id_t)id;
+}
+
+static void parse_owner(const struct verb *v, const char *text, struct copy_access *access)
+{
+    const char *colon = strchr(text, ':');
+    if (colon && colon[1] == '\0') {
+        fail_usage(v, "--owner takes USER, USER:GROUP or :GROUP, not '%s'", text);
+    }
+    if (colon) {
+        const struct group *group = getgrnam(colon + 1);
+        access->group = group ? group->gr_gid : parse_id(v, "group", colon + 1);
+    }
+    if (colon != text) {
+        char name[LOGIN_NAME_MAX];
+        snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, ":"), text);
+        const struct passwd *user = getpwnam(name);
+        access->user = user ? user->pw_uid : parse_id(v, "user", name);
+    }
+}
+
 static void set_option(const struct verb *v, const struct option *option, const char *value,
                        struct ctl_options *o)
 {
@@ -192,6 +237,10 @@ static void set_option(const struct verb *v, const struct option *option, const 
         *(bool *)member = true;
     } else if (option->type == OPTION_COUNT) {
         *(int64_t *)member = parse_count(v, option->name, value);
+    } else if (option->type == OPTION_MODE) {
+        o->access.mode = parse_mode(v, value);
+    } else if (option->type == OPTION_OWNER) {
+        parse_owner(v, value, &o->access);
     } else if (option->type == OPTION_TIME) {
         if (!words_parse_duration(value, member)) {
             fail_usage(v, "--%s takes a time such as 2, 0.5 or 250ms, not '%s'", option->name,
@@ -285,6 +334,14 @@ static void check_usage(const struct verb *v, struct ctl_options *o)
     if (v->run == ctl_follow && !o->to && !o->command) {
         fail_usage(v, "give --to, a command, or both");
     }
+    bool has_access =
+        o->access.mode >= 0 || o->access.user != (uid_t)-1 || o->access.group != (gid_t)-1;
+    if (!o->to && (has_access || o->check_dir)) {
+        fail_usage(v, "--mode, --owner and --check-dir need --to");
+    }
+    if (o->check_dir && !o->check) {
+        fail_usage(v, "--check-dir needs --check");
+    }
     if (!o->group &&
         (v->run == ctl_wait || (v->run == ctl_follow && (o->name || o->parallel > 1)))) {
         fail_usage(v, "--group is missing");
@@ -317,6 +374,28 @@ static bool is_same_directory(const char *a, const char *b)
            (stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino);
 }
 
+static int check_local_paths(const struct verb *v, const struct ctl_options *o)
+{
+    char *parent = files_parent(o->to);
+    int err = access(parent, W_OK | X_OK) == 0 ? 0 : -errno;
+    bool is_mounted = files_check_mount(parent) == 0;
+    bool is_beside = o->check_dir && is_same_directory(o->check_dir, parent);
+    free(parent);
+    if (is_mounted || (o->check_dir && files_check_mount(o->check_dir) == 0)) {
+        fail_usage(v, "--%s must not be on a zkfs mount", is_mounted ? "to" : "check-dir");
+    }
+    if (is_beside || (o->check_dir && is_below(o->check_dir, o->to))) {
+        fail_usage(v, "--check-dir must be another directory than that of --to");
+    }
+    if (err) {
+        return say_cannot("write to the directory of", o->to, err);
+    }
+    if (o->check_dir && access(o->check_dir, W_OK | X_OK) != 0) {
+        return say_cannot("write to", o->check_dir, -errno);
+    }
+    return 0;
+}
+
 /* Refuses what no retry would mend. A mount that is dead or offline is left to the command, which may wait for it. */
 static int check_paths(const struct verb *v, const struct ctl_options *o)
 {
@@ -338,17 +417,9 @@ static int check_paths(const struct verb *v, const struct ctl_options *o)
             return CTL_EXIT_UNAVAILABLE;
         }
     }
-    if (o->to) {
-        char *parent = files_parent(o->to);
-        int err = access(parent, W_OK | X_OK) == 0 ? 0 : -errno;
-        bool is_mounted = files_check_mount(parent) == 0;
-        free(parent);
-        if (is_mounted) {
-            fail_usage(v, "--to must not be on a zkfs mount");
-        }
-        if (err) {
-            return say_cannot("write to the directory of", o->to, err);
-        }
+    int status = o->to ? check_local_paths(v, o) : 0;
+    if (status) {
+        return status;
     }
     return o->command ? child_check_program(o->command[0]) : 0;
 }
@@ -366,7 +437,7 @@ static void cut_lock_file(char *path)
 
 static int run_verb(const struct verb *v, char **words)
 {
-    static struct ctl_options o = { .timeout_ms = CTL_NEVER };
+    static struct ctl_options o = { .timeout_ms = CTL_NEVER, .access = COPY_ACCESS_NONE };
     static char host[HOST_NAME_MAX + 1];
     for (const struct option *option = v->options; option->name; option++) {
         if (option->initial) {

@@ -85,6 +85,11 @@ const char *say_reason(int err)
         return "no answer in time";
     case CTL_ELOCKED:
         return "it is locked";
+    case CTL_EOWNER:
+        return "this user may not give the new file its owner and group; chown the installed file "
+               "to this user and its group, or choose those with --owner";
+    case CTL_EMOUNTPOINT:
+        return "it is a mount point, which a rename cannot replace; mount its directory instead";
     case ESHUTDOWN:
         return "the mount's daemon is stopping";
     case ENOTCONN:

@@ -1,28 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "ctl/target.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/assert.h"
 #include "common/xalloc.h"
+#include "ctl/ctl.h"
 #include "ctl/files.h"
+#include "ctl/say.h"
+#include "ctl/signals.h"
 
-static const char *base_name(const char *path)
+/* ---- names ------------------------------------------------------------------------------------------------------------- */
+
+static const char prefix[] = ".zkfsctl-";
+
+static char *sibling(const struct target *t, const char *role, const char *suffix)
 {
-    const char *slash = strrchr(path, '/');
-    return slash ? slash + 1 : path;
+    const char *name = files_base_name(t->path);
+    return xasprintf("%.*s%s%s.%s%s", (int)(name - t->path), t->path, prefix, role, name, suffix);
 }
 
-static char *sibling(const char *path, const char *role)
+static char *copy_name(const struct target *t, char letter)
 {
-    const char *name = base_name(path);
-    return xasprintf("%.*s.zkfsctl-%s.%s", (int)(name - path), path, role, name);
+    return sibling(t, (char[]){ letter, '\0' }, "");
 }
 
 static bool exists(const char *path)
@@ -31,33 +40,55 @@ static bool exists(const char *path)
     return lstat(path, &st) == 0;
 }
 
-static bool links_to(const char *path, const char *prefix)
+/* The letter of the copy that the link names; 0 if zkfsctl has not made the link. */
+static char letter_of(const char *link)
 {
     char text[PATH_MAX] = "";
-    return readlink(path, text, sizeof(text) - 1) > 0 && strncmp(text, prefix, strlen(prefix)) == 0;
+    if (readlink(link, text, sizeof(text) - 1) < 0 || strncmp(text, prefix, strlen(prefix)) != 0) {
+        return 0;
+    }
+    return text[strlen(prefix)];
 }
 
-void target_init(struct target *t, const char *path)
+/* NULL if every name is taken. */
+static char *find_free_copy_name(const struct target *t)
 {
-    char *real = links_to(path, ".zkfsctl-") ? NULL : realpath(path, NULL);
-    *t = (struct target){ .path = real ? real : xstrdup(path) };
-    t->candidate = sibling(t->path, "new");
-    t->previous = sibling(t->path, "old");
-    t->unverified = sibling(t->path, "unverified");
-    t->source = sibling(t->path, "source");
-    t->versions[0] = sibling(t->path, "a");
-    t->versions[1] = sibling(t->path, "b");
+    for (char letter = 'a'; letter <= 'z'; letter++) {
+        char *name = copy_name(t, letter);
+        if (!exists(name) && letter != letter_of(t->path) && letter != letter_of(t->previous)) {
+            return name;
+        }
+        free(name);
+    }
+    return NULL;
+}
+
+void target_init(struct target *t, const char *path, const struct copy_access *access)
+{
+    char *real = letter_of(path) ? NULL : realpath(path, NULL);
+    *t = (struct target){ .path = real ? real : xstrdup(path), .access = access, .claim = -1 };
+    t->work = sibling(t, "work", "~");
+    t->candidate = xasprintf("%s/new", t->work);
+    t->previous = xasprintf("%s/old", t->work);
+    t->unverified = xasprintf("%s/unverified", t->work);
+    t->copies = xasprintf("%s/copies", t->work);
+    t->candidate_copy = xasprintf("%s/new", t->copies);
+    t->previous_copy = xasprintf("%s/old", t->copies);
+    t->source = xasprintf("%s/source", t->copies);
 }
 
 void target_fini(struct target *t)
 {
+    target_release(t);
     free(t->path);
+    free(t->work);
     free(t->candidate);
     free(t->previous);
     free(t->unverified);
+    free(t->copies);
+    free(t->candidate_copy);
+    free(t->previous_copy);
     free(t->source);
-    free(t->versions[0]);
-    free(t->versions[1]);
 }
 
 bool target_exists(const struct target *t)
@@ -65,96 +96,337 @@ bool target_exists(const struct target *t)
     return exists(t->path);
 }
 
-bool target_has(const struct target *t, const struct content *c)
+bool target_has(const struct target *t, const struct content *c, struct content *installed)
 {
-    struct content installed;
-    bool has = content_read(&installed, t->path) == 0 && content_equals(&installed, c) &&
-               !content_is_wider(&installed, c);
-    content_free(&installed);
-    return has && !exists(t->unverified);
+    struct content local;
+    if (content_read(&local, t->path) != 0 || !content_equals(&local, c) ||
+        (t->access->mode < 0 && content_is_wider(&local, c)) ||
+        !copy_has_access(c, t->path, t->access) || exists(t->unverified)) {
+        content_free(&local);
+        return false;
+    }
+    content_free(installed);
+    *installed = local;
+    return true;
 }
 
-bool target_is_interrupted(const struct target *t)
+/* ---- the working directory --------------------------------------------------------------------------------------------- */
+
+static int make_copies_directory(const struct target *t)
 {
+    return mkdir(t->copies, 0700) == 0 || errno == EEXIST ? 0 : -errno;
+}
+
+/* Frees the name. A directory is first moved out of sight, where whatever cannot be removed exposes and blocks nothing. */
+static void discard(const struct target *t, const char *path)
+{
+    if (unlink(path) == 0 || errno == ENOENT) {
+        return;
+    }
+    char *aside = xasprintf("%s/XXXXXX", t->copies);
+    const char *place = path;
+    if (make_copies_directory(t) == 0 && mkdtemp(aside)) {
+        if (rename(path, aside) == 0) {
+            place = aside;
+        } else {
+            rmdir(aside);
+        }
+    }
+    int err = copy_remove(place);
+    if (err) {
+        say_cannot("remove the old copy", place, err);
+    }
+    free(aside);
+}
+
+static void discard_unused_copies(const struct target *t)
+{
+    char installed = letter_of(t->path);
+    char previous = letter_of(t->previous);
+    for (char letter = 'a'; letter <= 'z'; letter++) {
+        if (letter != installed && letter != previous) {
+            char *name = copy_name(t, letter);
+            discard(t, name);
+            free(name);
+        }
+    }
+    if (!previous) {
+        discard(t, t->previous_copy);
+    }
+}
+
+/* A process that held the lock may have removed the directory meanwhile: -ESTALE. */
+static int lock_work(struct target *t, int64_t deadline_ms)
+{
+    struct stat st;
+    if (mkdir(t->work, 0755) != 0 && errno != EEXIST) {
+        return -errno;
+    }
+    int fd = open(t->work, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? -ESTALE : -errno;
+    }
+    int err = signals_flock(fd, LOCK_EX, deadline_ms);
+    if (err == -EBADF || err == -ENOLCK || err == -EOPNOTSUPP) {
+        err = 0; /* NFS locks no directory */
+    }
+    if (!err && fstat(fd, &st) == 0 && st.st_nlink == 0) {
+        err = -ESTALE;
+    }
+    if (err) {
+        close(fd);
+        return err;
+    }
+    t->claim = fd;
+    return 0;
+}
+
+int target_claim(struct target *t, int64_t deadline_ms)
+{
+    enum { ATTEMPTS_MAX = 10 };
+    int err = t->claim >= 0 ? 0 : -ESTALE;
+    for (int i = 0; i < ATTEMPTS_MAX && err == -ESTALE; i++) {
+        err = lock_work(t, deadline_ms);
+    }
+    return err;
+}
+
+void target_release(struct target *t)
+{
+    if (t->claim < 0) {
+        return;
+    }
+    unlink(t->candidate);
+    discard(t, t->candidate_copy);
+    discard(t, t->source);
+    discard_unused_copies(t);
+    if (!exists(t->previous)) {
+        (void)copy_remove(t->copies); /* another attempt at what discard has left */
+    }
+    rmdir(t->work);
+    close(t->claim);
+    t->claim = -1;
+    t->staged = NULL;
+}
+
+/* Moves a sibling to its place in the working directory, or with NULL removes it. */
+static void adopt(const struct target *t, const char *role, const char *place)
+{
+    char *path = sibling(t, role, "");
+    if (place) {
+        (void)rename(path, place);
+    } else {
+        discard(t, path);
+    }
+    free(path);
+}
+
+bool target_recover(struct target *t)
+{
+    zk_assert(t->claim >= 0);
+    adopt(t, "unverified", t->unverified);
+    adopt(t, "old", t->previous);
+    adopt(t, "new", NULL);
+    adopt(t, "source", NULL);
     return exists(t->previous);
 }
 
-static int check_kind(const struct target *t, bool is_directory)
+/* ---- the candidate ----------------------------------------------------------------------------------------------------- */
+
+int target_copy_source(struct target *t, const struct content *c)
 {
-    struct stat st;
-    if (stat(t->path, &st) != 0) {
+    zk_assert(t->claim >= 0);
+    discard(t, t->source);
+    int err = make_copies_directory(t);
+    return err ? err : copy_write_private(c, t->source);
+}
+
+static bool has_entries(const char *path)
+{
+    int count = 0;
+    DIR *dir = opendir(path);
+    while (dir && count <= 2 && readdir(dir)) {
+        count++;
+    }
+    if (dir) {
+        closedir(dir);
+    }
+    return count > 2;
+}
+
+static int check_replaceable(const struct target *t, bool is_directory)
+{
+    struct statx st;
+    if (statx(AT_FDCWD, t->path, 0, STATX_TYPE, &st) != 0) {
         return errno == ENOENT ? 0 : -errno;
     }
-    if (!is_directory && !S_ISREG(st.st_mode)) {
-        return S_ISDIR(st.st_mode) ? -EISDIR : -EINVAL;
+    if (!is_directory && !S_ISREG(st.stx_mode)) {
+        return S_ISDIR(st.stx_mode) ? -EISDIR : -EINVAL;
     }
-    return is_directory && !S_ISDIR(st.st_mode) ? -ENOTDIR : 0;
+    if (is_directory && !S_ISDIR(st.stx_mode)) {
+        return -ENOTDIR;
+    }
+    if (letter_of(t->path)) {
+        return 0;
+    }
+    if (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) {
+        return -CTL_EMOUNTPOINT;
+    }
+    return is_directory && has_entries(t->path) ? -ENOTEMPTY : 0;
 }
 
 int target_stage(struct target *t, const struct content *c)
 {
-    int err = check_kind(t, content_is_directory(c));
-    if (err) {
+    zk_assert(t->claim >= 0);
+    t->staged = content_is_directory(c) ? t->candidate_copy : t->candidate;
+    discard(t, t->staged);
+    int err = check_replaceable(t, content_is_directory(c));
+    if (!err && content_is_directory(c)) {
+        err = make_copies_directory(t);
+    }
+    return err ? err : copy_write(c, t->staged, t->path, t->access);
+}
+
+int target_show(struct target *t, char **path)
+{
+    zk_assert(t->staged);
+    char *name = t->staged == t->candidate ? sibling(t, "new", "") : find_free_copy_name(t);
+    if (!name) {
+        return -EEXIST;
+    }
+    if (rename(t->staged, name) != 0) {
+        int err = -errno;
+        free(name);
         return err;
     }
-    content_remove(t->candidate);
-    t->staged = t->candidate;
-    if (content_is_directory(c)) {
-        t->staged = t->versions[links_to(t->path, base_name(t->versions[0]))];
-        content_remove(t->staged);
-        if (symlink(base_name(t->staged), t->candidate) != 0) {
-            return -errno;
-        }
+    *path = name;
+    return 0;
+}
+
+int target_hide(struct target *t, char *take_path)
+{
+    int err = rename(take_path, t->staged) == 0 ? 0 : -errno;
+    discard(t, take_path);
+    free(take_path);
+    return err;
+}
+
+/* ---- install and rollback ---------------------------------------------------------------------------------------------- */
+
+/* Puts a directory's candidate in its final place, and makes the link to it the candidate. */
+static int link_candidate(struct target *t)
+{
+    char *copy = NULL;
+    int err = target_show(t, &copy);
+    unlink(t->candidate);
+    if (!err && symlink(files_base_name(copy), t->candidate) != 0) {
+        err = -errno;
     }
-    err = content_write(c, t->staged, t->path);
+    free(copy);
     /* An empty directory, made to choose the mode and the owner, gives way to the link. */
-    if (!err && content_is_directory(c) && rmdir(t->path) != 0 && errno != ENOENT &&
-        errno != ENOTDIR) {
+    if (!err && rmdir(t->path) != 0 && errno != ENOENT && errno != ENOTDIR) {
         err = -errno;
     }
     return err;
 }
 
-void target_unstage(struct target *t)
+/* For a file that fs.protected_hardlinks or the file system does not let this user link. */
+static int copy_previous(const struct target *t)
 {
-    if (t->staged) {
-        content_remove(t->staged);
-        content_remove(t->candidate);
-        t->staged = NULL;
+    struct content c;
+    int err = content_read(&c, t->path);
+    discard(t, t->previous_copy);
+    if (!err) {
+        err = make_copies_directory(t);
     }
+    if (!err) {
+        err = copy_write(&c, t->previous_copy, t->path, t->access);
+    }
+    if (!err && rename(t->previous_copy, t->previous) != 0) {
+        err = -errno;
+    }
+    content_free(&c);
+    return err;
+}
+
+static int keep_previous(const struct target *t)
+{
+    /* After a rollback that failed, the earlier link is still the last good file. */
+    if (link(t->path, t->previous) == 0 || errno == ENOENT || errno == EEXIST) {
+        return 0;
+    }
+    return errno == EPERM && t->staged == t->candidate ? copy_previous(t) : -errno;
+}
+
+/* Moves the copy that the previous link names into the working directory, or back. */
+static int move_previous_copy(const struct target *t, bool is_hidden)
+{
+    char letter = letter_of(t->previous);
+    if (!letter) {
+        return 0;
+    }
+    char *name = copy_name(t, letter);
+    int result = is_hidden ? rename(name, t->previous_copy) : rename(t->previous_copy, name);
+    int err = result == 0 || errno == ENOENT ? 0 : -errno;
+    free(name);
+    return err;
+}
+
+static int replace(struct target *t)
+{
+    bool had_previous = exists(t->previous);
+    int err = t->staged == t->candidate_copy ? link_candidate(t) : 0;
+    if (!err) {
+        err = keep_previous(t);
+    }
+    if (!err && rename(t->candidate, t->path) != 0) {
+        err = -errno;
+    }
+    if (err && !had_previous) {
+        unlink(t->previous);
+    }
+    /* Before Linux 5.8, statx does not tell a mount point. */
+    return err == -EXDEV || err == -EBUSY ? -CTL_EMOUNTPOINT : err;
 }
 
 int target_install(struct target *t)
 {
+    zk_assert(t->staged);
+    bool was_verified = !exists(t->unverified);
     int marker = open(t->unverified, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (marker < 0) {
         return -errno;
     }
     close(marker);
-    /* After a rollback that failed, the earlier link is still the last good file. */
-    if (link(t->path, t->previous) != 0 && errno != ENOENT && errno != EEXIST) {
-        return -errno;
-    }
-    if (rename(t->candidate, t->path) != 0) {
-        int err = -errno;
-        unlink(t->previous);
-        return err;
-    }
+    int err = replace(t);
     t->staged = NULL;
-    return 0;
+    if (!err) {
+        (void)move_previous_copy(t, true); /* or else it stays in sight until the verification */
+    } else if (was_verified) {
+        unlink(t->unverified);
+    }
+    return err;
 }
 
-int target_restore(const struct target *t)
+int target_restore(struct target *t)
 {
+    zk_assert(t->claim >= 0);
+    int err = move_previous_copy(t, false);
+    if (err) {
+        return err;
+    }
     if (rename(t->previous, t->path) != 0) {
         return -errno;
     }
     unlink(t->previous); /* rename keeps both names of one file */
+    discard_unused_copies(t);
     return 0;
 }
 
-void target_confirm(const struct target *t)
+void target_confirm(struct target *t)
 {
+    zk_assert(t->claim >= 0);
     unlink(t->previous);
     unlink(t->unverified);
+    discard_unused_copies(t);
 }

@@ -160,7 +160,8 @@ static int conclude(const struct ctl_options *o, const struct tally *t)
         return CTL_EXIT_TIMEOUT;
     }
     if (t->hosts == 0) {
-        say("the group %s has no follower", o->group);
+        bool exists = access(o->group, F_OK) == 0;
+        say("the group %s has no follower%s", o->group, exists ? "" : ": it does not exist");
         return CTL_EXIT_FAILED;
     }
     return 0;
@@ -173,6 +174,10 @@ static int await_hosts(const struct ctl_options *o, const struct group *g, struc
     struct progress progress;
     const char *unreadable = NULL;
     int err = 0;
+    if (o->hosts > 0 && access(o->path, F_OK) == 0 && access(o->group, F_OK) != 0 &&
+        errno == ENOENT) {
+        say("the group %s does not exist yet; waiting for its followers", o->group);
+    }
     progress_begin(&progress);
     for (bool is_stale = true;;) {
         if (is_stale) {
@@ -186,7 +191,14 @@ static int await_hosts(const struct ctl_options *o, const struct group *g, struc
         if (signals_stop() || clock_boot_ms() >= deadline_ms) {
             break;
         }
-        progress_show(&progress, "%d of %d hosts have applied it", t.applied, t.hosts);
+        if (unreadable) {
+            progress_show(&progress, "waiting for the mount: %s", say_reason(err));
+        } else if (t.pending == 0) {
+            progress_show(&progress, "waiting for followers: %d of %d have joined", t.hosts,
+                          (int)o->hosts);
+        } else {
+            progress_show(&progress, "%d of %d hosts have applied it", t.applied, t.hosts);
+        }
         int64_t next_ms = progress.is_on || unreadable ? signals_after(PROGRESS_MS) : CTL_NEVER;
         is_stale = monitor_wait(m, -1, signals_earlier(deadline_ms, next_ms)) || unreadable;
     }

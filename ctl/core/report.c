@@ -122,6 +122,28 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
     return true;
 }
 
+bool report_is_outdated(const struct report *turn, const char *version)
+{
+    return (turn->state == REPORT_FAILED || turn->state == REPORT_RUNNING) &&
+           strcmp(turn->version, version) != 0;
+}
+
+bool report_runs_on_all_others(const struct report *hosts, size_t count,
+                               const struct report *failure)
+{
+    bool has_other = false;
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(hosts[i].host, failure->host) == 0) {
+            continue;
+        }
+        if (report_state_for(&hosts[i], failure->version) != REPORT_APPLIED) {
+            return false;
+        }
+        has_other = true;
+    }
+    return has_other;
+}
+
 enum report_state report_state_for(const struct report *host, const char *version)
 {
     if (host->state == REPORT_UNKNOWN || strcmp(host->version, version) == 0) {

@@ -57,6 +57,13 @@ void report_parse(struct report *r, const void *bytes, size_t len);
 bool report_holds_version(const struct report *turn, bool is_vacant, const char *version,
                           struct report *outcome);
 
+/* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt. */
+bool report_is_outdated(const struct report *turn, const char *version);
+
+/* Whether the group has other hosts than that of the failure, and all have applied its version. A hold would then protect none. */
+bool report_runs_on_all_others(const struct report *hosts, size_t count,
+                               const struct report *failure);
+
 /* What a host's report says about the version: REPORT_PENDING if it is about another one. */
 enum report_state report_state_for(const struct report *host, const char *version);
 

@@ -238,3 +238,37 @@ def test_directory_is_no_empty_input(ctl, mount, zk):
     zk.set("/conf/child", b"changed")
     ctl.await_lines("seen", ["inside", "changed"])
     assert not ctl.bench.path("reloaded").exists()
+
+
+@pytest.mark.parametrize("parallel", [1, 2])
+@pytest.mark.parametrize("between", [b"good", b"typo", b"other"])
+def test_hold_ends_when_the_source_leaves_the_version(bench, ctl, mount, parallel, between):
+    mount.write("conf", b"good")
+    for name in ("h0", "h1", "h2"):
+        words = ["--to", name, "--group", mount / "group", "--name", name, "--parallel", parallel, *FAST, *JUDGED[:2]]
+        ctl.start("follow", mount / "conf", *words, "--verify", "! grep tls || test -e certificate")
+    assert wait(ctl, mount, "--hosts", 3)[0] == 0
+    mount.write("conf", b"tls")
+    assert "held" in wait(ctl, mount)[1]
+    mount.write("conf", between)
+    assert wait(ctl, mount)[0] == (between == b"typo")
+    bench.path("certificate").touch()
+    mount.write("conf", b"tls")
+    assert wait(ctl, mount)[:2] == (0, ["applied"] * 3)
+
+
+def test_newcomer_that_fails_on_the_version_of_all_others_holds_nobody(ctl, mount):
+    mount.write("conf", b"good")
+    _, start = start_group(ctl, mount, 2)
+    assert wait(ctl, mount, "--hosts", 2)[0] == 0
+    ctl.start("follow", mount / "conf", "--group", mount / "group", "--name", "h8", "--", "false")
+    assert wait(ctl, mount, "--hosts", 3)[:2] == (1, ["applied", "applied", "failed"])
+    await_log(start("h9"), "applied")
+
+
+def test_group_that_does_not_exist_is_named(ctl, mount):
+    mount.write("conf", b"good")
+    waiter = ctl.start("wait", mount / "conf", "--group", mount / "group", "--hosts", 1)
+    await_log(waiter, "does not exist yet")
+    await_log(start_group(ctl, mount, 1)[0]["h0"], "created the group")
+    assert waiter.wait() == 0

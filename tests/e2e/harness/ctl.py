@@ -19,8 +19,8 @@ class Ctl:
     def run(self, *words, **options):
         return self.bench.run([ZKFSCTL, *words], check=False, **options)
 
-    def start(self, *words, prefix=(), name="zkfsctl", **options):
-        self.started.append(self.bench.spawn([*prefix, ZKFSCTL, *words], name, ours=True, **options))
+    def start(self, *words, prefix=(), name="zkfsctl", program=ZKFSCTL, **options):
+        self.started.append(self.bench.spawn([*prefix, program, *words], name, ours=True, **options))
         return self.started[-1]
 
     def lines(self, name):

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_APPLY_H
+#define CTL_APPLY_H
+
+/*
+ * The operations of follow that concern only this host: render, check, install, reload, verify and roll back. Each returns the
+ * event for its state in core/follow_sm.h, and appends that event's cause to the buffer.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/buf.h"
+#include "ctl/content.h"
+#include "ctl/core/follow_sm.h"
+#include "ctl/ctl.h"
+#include "ctl/monitor.h"
+#include "ctl/target.h"
+
+struct apply {
+    const struct ctl_options *o;
+    struct target target;        /* with --to */
+    struct content rendered;     /* with --render */
+    const struct content *value; /* rendered, or the source; from apply_prepare to apply_discard */
+    struct content installed;    /* what apply_inspect expects to find */
+    uint64_t loaded;             /* hash of the value that the service runs; 0: unknown */
+    char *temporary;             /* without --to: the directory that has the copy of a directory */
+    bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
+};
+
+void apply_init(struct apply *a, const struct ctl_options *o);
+void apply_fini(struct apply *a);
+
+/* FOLLOW_RECOVER. This and apply_prepare wait while another follower changes the target. They yield FOLLOW_ON_ERROR at a stop
+ * signal, and with --once instead of waiting. */
+enum follow_event apply_recover(struct apply *a);
+/* FOLLOW_PREPARE. It narrows the permissions in source, which must stay unchanged until apply_install has returned. */
+enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause);
+/* FOLLOW_INSTALL. A stop signal does not interrupt it: an unfinished turn would halt the group. */
+enum follow_event apply_install(struct apply *a, struct buf *cause);
+/* FOLLOW_INSPECT. Watches what it compares. A file that was added to a directory is no change. */
+enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause);
+/* Removes the candidate and the working files. */
+void apply_discard(struct apply *a);
+
+/* Whether there is a --to, and nothing at that path. */
+bool apply_has_nothing(const struct apply *a);
+
+#endif
