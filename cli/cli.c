@@ -224,6 +224,10 @@ void cli_advise(const struct cli *cli, const char *command, bool is_reached)
     if (advice) {
         fprintf(stderr, "zkcli: %s\n", advice);
     }
+    if (cli->failure == ZNONODE && cli->client.chroot[0]) {
+        fprintf(stderr, "zkcli: paths are relative to the chroot %s, which must exist\n",
+                cli->client.chroot);
+    }
 }
 
 /* A program that is no ZooKeeper server may take the connection and wait for more. */

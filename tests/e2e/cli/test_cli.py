@@ -300,3 +300,8 @@ def test_mistyped_option_gets_a_suggestion(zkcli):
     for words, suggestion in (["-sever", "x"], "-server"), (["-o", "authfile=x"], "auth_file"):
         status, _, err = zkcli(*words, "ls", "/")
         assert status == MISUSED and f"did you mean {suggestion}?" in err
+
+
+def test_missing_chroot_is_named(zkcli, zkserver):
+    status, _, err = zkcli("ls", "/", hosts=f"{zkserver.hosts}/nope")
+    assert status == FAILED and "the chroot /nope, which must exist" in err
