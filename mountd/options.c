@@ -60,19 +60,18 @@ static const struct option_row command_rows[] = {
 
 static const struct option_row o_rows[] = {
     VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
-          "how long to wait for the ensemble before giving up\n(30; with cache_dir 5; with keep_trying 1);\n"
-          "0: mount without waiting"),
+          "how long to wait for the ensemble; 0: not at all\n(30; with cache_dir 5; with keep_trying 1)"),
     FLAG("keep_trying", nofail, "mount even if no server answers, and keep trying;\nfail turns it off"),
-    FLAG("nofail", nofail, "the same, but systemd and mount.fuse3 remove it\nfrom a line of fstab"),
+    FLAG("nofail", nofail, "as keep_trying; in fstab, write both"),
     UNFLAG("fail", nofail),
-    FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed\n(only on an automount point);\nno_auto_unmount turns it off"),
+    FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed (on for an\nautomount); no_auto_unmount turns it off"),
     UNFLAG("no_auto_unmount", auto_unmount),
     FLAG("auto_unmount", has_auto_unmount, NULL), FLAG("no_auto_unmount", has_auto_unmount, NULL),
     FLAG("takeover", takeover, "replace the running daemon of MOUNTPOINT"),
     VALUE("takeover_timeout=", OPTION_TIME, takeover_timeout_ms, TIME_MS_MAX, "SECONDS",
           "how long calls wait for a new daemon (15)"),
     VALUE("pid_file=", OPTION_STRING, pid_file, 0, "FILE", "write the daemon's process id to FILE"),
-    VALUE("log_file=", OPTION_STRING, log_file, 0, "FILE", "log to FILE instead of syslog"),
+    VALUE("log_file=", OPTION_STRING, log_file, 0, "FILE", "log to FILE (the journal or syslog)"),
     { "log_level=", OPTION_CHOICE, AT(log_level), 0, 0, "error|warn|info|debug|trace",
       "LEVEL", "error, warn, info, debug or trace (info)" },
     FLAG("remount", is_remount, NULL),

@@ -62,7 +62,7 @@ static const struct option_row rows[] = {
     VALUE("cache_dir=", OPTION_STRING, cache_dir, 0, 0, "DIR",
           "keep a copy of the tree in DIR, and serve it read-only\n"
           "while no server answers"),
-    VALUE("cache_paths=", OPTION_STRING, cache_paths, 0, 0, "PATH[:PATH ...]",
+    VALUE("cache_paths=", OPTION_STRING, cache_paths, 0, 0, "PATH[:...]",
           "copy only these subtrees (the whole tree)"),
     VALUE("cache_max=", OPTION_INT, cache_max, 1024, INT_MAX, "BYTES",
           "size limit of that copy (67108864)"),
@@ -73,10 +73,10 @@ static const struct option_row rows[] = {
          "if none of HOSTS answers, try the members that\n/zookeeper/config names (on)"),
     UNFLAG("no_follow_members", follow_members, "use HOSTS only, as for a proxy or observers"),
     VALUE("uid=", OPTION_INT, uid, 0, INT_MAX, "UID",
-          "owner of files without a stored one; see posix\n(the mounting user)"),
-    VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "their group (the mounting user's)"),
+          "owner of files (the mounting user)"),
+    VALUE("gid=", OPTION_INT, gid, 0, INT_MAX, "GID", "group of files (the mounting user's)"),
     VALUE("umask=", OPTION_OCTAL, umask, 0, 0777, "MODE",
-          "permission bits to clear from 0666 and 0777, in\nfiles without a stored mode (022)"),
+          "permission bits to clear in their modes (022)"),
     VALUE("max_data=", OPTION_INT, max_data, 1024, 1 << 30, "BYTES",
           "jute.maxbuffer of the ensemble (1048575); a larger\nwrite fails with EFBIG"),
     VALUE("name_max=", OPTION_INT, name_max, 255, 1024, "BYTES",
@@ -95,29 +95,25 @@ static const struct option_row rows[] = {
           "above 10000 cached znodes, evict those unused for\n"
 "this long and remove their watches (300); 0: never"),
     VALUE("recheck_time=", OPTION_TIME, recheck_time_ms, 0, TIME_MS_MAX, "SECONDS",
-          "interval for revalidating the next 100 cached\n"
-"znodes, for changes that trigger no watch, such\n"
-"as a new ACL (60); 0: never"),
-    VALUE("scratch=", OPTION_STRING, scratch, 0, 0, "PATTERN[:PATTERN ...]",
-          "names of files that stay in memory while in use,\n"
-          "and are stored when renamed or left over; or off\n"
-          "(those of common editors and tools)"),
+          "interval for rechecking the next 100 cached znodes\n"
+          "for a new ACL (60); 0: never"),
+    VALUE("scratch=", OPTION_STRING, scratch, 0, 0, "PATTERN[:...]",
+          "temporary files that stay in memory while in use,\n"
+          "or off (those of common editors and tools)"),
     VALUE("scratch_max=", OPTION_INT, scratch_max, 0, INT_MAX, "BYTES",
-          "memory limit for scratch files (67108864); a write\n"
-"beyond it fails with ENOSPC"),
-    VALUE("replacers=", OPTION_STRING, replacers, 0, 0, "PROGRAM[:PROGRAM ...]",
+          "memory limit for scratch files (67108864)"),
+    VALUE("replacers=", OPTION_STRING, replacers, 0, 0, "PROGRAM[:...]",
           "programs whose unlink and create of a file keep\n"
 "its znode, or off (" REPLACERS ")"),
     CHOICE("control=", control, "hidden|visible|off",
            "the control directory: reachable by name (hidden),\nlisted too, or absent"),
     VALUE("control_name=", OPTION_STRING, control_name, 0, 0, "NAME",
           "name of the control directory (.zk)"),
-    VALUE("dirs=", OPTION_STRING, dirs, 0, 0, "PATTERN[:PATTERN ...]",
-          "paths that are directories even without children, such\n"
-          "as /dubbo/*/providers"),
-    VALUE("replace=", OPTION_STRING, replace, 0, 0, "PATTERN[:PATTERN ...]",
-          "files that keep their bytes while they are open, for mmap\n"
-          "and sendfile: a remote change gives the name a new inode"),
+    VALUE("dirs=", OPTION_STRING, dirs, 0, 0, "PATTERN[:...]",
+          "paths that are directories even without children"),
+    VALUE("replace=", OPTION_STRING, replace, 0, 0, "PATTERN[:...]",
+          "files that keep their bytes while they are open,\n"
+          "for mmap and sendfile"),
     VALUE("dir_data=", OPTION_STRING, dir_data, 0, 0, "NAME",
           "list a directory's own data as a file of this name"),
     VALUE("lock_dir=", OPTION_STRING, lock_dir, 0, 0, "PATH",
@@ -150,16 +146,14 @@ static const struct option_row rows[] = {
     VALUE("kerberos_service=", OPTION_STRING, security.service, 0, 0, "NAME",
           "service name of the servers' principals (zookeeper)"),
     VALUE("acl=", OPTION_LINES, acl, 0, 0, "SCHEME:ID:PERMS",
-          "an ACL entry for new znodes; may be repeated\n"
-"(world:anyone:cdrwa); auth::cdrwa stands for the\n"
-          "mount's own identities"),
+          "ACL entry of new znodes, such as auth::cdrwa for\n"
+          "the mount's login; repeatable (world:anyone:cdrwa)"),
     FLAG("direct_io", direct_io, "use direct I/O on every kernel, and refuse shared\n"
 "mappings"),
-    FLAG("page_cache", page_cache, "read unchanged files through the page cache: faster, but\n"
-         "not atomic during a change (default before Linux 6.6)"),
-    FLAG("posix", posix, "store modes, owners and symbolic links in the ensemble;\n"
-         "implies default_permissions. Can damage snapshots of\n"
-         "Apache ZooKeeper, which must be 3.8.5+ or 3.9.4+: zkfs(8)"),
+    FLAG("page_cache", page_cache, "read through the page cache: faster, but not atomic\n"
+         "during a change (default before Linux 6.6)"),
+    FLAG("posix", posix, "store modes, owners and symbolic links; can damage\n"
+         "the snapshots of Apache's server: see zkfs(8)"),
     FLAG("strict", strict, "refuse what is not stored (EPERM): explicit times\n"
          "and, without posix, chmod and chown"),
     FLAG("allow_other", allow_other, "let other users access the mount, subject to the\n"
