@@ -433,6 +433,13 @@ static struct zkc_silence_input measure_silence(struct zkc *z, zhandle_t *zh, in
     return in;
 }
 
+/* NULL if the address has left the rotation. */
+static const struct address *find_own_address(const struct zkc_dial *d)
+{
+    const struct zkc_rotation *l = &d->rotation;
+    return l->current < l->count ? &l->targets[l->current].address : NULL;
+}
+
 /* Learned members may be unreachable, and given ones may all be the silent server, so each turn tries one of both. */
 static void probe_alternatives(struct zkc *z)
 {
@@ -446,10 +453,16 @@ static void probe_alternatives(struct zkc *z)
     if (!d->is_trying && d->silence.probes == 1) {
         zkc_discovery_fill_rotation(d->discovery, &d->rotation);
     }
+    /* An attempt has no writes to put in doubt, so it also leaves a server that is alive. */
+    const struct address *own = d->is_trying ? NULL : find_own_address(d);
+    if (own) {
+        zkc_discovery_probe_life(d->discovery, own, &d->security, d->tls);
+        zkc_discovery_probe_quorum(d->discovery, own, &evidence, &d->security, d->tls);
+    }
     for (int is_learned = 0; is_learned < 2; is_learned++) {
         const struct address *address =
             zkc_rotation_find_alternative(&d->rotation, is_learned, d->silence.probes);
-        if (address) {
+        if (address && address != own) {
             zkc_discovery_probe_quorum(d->discovery, address, &evidence, &d->security, d->tls);
         }
     }
@@ -475,8 +488,12 @@ static int watch_silence(struct zkc *z, zhandle_t *zh)
     int64_t now_ms = clock_now_ms();
     int wait_ms;
     struct zkc_silence_input in = measure_silence(z, zh, now_ms);
-    in.is_overtaken =
-        d->silence.probes > 0 && zkc_discovery_take_quorum(d->discovery, d->alternative);
+    in.is_alive = d->silence.probes > 0 && zkc_discovery_take_life(d->discovery);
+    if (d->silence.probes > 0 && zkc_discovery_take_quorum(d->discovery, d->alternative)) {
+        const struct address *own = find_own_address(d);
+        bool is_own = own && strcmp(own->text, d->alternative) == 0;
+        in.proof = is_own ? ZKC_SILENCE_AT_OWN_ADDRESS : ZKC_SILENCE_ELSEWHERE;
+    }
     switch (zkc_silence_step(&d->silence, &in, now_ms, &wait_ms)) {
     case ZKC_SILENCE_PROBE:
         probe_alternatives(z);

@@ -55,6 +55,7 @@ struct zkc_discovery {
     uint64_t verifications_ended; /* by lock; a job of an earlier one is abandoned */
     int verification_error;       /* by lock */
     char quorum[ADDRESS_BYTES];   /* by lock; where a probe has found one; "": nowhere */
+    bool is_alive;                /* by lock; a probe has had a sign of life */
     uint64_t quorum_discards;     /* by lock; a job from before the last one is ignored */
 };
 
@@ -546,9 +547,39 @@ bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES])
     return is_found;
 }
 
+static void *ask_life(void *arg)
+{
+    struct job e;
+    take_probe(arg, &e);
+    bool is_alive = zkc_probe_is_alive(&e.address, &e.plan);
+    end_probe(&e);
+    pthread_mutex_lock(&e.discovery->lock);
+    e.discovery->is_alive |= is_alive && e.quorum_discards == e.discovery->quorum_discards;
+    report(e.discovery);
+    return NULL;
+}
+
+void zkc_discovery_probe_life(struct zkc_discovery *s, const struct address *address,
+                              const struct security *security, struct tls_context *tls)
+{
+    pthread_mutex_lock(&s->lock);
+    start_probe(s, ask_life, address, NULL, security, tls);
+    pthread_mutex_unlock(&s->lock);
+}
+
+bool zkc_discovery_take_life(struct zkc_discovery *s)
+{
+    pthread_mutex_lock(&s->lock);
+    bool is_alive = s->is_alive;
+    s->is_alive = false;
+    pthread_mutex_unlock(&s->lock);
+    return is_alive;
+}
+
 void zkc_discovery_discard_quorum(struct zkc_discovery *s)
 {
     pthread_mutex_lock(&s->lock);
+    s->is_alive = false;
     s->quorum_discards++;
     s->quorum[0] = '\0';
     pthread_mutex_unlock(&s->lock);

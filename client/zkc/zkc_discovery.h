@@ -69,7 +69,11 @@ void zkc_discovery_probe_quorum(struct zkc_discovery *s, const struct address *a
                                 const struct security *security, struct tls_context *tls);
 /* Whether one has succeeded since the last call: its address. */
 bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
-/* Ignores the results of those that have been started. */
+/* The same pair for zkc_probe_is_alive. */
+void zkc_discovery_probe_life(struct zkc_discovery *s, const struct address *address,
+                              const struct security *security, struct tls_context *tls);
+bool zkc_discovery_take_life(struct zkc_discovery *s);
+/* Ignores the results of the probes of both kinds that have been started. */
 void zkc_discovery_discard_quorum(struct zkc_discovery *s);
 
 /* Starts zkc_probe_zxid with the current credentials. One probe at a time. */

@@ -24,19 +24,29 @@ static struct connection_plan plan_for(const struct address *address,
     return own;
 }
 
-bool zkc_probe_is_writable(const struct address *address, const struct connection_plan *plan)
+static bool ask_word(const struct address *address, const struct connection_plan *plan,
+                     const char word[4], char answer[2])
 {
     const struct connection_plan own = plan_for(address, plan);
     struct probe_connection l;
     if (probe_connection_open(&l, address->text, WAIT_S, &own) != 0) {
         return false;
     }
-    char answer[2];
-    bool is_writable = probe_connection_send(&l, "isro", 4) &&
-                       probe_connection_recv(&l, answer, sizeof(answer)) &&
-                       memcmp(answer, "rw", sizeof(answer)) == 0;
+    bool has_answer = probe_connection_send(&l, word, 4) && probe_connection_recv(&l, answer, 2);
     probe_connection_close(&l);
-    return is_writable;
+    return has_answer;
+}
+
+bool zkc_probe_is_writable(const struct address *address, const struct connection_plan *plan)
+{
+    char answer[2];
+    return ask_word(address, plan, "isro", answer) && memcmp(answer, "rw", sizeof(answer)) == 0;
+}
+
+bool zkc_probe_is_alive(const struct address *address, const struct connection_plan *plan)
+{
+    char answer[2];
+    return ask_word(address, plan, "ruok", answer);
 }
 
 static int sync_root(struct sync_session *s, int64_t *zxid)

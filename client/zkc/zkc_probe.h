@@ -19,6 +19,9 @@ struct connection_plan;
 /* Whether the server is part of a quorum: the four-letter word isro. */
 bool zkc_probe_is_writable(const struct address *address, const struct connection_plan *plan);
 
+/* Whether a server answers the four-letter word ruok. It does so without its disk and its leader, and also if it refuses the word. */
+bool zkc_probe_is_alive(const struct address *address, const struct connection_plan *plan);
+
 /* Gets the ensemble's last zxid through a temporary session. It syncs with the leader first, so a lagging follower
  * reports the same as the others. 0 or -errno. */
 int zkc_probe_zxid(const struct address *address, const struct connection_plan *plan,

@@ -4,6 +4,20 @@
 /* A mount with keep_trying waits one second for its first session. */
 enum { ATTEMPT_PROBE_MS = 200, ATTEMPT_GRACE_MS = 100 };
 
+static void take_results(struct zkc_silence *s, const struct zkc_silence_input *in, int64_t now_ms)
+{
+    s->is_alive |= in->is_alive;
+    if (s->is_alive && s->proof == ZKC_SILENCE_ELSEWHERE) {
+        s->proof = ZKC_SILENCE_NOWHERE;
+    }
+    if (in->proof > s->proof && (!s->is_alive || in->proof == ZKC_SILENCE_AT_OWN_ADDRESS)) {
+        if (s->proof == ZKC_SILENCE_NOWHERE) {
+            s->due_ms = now_ms + in->timing.grace_ms;
+        }
+        s->proof = in->proof;
+    }
+}
+
 enum zkc_silence_action zkc_silence_step(struct zkc_silence *s, const struct zkc_silence_input *in,
                                          int64_t now_ms, int *wait_ms)
 {
@@ -20,19 +34,19 @@ enum zkc_silence_action zkc_silence_step(struct zkc_silence *s, const struct zkc
     if (s->since_ms == 0) {
         return ZKC_SILENCE_WAIT;
     }
-    if (in->is_overtaken && s->probes > 0 && !s->is_overtaken) {
-        s->is_overtaken = true;
-        s->due_ms = now_ms + t->grace_ms;
+    if (s->probes > 0) {
+        take_results(s, in, now_ms);
     }
     if (now_ms < s->due_ms) {
         *wait_ms = (int)(s->due_ms - now_ms);
         return ZKC_SILENCE_WAIT;
     }
-    if (s->is_overtaken) {
+    if (s->proof != ZKC_SILENCE_NOWHERE) {
         *s = (struct zkc_silence){ .since_ms = 0 };
         return ZKC_SILENCE_LEAVE;
     }
     s->probes++;
+    s->is_alive = false;
     *wait_ms = t->backs_off ? (int)(now_ms - s->since_ms) : t->probe_ms;
     s->due_ms = now_ms + *wait_ms;
     return ZKC_SILENCE_PROBE;

@@ -9,7 +9,13 @@
  * probes: a second connection opens a session and syncs with the leader. The leader orders that after the mount's request.
  * If the probe succeeds and the reply still does not come, the fault is on the way through this server.
  *
+ * A server that waits for its disk is overtaken too, but will reply. So the mount also asks its own address for a sign of life,
+ * and stays if one comes. Behind a load balancer that sign may be another server's. Then a probe through the mount's own address
+ * succeeds, which a slow server would have delayed.
+ *
  *      reply owed --silence--> probe, and again --one succeeds--> grace period --> leave
+ *                                   ^                                  |
+ *                                   +---------- a sign of life --------+
  *
  * Any byte from the server starts this anew. Pure: time is an argument. Private to zkc*.c. Starts as all 0.
  */
@@ -22,10 +28,14 @@ struct zkc_silence_timing {
     int grace_ms;   /* from a probe's success until the mount leaves */
 };
 
+/* Where a probe has succeeded. */
+enum zkc_silence_proof { ZKC_SILENCE_NOWHERE, ZKC_SILENCE_ELSEWHERE, ZKC_SILENCE_AT_OWN_ADDRESS };
+
 struct zkc_silence_input {
     int64_t since_ms; /* since when the server has owed a reply and sent nothing; 0: it owes none */
     int unsent_bytes; /* that its host has not acknowledged */
-    bool is_overtaken; /* a probe has succeeded since the last step */
+    enum zkc_silence_proof proof; /* since the last step */
+    bool is_alive; /* the mount's own address has given a sign of life since the last step */
     struct zkc_silence_timing timing;
 };
 
@@ -33,8 +43,9 @@ struct zkc_silence {
     int64_t since_ms; /* of the input that the following belong to */
     int64_t due_ms;   /* of the next probe, or of the end of the grace period */
     int unsent_bytes;
-    unsigned probes; /* started so far */
-    bool is_overtaken;
+    unsigned probes;              /* started so far */
+    enum zkc_silence_proof proof; /* not NOWHERE: this is the grace period */
+    bool is_alive;                /* since the last probe */
 };
 
 enum zkc_silence_action { ZKC_SILENCE_WAIT, ZKC_SILENCE_PROBE, ZKC_SILENCE_LEAVE };

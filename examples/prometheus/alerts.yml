@@ -66,13 +66,13 @@ groups:
           summary: The ACL of its root denies the mount {{ $labels.path }} on {{ $labels.instance }}.
           description: Programs cannot list it, or get an old listing. Correct the ACL, or the mount's login.
       - alert: ZkfsNoReply
-        expr: zkfs_mount_health{state="stale"} == 1
+        expr: max without (state) (zkfs_mount_health{state=~"stale|offline"}) == 1
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: The mount {{ $labels.path }} on {{ $labels.instance }} gets no reply to a request.
-          description: It keeps reconnecting, or its server is overloaded or has no quorum.
+          description: It has no server, or its server is overloaded or has no quorum.
       - alert: ZkfsSessionLost
         expr: increase(zkfs_sessions_expired_total[15m]) > 0
         labels:

@@ -39,6 +39,13 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="ZkfsRootDenied",alertstate="firing"})', eval_time: 2m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="ZkfsRootDenied",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZkfsNoReply for a mount without a control directory
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_mount_health{state="stale"}', values: 1 1 0x10}
+      - {series: 'zkfs_mount_health{state="offline"}', values: 0 0 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsNoReply",alertstate="firing"})', eval_time: 6m, exp_samples: [{value: 1}]}
   - name: ZkfsNoReply
     interval: 1m
     input_series:

@@ -202,7 +202,7 @@ def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, 
 
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
-@pytest.mark.parametrize("stall", ["leader", "disks"])
+@pytest.mark.parametrize("stall", ["leader", "disks", "follower's disk", "leader's disk"])
 def test_stall_moves_no_mount(bench, new_site, stall, kind):
     """The stall spans a renewal, a probe and the grace period."""
     session_s = 24
@@ -210,7 +210,7 @@ def test_stall_moves_no_mount(bench, new_site, stall, kind):
     leader, follower = site.ensemble.leader(), site.ensemble.followers()[0]
     mounts = [site.mount_on(s.hosts, site.ensemble.hosts, f"session_timeout={session_s}") for s in (leader, follower)]
     jobs = site.start_jobs(*(["lock", mount / f"lock-{mount.name}"] for mount in mounts))
-    disks = site.ensemble.servers if stall == "disks" else []
+    disks = {"disks": site.ensemble.servers, "follower's disk": [follower], "leader's disk": [leader]}.get(stall, [])
     if not disks:
         freeze(leader)
     for server in disks:
@@ -222,15 +222,3 @@ def test_stall_moves_no_mount(bench, new_site, stall, kind):
     time.sleep(session_s / 20)
     site.finish(jobs)
     assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, 0]
-
-
-def test_follower_whose_own_disk_hangs_ends_no_job(bench, new_site):
-    """It replies to no write while the others commit, so to its clients it is a silent server."""
-    site = new_site(prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers])
-    follower = site.ensemble.followers()[0]
-    mount = site.mount_on(follower.hosts, site.ensemble.hosts, f"session_timeout={SESSION_S}")
-    jobs = site.start_jobs(["lock", mount / "lock"])
-    follower.order.write_text("hang")
-    outlast_lease(SESSION_S)
-    follower.order.unlink()
-    site.finish(jobs)

@@ -7,11 +7,13 @@
 
 #include <cmocka.h>
 
+enum result { NONE, ELSEWHERE, OWN, ALIVE };
+
 struct row {
     int64_t now_ms;
     int64_t since_ms;
     int unsent_bytes;
-    bool is_overtaken;
+    enum result result;
     enum zkc_silence_action action;
     int wait_ms;
 };
@@ -20,8 +22,13 @@ static void play(struct zkc_silence_timing timing, const struct row *rows, size_
 {
     struct zkc_silence s = { .since_ms = 0 };
     for (const struct row *r = rows; r < rows + count; r++) {
-        const struct zkc_silence_input in = { r->since_ms, r->unsent_bytes, r->is_overtaken,
-                                              timing };
+        struct zkc_silence_input in = { .since_ms = r->since_ms,
+                                        .unsent_bytes = r->unsent_bytes,
+                                        .is_alive = r->result == ALIVE,
+                                        .timing = timing };
+        if (r->result == ELSEWHERE || r->result == OWN) {
+            in.proof = r->result == OWN ? ZKC_SILENCE_AT_OWN_ADDRESS : ZKC_SILENCE_ELSEWHERE;
+        }
         int wait_ms;
         assert_int_equal(zkc_silence_step(&s, &in, r->now_ms, &wait_ms), r->action);
         assert_int_equal(wait_ms, r->wait_ms);
@@ -36,12 +43,42 @@ static void test_server_is_left_after_a_probe_and_the_grace_period(void **state)
 {
     (void)state;
     const struct row rows[] = {
-        { 900, 0, 0, false, ZKC_SILENCE_WAIT, -1 },
-        { 1000, 1000, 0, false, ZKC_SILENCE_WAIT, 500 },
-        { 1500, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
-        { 1510, 1000, 0, true, ZKC_SILENCE_WAIT, 250 },
-        { 1600, 1000, 0, true, ZKC_SILENCE_WAIT, 160 },
-        { 1760, 1000, 0, false, ZKC_SILENCE_LEAVE, -1 },
+        { 900, 0, 0, NONE, ZKC_SILENCE_WAIT, -1 },
+        { 1000, 1000, 0, NONE, ZKC_SILENCE_WAIT, 500 },
+        { 1500, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 1510, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 250 },
+        { 1600, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 160 },
+        { 1760, 1000, 0, NONE, ZKC_SILENCE_LEAVE, -1 },
+    };
+    PLAY(lease, rows);
+}
+
+static void test_server_is_kept_while_it_gives_signs_of_life(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 1500, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 1501, 1000, 0, ALIVE, ZKC_SILENCE_WAIT, 499 },
+        { 1510, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 490 },
+        { 2000, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 2010, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 250 },
+        { 2020, 1000, 0, ALIVE, ZKC_SILENCE_WAIT, 240 },
+        { 2260, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 2270, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 250 },
+        { 2520, 1000, 0, NONE, ZKC_SILENCE_LEAVE, -1 },
+    };
+    PLAY(lease, rows);
+}
+
+static void test_sign_of_life_behind_a_load_balancer_does_not_count(void **state)
+{
+    (void)state;
+    const struct row rows[] = {
+        { 1500, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 1501, 1000, 0, ALIVE, ZKC_SILENCE_WAIT, 499 },
+        { 1510, 1000, 0, OWN, ZKC_SILENCE_WAIT, 250 },
+        { 1520, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 240 },
+        { 1760, 1000, 0, NONE, ZKC_SILENCE_LEAVE, -1 },
     };
     PLAY(lease, rows);
 }
@@ -50,9 +87,9 @@ static void test_silence_alone_never_moves_the_mount(void **state)
 {
     (void)state;
     const struct row rows[] = {
-        { 1500, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
-        { 2000, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
-        { 9000, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
+        { 1500, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 2000, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 9000, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
     };
     PLAY(lease, rows);
 }
@@ -61,10 +98,10 @@ static void test_input_from_the_server_voids_a_probe(void **state)
 {
     (void)state;
     const struct row rows[] = {
-        { 1500, 1000, 0, false, ZKC_SILENCE_PROBE, 500 },
-        { 1510, 1000, 0, true, ZKC_SILENCE_WAIT, 250 },
-        { 1760, 1700, 0, true, ZKC_SILENCE_WAIT, 440 },
-        { 2200, 1700, 0, false, ZKC_SILENCE_PROBE, 500 },
+        { 1500, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 1510, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 250 },
+        { 1760, 1700, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 440 },
+        { 2200, 1700, 0, NONE, ZKC_SILENCE_PROBE, 500 },
     };
     PLAY(lease, rows);
 }
@@ -73,10 +110,10 @@ static void test_upload_is_no_silence_while_it_advances(void **state)
 {
     (void)state;
     const struct row rows[] = {
-        { 1500, 1000, 9000, false, ZKC_SILENCE_PROBE, 500 },
-        { 1510, 1000, 9000, true, ZKC_SILENCE_WAIT, 250 },
-        { 1760, 1000, 5000, false, ZKC_SILENCE_WAIT, 500 },
-        { 2260, 1000, 5000, false, ZKC_SILENCE_PROBE, 500 },
+        { 1500, 1000, 9000, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 1510, 1000, 9000, ELSEWHERE, ZKC_SILENCE_WAIT, 250 },
+        { 1760, 1000, 5000, NONE, ZKC_SILENCE_WAIT, 500 },
+        { 2260, 1000, 5000, NONE, ZKC_SILENCE_PROBE, 500 },
     };
     PLAY(lease, rows);
 }
@@ -85,10 +122,10 @@ static void test_probes_of_an_attempt_back_off(void **state)
 {
     (void)state;
     const struct row rows[] = {
-        { 1000, 1000, 0, false, ZKC_SILENCE_WAIT, 200 },
-        { 1200, 1000, 0, false, ZKC_SILENCE_PROBE, 200 },
-        { 1400, 1000, 0, false, ZKC_SILENCE_PROBE, 400 },
-        { 1800, 1000, 0, false, ZKC_SILENCE_PROBE, 800 },
+        { 1000, 1000, 0, NONE, ZKC_SILENCE_WAIT, 200 },
+        { 1200, 1000, 0, NONE, ZKC_SILENCE_PROBE, 200 },
+        { 1400, 1000, 0, NONE, ZKC_SILENCE_PROBE, 400 },
+        { 1800, 1000, 0, NONE, ZKC_SILENCE_PROBE, 800 },
     };
     PLAY(zkc_silence_timing_of_attempt(false), rows);
 }
@@ -97,6 +134,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_server_is_left_after_a_probe_and_the_grace_period),
+        cmocka_unit_test(test_server_is_kept_while_it_gives_signs_of_life),
+        cmocka_unit_test(test_sign_of_life_behind_a_load_balancer_does_not_count),
         cmocka_unit_test(test_silence_alone_never_moves_the_mount),
         cmocka_unit_test(test_input_from_the_server_voids_a_probe),
         cmocka_unit_test(test_upload_is_no_silence_while_it_advances),
