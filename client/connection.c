@@ -40,7 +40,7 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
     if (plan->security && plan->security->has_tls && !plan->tls) {
         shutdown(fd, SHUT_RDWR); /* rather nothing than a word without TLS */
     }
-    if (plan->security && security_has_login(plan->security)) {
+    if (!plan->skips_login && plan->security && security_has_login(plan->security)) {
         c->handshake = xcalloc(1, sizeof(*c->handshake));
         sasl_handshake_init(c->handshake, plan->security, plan->host, plan->may_wait);
         c->handshake->asks_identity = plan->asks_identity;

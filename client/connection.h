@@ -28,6 +28,7 @@ struct connection_plan {
     const char *host;                /* the configured name, "zk1:2281" */
     bool may_wait;                   /* may block on the KDC if there is no ticket yet */
     bool asks_identity;              /* send whoAmI after a login; needs ZooKeeper 3.7 */
+    bool skips_login;                /* for a four-letter word, whose reply is no frame */
 };
 
 struct connection *connection_new(int fd, const struct connection_plan *plan);

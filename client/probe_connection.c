@@ -44,9 +44,11 @@ int probe_connection_dial(const char *address, int wait_s)
 int probe_connection_open(struct probe_connection *l, const char *address, int wait_s,
                           const struct connection_plan *plan)
 {
+    struct connection_plan own = *plan;
+    own.skips_login = true;
     int fd = probe_connection_dial(address, wait_s);
     l->fd = fd < 0 ? -1 : fd;
-    l->connection = fd < 0 ? NULL : connection_new(fd, plan);
+    l->connection = fd < 0 ? NULL : connection_new(fd, &own);
     return fd < 0 ? fd : 0;
 }
 

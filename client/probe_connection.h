@@ -15,7 +15,7 @@ struct probe_connection {
 
 /* address: numeric, as in struct address. wait_s: the timeout of each call. Returns a connected socket, or -errno. */
 int probe_connection_dial(const char *address, int wait_s);
-/* Dials, and adds TLS and SASL as the plan says. 0 or -errno. */
+/* Dials, and adds TLS if the plan has it, but no login. 0 or -errno. */
 int probe_connection_open(struct probe_connection *l, const char *address, int wait_s,
                           const struct connection_plan *plan);
 void probe_connection_close(struct probe_connection *l);

@@ -14,6 +14,7 @@ from harness.disks import give_orders
 from harness.ensemble import SILENT_LEADER_SESSION_S, SILENT_LEADER_TICK, freeze
 from harness.mounts import Mount
 from harness.ports import free_port
+from harness.sasl import DIGEST, PROVIDER, section
 from harness.scene import EXPECTED_LOG
 from harness.switch import Weather
 from harness.waiting import wait_for
@@ -201,14 +202,23 @@ def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, 
     assert_boots_connect(site, balancer)
 
 
+def prepare_login(bench):
+    """Returns the settings of zkserver, and the option of a mount."""
+    bench.path("jaas.conf").write_text(section("Server", DIGEST, user_bob="secret"))
+    bench.path("login").write_text("sasl:bob:secret\n")
+    bench.path("login").chmod(0o600)
+    return {"authProvider.1": PROVIDER, "java.security.auth.login.config": bench.path("jaas.conf")}, f"auth_file={bench.path('login')}"
+
+
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
 @pytest.mark.parametrize("stall", ["leader", "disks", "follower's disk", "leader's disk"])
 def test_stall_moves_no_mount(bench, new_site, stall, kind):
-    """The stall spans a renewal, a probe and the grace period."""
+    """The stall spans a renewal, a probe and the grace period. On zkserver the mounts log in by SASL."""
     session_s = 24
-    site = new_site(kind, prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers])
+    settings, *login = prepare_login(bench) if kind == "zkserver" else [{}]
+    site = new_site(kind, prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers], **settings)
     leader, follower = site.ensemble.leader(), site.ensemble.followers()[0]
-    mounts = [site.mount_on(s.hosts, site.ensemble.hosts, f"session_timeout={session_s}") for s in (leader, follower)]
+    mounts = [site.mount_on(s.hosts, site.ensemble.hosts, f"session_timeout={session_s}", *login) for s in (leader, follower)]
     jobs = site.start_jobs(*(["lock", mount / f"lock-{mount.name}"] for mount in mounts))
     disks = {"disks": site.ensemble.servers, "follower's disk": [follower], "leader's disk": [leader]}.get(stall, [])
     if not disks:
