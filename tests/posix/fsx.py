@@ -187,7 +187,6 @@ class Opened:
         self.seen = len(versions) - 1
         self.data = bytearray(versions[-1] if kind == "editor" else b"")
         self.is_dirty = False
-        self.was_synced = False
         self.adds = kind in ("appender", "logger")
 
     def may_read(self, offset, found):
@@ -549,12 +548,9 @@ class Run:
             self.close_one(one, path, opened)
         elif kind == "fsync" and one.kind != "reader":
             self.commit_one("fsync", os.fsync, one, path)
-            one.was_synced = True
         elif one.kind == "reader" or (one.kind == "editor" and self.random.random() < 0.5):
             self.read_one(one, offset, self.random.randrange(1, 5000))
         elif one.kind == "editor" and self.random.random() < 0.2:
-            if one.was_synced and not one.is_dirty:  # else the truncation may be stored at once
-                self.write_one(one, offset, path)
             os.ftruncate(one.fd, offset + 1)
             one.data = one.data[: offset + 1].ljust(offset + 1, b"\0")
             self.write_one(one, offset, path)

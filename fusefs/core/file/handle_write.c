@@ -137,7 +137,7 @@ void handle_start_new(struct handle *h, struct value *made)
 
 static void note_change(struct handle *h)
 {
-    h->is_fresh = h->writer.is_flushed = h->writer.is_synced = false;
+    h->is_fresh = h->writer.is_flushed = false;
     dirty_note(&h->dirty);
     handle_note_writer(h);
 }

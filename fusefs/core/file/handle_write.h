@@ -18,7 +18,6 @@ struct handle_writer {
     bool appends;       /* opened with O_APPEND */
     bool replaces;      /* opened with O_TRUNC, and no version has been read since */
     bool is_flushed;    /* a close has stored the last change, or has reported why not */
-    bool is_synced;     /* fsync was called after the last change */
     bool has_one_write; /* dirty by the last write alone */
     bool has_pages;     /* it has taken dirty pages of a shared mapping of any process */
     pid_t thread;       /* that wrote or truncated last */

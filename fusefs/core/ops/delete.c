@@ -3,17 +3,22 @@
  * some programs the delete is deferred (compat/replacers.h). The znode's ACL is read first, for file/former_acl.h. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "common/xalloc.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/replacers.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/former_acl.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/orphan.h"
 #include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/mount.h"
@@ -22,6 +27,7 @@
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -251,6 +257,44 @@ static void on_gone_read(void *arg, int rc)
     gone_start(g);
 }
 
+/* ---- lock directories ---------------------------------------------------------------------------------------------------- */
+
+/* The directory NAME.lock is the conventional lock of the file NAME. Returns the handle through which the thread that removes it
+ * has unstored changes of that file, or NULL. SQLite keeps its database open, and does not always call fsync last. */
+static struct handle *find_locked_writer(const struct gone *g)
+{
+    static const char suffix[] = ".lock";
+    size_t len = strlen(g->path);
+    if (len <= strlen(suffix) || strcmp(g->path + len - strlen(suffix), suffix) != 0) {
+        return NULL;
+    }
+    char *path = xstrndup(g->path, len - strlen(suffix));
+    const struct inode *file = core_find_path(g->r.core, path);
+    free(path);
+    return file ? handle_find_changed(file, g->r.thread) : NULL;
+}
+
+/* As with flock, a store that fails does not keep the lock. The bytes stay in the handle, whose close reports the error. */
+static void on_locked_file_stored(void *arg, int rc)
+{
+    struct gone *g = arg;
+    if (rc != ZOK) {
+        action_log(g->r.core, LOG_WARN, "commit",
+                   "path=%s is removed, but the changes made under it are not stored: %s", g->path,
+                   strerror(errno_from_zk(rc)));
+    }
+    gone_start(g);
+}
+
+static void store_locked_file(struct gone *g, struct handle *h)
+{
+    if (h->inode->memfile && h->inode->memfile->create) {
+        deferred_create_complete(g->r.core, h->inode, on_locked_file_stored, g);
+    } else {
+        commit_before(h, &g->r, on_locked_file_stored, g);
+    }
+}
+
 void delete_node(struct request *r, const struct op *op, struct inode *dir, int not_empty)
 {
     struct core *core = r->core;
@@ -281,7 +325,10 @@ void delete_node(struct request *r, const struct op *op, struct inode *dir, int 
         g->inode = inode_ref(inode);
         inode_need_local(inode)->deleting++;
     }
-    if (inode && orphan_needs_value(inode)) {
+    struct handle *writer = op->kind == OP_RMDIR ? find_locked_writer(g) : NULL;
+    if (writer) {
+        store_locked_file(g, writer);
+    } else if (inode && orphan_needs_value(inode)) {
         fetch_value(core, inode, on_gone_read, g);
     } else {
         gone_start(g);

@@ -171,7 +171,6 @@ void ops_fsync(struct request *r, const struct op *op)
     if (h->ops && h->ops->flush) {
         h->ops->flush(r, h);
     } else if (!stores_pages_first(r, h, op)) {
-        h->writer.is_synced = true;
         commit_handle(r, h);
     }
 }

@@ -232,15 +232,6 @@ static int truncate_at_once(struct core *core, struct inode *inode, struct handl
     return (size_t)size > core_value_limit(core, inode->path) ? EFBIG : NEEDS_ENSEMBLE;
 }
 
-/* Whether an ftruncate cuts the tail off what fsync has just stored. SQLite ends a commit that way, and does not store again
- * before it unlocks. */
-static bool trims_synced(const struct handle *h, const struct op *op)
-{
-    return op->has_file && (op->flags & FUSE_SET_ATTR_SIZE) && h->writer.is_synced &&
-           !h->writer.appends && !h->draft.is_dirty && !h->ops && !memfile_is(h->inode) &&
-           h->value && op->attr.st_size > 0 && (size_t)op->attr.st_size < h->value->len;
-}
-
 /* Does what can be done without the ensemble: 0, an errno, HANDLE_NOT_LOADED or NEEDS_ENSEMBLE. */
 static int setattr_at_once(struct core *core, struct inode *inode, struct handle *h,
                            const struct op *op)
@@ -332,9 +323,8 @@ void ops_setattr(struct request *r, const struct op *op)
     }
     bool is_of_open = h && !op->has_file && is_truncate && !h->is_text && !memfile_is(inode);
     bool must_ask = is_of_open && write_check_must_ask(core, h->node, true);
-    bool must_store = h && trims_synced(h, op);
     err = must_ask ? NEEDS_ENSEMBLE : setattr_at_once(core, inode, h, op);
-    if (err > 0 || (err == 0 && !must_store)) {
+    if (err >= 0) {
         /* Readers of the old value must not be cut short before the new one is there. */
         reply_set(r, err, inode, op->has_file ? h : NULL);
         return;
@@ -353,8 +343,6 @@ void ops_setattr(struct request *r, const struct op *op)
         fetch_perms(core, h->node, on_truncation_checked, s);
     } else if (h && err == HANDLE_NOT_LOADED) {
         fetch_value(core, h->node, on_truncate_loaded, s);
-    } else if (must_store) {
-        commit_before(h, &s->r, on_written_sent, s);
     } else {
         change_znode(s);
     }

@@ -328,7 +328,6 @@ void format_file(struct record *r, struct handle *h)
     FIELD(h->writer.has_pages);
     format_doubt(r, &h->draft.doubt);
     FIELD(h->reader.last_lock);
-    FIELD(h->writer.is_synced);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

@@ -126,6 +126,22 @@ def test_sqlite_sees_a_commit_that_changes_only_its_header(mount, new_mount):
 
 
 @BOTH_READ_MODES
+@pytest.mark.parametrize("journal", ["delete", "memory"])
+def test_sqlite_without_fsync_loses_no_commit(mount, new_mount, journal):
+    hosts = [mount, new_mount("other"), mount]
+    with contextlib.ExitStack() as stack:
+        connections = []
+        for row in range(9):
+            host = hosts[row % 3]
+            host.sync()
+            if row < 3:
+                connections.append(stack.enter_context(connect(host)))
+                connections[-1].executescript(f"pragma synchronous=off; pragma journal_mode={journal}; create table if not exists t(a)")
+            connections[row % 3].execute("insert into t values(?)", [row])
+        assert connections[0].execute("select a from t").fetchall() == [(row,) for row in range(9)]
+
+
+@BOTH_READ_MODES
 def test_sqlite_goes_on_after_a_vacuum(mount, new_mount):
     """It shrinks the file after its last fsync, and keeps it open."""
     other = new_mount("other")

@@ -32,7 +32,6 @@ struct model {
     struct bytes content; /* as the writer has made it */
     size_t offset;
     bool only_appends; /* since the last store */
-    bool is_synced;    /* nothing has changed since an fsync */
     int error;
 };
 
@@ -74,9 +73,6 @@ static int model_store(struct model *m)
 
 static int model_call(struct model *m, enum call c, const char *line)
 {
-    bool trims_synced = c == TRUNCATE_1 && m->is_synced && m->content.len > 1 && !m->error &&
-                        !(m->sequence->flags & O_APPEND);
-    m->is_synced = c == FSYNC || (m->is_synced && c == TRUNCATE_TOO_FAR);
     switch (c) {
     case WRITE:
         return model_write(m, line);
@@ -89,7 +85,7 @@ static int model_call(struct model *m, enum call c, const char *line)
         resize(&m->content, c == TRUNCATE_1);
         m->only_appends = false;
         m->error = c == TRUNCATE_0 ? 0 : m->error;
-        return trims_synced ? model_store(m) : 0;
+        return 0;
     case TRUNCATE_TOO_FAR:
         return EFBIG;
     default:
