@@ -30,23 +30,37 @@ static struct zkc_witness *find(struct zkc_witnesses *all, const char *path, uin
     return NULL;
 }
 
-/* Returns an entry without a path, or NULL if all are newer than zxid. */
-static struct zkc_witness *make_room(struct zkc_witnesses *all, int64_t zxid)
+static enum zkc_witness_kind kind_of(int64_t zxid, int64_t czxid)
+{
+    return zxid == czxid ? ZKC_WITNESS_CREATED : ZKC_WITNESS_CHANGED;
+}
+
+/* Returns an entry without a path, or NULL if the kind has its half, and all of those are newer than zxid. */
+static struct zkc_witness *make_room(struct zkc_witnesses *all, int64_t zxid,
+                                     enum zkc_witness_kind kind)
 {
     if (all->count < ZKC_WITNESSES_MAX) {
         return &all->entries[all->count++];
     }
-    struct zkc_witness *oldest = &all->entries[0];
-    for (size_t i = 1; i < all->count; i++) {
-        if (all->entries[i].zxid < oldest->zxid) {
-            oldest = &all->entries[i];
+    struct zkc_witness *oldest_of[ZKC_WITNESS_KINDS] = { NULL };
+    size_t own_count = 0;
+    for (struct zkc_witness *w = all->entries; w < all->entries + all->count; w++) {
+        enum zkc_witness_kind its = kind_of(w->zxid, w->czxid);
+        own_count += its == kind;
+        if (!oldest_of[its] || w->zxid < oldest_of[its]->zxid) {
+            oldest_of[its] = w;
         }
     }
-    if (oldest->zxid >= zxid) {
-        all->dropped_zxid = zxid;
+    enum zkc_witness_kind other =
+        kind == ZKC_WITNESS_CREATED ? ZKC_WITNESS_CHANGED : ZKC_WITNESS_CREATED;
+    enum zkc_witness_kind yielding = own_count < ZKC_WITNESSES_MAX / 2 ? other : kind;
+    struct zkc_witness *oldest = oldest_of[yielding];
+    zk_assert(oldest);
+    if (yielding == kind && oldest->zxid >= zxid) {
+        all->dropped_zxid[kind] = zxid;
         return NULL;
     }
-    all->dropped_zxid = oldest->zxid;
+    all->dropped_zxid[yielding] = oldest->zxid;
     free(oldest->path);
     return oldest;
 }
@@ -54,14 +68,15 @@ static struct zkc_witness *make_room(struct zkc_witnesses *all, int64_t zxid)
 void zkc_witnesses_note(struct zkc_witnesses *all, const char *path, const struct Stat *stat)
 {
     int64_t zxid = zkc_newest_zxid(stat);
+    enum zkc_witness_kind kind = kind_of(zxid, stat->czxid);
     /* Each member writes the built-in znodes below /zookeeper by itself. */
-    if (zxid <= all->dropped_zxid || (stat->czxid == 0 && strcmp(path, "/") != 0)) {
+    if (zxid <= all->dropped_zxid[kind] || (stat->czxid == 0 && strcmp(path, "/") != 0)) {
         return;
     }
     uint64_t hash = hash_of(path);
     struct zkc_witness *witness = find(all, path, hash);
     if (!witness) {
-        witness = make_room(all, zxid);
+        witness = make_room(all, zxid, kind);
         if (!witness) {
             return;
         }
@@ -127,7 +142,7 @@ void zkc_witnesses_clear(struct zkc_witnesses *all)
         free(all->entries[i].path);
     }
     all->count = 0;
-    all->dropped_zxid = 0;
+    memset(all->dropped_zxid, 0, sizeof(all->dropped_zxid));
 }
 
 enum zkc_testimony zkc_witness_compare(const struct zkc_witness *witness, const struct Stat *now)

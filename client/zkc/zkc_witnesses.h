@@ -6,6 +6,9 @@
  * The most recently changed znodes that the mount has seen. After a reconnect, one that still has its change proves that the
  * ensemble has all earlier changes too. One that has changed again proves nothing, so the next older one decides. Pure.
  * Private to zkc*.c. Starts as all 0.
+ *
+ * A lost creation looks like a deletion, and so is poor evidence. Creations and other changes are therefore each entitled to
+ * half of the entries.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -13,6 +16,8 @@
 struct Stat;
 
 enum { ZKC_WITNESSES_MAX = 256 };
+
+enum zkc_witness_kind { ZKC_WITNESS_CREATED, ZKC_WITNESS_CHANGED, ZKC_WITNESS_KINDS };
 
 struct zkc_witness {
     int64_t zxid; /* of its newest change */
@@ -25,7 +30,7 @@ struct zkc_witness {
 struct zkc_witnesses {
     struct zkc_witness entries[ZKC_WITNESSES_MAX]; /* in no order; each path once */
     size_t count;
-    int64_t dropped_zxid; /* the newest change for which there was no room */
+    int64_t dropped_zxid[ZKC_WITNESS_KINDS]; /* the newest for which there was no room */
 };
 
 enum zkc_testimony { ZKC_TESTIMONY_INTACT, ZKC_TESTIMONY_OVERWRITTEN, ZKC_TESTIMONY_LOST };

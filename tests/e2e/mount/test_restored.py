@@ -140,6 +140,33 @@ def test_restore_is_noticed_behind_rewritten_znodes(bench, server, mount, zk, be
     shows(mount, "setting", b"old")
 
 
+@pytest.mark.parametrize("session_s", [600])
+def test_restore_is_noticed_behind_lost_creations(bench, server, mount, zk):
+    """The items are missing after the restore, and their directory has changed again, so they prove nothing."""
+    zk.create("/setting", b"old")
+    zk.create("/queue")
+    server.close_clients()
+    server.stop()
+    copy = bench.path("copy")
+    shutil.copytree(server.data, copy)
+    server.start()
+    zk = server.client()
+    zk.set("/setting", b"new")
+    shows(mount, "setting", b"new")
+    for created in [zk.create_async(f"/queue/{number}", b"item") for number in range(300)]:
+        created.get()
+    mount.sync()
+    assert {mount.read(f"queue/{number}") for number in range(300)} == {b"item"}
+    server.close_clients()
+    with paused(mount):
+        replace_data(server, copy)
+        zk = server.client()
+        for created in [zk.create_async(f"/queue/later{number}") for number in range(400)]:
+            created.get()
+    wait_for("the mount notices", lambda: re.search(WENT_BACK, mount.process.log()))
+    shows(mount, "setting", b"old")
+
+
 def test_tree_built_anew(server, mount, zk):
     """By the same script, so that each znode has the number of another one."""
     for name in ("a", "b", "c"):

@@ -31,12 +31,12 @@ static void test_newest_changes_stay_in_whatever_order_they_are_read(void **stat
     (void)state;
     enum { COUNT = 3 * ZKC_WITNESSES_MAX };
     for (int i = 0; i < 2 * COUNT; i++) {
-        note("/n", 1 + i * 7 % COUNT);
+        note("/n", 2 + i * 7 % COUNT);
     }
     zkc_witnesses_copy_sorted(&all, &sorted);
     assert_int_equal(sorted.count, ZKC_WITNESSES_MAX);
     for (size_t i = 0; i < sorted.count; i++) {
-        assert_int_equal(sorted.entries[i].zxid, COUNT - i);
+        assert_int_equal(sorted.entries[i].zxid, COUNT + 1 - i);
     }
 }
 
