@@ -39,31 +39,11 @@ enum { STORE_MS = 5000, DRAIN_MS = 2000, LEASE_POLL_MS = 20 };
 
 /* ---- options --------------------------------------------------------------------------------------------------- */
 
-static char *copy_str(const char *s)
-{
-    return s ? xstrdup(s) : NULL;
-}
-
 static void copy_options(struct fusefs_options *to, const struct fusefs_options *from)
 {
-    *to = *from;
+    fusefs_options_copy(to, from);
     to->uid = from->uid >= 0 ? from->uid : (int)getuid();
     to->gid = from->gid >= 0 ? from->gid : (int)getgid();
-    to->hosts = copy_str(from->hosts);
-    to->shown_hosts = copy_str(from->shown_hosts);
-    to->control_name = copy_str(from->control_name);
-    to->dirs = copy_str(from->dirs);
-    to->replace = copy_str(from->replace);
-    to->dir_data = copy_str(from->dir_data);
-    to->lock_dir = copy_str(from->lock_dir);
-    to->cache_dir = copy_str(from->cache_dir);
-    to->cache_paths = copy_str(from->cache_paths);
-    to->auth_file = copy_str(from->auth_file);
-    security_copy(&to->security, &from->security);
-    to->acl = copy_str(from->acl);
-    to->scratch = copy_str(from->scratch);
-    to->replacers = copy_str(from->replacers);
-    to->mount_options = copy_str(from->mount_options);
 }
 
 /* ---- FUSE -------------------------------------------------------------------------------------------------------- */

@@ -204,23 +204,34 @@ void fusefs_options_init(struct fusefs_options *o)
     };
 }
 
+/* The strings that the options own. */
+static const size_t strings[] = { AT(hosts),     AT(shown_hosts),  AT(control_name),
+                                  AT(dirs),      AT(replace),      AT(dir_data),
+                                  AT(lock_dir),  AT(cache_dir),    AT(cache_paths),
+                                  AT(auth_file), AT(acl),          AT(scratch),
+                                  AT(replacers), AT(mount_options) };
+
+static char **string_at(struct fusefs_options *o, size_t index)
+{
+    return (char **)((char *)o + strings[index]);
+}
+
+void fusefs_options_copy(struct fusefs_options *to, const struct fusefs_options *from)
+{
+    *to = *from;
+    for (size_t i = 0; i < sizeof(strings) / sizeof(strings[0]); i++) {
+        char **text = string_at(to, i);
+        *text = *text ? xstrdup(*text) : NULL;
+    }
+    security_copy(&to->security, &from->security);
+}
+
 void fusefs_options_fini(struct fusefs_options *o)
 {
-    free(o->hosts);
-    free(o->shown_hosts);
-    free(o->control_name);
-    free(o->dirs);
-    free(o->replace);
-    free(o->dir_data);
-    free(o->lock_dir);
-    free(o->cache_dir);
-    free(o->cache_paths);
-    free(o->auth_file);
+    for (size_t i = 0; i < sizeof(strings) / sizeof(strings[0]); i++) {
+        free(*string_at(o, i));
+    }
     security_fini(&o->security);
-    free(o->acl);
-    free(o->scratch);
-    free(o->replacers);
-    free(o->mount_options);
     *o = (struct fusefs_options){ 0 };
 }
 

@@ -92,6 +92,8 @@ struct fusefs_options {
 
 /* The defaults; hosts is NULL. */
 void fusefs_options_init(struct fusefs_options *o);
+/* to gets its own copies of the strings. */
+void fusefs_options_copy(struct fusefs_options *to, const struct fusefs_options *from);
 void fusefs_options_fini(struct fusefs_options *o);
 
 /* Takes `h1[:port],h2[:port][/chroot]`; a host without a port gets 2181. 0, or -EINVAL with
