@@ -4,6 +4,8 @@
  *
  * The file .ready admits all members up to a czxid. A later arrival is never admitted by it, so the barrier can be used again at
  * once, and a file that a crash has left does no harm. It is written and removed under the directory's lock.
+ *
+ * Members are admitted in full sets, the oldest first. Admitting one more would leave the next set short of it.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -36,12 +38,30 @@ struct barrier {
 };
 
 struct census {
-    int64_t admitted; /* from .ready */
-    int64_t newest;
-    int waiting;  /* members that are not admitted */
-    int inside;   /* members that are */
-    int of_round; /* members of this process's round, or of an earlier one */
+    int64_t admitted;   /* from .ready */
+    int64_t admissible; /* the last member of the full sets that wait; 0: there is none */
+    int waiting;        /* members that are not admitted */
+    int inside;         /* members that are */
+    int of_round;       /* members of this process's round, or of an earlier one */
 };
+
+static int compare_arrivals(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a;
+    int64_t y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* arrivals: the czxids of the waiting members. */
+static int64_t find_admissible(struct buf *arrivals, size_t set_size)
+{
+    size_t count = arrivals->len / sizeof(int64_t);
+    if (count < set_size) {
+        return 0;
+    }
+    qsort(arrivals->data, count, sizeof(int64_t), compare_arrivals);
+    return ((const int64_t *)(const void *)arrivals->data)[count - count % set_size - 1];
+}
 
 static int take_census(const struct barrier *b, struct census *c)
 {
@@ -55,6 +75,7 @@ static int take_census(const struct barrier *b, struct census *c)
     if (!dir) {
         return -errno;
     }
+    struct buf arrivals = BUF_EMPTY;
     errno = 0;
     for (const struct dirent *e; !err && (e = readdir(dir)) != NULL; errno = 0) {
         int64_t owner = 0;
@@ -68,7 +89,9 @@ static int take_census(const struct barrier *b, struct census *c)
             c->waiting += arrival > c->admitted;
             c->inside += arrival <= c->admitted;
             c->of_round += arrival <= b->round;
-            c->newest = arrival > c->newest ? arrival : c->newest;
+            if (arrival > c->admitted) {
+                buf_append(&arrivals, &arrival, sizeof(arrival));
+            }
         } else if (err == -ENOENT || err == -ESTALE || err == -ENODATA) {
             err = 0;
         }
@@ -78,10 +101,12 @@ static int take_census(const struct barrier *b, struct census *c)
         err = -errno;
     }
     closedir(dir);
+    c->admissible = find_admissible(&arrivals, (size_t)b->o->hosts);
+    buf_fini(&arrivals);
     return err;
 }
 
-/* Admits the waiting members if they are enough, or else removes .ready if nobody needs it. */
+/* Admits the full sets of waiting members, or else removes .ready if nobody needs it. */
 static int update_ready(const struct barrier *b, struct census *c)
 {
     int64_t limit_ms = signals_later(b->deadline_ms, signals_after(CTL_ANSWER_MS));
@@ -90,12 +115,13 @@ static int update_ready(const struct barrier *b, struct census *c)
     if (!err) {
         err = take_census(b, c);
     }
-    if (!err && c->waiting >= b->o->hosts) {
+    if (!err && c->admissible != 0) {
         struct report ready = { .state = REPORT_RUNNING };
-        snprintf(ready.version, sizeof(ready.version), "0x%" PRIx64, (uint64_t)c->newest);
+        snprintf(ready.version, sizeof(ready.version), "0x%" PRIx64, (uint64_t)c->admissible);
         snprintf(ready.host, sizeof(ready.host), "%s", b->name);
         err = files_store_report(b->ready, &ready);
-        c->admitted = c->newest;
+        c->waiting %= (int)b->o->hosts;
+        c->admitted = c->admissible;
     } else if (!err && c->inside == 0) {
         unlink(b->ready);
     }

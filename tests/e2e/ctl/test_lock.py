@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfsctl lock and barrier."""
+import fcntl
 import os
 import signal
 
@@ -114,6 +115,20 @@ def test_barrier_can_be_reused_and_ignores_the_dead(bench, ctl, mount):
     assert [member.wait() for member in members] == [0, 0, 0]
     assert ctl.lines("log") == sorted("1234" * 3)
     assert os.listdir(path) == [] and not bench.path("early").exists()
+
+
+def test_barrier_admits_only_full_sets(ctl, mount, zk):
+    """The directory's lock keeps the barrier shut until five members wait."""
+    (mount / "b").mkdir()
+    members = []
+    with open(mount / "b/.zk/lock") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        for name in "edcba":
+            members.append(ctl.start("barrier", mount / "b", 2, "--name", name))
+            wait_for("it arrives", lambda name=name: zk.exists(f"/b/{name}"))
+    assert [member.wait() for member in members[:4]] == [0] * 4
+    assert members[4].is_running()
+    assert ctl.run("barrier", mount / "b", 2).returncode == members[4].wait() == 0
 
 
 @pytest.mark.parametrize("change", ["removed", "directory"])
