@@ -5,6 +5,9 @@
  * A consumer locks the item, and deletes it after the command has succeeded. So the item never leaves the queue early, and that
  * of a dead consumer needs no recovery. .NAME.attempts is written before each attempt, so that an item that kills its consumers
  * is set aside too.
+ *
+ * A consumer passes over a locked item, unless that record names a dead consumer of its own host. Such a lock lasts while the
+ * supervisor ends the command, or until the session of a crashed mount expires. Waiting for it keeps a single consumer's order.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -20,6 +23,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/process.h"
 #include "common/xalloc.h"
 #include "ctl/child.h"
 #include "ctl/ctl.h"
@@ -133,8 +137,61 @@ static int store_record(const char *queue, const char *path, const struct report
     return err;
 }
 
+/* The pid, the start time and the boot id, since pids are used again. Empty if the process has exited, or /proc does not show it. */
+static void describe_process(pid_t pid, char out[REPORT_PROCESS_BYTES])
+{
+    char stat[PROCESS_LINE_BYTES];
+    char state = 'Z';
+    char start[21];
+    const char *fields = process_read(pid, "stat", stat, sizeof(stat)) ? strrchr(stat, ')') : NULL;
+    out[0] = '\0';
+    if (fields &&
+        sscanf(fields,
+               ") %c %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %20s",
+               &state, start) == 2 &&
+        state != 'Z') {
+        struct buf boot = BUF_EMPTY;
+        (void)files_read_path("/proc/sys/kernel/random/boot_id", &boot);
+        char *id = buf_take_str(&boot);
+        snprintf(out, REPORT_PROCESS_BYTES, "%d %s %.36s", (int)pid, start, id);
+        free(id);
+    }
+}
+
+/* Whether this host's consumer of the item has died, or is this process, which has lost its descriptor with the mount. A process that
+ * cannot be seen counts as dead, which only delays the later items. */
+static bool is_orphan(const struct ctl_options *o, const struct item *item)
+{
+    struct report record;
+    char process[REPORT_PROCESS_BYTES];
+    if (files_read_report(item->record, &record) != 0 || !record.process[0] ||
+        strcmp(record.host, o->host) != 0) {
+        return false;
+    }
+    pid_t pid = (pid_t)strtol(record.process, NULL, 10);
+    describe_process(pid, process);
+    return pid == getpid() || strcmp(process, record.process) != 0;
+}
+
+/* The record is read again each second, since a live consumer may get the lock first. */
+static int lock_item(const struct ctl_options *o, const struct item *item)
+{
+    int err = signals_flock(item->fd, LOCK_EX, 0);
+    for (bool is_first = true; err == -CTL_ELOCKED && is_orphan(o, item); is_first = false) {
+        if (is_first) {
+            say("%s is still locked for a consumer of this host that has died; waiting for it",
+                item->path);
+        }
+        err = signals_flock(item->fd, LOCK_EX, signals_after(CTL_RETRY_MS));
+        if (err == -ETIMEDOUT) {
+            err = -CTL_ELOCKED;
+        }
+    }
+    return err == -ENOLCK || err == -EINTR ? -CTL_ELOCKED : err;
+}
+
 /* -ENOENT: there is no such item, or not yet. -CTL_ELOCKED: another consumer has it. */
-static int claim(struct item *item)
+static int claim(const struct ctl_options *o, struct item *item)
 {
     struct stat opened;
     struct stat named;
@@ -156,9 +213,9 @@ static int claim(struct item *item)
     if (fgetxattr(item->fd, "user.zk.kind", NULL, 0) == (ssize_t)strlen("directory")) {
         return -ENOENT; /* the queue's own data, which dir_data= shows as a file */
     }
-    int err = signals_flock(item->fd, LOCK_EX, 0);
+    int err = lock_item(o, item);
     if (err) {
-        return err == -ENOLCK ? -CTL_ELOCKED : err;
+        return err;
     }
     if (stat(item->path, &named) != 0) {
         return -errno;
@@ -288,6 +345,7 @@ static int attempt(const struct ctl_options *o, struct item *item)
     char number[16];
     snprintf(number, sizeof(number), "%d", ++item->report.attempts);
     snprintf(item->report.host, sizeof(item->report.host), "%s", o->host);
+    describe_process(getpid(), item->report.process);
     report_set(&item->report, REPORT_RUNNING, "%s", "");
     setenv("ZKFS_ATTEMPT", number, 1);
     setenv("ZKFS_ITEM", item->name, 1);
@@ -362,7 +420,7 @@ static int consume_item(const struct ctl_options *o, const char *name, bool is_p
                          .fd = -1,
                          .path = xasprintf("%s/%s", o->path, name),
                          .record = record_path(o->path, name) };
-    int err = !is_probing && access(item.record, F_OK) == 0 ? -CTL_ELOCKED : claim(&item);
+    int err = !is_probing && access(item.record, F_OK) == 0 ? -CTL_ELOCKED : claim(o, &item);
     if (!err) {
         err = handle(o, &item);
     }
@@ -383,7 +441,8 @@ static int is_item_name(const struct dirent *e)
     return (e->d_name[0] != '.' || fnmatch(".?*.done", e->d_name, 0) == 0) && e->d_type != DT_DIR;
 }
 
-/* A live consumer keeps .NAME.done for a moment. One that stays was left by a dead one, and may not have been handled. */
+/* A live consumer keeps .NAME.done for a moment. One that stays was left by a dead one, and may not have been handled.
+ * -EAGAIN: it has returned to the queue, whose later items must wait for it. */
 static int recover_done(const char *queue, const char *done, bool is_probing)
 {
     struct stat before;
@@ -394,6 +453,7 @@ static int recover_done(const char *queue, const char *done, bool is_probing)
     if (err == -CTL_ELOCKED && is_probing && signals_sleep(signals_after(CTL_RETRY_MS)) &&
         stat(path, &after) == 0 && after.st_ino == before.st_ino) {
         put_back(queue, name);
+        err = access(path, F_OK) == 0 ? err : -EAGAIN;
     }
     free(name);
     free(path);

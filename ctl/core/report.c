@@ -59,6 +59,9 @@ void report_format(const struct report *r, struct buf *out)
     if (r->attempts > 0) {
         buf_printf(out, "attempts %d\n", r->attempts);
     }
+    if (r->process[0]) {
+        buf_printf(out, "process %s\n", r->process);
+    }
     if (r->message[0]) {
         buf_printf(out, "\n%s\n", r->message);
     }
@@ -70,6 +73,8 @@ static void parse_field(struct report *r, const char *key, const char *value)
         copy_escaped(r->version, sizeof(r->version), value, strlen(value));
     } else if (strcmp(key, "host") == 0) {
         copy_escaped(r->host, sizeof(r->host), value, strlen(value));
+    } else if (strcmp(key, "process") == 0) {
+        copy_escaped(r->process, sizeof(r->process), value, strlen(value));
     } else if (strcmp(key, "attempts") == 0) {
         long count = strtol(value, NULL, 10);
         if (count > 0 && count < INT32_MAX) {

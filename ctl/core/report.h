@@ -21,7 +21,7 @@
 #include "common/buf.h"
 #include "ctl/core/words.h"
 
-enum { REPORT_VERSION_BYTES = 48, REPORT_MESSAGE_BYTES = 2048 };
+enum { REPORT_VERSION_BYTES = 48, REPORT_PROCESS_BYTES = 80, REPORT_MESSAGE_BYTES = 2048 };
 
 enum report_state {
     REPORT_NONE,    /* the file is empty */
@@ -39,6 +39,7 @@ struct report {
     char version[REPORT_VERSION_BYTES]; /* what the report is about */
     char host[WORDS_NAME_BYTES + 1];
     int attempts;
+    char process[REPORT_PROCESS_BYTES]; /* of a consumer on that host; see queue.c */
     char message[REPORT_MESSAGE_BYTES]; /* safe for a terminal */
 };
 

@@ -3,6 +3,9 @@
 import os
 import stat
 
+import pytest
+
+from harness.ctl import await_log
 from harness.waiting import wait_for
 
 ITEM_BYTES_MAX = 255 * 4096
@@ -43,6 +46,41 @@ def test_item_of_a_dead_consumer_returns(ctl, new_mount):
     first.kill9()
     ctl.await_lines("log", ["a", "b 1", "a 2"])
     wait_for("the queue is empty", lambda: not os.listdir(there / "q"))
+
+
+def test_single_consumer_keeps_the_order_after_its_crash(bench, ctl, mount):
+    """The supervisor of the dead consumer holds the item's lock until the command has ended."""
+    for item in "abc":
+        ctl.run("enqueue", mount / "q", stdin=f"{item}\n")
+    handler = "trap '' TERM; echo up >log; until [ -e go ]; do sleep 0.02; done"
+    first = ctl.start("consume", mount / "q", "--", "sh", "-c", handler)
+    ctl.await_lines("log", ["up"])
+    first.popen.kill()
+    first.killed_by_test = True
+    second = ctl.start("consume", mount / "q", "--until-empty", "--", "sh", "-c", "cat >>got")
+    wait_for("it waits, or has gone on", lambda: "waiting for it" in second.log() or ctl.lines("got"))
+    bench.path("go").touch()
+    assert second.wait() == 0 and ctl.lines("got") == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize("is_own_host", [True, False], ids=["own", "other"])
+def test_consumer_waits_only_for_the_lock_that_its_host_left(ctl, mount, zk, is_own_host):
+    """After a reboot, the session of the last boot keeps the lock for a while."""
+    zk.create("/q/a", b"a\n", makepath=True)
+    zk.create("/q/b", b"b\n")
+    host = os.uname().nodename if is_own_host else "other"
+    zk.create("/q/.a.attempts", f"zkfsctl 1\nstate running\nhost {host}\nprocess 1 1 another-boot\n".encode())
+    with zk.Lock("/q/.zklock.a"):
+        consumer = ctl.start("consume", mount / "q", "--until-empty", "--", "sh", "-c", "cat >>got")
+        await_log(consumer, "waiting for it") if is_own_host else ctl.await_lines("got", ["b"])
+    assert consumer.wait() == 0 and ctl.lines("got") == (["a", "b"] if is_own_host else ["b", "a"])
+
+
+def test_item_that_a_crash_left_half_deleted_keeps_its_place(ctl, mount):
+    (mount / "q").mkdir()
+    mount.write("q/.a.done", b"a")
+    mount.write("q/b", b"b")
+    assert ctl.run("consume", mount / "q", "--until-empty", "--", "cat").stdout == "ab"
 
 
 def test_stop_lets_the_attempt_finish(bench, ctl, mount):
