@@ -446,19 +446,22 @@ static void renew_mirror(struct disk_cache *c)
     publish_copy(c);
 }
 
-/* Every pass has a reply from a server, so the copy is current as of its start. */
+/* Every pass has a reply from a server, so the copy is current as of its start, unless it leaves deferred changes out. */
 static void begin_pass(struct disk_cache *c)
 {
     int64_t now_ms = clock_now_ms();
     int period_ms = c->options.recheck_time_ms;
     pthread_mutex_lock(&c->lock);
     if (now_ms >= c->recheck_ms) {
+        mirror_end_deferral(c->mirror);
         mirror_recheck(c->mirror, period_ms > 0 ? RECHECK_ZNODES : 1);
         c->recheck_ms = now_ms + (period_ms > 0 ? period_ms : HEARTBEAT_MS);
     }
     mirror_begin_pass(c->mirror);
+    if (!mirror_has_deferred(c->mirror)) {
+        c->pass_wall_ms = clock_wall_ms();
+    }
     pthread_mutex_unlock(&c->lock);
-    c->pass_wall_ms = clock_wall_ms();
     send_reads(c);
 }
 
@@ -680,6 +683,11 @@ void disk_cache_on_watch(struct disk_cache *c, int type, const char *path)
     }
 }
 
+void disk_cache_on_quiet_change(struct disk_cache *c, const char *path)
+{
+    invalidate(c, mirror_defer, path);
+}
+
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name)
 {
     if (!c) {
@@ -732,7 +740,8 @@ static const char *state_name_locked(const struct disk_cache *c)
     if (mirror_error(c->mirror) != ZOK || !can_update(c)) {
         return "stale";
     }
-    return mirror_state(c->mirror) == MIRROR_CLEAN && !c->is_committing ? "current" : "updating";
+    bool is_clean = mirror_state(c->mirror) == MIRROR_CLEAN && !mirror_has_deferred(c->mirror);
+    return is_clean && !c->is_committing ? "current" : "updating";
 }
 
 bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out)
@@ -829,6 +838,7 @@ void disk_cache_stop(struct disk_cache *c, int timeout_ms)
     if (c && c->has_thread) {
         pthread_mutex_lock(&c->lock);
         c->stop_ms = clock_now_ms() + timeout_ms;
+        mirror_end_deferral(c->mirror);
         unlock_and_wake(c);
         pthread_join(c->thread, NULL);
         c->has_thread = false;

@@ -71,6 +71,8 @@ bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request);
 bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
                          const struct zkc_result *result);
 void disk_cache_on_watch(struct disk_cache *c, int type, const char *path);
+/* Takes the place of disk_cache_on_watch for new data or names in a quiet directory, which can wait for the next recheck. */
+void disk_cache_on_quiet_change(struct disk_cache *c, const char *path);
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name);
 /* Returns the event for the core. Replies from the copy have left no watches, so the next connection is a ZKC_NEW_SESSION, and no
  * such reply follows it. */

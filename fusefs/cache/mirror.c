@@ -20,14 +20,14 @@ enum { RESTARTS_MAX = 3 };
 /* By how much a new ACL may enlarge a record of a frozen copy. */
 enum { WITHDRAWAL_SLACK_BYTES = 1024 };
 
-enum need { NEED_NOTHING, NEED_CHECK, NEED_VISIT };
+enum need { NEED_NOTHING, NEED_LATER_VISIT, NEED_CHECK, NEED_VISIT };
 
 struct node {
     struct hlink hash; /* first */
     struct list all;
     struct list sibling;
     struct list children;
-    struct list work;      /* in dirty or queue, unless it needs nothing */
+    struct list work;      /* in deferred, dirty or queue, unless it needs nothing */
     struct list withdrawn; /* in withdrawn, until a pass has read it again; else empty */
     struct node *parent;
     struct visit *visit; /* NULL: none is running */
@@ -72,6 +72,7 @@ struct mirror {
     uint64_t seed;
     struct htable nodes;
     struct list all;         /* struct node, in the order of their next recheck */
+    struct list deferred;    /* struct node, with NEED_LATER_VISIT */
     struct list dirty;       /* struct node, for the next pass */
     struct list queue;       /* struct node, for this pass */
     struct list ready;       /* struct visit */
@@ -107,7 +108,11 @@ static struct node *find(const struct mirror *m, const char *path)
 
 static void schedule(struct list *list, struct node *n, enum need need)
 {
-    if (n->need == NEED_NOTHING) {
+    if (n->need == NEED_LATER_VISIT) {
+        list_remove(&n->work);
+        need = NEED_VISIT;
+    }
+    if (n->need <= NEED_LATER_VISIT) {
         list_push_back(list, &n->work);
     }
     n->need = need > n->need ? need : n->need;
@@ -572,7 +577,7 @@ void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdr
     list_move_all(&m->changes, changes);
     list_move_all(&m->withdrawals, withdrawals);
     list_for_each_safe (l, next, &m->withdrawn) {
-        if (list_entry(l, struct node, withdrawn)->need == NEED_NOTHING) {
+        if (list_entry(l, struct node, withdrawn)->need <= NEED_LATER_VISIT) {
             list_remove(l);
         }
     }
@@ -594,6 +599,31 @@ void mirror_invalidate(struct mirror *m, const char *path)
     if (n) {
         schedule(&m->dirty, n, NEED_VISIT);
     }
+}
+
+void mirror_defer(struct mirror *m, const char *path)
+{
+    struct node *n = find(m, path);
+    if (!n || n->need == NEED_LATER_VISIT) {
+        return;
+    }
+    if (n->need != NEED_NOTHING) {
+        schedule(&m->dirty, n, NEED_VISIT);
+    } else if (n->record_bytes > 0 || n->visit || n->is_pinned) { /* else an ephemeral */
+        schedule(&m->deferred, n, NEED_LATER_VISIT);
+    }
+}
+
+void mirror_end_deferral(struct mirror *m)
+{
+    while (!list_is_empty(&m->deferred)) {
+        schedule(&m->dirty, list_entry(m->deferred.next, struct node, work), NEED_VISIT);
+    }
+}
+
+bool mirror_has_deferred(const struct mirror *m)
+{
+    return !list_is_empty(&m->deferred);
 }
 
 void mirror_invalidate_dir(struct mirror *m, const char *path)
@@ -797,6 +827,7 @@ struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed)
     *m = (struct mirror){ .paths = paths, .max_bytes = max_bytes, .seed = seed };
     htable_init(&m->nodes);
     list_init(&m->all);
+    list_init(&m->deferred);
     list_init(&m->dirty);
     list_init(&m->queue);
     list_init(&m->ready);

@@ -83,7 +83,12 @@ size_t mirror_bytes(const struct mirror *m);
 
 /* The znode may have changed, or lost a watch. Paths that the mirror does not hold are ignored. */
 void mirror_invalidate(struct mirror *m, const char *path);
-/* The same for the znode and its children. */
+/* The znode has new data or children, which no pass reads before mirror_end_deferral, unless the znode is due for another reason.
+ * Until then that watch is not renewed, so further changes cost nothing. The other one still reports a deletion. */
+void mirror_defer(struct mirror *m, const char *path);
+void mirror_end_deferral(struct mirror *m);
+bool mirror_has_deferred(const struct mirror *m);
+/* Like mirror_invalidate, for the znode and its children. */
 void mirror_invalidate_dir(struct mirror *m, const char *path);
 void mirror_invalidate_all(struct mirror *m);
 /* The znode is known to be deleted, or else to have a new ACL. */

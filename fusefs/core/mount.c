@@ -345,6 +345,10 @@ static void take_event(struct core *core, const struct mount_event *ev)
 static void end_step(struct core *core)
 {
     refetch_own(core);
+    if (core->tree_watches->has_ended) {
+        core->tree_watches->has_ended = false;
+        lock_on_tree_unwatched(core);
+    }
     if (core->cache.table.has_dead_made) {
         control_service_check_all(core);
     }
@@ -420,6 +424,20 @@ bool mount_has_lease(const struct core *core, int64_t now_ms)
         }
     }
     return false;
+}
+
+bool mount_is_quiet_event(const struct core *core, int type, const char *path)
+{
+    const struct inode *dir = NULL;
+    if (type == ZOO_CHILD_EVENT) {
+        dir = core_find_path(core, path);
+    } else if (type == ZOO_CHANGED_EVENT && path[1] != '\0') {
+        size_t len = (size_t)(name_base(path) - path) - 1;
+        char *parent = xstrndup(path, len > 0 ? len : 1);
+        dir = core_find_path(core, parent);
+        free(parent);
+    }
+    return dir && dir->dir.is_quiet;
 }
 
 void mount_each_unstored(const struct core *core,

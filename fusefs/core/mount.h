@@ -432,6 +432,9 @@ bool mount_is_withdrawing(const struct core *core);
 /* Whether the holder of a lock may still rely on its user.zk.lease. Closing the session would release the lock early. */
 bool mount_has_lease(const struct core *core, int64_t now_ms);
 
+/* Whether the watch event reports a change of a directory with user.zk.quiet: of its names, or of an entry's data. */
+bool mount_is_quiet_event(const struct core *core, int type, const char *path);
+
 /* Calls fn for each file that is still only in memory, so that the caller can rescue it. */
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),

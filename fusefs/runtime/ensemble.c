@@ -48,10 +48,22 @@ static void on_time(void *arg, bool is_due)
     on_answer(arg, &(struct zkc_result){ .rc = is_due ? ZOK : ZCLOSING });
 }
 
+static bool is_quiet(struct fusefs *fs, int type, const char *path)
+{
+    pthread_mutex_lock(&fs->lock);
+    bool answer = mount_is_quiet_event(fs->core, type, path);
+    pthread_mutex_unlock(&fs->lock);
+    return answer;
+}
+
 static void on_watch(void *owner, int type, const char *path)
 {
-    const struct fusefs *fs = owner;
-    disk_cache_on_watch(fs->cache, type, path);
+    struct fusefs *fs = owner;
+    if (fs->cache && is_quiet(fs, type, path)) {
+        disk_cache_on_quiet_change(fs->cache, path);
+    } else {
+        disk_cache_on_watch(fs->cache, type, path);
+    }
     runtime_step(owner,
                  &(struct mount_event){ .kind = MOUNT_ON_WATCH, .type = type, .path = path });
 }

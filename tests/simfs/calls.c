@@ -516,6 +516,21 @@ int call_chown(const char *path, uid_t uid)
     return with_inode(SYS_fchownat, path, change_attr, &in);
 }
 
+static int set_quiet(struct vnode *v, void *arg)
+{
+    static const char name_and_value[] = "user.zk.quiet\0001";
+    uint8_t in[FUSE_COMPAT_SETXATTR_IN_SIZE + sizeof(name_and_value) - 1];
+    (void)arg;
+    memcpy(in, &(struct fuse_setxattr_in){ .size = 1 }, FUSE_COMPAT_SETXATTR_IN_SIZE);
+    memcpy(in + FUSE_COMPAT_SETXATTR_IN_SIZE, name_and_value, sizeof(name_and_value) - 1);
+    return ask(v, FUSE_SETXATTR, in, sizeof(in), NULL, NULL, 0);
+}
+
+int call_mark_quiet(const char *path)
+{
+    return with_inode(SYS_setxattr, path, set_quiet, NULL);
+}
+
 static int read_target(struct vnode *v, void *arg)
 {
     const struct iovec *out = arg;

@@ -43,6 +43,8 @@ int call_symlink(const char *target, const char *path);
 ssize_t call_readlink(const char *path, char *out, size_t size);
 int call_chmod(const char *path, mode_t mode);
 int call_chown(const char *path, uid_t uid);
+/* Sets the attribute user.zk.quiet. */
+int call_mark_quiet(const char *path);
 /* Calls fn for each name but "." and "..". */
 int call_list(const char *path, void (*fn)(void *arg, const char *name), void *arg);
 /* For /proc: where the process is in a file that it has open, and the file's number. */

@@ -30,6 +30,7 @@ struct machine {
     int tree_watch;      /* the mount option */
     unsigned window;     /* of background requests */
     bool is_throttled;   /* its server refuses some background reads */
+    bool has_late_marks; /* a program makes directories quiet while others use them */
     bool is_ready;
     bool is_starting;    /* a successor may send replies that the kernel has had */
     bool is_serving;     /* its workers run */

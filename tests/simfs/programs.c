@@ -196,6 +196,16 @@ static void pressure(int arg)
     }
 }
 
+/* Makes directories quiet at any time. It leaves out the diaries, whose watcher opens no file. */
+static void marker(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        fiber_pause(chance_below(chance_one_in(2) ? 5000 : pace->life_us));
+        call_mark_quiet(chance_one_in(3) ? "/" : dir_paths[chance_below(DIRS)]);
+    }
+}
+
 /* Of files in the directory: all that can have changed them. */
 static bool is_change(const struct inotify_news *news)
 {
@@ -203,11 +213,12 @@ static bool is_change(const struct inotify_news *news)
 }
 
 /* Whether the mount has to tell of files that the kernel does not know: not in a directory of more than are watched each, if there
- * is no watch of them all. */
+ * is no watch of them all. A quiet directory has none, and the mount may have forgotten the opens before its mark. */
 static bool tells_of_all(const struct machine *m)
 {
     const struct fusefs_options *o = &m->fs->options;
-    return (o->tree_watch > 0 && !ensemble_refuses_add_watch()) || o->child_watches > DIR_FILES;
+    bool has_tree_watch = o->tree_watch > 0 && !ensemble_refuses_add_watch() && !m->has_late_marks;
+    return has_tree_watch || o->child_watches > DIR_FILES;
 }
 
 static bool is_for_want_of_a_server(int rc)
@@ -254,6 +265,9 @@ static void watcher(int dir)
     struct inotify i;
     struct inotify_news news;
     view_begin(&v, "a watcher");
+    process_current()->has_inotify = true; /* so that it is not killed */
+    bool is_quiet = process_current()->machine->has_late_marks && chance_one_in(2) &&
+                    call_mark_quiet(dir_paths[dir]) == 0;
     begin_watching(&i, dir_paths[dir]);
     int first = dir * DIR_FILES;
     for (int f = first; f < first + DIR_FILES; f++) {
@@ -266,7 +280,7 @@ static void watcher(int dir)
             }
         }
     }
-    int checked = tells_of_all(process_current()->machine) ? DIR_FILES : 0;
+    int checked = is_quiet || tells_of_all(process_current()->machine) ? DIR_FILES : 0;
     for (int f = first; f < first + checked; f++) {
         files_check_known(&v, f);
     }
@@ -391,6 +405,10 @@ static void start(struct machine *m, const char *name, void (*fn)(int arg), int 
 
 static void start_programs(struct machine *m)
 {
+    m->has_late_marks = chance_one_in(3);
+    if (m->has_late_marks) {
+        start(m, "a marker", marker, 0);
+    }
     for (int d = 0; d < DIRS; d++) {
         if (chance_one_in(2)) {
             start(m, "a watcher", watcher, d);

@@ -29,6 +29,7 @@ enum mount_mutant {
     MUTANT_OWN,     /* a write of this mount raises a second event */
     MUTANT_PASS,    /* a change reaches readers in the middle of a pass */
     MUTANT_PID,     /* all callers with pid 0 count as one */
+    MUTANT_QUIET,   /* a change in a quiet directory is skipped although the file was opened */
     MUTANT_RENEW,   /* a directory relies on a recursive watch for its names */
     MUTANT_SESSION, /* nothing is read again after a lost session */
     MUTANT_SIGNAL,  /* any signal ends a close, or another change that is under way */
@@ -38,6 +39,7 @@ enum mount_mutant {
     MUTANT_TWICE,   /* a new file is told as changed, too */
     MUTANT_UNWATCH, /* watches that nobody needs stay at the server */
     MUTANT_VERSION, /* a value is replaced whatever it is by now */
+    MUTANT_WAITER,  /* a lock in a quiet directory is granted before a skipped change is read */
     MUTANT_WATCH,   /* a file is not read again when its watch has fired */
     MUTANT_COUNT,
 };

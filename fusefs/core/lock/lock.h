@@ -52,7 +52,7 @@ struct lock {
     pid_t pid;
     /* "host:pid", the data of its entries: for kazoo's contenders(), and for people */
     char identity[LOCK_IDENTITY_BYTES];
-    char *queue; /* owned; path of the znode whose children are the entries */
+    char *queue;               /* owned; path of the znode whose children are the entries */
     enum lock_action deferred; /* a request that waits for appended lines, see lock_send.c */
     bool has_made_lock_dir;
     bool has_made_queue;     /* together with its last create */
@@ -61,6 +61,7 @@ struct lock {
     bool awaits_early_look;  /* ... and will answer LOCK_ACTION_LOOK */
     bool is_just_created;    /* during the step of that create's success */
     bool is_next;            /* only a released lock is before it, see lock_local.h */
+    bool is_waiting;         /* it is counted in inode->lock_waits */
     int64_t leased_until_ms; /* monotonic; its holder may rely on user.zk.lease until then */
     struct lock_sm sm;
 };
@@ -110,6 +111,8 @@ void lock_resume(struct core *core, struct lock *take, bool is_downgrading);
 
 /* Takes in that the watch of this path has fired. */
 void lock_on_watch(struct core *core, const char *path);
+/* Renews the watches of directory locks, whose entries a recursive watch may have covered. */
+void lock_on_tree_unwatched(struct core *core);
 /* Takes in a new state of the session. What was held in one that has ended is lost. */
 void lock_on_state(struct core *core, enum zkc_event event);
 /* Ends all locks and answers whoever waits, since the session is closed. */

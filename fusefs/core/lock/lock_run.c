@@ -19,6 +19,7 @@
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/read/background.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/cache.h"
@@ -71,6 +72,19 @@ void lock_unref(struct lock *l)
     free(l);
 }
 
+/* An fcntl lock belongs to a process, and others may be using its descriptor. */
+static void note_waiting(struct lock *l)
+{
+    bool is_waiting =
+        l->is_flock && l->sm.pending == LOCK_PENDING_LOCK && l->sm.phase <= LOCK_WAITING;
+    if (is_waiting && !l->is_waiting) {
+        quiet_begin_lock_wait(l->inode);
+    } else if (!is_waiting && l->is_waiting) {
+        quiet_end_lock_wait(l->core, l->inode);
+    }
+    l->is_waiting = is_waiting;
+}
+
 /* Takes the step, and does all of it but for the answer to the lock's requester, and the ZooKeeper requests. */
 static void step(struct lock *l, const struct lock_event *ev, struct lock_actions *actions)
 {
@@ -80,6 +94,7 @@ static void step(struct lock *l, const struct lock_event *ev, struct lock_action
     l->refs++;
     lock_step(&l->sm, ev, actions);
     dirty_note(&l->dirty);
+    note_waiting(l);
     if (l->handle) {
         dirty_note(&l->handle->dirty);
     }

@@ -37,6 +37,16 @@ void lock_on_watch(struct core *core, const char *path)
     }
 }
 
+void lock_on_tree_unwatched(struct core *core)
+{
+    list_for_each_safe (i, next, &core->locks->all) {
+        struct lock *l = list_entry(i, struct lock, link);
+        if (l->sm.is_dir) {
+            lock_take_plain(l, LOCK_ON_UNWATCHED);
+        }
+    }
+}
+
 /* While the session may have expired, held locks are in doubt, and new grants are reported only once it is confirmed. */
 static void set_doubtful(struct lock *l, bool is_doubtful)
 {

@@ -19,6 +19,7 @@
 #include "fusefs/core/notify/notification.h"
 #include "fusefs/core/notify/renames.h"
 #include "fusefs/core/read/background.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/cache.h"
@@ -145,6 +146,7 @@ static void push_data(struct core *core, struct inode *inode)
         return;
     }
     invalidation_add(core, inode, STALE_DATA);
+    quiet_note_event(inode);
     if (!find_waiting(inode, NOTIFICATION_DATA) && !(MUTANT(EVENT) && inode->stat.version > 1)) {
         renames_add(core, &push(core, NOTIFICATION_DATA, inode)->end, inode, CHANGE_DATA);
     }

@@ -27,6 +27,7 @@
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/read/readahead.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
@@ -148,6 +149,7 @@ static void reply_now(struct request *r, struct inode *inode, struct fuse_file_i
     } else {
         h = make_reader(r, inode, &fi);
     }
+    quiet_catch_up(r->core, inode);
     reply_with_handle(r, h, &fi);
 }
 
@@ -349,6 +351,7 @@ void ops_open(struct request *r, const struct op *op)
         control_open(r, op, inode);
         return;
     }
+    quiet_note_open(inode);
     bool is_local = reads_replaced || memfile_is(inode);
     int err = (writes || truncates) && !is_local ? precheck_open_write(core) : precheck_read(core);
     if (err) {

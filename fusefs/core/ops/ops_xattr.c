@@ -30,6 +30,7 @@
 #include "fusefs/core/ops/xattr.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
@@ -52,6 +53,8 @@ static const char fence_attribute[] = "user.zk.fence";
 static const char lease_attribute[] = "user.zk.lease";
 /* Only directories have this one, see xattr_data.c. */
 static const char data_attribute[] = "user.zk.data";
+/* Only this mount has it. It is not listed, so that no copy gets it. */
+static const char quiet_attribute[] = "user.zk.quiet";
 
 bool ops_is_own_attribute(const char *name)
 {
@@ -271,8 +274,22 @@ static struct inode *bearer_of(struct inode *inode)
     return inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA ? NULL : inode_owner(inode);
 }
 
+static void get_quiet(struct request *r, const struct op *op)
+{
+    const struct inode *inode = ops_find(r, op->ino, 0);
+    if (inode) {
+        struct buf text = BUF_EMPTY;
+        buf_append_str(&text, "1");
+        xattr_reply(r, inode->dir.is_quiet ? 0 : ENODATA, &text, op->size);
+    }
+}
+
 void ops_getxattr(struct request *r, const struct op *op)
 {
+    if (strcmp(op->name, quiet_attribute) == 0) {
+        get_quiet(r, op);
+        return;
+    }
     bool is_of_lock =
         strcmp(op->name, fence_attribute) == 0 || strcmp(op->name, lease_attribute) == 0;
     bool is_data = strcmp(op->name, data_attribute) == 0;
@@ -430,8 +447,24 @@ static int check_owner(struct core *core, const struct op *op, struct inode *ino
     return EPERM;
 }
 
+/* It needs no server, and no permission in the ensemble. */
+static void set_quiet(struct request *r, const struct op *op)
+{
+    struct inode *inode = ops_find(r, op->ino, is_word(op->bytes, op->size, "1") ? 0 : EINVAL);
+    if (inode && inode->kind != INODE_DIR) {
+        reply_err(r, ENOTDIR);
+    } else if (inode) {
+        quiet_mark(r->core, inode);
+        reply_err(r, 0);
+    }
+}
+
 void ops_setxattr(struct request *r, const struct op *op)
 {
+    if (strcmp(op->name, quiet_attribute) == 0) {
+        set_quiet(r, op);
+        return;
+    }
     const char *attribute = attribute_of(op->name);
     if (strcmp(op->name, FUSEFS_WRITABLE_ATTRIBUTE) == 0) {
         r->core->is_read_only = false;
@@ -466,6 +499,10 @@ void ops_setxattr(struct request *r, const struct op *op)
  * ACL nor erase the data. */
 void ops_removexattr(struct request *r, const struct op *op)
 {
+    if (strcmp(op->name, quiet_attribute) == 0) {
+        reply_err(r, EOPNOTSUPP);
+        return;
+    }
     bool is_ours = attribute_of(op->name) || strcmp(op->name, data_attribute) == 0;
     reply_err(r, is_ours ? pretend_to_change(r->core) : no_attribute_errno(op->name));
 }

@@ -107,11 +107,12 @@ void fetch_value_ahead(struct core *core, struct inode *inode, done_fn done, voi
 bool fetch_is_partial(struct core *core, struct inode *dir)
 {
     bool has_many = dir->dir.listing->count > (size_t)core->options->child_watches;
-    if (has_many && watch_state_step(&dir->watch, WATCH_TOO_MANY) == WATCH_RELEASE_CHILDREN) {
-        core->stats.partial_dirs++;
+    bool is_partial = has_many || dir->dir.is_quiet;
+    if (is_partial && watch_state_step(&dir->watch, WATCH_TOO_MANY) == WATCH_RELEASE_CHILDREN) {
+        core->stats.partial_dirs += !dir->dir.is_quiet;
         inode_reap_children(&core->cache.table, dir);
     }
-    return has_many || watch_has_too_many(dir->watch);
+    return is_partial || watch_has_too_many(dir->watch);
 }
 
 void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *arming)

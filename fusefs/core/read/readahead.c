@@ -191,6 +191,21 @@ static bool note_move(struct readahead_stream *s, const char *path, size_t dir_l
     return true;
 }
 
+static bool is_quiet_at(const struct core *core, const char *path)
+{
+    const struct inode *inode = core_find_path(core, path);
+    return inode && (inode->dir.is_quiet || inode_is_in_quiet_dir(inode));
+}
+
+/* Whether a move enters or leaves a quiet directory. Its user visits it to coordinate, and walks no tree. */
+static bool crosses_quiet(const struct readahead_stream *s, const char *path, size_t dir_len,
+                          enum readahead_access access)
+{
+    bool is_among_files = access != READAHEAD_LIST && !strchr(s->at + dir_len + 1, '/') &&
+                          !strchr(path + dir_len + 1, '/');
+    return !is_among_files && (is_quiet_at(s->core, s->at) || is_quiet_at(s->core, path));
+}
+
 /* Records what a run does with the entry at its position. */
 static void note_access(struct readahead_stream *s, enum readahead_access access)
 {
@@ -223,6 +238,11 @@ void readahead_note(struct core *core, pid_t thread, const char *path, enum read
     s->has_listed = s->has_listed || access == READAHEAD_LIST;
     if (relation == ABOVE || size > sizeof(s->at)) {
         return; /* a path walk passes the ancestors again */
+    }
+    if (relation >= BEFORE && crosses_quiet(s, path, dir_len, access)) {
+        end_run(s);
+        memcpy(s->at, path, size);
+        return;
     }
     bool is_miss = relation >= BEFORE && !note_move(s, path, dir_len, relation == AFTER);
     memcpy(s->at, path, size);

@@ -9,6 +9,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/refresh_plan.h"
@@ -49,7 +50,8 @@ static void look_at_next(struct core *core)
          passed++) {
         l = l->next == all ? all->next : l->next;
         const struct inode *inode = list_entry(l, struct inode, all);
-        if (inode_is_znode(inode) && inode_is_needed(inode)) {
+        bool is_skipped = quiet_skips(inode) && !watch_has_data(inode->watch);
+        if (inode_is_znode(inode) && inode_is_needed(inode) && !is_skipped) {
             struct look *look = xmalloc(sizeof(*look));
             *look = (struct look){ core, xstrdup(inode->path) };
             zk_request_exists(core, look->path, ZKC_PATIENT | ZKC_MANY, on_look, look);

@@ -10,6 +10,7 @@
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/inode_fetch.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -92,7 +93,10 @@ void refetch_on_watch(struct core *core, int type, const char *path)
     }
     count_event(core, inode);
     count_event(core, type == ZOO_CHANGED_EVENT ? inode->parent : NULL);
-    if (type == ZOO_CHILD_EVENT && refetch_is_busy(inode) && is_unused_dir(inode)) {
+    if (type == ZOO_CHANGED_EVENT && quiet_skips(inode)) {
+        watch_state_step(&inode->watch, WATCH_DATA_FIRED);
+        core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
+    } else if (type == ZOO_CHILD_EVENT && refetch_is_busy(inode) && is_unused_dir(inode)) {
         watch_state_step(&inode->watch, WATCH_CHILDREN_FIRED);
         inode_disarm(&core->cache.table, inode);
     } else if (type != ZOO_CHILD_EVENT || child_watch_on_event(core, inode)) {

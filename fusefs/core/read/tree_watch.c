@@ -14,11 +14,13 @@
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/child_watch.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/rescan.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/listing_delta.h"
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
@@ -137,6 +139,9 @@ static void on_watched(void *arg, const struct zkc_result *result)
         t->is_watched = inode_need_tree_watch(t->dir)->is_requested = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
         rescan_start(t->core, t->dir);
+        if (t->dir->dir.is_quiet) { /* it was marked meanwhile */
+            tree_watch_end(t->core, t->dir);
+        }
     } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS ||
                result->rc == ZTHROTTLEDOP) {
         /* A read of the directory's data that followed the request has left no watch. */
@@ -163,7 +168,8 @@ static bool find_names(struct thinning *t)
 static bool is_over(const struct thinning *t)
 {
     bool was_ended = t->is_watched && !inode_has_tree_watch(t->dir);
-    return t->dir->dead || t->round != t->core->tree_watch_round || was_ended;
+    return t->dir->dead || t->dir->dir.is_quiet || t->round != t->core->tree_watch_round ||
+           was_ended;
 }
 
 static void thin_some(void *arg, bool is_due)
@@ -240,8 +246,8 @@ bool tree_watch_note_large(struct core *core, struct inode *dir)
 static bool wants_watch(struct core *core, struct inode *dir)
 {
     return tree_watch_note_large(core, dir) && !dir->dead && inode_is_znode(dir) &&
-           dir->dir.subdirs == 0 && dir->dir.tree_watch->round != core->tree_watch_round &&
-           !core->session.is_cached;
+           !dir->dir.is_quiet && dir->dir.subdirs == 0 &&
+           dir->dir.tree_watch->round != core->tree_watch_round && !core->session.is_cached;
 }
 
 /* NULL: the directory wants no such watch. */
@@ -292,6 +298,7 @@ struct unwatched {
 static void on_unwatched(void *arg, const struct zkc_result *result)
 {
     struct unwatched *u = arg;
+    u->core->tree_watches->has_ended = true;
     list_for_each_safe (l, next, &u->dir->children) {
         struct inode *child = inode_ref(list_entry(l, struct inode, sibling));
         if (result->rc != ZCLOSING && watch_has_data(child->watch)) {
@@ -306,16 +313,44 @@ static void on_unwatched(void *arg, const struct zkc_result *result)
     free(u);
 }
 
+static void unwatch(struct core *core, struct inode *dir, zkc_done_fn done)
+{
+    struct unwatched *u = xmalloc(sizeof(*u));
+    *u = (struct unwatched){ core, inode_ref(dir) };
+    /* A watch that is left goes with the connection. */
+    zk_request_unwatch_tree(core, dir->path, done, u);
+    inode_need_tree_watch(dir)->is_requested = false;
+}
+
+/* The directory stays armed, so nothing else renews its own watches. */
+static void on_ended(void *arg, const struct zkc_result *result)
+{
+    struct unwatched *u = arg;
+    if (result->rc != ZCLOSING && !u->dir->dead) {
+        listing_delta_clear(&u->dir->dir.delta);
+        refetch_on_watch(u->core, ZOO_CHANGED_EVENT, u->dir->path);
+        refetch_on_watch(u->core, ZOO_CHILD_EVENT, u->dir->path);
+    }
+    list_for_each (l, &u->dir->children) {
+        /* It may have a watch of its own as well, which a skipped read would leave unaccounted. */
+        quiet_note_open(list_entry(l, struct inode, sibling));
+    }
+    on_unwatched(u, result);
+}
+
+void tree_watch_end(struct core *core, struct inode *dir)
+{
+    if (inode_has_tree_watch(dir)) {
+        unwatch(core, dir, on_ended);
+    }
+}
+
 void tree_watch_check(struct core *core, struct inode *dir)
 {
     if (!inode_has_tree_watch(dir) || dir->dir.subdirs == 0 || watch_has_too_many(dir->watch)) {
         return;
     }
-    struct unwatched *u = xmalloc(sizeof(*u));
-    *u = (struct unwatched){ core, inode_ref(dir) };
-    /* A watch that is left goes with the connection. */
-    zk_request_unwatch_tree(core, dir->path, on_unwatched, u);
-    inode_need_tree_watch(dir)->is_requested = false;
+    unwatch(core, dir, on_unwatched);
     watch_state_step(&dir->watch, WATCH_FORGOTTEN);
     list_for_each (l, &dir->children) {
         watch_state_step(&list_entry(l, struct inode, sibling)->watch, WATCH_ALL_FIRED);

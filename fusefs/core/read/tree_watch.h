@@ -27,6 +27,7 @@ struct tree_watches {
     struct list dirs; /* struct inode */
     struct list due;  /* those that this connection has not reached yet */
     bool has_job;
+    bool has_ended; /* a watch, on which a lock may have relied; mount_step resets it */
 };
 
 void tree_watches_init(struct tree_watches *all);
@@ -41,6 +42,9 @@ bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *
 /* Ends the watch of a directory whose children have all been read, if there are directories among them. Its watch state then
  * says that it has to be read again. */
 void tree_watch_check(struct core *core, struct inode *dir);
+
+/* Ends the directory's watch, if it has one, and gives the znodes that relied on it their own. */
+void tree_watch_end(struct core *core, struct inode *dir);
 
 /* Watches the tree of an armed directory that has become a large one. */
 void tree_watch_later(struct core *core, struct inode *dir);

@@ -227,6 +227,12 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
         inode->memfile->appended_at = record_number(r, inode->memfile->appended_at + 1) - 1;
         format_doubt(r, &inode->memfile->draft.doubt);
     }
+    FIELD(inode->dir.is_quiet);
+    /* An open is saved only in a quiet directory. A successor assumes one of any other file. */
+    bool is_unopened = record_number(r, inode_is_in_quiet_dir(inode) && !inode->was_opened);
+    if (!r->log) {
+        inode->was_opened = !is_unopened;
+    }
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */

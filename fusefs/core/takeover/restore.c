@@ -178,7 +178,7 @@ static void build_node(struct restore *x, struct saved_object *o)
     if (head.arming >= SAVED_ARMED) {
         inode->watch.below = head.arming == SAVED_ARMED ? WATCH_ARMED : WATCH_ARMED_MANY;
     }
-    if (head.arming == SAVED_ARMED_MANY) {
+    if (head.arming == SAVED_ARMED_MANY && !inode->dir.is_quiet) {
         inode_need_tree_watch(inode)->is_requested = true; /* for rescan.h */
     }
     expect(x, !r.is_damaged);

@@ -28,6 +28,7 @@ struct inode_directory {
     struct inode *data_file; /* that of -o dir_data, or NULL */
     bool has_null_data;      /* known, as of stat.mzxid */
     bool is_pinned;    /* a directory on this mount until its first child, although it has data */
+    bool is_quiet;     /* it has user.zk.quiet, see read/quiet.h */
     bool arms_on_lookup; /* its arming is left to the first lookup in it */
     unsigned unarmed_lookups; /* lookups that did not arm it, see ops_lookup.c */
     unsigned subdirs;  /* live children that are directories */

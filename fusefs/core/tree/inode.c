@@ -382,7 +382,8 @@ void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count)
 
 static bool is_held(const struct inode *inode)
 {
-    bool is_only_copy = (inode->kind == INODE_MEMFILE || inode->dir.is_pinned) && !inode->dead;
+    bool is_marked = inode->dir.is_pinned || inode->dir.is_quiet;
+    bool is_only_copy = (inode->kind == INODE_MEMFILE || is_marked) && !inode->dead;
     bool is_due = inode->due && !inode->dead;
     return inode->nlookup > 0 || inode->refs > 0 || is_only_copy || is_due;
 }
@@ -396,7 +397,9 @@ bool inode_is_needed(const struct inode *inode)
         return true;
     }
     const struct inode *dir = inode->parent;
-    return inode_is_znode(inode) && watch_keeps_children(dir->watch);
+    /* A watcher of a quiet directory expects an event also if the kernel has forgotten the file. */
+    bool is_awaited = dir->dir.is_quiet && inode->was_opened && dir->watch.below != WATCH_UNARMED;
+    return inode_is_znode(inode) && (watch_keeps_children(dir->watch) || is_awaited);
 }
 
 void inode_reap_children(struct inode_table *t, struct inode *dir)

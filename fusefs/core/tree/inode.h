@@ -174,9 +174,11 @@ struct inode {
     bool is_helpers;     /* all are due to the event helper, so no program watches it */
     bool dead;           /* the znode has been deleted, or belongs to another inode */
     bool is_replacement; /* of a file whose end.is_replaced is set */
+    bool was_opened;     /* since its last MODIFY event, see read/quiet.h */
     unsigned refs;       /* references of handles and pending operations */
     unsigned eviction_holds; /* those among them that delay its eviction */
     unsigned opens;          /* open files that the kernel has not released */
+    unsigned lock_waits;     /* those among them that wait in flock(2) */
     unsigned idle_events;    /* of its watches or its entries', since its last use */
     unsigned saved_round;    /* takeover.round of its last record */
     struct dirty_mark dirty;
@@ -330,6 +332,11 @@ struct inode_tree_watch *inode_need_tree_watch(struct inode *dir);
 static inline bool inode_has_tree_watch(const struct inode *dir)
 {
     return dir->dir.tree_watch && dir->dir.tree_watch->is_requested;
+}
+
+static inline bool inode_is_in_quiet_dir(const struct inode *inode)
+{
+    return inode->parent && inode->parent->dir.is_quiet;
 }
 
 /* Whether a call on this host has removed its name. */

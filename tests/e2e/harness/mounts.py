@@ -85,6 +85,13 @@ class Mount:
             self.path.mkdir()
         return self.process.wait()
 
+    def take_over(self):
+        """Replaces the daemon by a new one."""
+        old = self.process
+        self.options += ["takeover"] * ("takeover" not in self.options)
+        self.start()
+        assert old.wait() == 0
+
     def kill9(self):
         self.process.kill9()
 
@@ -162,6 +169,10 @@ class Mount:
         """.zk/stats as a dictionary."""
         lines = self.read(".zk/stats").decode().splitlines()
         return {name: int(value) for name, value in (line.split() for line in lines if line[0] != "#")}
+
+    def requests(self):
+        """How many ZooKeeper requests the daemon has made."""
+        return sum(count for name, count in self.stats().items() if name.startswith("zkfs_zookeeper_requests_total"))
 
     def session_id(self):
         return int(self.session()["session"], 16)

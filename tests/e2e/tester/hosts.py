@@ -65,6 +65,9 @@ class LocalHosts:
     def barrier(self, _):
         pass
 
+    def note_directory(self, _):
+        pass
+
     def outage(self, *_):
         return contextlib.nullcontext()
 
@@ -91,7 +94,7 @@ class Cluster:
         for host in "AB":
             # Neither a session nor the guard gives up on a loaded machine.
             options = [f"auth_file={login}", "session_timeout=300", f"takeover_timeout={TIMEOUT}"]
-            options += [f"cache_dir={bench.path('cache' + host)}" if o == "cache_dir" else o for o in setup.options]
+            options += [f"cache_dir={bench.path('cache' + host)}" if o == "cache_dir" else o for o in setup.options if o != "quiet"]
             self.taps[host] = Tap(bench, self.server.port)
             stack.callback(self.taps[host].close)
             self.mounts[host] = Mount(bench, self.taps[host].hosts + ROOT, host, [*options, "no_follow_members"])
@@ -100,6 +103,7 @@ class Cluster:
         self.roots = {host: mount.path for host, mount in self.mounts.items()}
         self.roots["A"].chmod(0o777)
         self.barrier("A")
+        self.note_directory("")
 
     def _connect(self):
         self.client, self.stranger = self.server.raw(timeout=NEVER_MS), self.server.raw(timeout=NEVER_MS)
@@ -136,9 +140,7 @@ class Cluster:
         elif kind == "crash":
             mount.kill9()
         elif kind == "takeover":
-            mount.options += ["takeover"] * ("takeover" not in mount.options)
-            mount.start()
-            assert old.wait() == 0
+            mount.take_over()
         elif kind == "server-restart":
             self._restart_server()
         else:
@@ -156,6 +158,11 @@ class Cluster:
         else:
             mount.sync()
             assert mount.session_id() == session, f"{host} lost its session in a {kind}"
+
+    def note_directory(self, name):
+        """Takes a new directory, which both mounts show."""
+        for root in self.roots.values() if "quiet" in self.setup.options else ():
+            os.setxattr(root / name, "user.zk.quiet", b"1")
 
     def set_data(self, name, data):
         self.client.ok(z.SET_DATA, z.jstr(f"{ROOT}/{name}") + z.jbuf(data) + z.jint(-1))

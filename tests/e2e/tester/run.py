@@ -7,6 +7,7 @@ import json
 import os
 import select
 import shutil
+import stat
 import subprocess
 import time
 import zlib
@@ -141,6 +142,9 @@ class Run:
                 return
             self.changed_at = time.monotonic()
             before, self.inodes = self.inodes, {n: os.lstat(self.oracle / n).st_ino for n in read_directory(self.oracle, False)}
+            for name, inode in self.inodes.items():
+                if before.get(name) != inode and stat.S_ISDIR(os.lstat(self.oracle / name).st_mode):
+                    self.hosts.note_directory(name)
             self._expect_protected(step, before, succeeded)
             self._check_secrets(step)
             for held in self.held:

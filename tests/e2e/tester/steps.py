@@ -181,6 +181,8 @@ def draw_setup(seed):
         options = options + rng.choice([[], [], ["page_cache"], ["direct_io"]])
         more = ["tree_watch=1", "child_watches=2", "scratch=off", "replacers=off", "announce=moved_to", "cache_dir"]
         options += rng.sample(more, rng.randrange(3))
+    if random.Random(f"quiet {seed}").random() < 0.2:
+        options = [*options, "quiet"]  # no mount option: both hosts set user.zk.quiet on each directory
     return Setup(server, tuple(options))
 
 

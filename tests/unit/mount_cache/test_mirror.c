@@ -66,6 +66,16 @@ static void fire(struct world *w, int i, bool *watch)
     }
 }
 
+/* Half of these changes are in a quiet directory. */
+static void fire_or_defer(struct world *w, int i, bool *watch)
+{
+    if (*watch && below(w, 2) == 0) {
+        *watch = false;
+        mirror_defer(w->mirror, places[i].path);
+    }
+    fire(w, i, watch);
+}
+
 static void set_exists(struct world *w, int i, bool exists)
 {
     struct znode *z = &w->znodes[i];
@@ -81,7 +91,7 @@ static void set_exists(struct world *w, int i, bool exists)
     }
     fire(w, i, &z->has_data_watch);
     fire(w, i, &z->has_child_watch);
-    fire(w, places[i].parent, &parent->has_child_watch);
+    (exists ? fire_or_defer : fire)(w, places[i].parent, &parent->has_child_watch);
 }
 
 static void change_something(struct world *w)
@@ -103,7 +113,7 @@ static void change_something(struct world *w)
             z->stat.aversion++;
             z->is_refused = choice == 7 && !z->is_refused;
         }
-        fire(w, i, &z->has_data_watch);
+        (choice >= 6 ? fire : fire_or_defer)(w, i, &z->has_data_watch);
     }
 }
 
@@ -201,6 +211,7 @@ static bool step(struct world *w)
 
 static void settle(struct world *w)
 {
+    mirror_end_deferral(w->mirror);
     for (int steps = 0; step(w); steps++) {
         assert_true(steps < 1000);
     }
@@ -408,6 +419,24 @@ static void test_withdrawals_need_no_server(void **state)
     }
 }
 
+static void test_deferred_change_is_read_only_when_the_deferral_ends(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init(&w, "/", 1 << 20, 1);
+    set_exists(&w, 1, true);
+    w.znodes[1].stat.ephemeralOwner = 0;
+    settle(&w);
+    w.znodes[1].stat.mzxid = ++w.zxid;
+    mirror_defer(w.mirror, places[1].path);
+    assert_int_equal(mirror_state(w.mirror), MIRROR_CLEAN);
+    assert_true(mirror_has_deferred(w.mirror));
+    settle(&w);
+    assert_false(mirror_has_deferred(w.mirror));
+    assert_complete(&w);
+    world_fini(&w);
+}
+
 static void test_pass_ends_while_a_znode_keeps_changing(void **state)
 {
     (void)state;
@@ -479,6 +508,7 @@ int main(void)
         cmocka_unit_test(test_withdrawals_reach_a_copy_above_its_limit),
         cmocka_unit_test(test_withdrawals_need_no_server),
         cmocka_unit_test(test_replies_before_the_seed_count),
+        cmocka_unit_test(test_deferred_change_is_read_only_when_the_deferral_ends),
         cmocka_unit_test(test_pass_ends_while_a_znode_keeps_changing),
         cmocka_unit_test(test_tree_above_the_limit_gives_no_changes),
     };
