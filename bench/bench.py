@@ -6,7 +6,7 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity metrics mounts walks trips
-                                                    fleet sizing follow secured tree ensembles outages; all without one
+                                                    fleet sizing follow rollout secured tree ensembles outages; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
 The machine must be idle before and after each part, or that part is not saved."""
@@ -33,6 +33,7 @@ from mounts import bench_mounts
 from outages import bench_outages
 from programs import exit_status, scratch_bench
 from report import write_report
+from rollout import bench_rollout
 from secured import bench_secured
 from sizing import bench_sizing
 from trips import bench_trips
@@ -82,6 +83,7 @@ PARTS = {
     "fleet": on_two_servers(bench_fleet),
     "sizing": bench_sizing,
     "follow": bench_follow,
+    "rollout": bench_rollout,
     "secured": bench_secured,
     "tree": bench_whole_tree,
     "ensembles": bench_ensembles,

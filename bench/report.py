@@ -8,6 +8,7 @@ from follow import describe_follow
 from large_value import describe_large_value
 from markdown_table import table
 from outages import describe_outages
+from rollout import describe_rollout
 from whole_tree import describe_whole_tree
 
 matplotlib.use("svg")
@@ -274,6 +275,7 @@ SECTIONS = [
     ("fleet", "A hundred mounts", fleet_text),
     ("sizing", "Large mounts", sizing_text),
     ("follow", "From a save to the reload", describe_follow),
+    ("rollout", "What a rollout costs", describe_rollout),
     ("secured", "What TLS and SASL cost a client", secured_text),
     ("tree", "Export, import and verify", describe_whole_tree),
 ]

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A group of followers, whose mounts count the ZooKeeper requests of a rollout."""
+import shutil
+
+from .ctl import ZKFSCTL, Ctl
+from .mounts import Mount
+from .waiting import wait_for
+
+FIRST_UID = 40000
+
+
+class Fleet:
+    """The operator has a mount of its own, which is not counted. recheck_time=0 leaves out the reads that an idle mount makes too."""
+
+    def __init__(self, bench, hosts, has_cache=False, per_mount=1, name="fleet"):
+        self.bench, self.hosts, self.has_cache, self.per_mount, self.name = bench, hosts, has_cache, per_mount, name
+        self.ctl = Ctl(bench)
+        self.operator = Mount(bench, hosts, f"{name}-operator").start()
+        self.mounts, self.followers, self.version = [], 0, 0
+        self.operator.write("conf", b"0")
+        bench.folder.parent.chmod(0o755)
+        self.folder = bench.path(name)
+        self.folder.mkdir()
+        self.folder.chmod(0o777)
+        self.program = shutil.copy(ZKFSCTL, self.folder)
+
+    def grow(self, followers, command=("true",)):
+        """Adds followers up to that number, and waits until all run the present version. Each mount has a user of its own, since
+        a user gets only 128 inotify instances by default."""
+        while self.followers < followers:
+            name, uid = f"{self.name}-{self.followers}", FIRST_UID + self.followers // self.per_mount
+            if self.followers % self.per_mount == 0:
+                options = ["recheck_time=0", "allow_other", f"uid={uid}", *[f"cache_dir={self.bench.path(name + '.cache')}"] * self.has_cache]
+                self.mounts.append(Mount(self.bench, self.hosts, name, options).start())
+            source, group = self.mounts[-1] / "conf", self.mounts[-1] / "rollout"
+            words = ["follow", source, "--to", self.folder / name, "--group", group, "--name", name, "--", *command]
+            self.ctl.started.append(self.bench.spawn(["setpriv", f"--reuid={uid}", self.program, *words], "zkfsctl", ours=True))
+            self.followers += 1
+        self._await_version()
+
+    def _await_version(self):
+        source, group = self.operator / "conf", self.operator / "rollout"
+        waiter = self.ctl.start("wait", source, "--group", group, "--hosts", self.followers, "--timeout", "1h")
+        assert waiter.popen.wait() == 0, waiter.log()
+
+    def _requests(self):
+        """Waits until the mounts make no more requests. A listing can be a second late, and so can a pass of the disk cache."""
+        counts = []
+
+        def is_steady():
+            counts.append(sum(mount.requests() for mount in self.mounts))
+            return counts[-2:-1] == counts[-1:]
+
+        wait_for("the mounts are idle", is_steady, pause=1.2)
+        return counts[-1]
+
+    def roll_out(self):
+        """Returns the requests per follower."""
+        before = self._requests()
+        self.version += 1
+        self.operator.write("conf", b"%d" % self.version)
+        self._await_version()
+        return (self._requests() - before) / self.followers
+
+    def close(self):
+        self.ctl.close()
+        for mount in self.operator, *self.mounts:
+            mount.close()
