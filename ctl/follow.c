@@ -231,8 +231,7 @@ static bool gives_up(struct follower *f)
         f->give_up_ms = signals_after(signals_later(f->o->timeout_ms, EMPTY_WAIT_MS));
     }
     return f->sm.outcome == FOLLOW_UNWRITABLE || files_is_permanent(err) || err == -ENOENT ||
-           err == -EISDIR || err == -EEXIST || err == -CTL_ELOCKED ||
-           clock_boot_ms() >= f->give_up_ms;
+           err == -EISDIR || err == -CTL_ELOCKED || clock_boot_ms() >= f->give_up_ms;
 }
 
 static enum follow_event back_off(struct follower *f)

@@ -215,7 +215,8 @@ def test_once_exits_with_the_outcome(bench, ctl, new_mount, tap, etc):
     group = ["--group", mount / "group"]
     assert once("--check", "false") == 1 and once(*group, "--name", "a", "--verify", "! grep one") == 1
     assert once(*group, "--name", "b") == 1, "the version is held"
-    assert (etc / "conf").read_text() == "" and os.listdir(mount / "group/hosts") == []
+    assert (etc / "conf").read_text() == ""
+    wait_for("they have left the group", lambda: os.listdir(mount / "group/hosts") == [])
     assert once() == 0 and once("--", "false") == 0 and (etc / "conf").read_text() == "one"
     (etc / "conf").write_text("newer")
     tap.cut()
