@@ -69,8 +69,20 @@ static int make_quiet_directory(const char *path)
     return err;
 }
 
+static bool is_name_taken(const struct group *g)
+{
+    char *path = xasprintf("%s/%s", g->hosts, g->name);
+    bool is_taken = access(path, F_OK) == 0 && files_check_session(g->hosts) == 0;
+    free(path);
+    return is_taken;
+}
+
 static int join(struct group *g, const struct buf *text)
 {
+    /* The create would wait for the name for two session timeouts, and no signal would end that. */
+    if (g->entry < 0 && is_name_taken(g)) {
+        return -EEXIST;
+    }
     files_close(g->entry);
     g->entry = -1;
     bool is_new = access(g->hosts, F_OK) != 0 && errno == ENOENT;

@@ -272,3 +272,14 @@ def test_group_that_does_not_exist_is_named(ctl, mount):
     await_log(waiter, "does not exist yet")
     await_log(start_group(ctl, mount, 1)[0]["h0"], "created the group")
     assert waiter.wait() == 0
+
+
+def test_name_of_another_host_is_refused_without_a_request_that_waits(ctl, mount, new_mount):
+    mount.write("conf", b"good")
+    followers, _ = start_group(ctl, mount, 1)
+    assert wait(ctl, mount, "--hosts", 1)[0] == 0
+    other = new_mount("other", options=["session_timeout=600"])
+    second = ctl.start("follow", other / "conf", "--group", other / "group", "--name", "h0", "--", "true")
+    await_log(second, "use --name")
+    followers["h0"].terminate()
+    await_log(second, "applied")
