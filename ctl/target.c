@@ -29,9 +29,9 @@ static char *sibling(const struct target *t, const char *role, const char *suffi
     return xasprintf("%.*s%s%s.%s%s", (int)(name - t->path), t->path, prefix, role, name, suffix);
 }
 
-static char *copy_name(const struct target *t, char letter)
+static char *copy_name(const struct target *t, int letter)
 {
-    return sibling(t, (char[]){ letter, '\0' }, "");
+    return sibling(t, (char[]){ (char)letter, '\0' }, "");
 }
 
 static bool exists(const char *path)
@@ -53,7 +53,7 @@ static char letter_of(const char *link)
 /* NULL if every name is taken. */
 static char *find_free_copy_name(const struct target *t)
 {
-    for (char letter = 'a'; letter <= 'z'; letter++) {
+    for (int letter = 'a'; letter <= 'z'; letter++) {
         char *name = copy_name(t, letter);
         if (!exists(name) && letter != letter_of(t->path) && letter != letter_of(t->previous)) {
             return name;
@@ -143,7 +143,7 @@ static void discard_unused_copies(const struct target *t)
 {
     char installed = letter_of(t->path);
     char previous = letter_of(t->previous);
-    for (char letter = 'a'; letter <= 'z'; letter++) {
+    for (int letter = 'a'; letter <= 'z'; letter++) {
         if (letter != installed && letter != previous) {
             char *name = copy_name(t, letter);
             discard(t, name);
