@@ -112,6 +112,7 @@ struct item {
     char *path;
     char *record; /* path of its .NAME.attempts */
     int fd;       /* locked */
+    bool is_head; /* the consumer has passed over no earlier item, so it may be the only one */
     struct buf bytes;
     struct report report;
 };
@@ -177,7 +178,8 @@ static bool is_orphan(const struct ctl_options *o, const struct item *item)
 static int lock_item(const struct ctl_options *o, const struct item *item)
 {
     int err = signals_flock(item->fd, LOCK_EX, 0);
-    for (bool is_first = true; err == -CTL_ELOCKED && is_orphan(o, item); is_first = false) {
+    for (bool is_first = true; err == -CTL_ELOCKED && item->is_head && is_orphan(o, item);
+         is_first = false) {
         if (is_first) {
             say("%s is still locked for a consumer of this host that has died; waiting for it",
                 item->path);
@@ -414,9 +416,11 @@ static int handle(const struct ctl_options *o, struct item *item)
 }
 
 /* Trying a lock costs three transactions. Without is_probing, an item that has a record is taken to be another consumer's. */
-static int consume_item(const struct ctl_options *o, const char *name, bool is_probing)
+static int consume_item(const struct ctl_options *o, const char *name, bool is_probing,
+                        bool is_head)
 {
     struct item item = { .name = name,
+                         .is_head = is_head,
                          .fd = -1,
                          .path = xasprintf("%s/%s", o->path, name),
                          .record = record_path(o->path, name) };
@@ -487,7 +491,7 @@ static int consume_listed(const struct ctl_options *o, struct pass *pass, int64_
         int err = -CTL_ELOCKED;
         if (!signals_stop() && is_reachable) {
             err = entry->d_name[0] == '.' ? recover_done(o->path, entry->d_name, i < probed)
-                                          : consume_item(o, entry->d_name, i < probed);
+                                          : consume_item(o, entry->d_name, i < probed, kept == 0);
         }
         pass->has_consumed = pass->has_consumed || !err;
         if (files_is_permanent(err)) {
