@@ -377,7 +377,9 @@ def test_make_run_on_an_existing_ensemble(bench, server, zk, checkout):
     point = bench.path("elsewhere")
     where = ["-C", checkout, f"ZK={server.hosts}", f"MNT={point}"]
     try:
-        bench.run([*MAKE_RUN, *where])
+        said = bench.run([*MAKE_RUN, *where]).stdout
+        (name,) = set(re.findall(r"/([\w-]*greeting[\w-]*)", said))
+        assert name != "greeting" and f"It creates /{name} in that ensemble" in said and f"rm {point}/{name}\n" in said
         assert (point / "f").read_bytes() == b"v"
         (point / "plain").write_bytes(b"v")
         bench.run(["make", "stop", *where])
