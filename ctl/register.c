@@ -27,12 +27,25 @@ enum { UNLIST_WAIT_MS = 2000 };
 
 /* ---- the lister -------------------------------------------------------------------------------------------------------- */
 
+/* The mount waits for a name that is taken, in case its holder is a session that is about to expire. */
+static void explain_wait(const char *dir, const char *name)
+{
+    char *path = xasprintf("%s/%s", dir, name);
+    if (access(path, F_OK) == 0) {
+        say_waiting("waiting for the name %s in %s, which another instance has", name, dir);
+    }
+    free(path);
+}
+
 /* Returns the descriptor that holds the znode, or -errno. */
 static int list_instance(const struct ctl_options *o, const char *name)
 {
     struct buf line = BUF_EMPTY;
     buf_printf(&line, "%s\n", o->operands[1]);
     int err = files_make_directory(o->path);
+    if (!err && say_has_terminal()) {
+        explain_wait(o->path, name);
+    }
     int fd = err ? err : files_create_znode(o->path, "service", name, &line);
     buf_fini(&line);
     if (fd == -EEXIST) {

@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -112,6 +114,21 @@ static void copy_metrics(const char *path, struct finding *f)
     free(stats);
 }
 
+/* acl_err is from reading the ACL, which is never cached, so it also shows one that has changed under the mount. A session may see
+ * the ACL and still not read, which only an open shows. */
+static bool is_denied(const char *path, int acl_err)
+{
+    struct stat st;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool is_refused = acl_err == -EACCES || (fd < 0 && errno == EACCES);
+    files_close(fd);
+    if (!is_refused) {
+        return false;
+    }
+    bool is_callers_mode = access(path, R_OK) != 0 && stat(path, &st) == 0 && st.st_mode & S_IRUSR;
+    return !is_callers_mode;
+}
+
 static void examine(const char *path, struct finding *f)
 {
     struct buf text = BUF_EMPTY;
@@ -144,13 +161,18 @@ static void examine(const char *path, struct finding *f)
     } else {
         err = files_check_mount(path);
         int64_t asked_us = clock_now_us();
-        if (!err) {
-            err = files_ask_server(path);
+        int acl_err = !err && getxattr(path, "user.zk.acl", NULL, 0) < 0 ? -errno : 0;
+        int64_t answered_us = clock_now_us();
+        if (acl_err != -EACCES && acl_err) {
+            err = acl_err;
         }
         if (err) {
             set_failure(f, err);
+        } else if (is_denied(path, acl_err)) {
+            set_health(f, HEALTH_UNAVAILABLE,
+                       "its ACL does not let the mount read it; the mount's log names the login");
         } else {
-            f->round_trip_us = clock_now_us() - asked_us + 1;
+            f->round_trip_us = answered_us - asked_us + 1;
             set_health(f, HEALTH_HEALTHY, "");
         }
     }

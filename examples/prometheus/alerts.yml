@@ -56,15 +56,7 @@ groups:
           severity: critical
         annotations:
           summary: Programs cannot use the mount {{ $labels.path }} on {{ $labels.instance }}.
-          description: It is not mounted, or its chroot is missing. zkfsctl status with that path says which.
-      - alert: ZkfsRootDenied
-        expr: zkfs_root_denied == 1
-        for: 1m
-        labels:
-          severity: critical
-        annotations:
-          summary: The ACL of its root denies the mount {{ $labels.path }} on {{ $labels.instance }}.
-          description: Programs cannot list it, or get an old listing. Correct the ACL, or the mount's login.
+          description: It is not mounted, its chroot is missing, or an ACL denies it. zkfsctl status with that path says which.
       - alert: ZkfsNoReply
         expr: max without (state) (zkfs_mount_health{state=~"stale|offline"}) == 1
         for: 5m

@@ -32,13 +32,6 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="ZkfsUnavailable",alertstate="firing"})', eval_time: 2m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="ZkfsUnavailable",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
-  - name: ZkfsRootDenied
-    interval: 1m
-    input_series:
-      - {series: 'zkfs_root_denied{path="/mnt/zk"}', values: 0 1 0 1x10}
-    promql_expr_test:
-      - {expr: 'count(ALERTS{alertname="ZkfsRootDenied",alertstate="firing"})', eval_time: 2m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertname="ZkfsRootDenied",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
   - name: ZkfsNoReply for a mount without a control directory
     interval: 1m
     input_series:

@@ -41,6 +41,17 @@ def test_denial_by_an_acl_is_named(ctl, mount, zk):
         assert "Not a directory" in refusal("file")
 
 
+def test_mount_whose_root_is_denied_is_not_healthy(ctl, server, new_mount, zk):
+    zk.create("/app", None)
+    running = new_mount("running", f"{server.hosts}/app")
+    assert ctl.run("status", "--timeout", 60, running.path).returncode == 0
+    zk.set_acls("/app", [make_digest_acl("web", "secret", all=True)])
+    zk.create("/admin", None, acl=[make_acl("world", "anyone", admin=True)])
+    for mount in running, new_mount("later", f"{server.hosts}/app"), new_mount("admin", f"{server.hosts}/admin"):
+        done = ctl.run("status", "--timeout", 60, mount.path)
+        assert done.returncode == 69 and "unavailable: its ACL does not let the mount read it" in done.stdout
+
+
 def test_denial_by_the_mode_is_named(bench, new_mount):
     mount = new_mount(options=["allow_other"])
     bench.folder.parent.chmod(0o755)
@@ -56,7 +67,7 @@ def test_denial_by_the_mode_is_named(bench, new_mount):
             assert f"{denied} has mode 0755, owner 0 and group 0; mount with uid=, or gid= and umask=002" in done.stderr
 
 
-def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount):
+def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount, zk):
     def start(*words):
         return Terminal(bench, [ZKFSCTL, *words])
 
@@ -74,6 +85,15 @@ def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount):
     barrier.wait_to_see("1 of 2 members have arrived")
     assert ctl.run("barrier", mount / "step", 2).stderr == ""
     assert barrier.end() == 0
+
+    zk.create("/web/v", b"", ephemeral=True, makepath=True)
+    mount.shows("web/v")
+    register = start("register", mount / "web", "v", "--drain", 0)
+    register.wait_to_see("waiting for the name v")
+    zk.delete("/web/v")
+    register.wait_to_see("listed v")
+    register.popen.terminate()
+    assert register.end() == 0
 
     consume = start("consume", mount / "queue", "--", "tr", "a-z", "A-Z")
     consume.wait_to_see(f"waiting for items in {mount / 'queue'}")

@@ -36,8 +36,9 @@ def test_collected_metrics_are_those_that_the_alerts_use(bench, new_mount):
     bench.run(["promtool", "check", "metrics"], stdin=cached.read(".zk/stats").decode())
     assert f'zkfs_connected{{path="{plain.path}"}} 1\n' in text
     label = str(cached.path).replace("\\", "\\\\").replace('"', '\\"')
-    used = re.findall(r'(zkfs_\w+)(?:{(state="\w+")})?', " ".join(re.findall(r"expr: (.*)", RULES)))
-    for name, state in used:
+    used = re.findall(r'(zkfs_\w+)(?:{state=~?"(\w+))?', " ".join(re.findall(r"expr: (.*)", RULES)))
+    for name, value in used:
+        state = f'state="{value}"' if value else ""
         if "certificate" not in name:
             assert f'\n{name}{{path="{label}"{"," * bool(state)}{state}}} ' in text
 
@@ -59,5 +60,5 @@ def test_each_unusable_mount_has_a_series_that_alerts(bench, server, new_mount, 
     def paths_with(series):
         return set(re.findall(series.replace("PATH", f'path="{bench.folder}/([^"]*)"') + " 1$", text, re.M))
 
-    assert paths_with('zkfs_mount_health{PATH,state="unavailable"}') == {"removed", "failed", "no directory"}
-    assert paths_with("zkfs_root_denied{PATH}") == {"denied", "denied-later", "admin-only"}
+    unusable = {"removed", "failed", "no directory", "denied", "denied-later", "admin-only"}
+    assert paths_with('zkfs_mount_health{PATH,state="unavailable"}') == unusable
