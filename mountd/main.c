@@ -123,6 +123,13 @@ static int run(struct mountd_options *o, char *const argv[])
         return complain(EXIT_USAGE, xasprintf("cache_dir=%s: must be outside the mount point",
                                               o->fs.cache_dir));
     }
+    /* The daemon would keep its own mount busy, and wait for itself. A takeover has its own check. */
+    if (o->log_file && !o->foreground && !mountpoint_is_zkfs(mountpoint, NULL) &&
+        mountpoint_covers(mountpoint, o->log_file)) {
+        free(mountpoint);
+        return complain(EXIT_USAGE,
+                        xasprintf("log_file=%s: must be outside the mount point", o->log_file));
+    }
     if (mountpoint_hides_files(mountpoint)) {
         fprintf(stderr, "%szkfs: %s is not empty; its files are hidden until it is unmounted\n",
                 log_priority(LOG_WARN), o->mountpoint);

@@ -308,7 +308,7 @@ static int start_server(struct mount *m)
 static void log_connect_error(struct mount *m, int err)
 {
     char *trouble = fusefs_describe_trouble(m->fs);
-    char *text = successor_describe_connect_error(m->options->fs.shown_hosts, err,
+    char *text = successor_describe_connect_error(&m->options->fs, err,
                                                   m->options->mount_timeout_ms, trouble);
     log_error(MODULE, "%s", text);
     free(text);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/buf.h"
 #include "common/clock.h"
 #include "common/hosts.h"
 #include "common/log.h"
@@ -61,18 +62,56 @@ void successor_release(struct holder_fds *fds)
     holder_close(fds);
 }
 
-char *successor_describe_connect_error(const char *hosts, int err, int timeout_ms,
+/* Appends the options that zkcli needs to log in as the mount does. */
+static void print_login_options(const struct fusefs_options *o, struct buf *out)
+{
+    struct buf all = BUF_EMPTY;
+    fusefs_options_print(o, &all);
+    char *lines = buf_take_str(&all);
+    char *rest = NULL;
+    for (char *line = strtok_r(lines, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
+        const char *value = strchr(line, '=');
+        if (!value || fnmatch("@(auth_file|jaas|kerberos*|tls*)=!(|false)", line, FNM_EXTMATCH)) {
+            continue;
+        }
+        int len = strcmp(value, "=true") == 0 ? (int)(value - line) : (int)strlen(line);
+        buf_printf(out, " -o %.*s", len, line);
+    }
+    free(lines);
+}
+
+/* Without the mount's ACL, any client could replace the files at the top of the subtree. */
+static char *describe_missing_chroot(const struct fusefs_options *o)
+{
+    const char *hosts = o->shown_hosts;
+    const char *chroot = hosts_chroot(hosts);
+    struct buf text = BUF_EMPTY;
+    buf_printf(&text, "%s: the path does not exist in the ensemble; create it with ", hosts);
+    buf_printf(&text, "`zkcli -server %.*s", (int)(chroot - hosts), hosts);
+    print_login_options(o, &text);
+    buf_printf(&text, " create %s", chroot);
+    if (o->acl != NULL) {
+        buf_append_str(&text, " '' '");
+        for (const char *at = o->acl; *at != '\0'; at++) {
+            buf_append(&text, *at == '\n' ? "," : at, 1);
+        }
+        buf_append_str(&text, "'");
+    }
+    buf_append_str(&text, "`");
+    return buf_take_str(&text);
+}
+
+char *successor_describe_connect_error(const struct fusefs_options *o, int err, int timeout_ms,
                                        const char *trouble)
 {
+    const char *hosts = o->shown_hosts;
     switch (err) {
     case -ETIMEDOUT:
         return xasprintf("no server of %s answered within %d ms%s%s%s; is the address right, and "
                          "does a server run there?",
                          hosts, timeout_ms, *trouble ? " (" : "", trouble, *trouble ? ")" : "");
     case -ENOENT:
-        return xasprintf("%s: the path does not exist in the ensemble; create it with `zkcli "
-                         "-server %.*s create %s`",
-                         hosts, (int)(hosts_chroot(hosts) - hosts), hosts, hosts_chroot(hosts));
+        return describe_missing_chroot(o);
     case -EACCES:
         return xasprintf("%s: the ensemble refuses this identity; auth_file= is missing, or has a "
                          "scheme that no server knows, or wrong credentials",
@@ -234,7 +273,7 @@ static char *check_ensemble(const struct successor *s, int state_fd)
     } else if (err == -EPERM) {
         obstacle = xstrdup(trouble);
     } else if (err != 0) {
-        obstacle = successor_describe_connect_error(o->fs.shown_hosts, err, timeout_ms, trouble);
+        obstacle = successor_describe_connect_error(&o->fs, err, timeout_ms, trouble);
     }
     free(trouble);
     return obstacle;

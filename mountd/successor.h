@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+struct fusefs_options;
 struct guard;
 struct holder_fds;
 struct mountd_options;
@@ -37,7 +38,7 @@ void successor_begin_step(const struct successor *s, const char *name, int extra
 int successor_state_ms(int state_fd);
 
 /* Explains an error of fusefs_connect or fusefs_try_connection. The caller frees the text. */
-char *successor_describe_connect_error(const char *hosts, int err, int timeout_ms,
+char *successor_describe_connect_error(const struct fusefs_options *o, int err, int timeout_ms,
                                        const char *trouble);
 
 /* Closes the descriptors, and waits until the guard has closed its own. */

@@ -61,9 +61,11 @@ int acl_parse(const char *text, size_t len, struct ACL_vector *out)
     acl_reader_init(&r, text, len);
     for (int status; (status = acl_reader_next(&r)) != 0; acl.count++) {
         int err = status < 0 ? -EINVAL : make_room(&acl);
-        err =
-            err ? err
-                : entry_init(&acl.data[acl.count], r.entry, r.scheme_len, r.id, r.id_len, r.perms);
+        if (!err) {
+            /* Servers ignore the id of auth, where users of zkCli often write USER:PASSWORD. */
+            size_t id_len = strncmp(r.entry, "auth:", 5) == 0 ? 0 : r.id_len;
+            err = entry_init(&acl.data[acl.count], r.entry, r.scheme_len, r.id, id_len, r.perms);
+        }
         if (err) {
             acl_free(&acl);
             return err;

@@ -448,17 +448,25 @@ static bool is_hash(const char *text)
     return false;
 }
 
-/* A generated password can look like a hash, so the mount's own are compared too. */
-static bool is_digest_id(const struct acl_reader *r, const struct auth_list *auths)
+/* Whether the entry seems to be or contain USER:PASSWORD. A generated password can look like a hash, so the mount's own are
+ * compared too. The id of an auth entry is not sent. */
+static bool has_password(const struct acl_reader *r, const struct auth_list *auths)
 {
-    char *id = xstrndup(r->id, r->id_len);
-    const char *colon = strchr(id, ':');
-    bool is_valid = colon && is_hash(colon + 1);
-    for (size_t i = 0; is_valid && i < auths->count; i++) {
-        is_valid = strcmp(auths->entry[i].credentials, id) != 0;
+    if (strncmp(r->entry, "auth:", 5) == 0) {
+        return false;
     }
-    free(id);
-    return is_valid;
+    char *name = xstrndup(r->entry, r->scheme_len + 1 + r->id_len);
+    const char *id = name + r->scheme_len + 1;
+    const char *colon = strchr(id, ':');
+    bool is_found = (strncmp(name, "digest:", 7) == 0 && (!colon || !is_hash(colon + 1))) ||
+                    (strncmp(name, "sasl:", 5) == 0 && colon);
+    for (size_t i = 0; !is_found && i < auths->count; i++) {
+        const char *credentials = auths->entry[i].credentials;
+        is_found = strchr(credentials, ':') &&
+                   (strcmp(credentials, id) == 0 || strcmp(credentials, name) == 0);
+    }
+    free(name);
+    return is_found;
 }
 
 /* Refuses an ACL that the ensemble would refuse at every creation, or that would publish a password and admit no login. */
@@ -470,10 +478,11 @@ static int acl_check(const struct fusefs_options *o, char **error)
     acl_reader_init(&r, o->acl, strlen(o->acl));
     while ((status = acl_reader_next(&r)) > 0) {
         needs_auth = needs_auth || strncmp(r.entry, "auth:", 5) == 0;
-        if (strncmp(r.entry, "digest:", 7) == 0 && !is_digest_id(&r, &o->security.auths)) {
-            *error = xasprintf("acl=digest:%.*s:...: expected digest:USER:HASH:PERMS, with a hash "
-                               "and not the password; acl=auth::PERMS names the mount's own login",
-                               (int)strcspn(r.id, ":"), r.id);
+        if (has_password(&r, &o->security.auths)) {
+            *error = xasprintf("acl=%.*s:...: expected digest:USER:HASH:PERMS, with a hash and not "
+                               "the password, or sasl:USER:PERMS; acl=auth::PERMS names the "
+                               "mount's own login",
+                               (int)r.scheme_len, r.entry);
             return -EINVAL;
         }
         const char *fault = find_id_fault(&r);

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fusefs_connect: the one place that waits for the ensemble, before there is a mount. */
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/log.h"
+#include "common/proto/acl_reader.h"
 #include "common/xalloc.h"
 #include "fusefs/cache/disk_cache.h"
 #include "fusefs/runtime/runtime.h"
@@ -32,7 +36,7 @@ static void probe_unref(struct probe *p)
     }
 }
 
-static void on_root(void *arg, const struct zkc_result *result)
+static void on_answer(void *arg, const struct zkc_result *result)
 {
     struct probe *p = arg;
     uint64_t one = 1;
@@ -55,6 +59,8 @@ static int probe_errno(struct probe *p)
     case ZAUTHFAILED:
     case ZSESSIONCLOSEDREQUIRESASLAUTH:
         return -EACCES;
+    case ZINVALIDACL:
+        return -EINVAL;
     case ZTHROTTLEDOP:
         return -EAGAIN;
     case ZOK:
@@ -89,7 +95,24 @@ static int probe_wait(struct zkc *zkc, int stop_fd, struct probe *p, int timeout
     }
 }
 
-static int probe_root(struct zkc *zkc, int stop_fd, int timeout_ms)
+typedef void (*probe_send_fn)(struct zkc *zkc, zkc_done_fn done, void *arg);
+
+static void ask_root(struct zkc *zkc, zkc_done_fn done, void *arg)
+{
+    zkc_exists(zkc, "/", ZKC_PATIENT, done, arg);
+}
+
+/* A server checks the ACL before it looks for the parent. */
+void connect_ask_acl(struct zkc *zkc, zkc_done_fn done, void *arg)
+{
+    struct zkc_state state;
+    zkc_get_state(zkc, &state);
+    char *path = xasprintf("/.zkfs-absent-%" PRIx64 "/trial", (uint64_t)state.id);
+    zkc_create(zkc, path, NULL, -1, NULL, ZOO_EPHEMERAL, -1, 0, done, arg);
+    free(path);
+}
+
+static int run_probe(struct zkc *zkc, probe_send_fn ask, int stop_fd, int timeout_ms)
 {
     struct probe *p = xcalloc(1, sizeof(*p));
     pthread_mutex_init(&p->lock, NULL);
@@ -101,7 +124,7 @@ static int probe_root(struct zkc *zkc, int stop_fd, int timeout_ms)
         free(p);
         return err;
     }
-    zkc_exists(zkc, "/", ZKC_PATIENT, on_root, p);
+    ask(zkc, on_answer, p);
     int err = probe_wait(zkc, stop_fd, p, timeout_ms);
     probe_unref(p);
     return err;
@@ -113,7 +136,7 @@ int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms)
 {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
     struct pollfd stop = { .fd = stop_fd, .events = POLLIN };
-    int err = probe_root(zkc, stop_fd, timeout_ms);
+    int err = run_probe(zkc, ask_root, stop_fd, timeout_ms);
     while (err == -EAGAIN) {
         if (poll(&stop, 1, THROTTLED_PAUSE_MS) > 0) {
             return -EINTR;
@@ -122,7 +145,7 @@ int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms)
         if (left_ms <= 0) {
             return -ETIMEDOUT;
         }
-        err = probe_root(zkc, stop_fd, (int)left_ms);
+        err = run_probe(zkc, ask_root, stop_fd, (int)left_ms);
     }
     return err;
 }
@@ -142,9 +165,33 @@ struct zkc_options connect_options_of(const struct fusefs_options *o)
                                  .security = o->security };
 }
 
+/* Whether some servers reject the ACL although the options' check has passed it: it has an IPv6 address, or a scheme that needs a
+ * provider. */
+static bool depends_on_servers(const char *acl)
+{
+    struct acl_reader r;
+    acl_reader_init(&r, acl, strlen(acl));
+    while (acl_reader_next(&r) > 0) {
+        bool is_ipv4 = strncmp(r.entry, "ip:", 3) == 0 && !memchr(r.id, ':', r.id_len);
+        if (!is_ipv4 && strncmp(r.entry, "world:", 6) != 0 && strncmp(r.entry, "auth:", 5) != 0 &&
+            strncmp(r.entry, "digest:", 7) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int fusefs_connect(struct fusefs *fs, int timeout_ms)
 {
-    return connect_await_root(fs->zkc, fs->stop_fd, timeout_ms);
+    const struct fusefs_options *o = &fs->options;
+    int err = connect_await_root(fs->zkc, fs->stop_fd, timeout_ms);
+    /* Only a warning, because a host that only reads must still boot. */
+    if (err == 0 && o->acl && !o->ro && depends_on_servers(o->acl) &&
+        run_probe(fs->zkc, connect_ask_acl, fs->stop_fd, timeout_ms) == -EINVAL) {
+        log_warn("acl", "the servers reject acl=, so every create will fail with EINVAL; check "
+                        "its schemes, and whether the servers accept IPv6 addresses");
+    }
+    return err;
 }
 
 bool fusefs_use_disk_cache(struct fusefs *fs)

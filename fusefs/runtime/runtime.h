@@ -67,8 +67,8 @@ struct fusefs {
     struct zkc_options zkc_options;
     struct zkc *zkc;
     struct disk_cache *cache; /* NULL without cache_dir */
-    struct fuse_session *se; /* NULL until mounted */
-    char *mountpoint;        /* owned */
+    struct fuse_session *se;  /* NULL until mounted */
+    char *mountpoint;         /* owned */
     struct worker_pool pool;
     sem_t receiving;           /* held by the one worker that reads the device, see serve.c */
     bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */
@@ -111,6 +111,8 @@ void ensemble_send(struct fusefs *fs);
 
 /* connect.c: returns the session's part of the options, which it borrows. */
 struct zkc_options connect_options_of(const struct fusefs_options *o);
+/* connect.c: sends a create that changes nothing, and fails with ZINVALIDACL if the servers reject acl=. */
+void connect_ask_acl(struct zkc *zkc, zkc_done_fn done, void *arg);
 /* connect.c: fusefs_connect for any session. */
 int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms);
 

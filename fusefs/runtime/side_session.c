@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The two connections that a successor makes before the mount's own: the trial, and the one that keeps the session alive. */
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 
@@ -132,17 +131,6 @@ static void ask_access(void *arg, enum mount_access access, const char *path)
     }
 }
 
-/* A server checks the ACL before it looks for the parent. */
-static void ask_acl(struct trial *t)
-{
-    struct zkc_state state;
-    zkc_get_state(t->zkc, &state);
-    char *path = xasprintf("/.zkfs-absent-%" PRIx64 "/trial", (uint64_t)state.id);
-    struct question *q = add_question(t, ZINVALIDACL, xstrdup("the servers reject acl="));
-    zkc_create(t->zkc, path, NULL, -1, NULL, ZOO_EPHEMERAL, -1, 0, on_answer, q);
-    free(path);
-}
-
 /* Frees the questions, and returns the meaning of the first that was refused, or NULL. */
 static char *take_refusal(struct trial *t)
 {
@@ -176,7 +164,8 @@ int fusefs_try_connection(const struct fusefs_options *options, int state_fd, in
         err = connect_await_root(s->zkc, stop_fd, timeout_ms);
     }
     if (err == 0 && options->acl && !options->ro) {
-        ask_acl(&t);
+        connect_ask_acl(s->zkc, on_answer,
+                        add_question(&t, ZINVALIDACL, xstrdup("the servers reject acl=")));
     }
     int64_t login = log.len > 0 ? takeover_check_find_login(&log) : 0;
     t.has_other_login = login != 0;

@@ -78,7 +78,7 @@ static void flush(struct core *core)
     }
     const char *lines = (const char *)log->held.data;
     for (size_t at = 0; at < log->held.len; at += strlen(lines + at) + 1) {
-        action_log(core, LOG_INFO, "acl", "%s", lines + at);
+        action_log(core, LOG_INFO, "access", "%s", lines + at);
     }
     buf_fini(&log->held);
 }
@@ -135,9 +135,39 @@ static void note_step(struct core *core, enum zkc_step_type type, const char *pa
     free(parent);
 }
 
+static void note_once(struct core *core, enum denial_notice notice, const char *line)
+{
+    struct denial_log *log = core->denials;
+    if (!(log->notices & notice)) {
+        log->notices |= notice;
+        buf_append(&log->held, line, strlen(line) + 1);
+        flush(core);
+    }
+}
+
+/* Mistakes that the start cannot find if no server answers then. */
+static void note_wrong_options(struct core *core, const struct zk_request *request, int rc)
+{
+    if (rc == ZINVALIDACL && request->kind == ZK_REQUEST_CREATE && core->options->acl) {
+        note_once(core, DENIAL_INVALID_ACL,
+                  "cannot create a znode: the servers reject the ACL; check acl=");
+    }
+    bool is_read = request->kind == ZK_REQUEST_GET || request->kind == ZK_REQUEST_EXISTS;
+    if (is_read && strcmp(request->path, "/") == 0) {
+        if (rc == ZNONODE) {
+            note_once(core, DENIAL_NO_CHROOT,
+                      "the mount's chroot does not exist in the ensemble; calls fail until it is "
+                      "created");
+        } else if (rc == ZOK) {
+            core->denials->notices &= ~(unsigned)DENIAL_NO_CHROOT;
+        }
+    }
+}
+
 void denial_log_on_reply(struct core *core, const struct zk_request *request,
                          const struct zkc_result *result)
 {
+    note_wrong_options(core, request, result->rc);
     if (result->rc != ZNOAUTH || request->refusal != ZOK) {
         return;
     }

@@ -30,17 +30,20 @@ enum denial_log_state {
     DENIAL_LOG_OPEN,
 };
 
+enum denial_notice { DENIAL_INVALID_ACL = 1, DENIAL_NO_CHROOT = 2 };
+
 struct denial_log {
     enum denial_log_state state;
     struct buf held; /* lines, each with its NUL */
     struct denial seen[DENIALS_MAX];
     size_t count;
     int64_t since_ms; /* when the first of them was seen */
+    unsigned notices; /* bits of enum denial_notice that have been logged */
 };
 
 /* Notes that the ACL of path lacks perm, which is a ZOO_PERM_ bit. */
 void denial_log_note(struct core *core, const char *path, int perm);
-/* Does the same if the server has refused the request with NOAUTH. */
+/* Does the same if the server has refused the request with NOAUTH. Also logs a rejected acl= and a missing chroot. */
 void denial_log_on_reply(struct core *core, const struct zk_request *request,
                          const struct zkc_result *result);
 /* Logs what was held back. Call it when the mount is ready. */

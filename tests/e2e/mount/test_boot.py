@@ -105,6 +105,47 @@ def test_host_with_only_ipv6(bench):
     wait_for("the daemons end", lambda: not bench.pids_of("zkfs", "zkserver"))
 
 
+def test_unit_refuses_a_line_that_systemd_would_ignore(bench):
+    unit = (REPO / "debian/zkfs@.service").read_text()
+    for step in "ExecStartPre", "ExecReload":
+        assert re.search(f"^{step}=(.*)", unit, re.M)[1].endswith("/zkfs-unit check %i /etc/zkfs/%i.conf")
+    conf = bench.path("mnt.conf")
+    for lines, wrong_line in {
+        "ZKFS_OPTIONS=\n\n # note\n; note\nKRB5_CONFIG=/x\nASAN_OPTIONS=x\nhttps_proxy=x": None,
+        "ZKFS_OPTIONS = allow_other,\\\n  acl=auth::r,\\\n  ro": None,
+        "ZKFS_OPTION=acl=auth::r": 2,
+        "OPTIONS=acl=auth::r": 2,
+        "zkfs_options=acl=auth::r": 2,
+        "export ZKFS_OPTIONS=acl=auth::r": 2,
+        "ZKFS_OPTIONS=allow_other,\n  acl=auth::r": 3,
+        "ZKFS_OPTIONS=allow_other,\nro": 3,
+    }.items():
+        conf.write_text(f"ZKFS_HOSTS=zk1\n{lines}\n")
+        done = bench.run([REPO / "debian/zkfs-unit", "check", "mnt", conf], check=False)
+        expected = (1, f"{conf}:{wrong_line}") if wrong_line else (0, "")
+        assert (done.returncode, done.stderr.partition(": ")[0]) == expected, lines
+
+
+def test_chroot_that_is_found_missing_later_is_logged(bench, server):
+    point, log = bench.path("mnt"), bench.path("daemon-output")
+    point.mkdir()
+    bench.run([ZKFS, f"{server.hosts}/none", point, "-o", f"mount_timeout=0,log_file={log}"])
+    try:
+        for _ in range(2):
+            assert bench.run(["ls", point], check=False).returncode != 0
+        wait_for(log.read_text, lambda: log.read_text().count("chroot does not exist in the ensemble") == 1)
+    finally:
+        bench.run(["umount", point])
+    wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
+
+
+def test_log_file_inside_the_mount_is_refused(bench):
+    point = bench.path("mnt")
+    point.mkdir()
+    done = bench.run([ZKFS, "127.0.0.1:1", point, "-o", f"mount_timeout=0.1,log_file={point}/log"], check=False)
+    assert done.returncode == 1 and "must be outside the mount point" in done.stderr
+
+
 def test_wrong_cache_dir_is_a_failed_mount(bench):
     bench.path("mnt").mkdir()
     done = bench.run([ZKFS, "127.0.0.1:1", bench.path("mnt"), "-o", f"cache_dir={bench.path('no/such')}"], check=False)

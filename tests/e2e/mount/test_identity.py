@@ -10,7 +10,7 @@ import pytest
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl, make_digest_acl
 
-from harness.bench import ZKFS
+from harness.bench import BIN, ZKFS
 from harness.files import fails_with, mode
 from harness.servers import APACHE_IS_39
 from harness.timeouts import expire
@@ -92,13 +92,38 @@ def test_many_unreadable_znodes_do_not_fill_the_log(mount, bob):
     assert "further unreadable znodes of its directory are not logged" in mount.process.log()
 
 
+def test_advice_for_a_missing_subtree_has_the_acl_and_the_login(bench, server, bob, auth_file):
+    bench.path("mnt").mkdir()
+    options = f"auth_file={auth_file},acl=auth::cdrwa,acl=world:anyone:r"
+    done = bench.run([ZKFS, f"{server.hosts}/app", bench.path("mnt"), "-o", options], check=False)
+    bench.sh(f"{BIN}/" + re.search("`(zkcli .*)`", done.stderr)[1])
+    acl = bob.get_acls("/app")[0]
+    assert BOB in acl and [entry for entry in acl if entry.id.scheme == "world"] == [READ_ONLY]
+
+
+def test_acl_that_the_servers_reject_is_reported(bench, server, zk):
+    """The mount still starts, since it can read."""
+    point, log = bench.path("mnt"), bench.path("daemon-output")
+    point.mkdir()
+    for acl, is_rejected in ("ip:fd00::/64:r", False), ("digets:bob:x:cdrwa", True):
+        said = bench.run([ZKFS, server.hosts, point, "-o", f"acl={acl},log_file={log}"]).stderr
+        try:
+            for name in "ab" * is_rejected:
+                fails_with(errno.EINVAL, os.mkdir, point / name)
+        finally:
+            bench.run(["umount", point])
+        wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
+        assert said.count("the servers reject acl=") == log.read_text().count("the servers reject the ACL") == is_rejected
+    assert zk.get_children("/") == ["zookeeper"]
+
+
 def test_password_in_the_acl_option_is_refused(bench):
     """Also a generated one, which looks like a hash."""
     login = bench.path("login")
-    for password in "secret", "fyVmFCpVbTJYrznoSu1koqYEdr0=":
+    for scheme, password in ("digest:", "secret"), ("digest:", "fyVmFCpVbTJYrznoSu1koqYEdr0="), ("", "secret"):
         login.write_text(f"digest:bob:{password}\n")
         login.chmod(0o600)
-        options = f"auth_file={login},acl=digest:bob:{password}:cdrwa"
+        options = f"auth_file={login},acl={scheme}bob:{password}:cdrwa"
         done = bench.run([ZKFS, "127.0.0.1:1", bench.folder, "-o", options], check=False)
         assert done.returncode == 1 and "not the password" in done.stderr and password not in done.stderr
 

@@ -27,6 +27,7 @@ static void test_text_comes_back(void **state)
         { "\n\nip:10.0.0.0/8:rw\n\n", "ip:10.0.0.0/8:rw\n" },
         { "digest:bob:uFbV+/==:cd", "digest:bob:uFbV+/==:cd\n" },
         { "ip:::1:r", "ip:::1:r\n" },
+        { "auth:bob:secret:rw", "auth::rw\n" },
         { "x509:CN=a,O=b:r", "x509:CN=a,O=b:r\n" },
         { "world:anyone:", "world:anyone:\n" },
         { "sasl:alice:cdrwa,world:anyone:r", "sasl:alice:cdrwa\nworld:anyone:r\n" },

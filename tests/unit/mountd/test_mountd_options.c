@@ -194,7 +194,8 @@ static void test_ids_that_no_server_accepts_are_refused(void **state)
     refuse("zkfs a /mnt -o acl=ip:fd00:::1:cdrwa", "expected an address");
     refuse("zkfs a /mnt -o acl=world:everyone:cdrwa", "expected world:anyone");
     refuse("zkfs a /mnt -o acl=digest:bob:cdrwa", "expected digest:USER:HASH");
-    refuse("zkfs a /mnt -o acl=digest:bob:secret:cdrwa", "acl=digest:bob:...: expected");
+    refuse("zkfs a /mnt -o acl=digest:bob:secret:cdrwa", "acl=digest:...: expected");
+    refuse("zkfs a /mnt -o acl=sasl:bob:secret:cdrwa", "acl=sasl:...: expected");
     refuse("zkfs a /mnt -o acl=digest:bob:fyVmFCpVbTJYrznoSu1koqYEdr0:r", "not the password");
 }
 
