@@ -26,7 +26,7 @@ def measure(bench: Bench, hosts: int, per_mount: int, has_cache: bool) -> float:
 
 
 def bench_rollout(bench: Bench) -> list[dict[str, Any]]:
-    rows = []
+    rows: list[dict[str, Any]] = []
     for hosts, per_mount in SIZES:
         say(f"a rollout to {hosts} hosts")
         costs = {key: measure(bench, hosts, per_mount, key == "cached") for key in ("plain", "cached")}

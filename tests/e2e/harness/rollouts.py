@@ -63,6 +63,8 @@ class Fleet:
         return (self._requests() - before) / self.followers
 
     def close(self):
+        for process in self.ctl.started:  # one at a time, each departure would wake all the others
+            process.popen.terminate()
         self.ctl.close()
         for mount in self.operator, *self.mounts:
             mount.close()
