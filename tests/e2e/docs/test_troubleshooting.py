@@ -50,7 +50,7 @@ def test_error_numbers_have_their_texts():
 
 
 def test_every_message_is_in_the_sources():
-    text = "\n".join(read_strings())
+    text = "\n".join([*read_strings(), (REPO / "debian/zkfs-unit").read_text()])
     for topic, rows in read_topics().items():
         for message, _ in rows:
             if topic == IN_A_MOUNT or message in OF_OTHERS:
