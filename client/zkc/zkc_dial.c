@@ -457,12 +457,11 @@ static void probe_alternatives(struct zkc *z)
     const struct address *own = d->is_trying ? NULL : find_own_address(d);
     if (own) {
         zkc_discovery_probe_life(d->discovery, own, &d->security, d->tls);
-        zkc_discovery_probe_quorum(d->discovery, own, &evidence, &d->security, d->tls);
     }
     for (int is_learned = 0; is_learned < 2; is_learned++) {
         const struct address *address =
             zkc_rotation_find_alternative(&d->rotation, is_learned, d->silence.probes);
-        if (address && address != own) {
+        if (address) {
             zkc_discovery_probe_quorum(d->discovery, address, &evidence, &d->security, d->tls);
         }
     }

@@ -10,8 +10,8 @@
  * If the probe succeeds and the reply still does not come, the fault is on the way through this server.
  *
  * A server that waits for its disk is overtaken too, but will reply. So the mount also asks its own address for a sign of life,
- * and stays if one comes. Behind a load balancer that sign may be another server's. Then a probe through the mount's own address
- * succeeds, which a slow server would have delayed.
+ * and stays if one comes. Behind a load balancer that sign may be another server's. A mount with one address probes through
+ * that, and a success there shows a load balancer, since a slow server would have delayed it.
  *
  *      reply owed --silence--> probe, and again --one succeeds--> grace period --> leave
  *                                   ^                                  |

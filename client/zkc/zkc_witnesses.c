@@ -35,34 +35,89 @@ static enum zkc_witness_kind kind_of(int64_t zxid, int64_t czxid)
     return zxid == czxid ? ZKC_WITNESS_CREATED : ZKC_WITNESS_CHANGED;
 }
 
-/* Returns an entry without a path, or NULL if the kind has its half, and all of those are newer than zxid. */
-static struct zkc_witness *make_room(struct zkc_witnesses *all, int64_t zxid,
-                                     enum zkc_witness_kind kind)
+static void name_witness(struct zkc_witness *witness, char *path)
 {
-    if (all->count < ZKC_WITNESSES_MAX) {
-        return &all->entries[all->count++];
+    size_t len = strlen(path);
+    witness->path = path;
+    witness->hash = hash_of(path);
+    for (int i = 0; i < ZKC_WITNESS_ANCESTORS; i++) {
+        const char *slash = memrchr(path, '/', len);
+        len = slash ? (size_t)(slash - path) : 0;
+        witness->ancestors[i] = hash_bytes(path, len, 0);
     }
-    struct zkc_witness *oldest_of[ZKC_WITNESS_KINDS] = { NULL };
-    size_t own_count = 0;
-    for (struct zkc_witness *w = all->entries; w < all->entries + all->count; w++) {
-        enum zkc_witness_kind its = kind_of(w->zxid, w->czxid);
-        own_count += its == kind;
-        if (!oldest_of[its] || w->zxid < oldest_of[its]->zxid) {
-            oldest_of[its] = w;
+}
+
+static struct zkc_witness *older(struct zkc_witness *a, struct zkc_witness *b)
+{
+    return a && a->zxid <= b->zxid ? a : b;
+}
+
+/* Returns the oldest of the most changes that share their ancestor at this level; NULL if those are few. */
+static struct zkc_witness *find_crowded(struct zkc_witnesses *all, int level)
+{
+    enum { BUCKETS = 1024, CROWD_MIN = 32 };
+    uint16_t counts[BUCKETS] = { 0 };
+    size_t largest = 0;
+    struct zkc_witness *end = all->entries + all->count;
+    for (struct zkc_witness *w = all->entries; w < end; w++) {
+        size_t bucket = w->ancestors[level] % BUCKETS;
+        if (kind_of(w->zxid, w->czxid) == ZKC_WITNESS_CHANGED &&
+            ++counts[bucket] > counts[largest]) {
+            largest = bucket;
         }
     }
-    enum zkc_witness_kind other =
-        kind == ZKC_WITNESS_CREATED ? ZKC_WITNESS_CHANGED : ZKC_WITNESS_CREATED;
-    enum zkc_witness_kind yielding = own_count < ZKC_WITNESSES_MAX / 2 ? other : kind;
-    struct zkc_witness *oldest = oldest_of[yielding];
-    zk_assert(oldest);
-    if (yielding == kind && oldest->zxid >= zxid) {
+    struct zkc_witness *oldest = NULL;
+    for (struct zkc_witness *w = all->entries; w < end && counts[largest] >= CROWD_MIN; w++) {
+        if (kind_of(w->zxid, w->czxid) == ZKC_WITNESS_CHANGED &&
+            w->ancestors[level] % BUCKETS == largest) {
+            oldest = older(oldest, w);
+        }
+    }
+    return oldest;
+}
+
+/* Returns the entry that a full set gives up for one of this kind. The caller compares their ages. */
+static struct zkc_witness *choose_victim(struct zkc_witnesses *all, enum zkc_witness_kind kind)
+{
+    struct zkc_witness *oldest[ZKC_WITNESS_KINDS] = { NULL };
+    size_t alike = 0;
+    for (struct zkc_witness *w = all->entries; w < all->entries + all->count; w++) {
+        enum zkc_witness_kind its = kind_of(w->zxid, w->czxid);
+        oldest[its] = older(oldest[its], w);
+        alike += its == kind;
+    }
+    if ((alike >= ZKC_WITNESSES_MAX / 2) == (kind == ZKC_WITNESS_CREATED)) {
+        return oldest[ZKC_WITNESS_CREATED];
+    }
+    struct zkc_witness *crowded = NULL;
+    for (int level = 0; level < ZKC_WITNESS_ANCESTORS && !crowded; level++) {
+        crowded = find_crowded(all, level);
+    }
+    return crowded ? crowded : oldest[ZKC_WITNESS_CHANGED];
+}
+
+/* Returns NULL if the set is full of better ones. */
+static struct zkc_witness *add(struct zkc_witnesses *all, const char *path, int64_t zxid,
+                               int64_t czxid)
+{
+    struct zkc_witness added = { .zxid = zxid, .czxid = czxid };
+    name_witness(&added, xstrdup(path));
+    if (all->count < ZKC_WITNESSES_MAX) {
+        all->entries[all->count] = added;
+        return &all->entries[all->count++];
+    }
+    struct zkc_witness *place = choose_victim(all, kind_of(zxid, czxid));
+    zk_assert(place);
+    enum zkc_witness_kind kind = kind_of(place->zxid, place->czxid);
+    if (kind == kind_of(zxid, czxid) && place->zxid >= zxid) {
         all->dropped_zxid[kind] = zxid;
+        free(added.path);
         return NULL;
     }
-    all->dropped_zxid[yielding] = oldest->zxid;
-    free(oldest->path);
-    return oldest;
+    all->dropped_zxid[kind] = place->zxid;
+    free(place->path);
+    *place = added;
+    return place;
 }
 
 void zkc_witnesses_note(struct zkc_witnesses *all, const char *path, const struct Stat *stat)
@@ -73,16 +128,11 @@ void zkc_witnesses_note(struct zkc_witnesses *all, const char *path, const struc
     if (zxid <= all->dropped_zxid[kind] || (stat->czxid == 0 && strcmp(path, "/") != 0)) {
         return;
     }
-    uint64_t hash = hash_of(path);
-    struct zkc_witness *witness = find(all, path, hash);
+    struct zkc_witness *witness = find(all, path, hash_of(path));
     if (!witness) {
-        witness = make_room(all, zxid, kind);
-        if (!witness) {
-            return;
-        }
-        *witness = (struct zkc_witness){ .hash = hash, .path = xstrdup(path) };
+        witness = add(all, path, zxid, stat->czxid);
     }
-    if (zxid >= witness->zxid) {
+    if (witness && zxid >= witness->zxid) {
         witness->zxid = zxid;
         witness->czxid = stat->czxid;
         witness->mzxid = stat->mzxid;
@@ -97,7 +147,8 @@ void zkc_witness_move_up(struct zkc_witness *witness)
     zk_assert(strcmp(path, "/") != 0);
     char *slash = strrchr(path, '/');
     slash[slash == path] = '\0';
-    *witness = (struct zkc_witness){ .zxid = witness->zxid, .hash = hash_of(path), .path = path };
+    *witness = (struct zkc_witness){ .zxid = witness->zxid };
+    name_witness(witness, path);
 }
 
 void zkc_witnesses_note_deleted(struct zkc_witnesses *all, const char *path)

@@ -8,21 +8,22 @@
  * Private to zkc*.c. Starts as all 0.
  *
  * A lost creation looks like a deletion, and so is poor evidence. Creations and other changes are therefore each entitled to
- * half of the entries.
+ * half of the entries. For the same reason, many changes in one subtree displace each other before they displace the rest.
  */
 #include <stddef.h>
 #include <stdint.h>
 
 struct Stat;
 
-enum { ZKC_WITNESSES_MAX = 256 };
+enum { ZKC_WITNESSES_MAX = 256, ZKC_WITNESS_ANCESTORS = 2 };
 
 enum zkc_witness_kind { ZKC_WITNESS_CREATED, ZKC_WITNESS_CHANGED, ZKC_WITNESS_KINDS };
 
 struct zkc_witness {
     int64_t zxid; /* of its newest change */
     uint64_t hash;
-    char *path; /* owned */
+    uint64_t ancestors[ZKC_WITNESS_ANCESTORS]; /* hashes of its parent and of its grandparent */
+    char *path;                                /* owned */
     /* As in its Stat. All are 0 if it stands for a deleted descendant, whose newest change zxid is. */
     int64_t czxid, mzxid, pzxid, mtime_ms;
 };

@@ -141,7 +141,8 @@ def test_restore_is_noticed_behind_rewritten_znodes(bench, server, mount, zk, be
 
 
 @pytest.mark.parametrize("session_s", [600])
-def test_restore_is_noticed_behind_lost_creations(bench, server, mount, zk):
+@pytest.mark.parametrize("leaf, is_changed", [("", False), ("", True), ("/state", True)])
+def test_restore_is_noticed_behind_lost_creations(bench, server, mount, zk, leaf, is_changed):
     """The items are missing after the restore, and their directory has changed again, so they prove nothing."""
     zk.create("/setting", b"old")
     zk.create("/queue")
@@ -153,15 +154,18 @@ def test_restore_is_noticed_behind_lost_creations(bench, server, mount, zk):
     zk = server.client()
     zk.set("/setting", b"new")
     shows(mount, "setting", b"new")
-    for created in [zk.create_async(f"/queue/{number}", b"item") for number in range(300)]:
+    items = [f"queue/{number}{leaf}" for number in range(300)]
+    for created in [zk.create_async(f"/{item}", b"item", makepath=True) for item in items]:
         created.get()
+    for changed in [zk.set_async(f"/{item}", b"item") for item in items if is_changed]:
+        changed.get()
     mount.sync()
-    assert {mount.read(f"queue/{number}") for number in range(300)} == {b"item"}
+    assert {mount.read(item) for item in items} == {b"item"}
     server.close_clients()
     with paused(mount):
         replace_data(server, copy)
         zk = server.client()
-        for created in [zk.create_async(f"/queue/later{number}") for number in range(400)]:
+        for created in [zk.create_async(f"/queue/later{number}") for number in range(1000)]:
             created.get()
     wait_for("the mount notices", lambda: re.search(WENT_BACK, mount.process.log()))
     shows(mount, "setting", b"old")
