@@ -160,6 +160,15 @@ static enum follow_event check_turns(struct follower *f, struct buf *cause)
     return outcome.state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;
 }
 
+static enum follow_event review_hold(struct follower *f)
+{
+    int err = group_review_hold(&f->group, &f->monitor, &f->sm.report);
+    if (!err || err == -ENOENT) {
+        return err ? FOLLOW_ON_NONE : FOLLOW_ON_SAME;
+    }
+    return conclude(f, err, "read", f->group.turns);
+}
+
 static enum follow_event find_outdated_turn(struct follower *f)
 {
     int err = f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version) : -ENOENT;
@@ -283,6 +292,8 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
         return confirm_source(f);
     case FOLLOW_CHECK_TURNS:
         return check_turns(f, detail);
+    case FOLLOW_REVIEW_HOLD:
+        return review_hold(f);
     case FOLLOW_BEGIN_TURN:
         return conclude(f, group_begin_turn(&f->group, &f->sm.report), "take a turn in", group);
     case FOLLOW_INSTALL:

@@ -192,6 +192,21 @@ int group_check_turns(const struct group *g, struct monitor *m, struct report *o
     return err;
 }
 
+int group_review_hold(const struct group *g, struct monitor *m, const struct report *held)
+{
+    struct content turns;
+    int err = content_read_watched(&turns, g->turns, m);
+    bool holds = false;
+    for (size_t i = 1; i < turns.count && !err && !holds; i++) {
+        const struct buf *text = &turns.entries[i].bytes;
+        struct report turn;
+        report_parse(&turn, buf_head(text), buf_readable(text));
+        holds = report_still_holds(&turn, held);
+    }
+    content_free(&turns);
+    return err || holds ? err : -ENOENT;
+}
+
 int group_begin_turn(struct group *g, const struct report *running)
 {
     return files_write_report(g->turn, running);

@@ -44,6 +44,8 @@ int group_publish(struct group *g, const struct report *report);
 int group_take_turn(struct group *g);
 /* Settles the pending outcome if a turn forbids its version. Watches the turns. */
 int group_check_turns(const struct group *g, struct monitor *m, struct report *outcome);
+/* Returns 0 if a turn is still the reason for this host's hold, and -ENOENT if none is. Watches the turns, and takes no lock. */
+int group_review_hold(const struct group *g, struct monitor *m, const struct report *held);
 /* Records that this host begins to install. Fails if the turn's lock is lost. */
 int group_begin_turn(struct group *g, const struct report *running);
 /* Replaces that record. If the lock was lost meanwhile it locks the turn again, so it can be repeated after a failure. */

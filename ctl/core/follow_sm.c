@@ -74,6 +74,11 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
         [FOLLOW_ON_HELD]       = { FOLLOW_FIND_OUTDATED, FOLLOW_HELD },
         [FOLLOW_ON_REJECTED]   = { FOLLOW_FIND_OUTDATED, FOLLOW_FAILED },
         ON_ERROR, ON_STOP },
+    /* Taking a turn would wake the other held hosts, which would do the same, for ever. */
+    [FOLLOW_REVIEW_HOLD] = {
+        [FOLLOW_ON_SAME]       = { FOLLOW_FIND_OUTDATED },
+        [FOLLOW_ON_NONE]       = { FOLLOW_PREPARE, FOLLOW_PENDING },
+        ON_ERROR },
     [FOLLOW_ANNOUNCE] = {
         [FOLLOW_ON_OK]         = { FOLLOW_BEGIN_TURN, 0, TURN_OPEN },
         [FOLLOW_ON_ERROR]      = { FOLLOW_REPORT_ERROR, FOLLOW_PENDING } },
@@ -133,7 +138,7 @@ static const struct {
     [FOLLOW_REFUSED]    = { REPORT_REFUSED, FOLLOW_FIND_OUTDATED },
     [FOLLOW_UNWRITABLE] = { REPORT_REFUSED, FOLLOW_PREPARE },
     [FOLLOW_FAILED]     = { REPORT_FAILED,  FOLLOW_FIND_OUTDATED },
-    [FOLLOW_HELD]       = { REPORT_HELD,    FOLLOW_PREPARE },
+    [FOLLOW_HELD]       = { REPORT_HELD,    FOLLOW_REVIEW_HOLD },
 };
 /* clang-format on */
 

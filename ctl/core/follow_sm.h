@@ -31,6 +31,7 @@ enum follow_state {
     FOLLOW_READ_IN_TURN, /* as READ */
     FOLLOW_PREPARE_IN_TURN, /* as PREPARE; the host keeps its turn, so a busy source starves none */
     FOLLOW_CHECK_TURNS, /* applies report_holds_version: OK, HELD, or REJECTED for its own turn */
+    FOLLOW_REVIEW_HOLD, /* applies report_still_holds, without a lock: SAME, NONE */
     FOLLOW_ANNOUNCE,    /* publishes report, which says "running": OK */
     FOLLOW_BEGIN_TURN,  /* writes report into the turn: OK */
     FOLLOW_INSTALL,     /* installs, reloads, verifies, rolls back: OK, REJECTED, UNWRITABLE */

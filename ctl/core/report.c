@@ -127,6 +127,13 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
     return true;
 }
 
+bool report_still_holds(const struct report *turn, const struct report *held)
+{
+    struct report outcome = *held;
+    return report_holds_version(turn, true, held->version, &outcome) &&
+           strcmp(outcome.message, held->message) == 0;
+}
+
 bool report_is_outdated(const struct report *turn, const char *version)
 {
     return (turn->state == REPORT_FAILED || turn->state == REPORT_RUNNING) &&

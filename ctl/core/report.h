@@ -58,6 +58,9 @@ void report_parse(struct report *r, const void *bytes, size_t len);
 bool report_holds_version(const struct report *turn, bool is_vacant, const char *version,
                           struct report *outcome);
 
+/* Whether a turn's file is still the reason that a host's report of REPORT_HELD gives. */
+bool report_still_holds(const struct report *turn, const struct report *held);
+
 /* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt. */
 bool report_is_outdated(const struct report *turn, const char *version);
 

@@ -177,10 +177,15 @@ def test_host_that_dies_in_its_turn_halts_the_rollout_and_recovers(ctl, mount):
     assert ctl.lines("reloads")[3:] == [f"{victim} hang", f"{victim} good"]
 
 
-def test_idle_follower_makes_no_request_and_does_not_wake(ctl, mount):
-    mount.write("conf", b"good")
+@pytest.mark.parametrize("value", [b"good", b"harm"], ids=["applied", "held"])
+def test_idle_follower_makes_no_request_and_does_not_wake(ctl, mount, new_mount, value):
+    mount.write("conf", value)
     followers, _ = start_group(ctl, mount, 1)
-    assert wait(ctl, mount, "--hosts", 1)[0] == 0
+    for name in ("h1", "h2", "h3"):
+        other = new_mount(f"mount-{name}")
+        ctl.start("follow", other / "conf", "--group", other / "group", "--name", name, "--", "grep", "-q", "good")
+    assert wait(ctl, mount, "--hosts", 4)[0] == (value == b"harm")
+    wait_for("all have reported", lambda: len(wait(ctl, mount)[1]) == 4)
 
     def activity():
         switches = re.findall(r"ctxt_switches:.*", Path(f"/proc/{followers['h0'].pid}/status").read_text())

@@ -116,6 +116,14 @@ static void show(struct host *h, int change)
     h->shown = change;
 }
 
+/* A lock can raise events in the directory too. */
+static void wake_watchers_of_turns(void)
+{
+    for (int i = 0; i < HOSTS; i++) {
+        world.hosts[i].is_woken |= world.hosts[i].watches_turns;
+    }
+}
+
 static void release_turn(struct host *h)
 {
     if (world.turns[h->turn].holder == index_of(h)) {
@@ -132,6 +140,9 @@ static bool lock_turn(struct host *h, int number)
     world.turns[number].holder = index_of(h);
     h->turn = number;
     h->has_descriptor = true;
+    if (below(2)) {
+        wake_watchers_of_turns();
+    }
     show(h, world.last);
     return true;
 }
@@ -143,9 +154,7 @@ static enum follow_event write_turn(struct host *h, const struct report *report)
         return FOLLOW_ON_ERROR;
     }
     world.turns[h->turn].report = *report;
-    for (int i = 0; i < HOSTS; i++) {
-        world.hosts[i].is_woken |= world.hosts[i].watches_turns;
-    }
+    wake_watchers_of_turns();
     return is_fault(20) ? FOLLOW_ON_ERROR : FOLLOW_ON_OK;
 }
 
@@ -232,17 +241,29 @@ static enum follow_event prepare(const struct host *h)
     return value_of(h) == VALUE_TYPO ? FOLLOW_ON_REJECTED : FOLLOW_ON_OK;
 }
 
-static enum follow_event check_turns(struct host *h)
+static enum follow_event check_turns(struct host *h, char *cause)
 {
     struct report outcome = h->sm.report;
     h->watches_turns = true;
     for (int i = 0; i < world.parallel; i++) {
         bool is_vacant = i == h->turn || world.turns[i].holder < 0;
         if (report_holds_version(&world.turns[i].report, is_vacant, outcome.version, &outcome)) {
+            memcpy(cause, outcome.message, REPORT_MESSAGE_BYTES);
             return outcome.state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;
         }
     }
     return FOLLOW_ON_OK;
+}
+
+static enum follow_event review_hold(struct host *h)
+{
+    h->watches_turns = true;
+    for (int i = 0; i < world.parallel; i++) {
+        if (report_still_holds(&world.turns[i].report, &h->sm.report)) {
+            return FOLLOW_ON_SAME;
+        }
+    }
+    return FOLLOW_ON_NONE;
 }
 
 static enum follow_event record_turn(struct host *h)
@@ -324,7 +345,9 @@ static enum follow_event perform_in_group(struct host *h, char *detail)
     case FOLLOW_TAKE_TURN:
         return lock_turn(h, below(world.parallel)) ? FOLLOW_ON_OK : BLOCKED;
     case FOLLOW_CHECK_TURNS:
-        return check_turns(h);
+        return check_turns(h, detail);
+    case FOLLOW_REVIEW_HOLD:
+        return review_hold(h);
     case FOLLOW_BEGIN_TURN:
         return write_turn(h, &h->sm.report);
     case FOLLOW_FIND_OUTDATED:
@@ -400,7 +423,7 @@ static bool is_idle(const struct host *h)
 
 static void step(struct host *h)
 {
-    char detail[REPORT_VERSION_BYTES] = "";
+    char detail[REPORT_MESSAGE_BYTES] = "";
     if (!h->is_cut_off && h->shown < world.last && below(3) == 0) {
         show(h, h->shown + 1);
     }
