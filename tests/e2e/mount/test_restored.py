@@ -165,7 +165,7 @@ def test_restore_is_noticed_behind_lost_creations(bench, server, mount, zk, leaf
     with paused(mount):
         replace_data(server, copy)
         zk = server.client()
-        for created in [zk.create_async(f"/queue/later{number}") for number in range(1000)]:
+        for created in [zk.create_async(f"/queue/later{number}") for number in range(2000)]:
             created.get()
     wait_for("the mount notices", lambda: re.search(WENT_BACK, mount.process.log()))
     shows(mount, "setting", b"old")
