@@ -203,6 +203,12 @@ static enum follow_event report(struct follower *f)
 {
     group_release_turn(&f->group);
     apply_discard(&f->apply);
+    if (f->sm.outcome != FOLLOW_APPLIED && f->sm.outcome != FOLLOW_CHANGED) {
+        /* The report is about another version. But if the source returns to the installed one, a change needs a reload. */
+        struct buf unused = BUF_EMPTY;
+        (void)apply_inspect(&f->apply, &f->monitor, &unused);
+        buf_fini(&unused);
+    }
     log_outcome(f);
     return publish(f);
 }

@@ -194,6 +194,20 @@ def test_change_on_the_host_is_reported_and_kept(ctl, mount, etc, name):
     assert ctl.lines("reloads") == ["ours", "ours", "ours", "fix"], "the service may have loaded any of the files"
 
 
+def test_change_during_a_refusal_makes_the_revert_reload(ctl, mount, etc):
+    mount.write("conf", b"good\n")
+    follower = ctl.start("follow", mount / "conf", "--to", etc / "conf", *FAST, "--check", "! grep typo", "--", "sh", "-c", "cat >>reloads")
+    await_log(follower, "applied")
+    mount.write("conf", b"typo\n")
+    await_log(follower, "refused")
+    (etc / "conf").write_text("fix\n")
+    mount.write("conf", b"typo again\n")
+    await_log(follower, "typo again")
+    (etc / "conf").write_text("good\n")
+    mount.write("conf", b"good\n")
+    ctl.await_lines("reloads", ["good", "good"])
+
+
 def test_file_that_a_service_adds_to_the_copy_is_no_change(ctl, mount, etc):
     (mount / "conf").mkdir()
     mount.write("conf/f", b"x")
