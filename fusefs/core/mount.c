@@ -364,6 +364,21 @@ static void end_step(struct core *core)
     core->actions->notify_ms = notify_due_ms(core);
 }
 
+static bool sends_only_reads(const struct mount_actions *actions)
+{
+    for (size_t i = 0; i < actions->count; i++) {
+        if (actions->all[i].kind != ACTION_ZK_SEND) {
+            return false;
+        }
+    }
+    list_for_each (l, &actions->zk_requests) {
+        if (!zk_request_is_read(list_entry(l, struct zk_request, link)->kind)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void mount_step(struct core *core, const struct mount_event *event, struct mount_actions *actions)
 {
     zk_assert(!core->actions);
@@ -377,8 +392,10 @@ void mount_step(struct core *core, const struct mount_event *event, struct mount
         core->identity = *event->identity;
     }
 
+    bool is_read = event->kind == MOUNT_ON_REPLY && zk_request_is_read(event->zk_request->kind);
     take_event(core, event);
     end_step(core);
+    actions->only_reads = is_read && sends_only_reads(actions);
     core->actions = NULL;
 }
 

@@ -116,7 +116,7 @@ struct op {
 
 /* ---- ZooKeeper requests and timers --------------------------------------------------------------------------------------- */
 
-/* Each is the function of that name in client/zkc/zkc.h. */
+/* Each is the function of that name in client/zkc/zkc.h. The reads come first. */
 enum zk_request_kind {
     ZK_REQUEST_GET,
     ZK_REQUEST_EXISTS,
@@ -134,6 +134,11 @@ enum zk_request_kind {
     ZK_REQUEST_CANCEL, /* cancels the write with this id if unsent; completes at once */
     ZK_REQUEST_TIMER,  /* completes after delay_ms with ZOK, or earlier with ZCLOSING */
 };
+
+static inline bool zk_request_is_read(enum zk_request_kind kind)
+{
+    return kind <= ZK_REQUEST_GET_ACL;
+}
 
 /* Owned by the core, which frees it in the step of its reply. */
 struct zk_request {
@@ -295,6 +300,9 @@ struct mount_actions {
     /* If not 0, the operation is pending, and a signal to its caller is a MOUNT_ON_SIGNAL with this id. */
     uint64_t waiting_id;
     int64_t notify_ms; /* monotonic time of the next MOUNT_ON_NOTIFY; INT64_MAX: none */
+    /* The step took the reply to a read, and at most sends more reads. To a successor that is the same as a reply that never
+     * came, so mount_save may wait for a later step. */
+    bool only_reads;
     struct action inline_storage[ACTIONS_INLINE];
 };
 

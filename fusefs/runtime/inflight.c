@@ -88,16 +88,33 @@ static void save_request(struct record_log *log, const struct inflight_request *
     }
 }
 
-static void save_reply(struct record_log *log, const struct fuse_in_header *header,
+/* In the log, the replies to a listing would take more room than its inodes. They share one buffer instead, which is free once
+ * all earlier replies are sent. The kernel refuses a second reply to those, whatever its bytes. */
+static bool may_use_entries(struct inflight *f, uint32_t opcode, const struct wire_reply *reply)
+{
+    bool is_free = atomic_load(&f->unsent) == 1; /* the one is this reply */
+    return (opcode == FUSE_READDIRPLUS || opcode == FUSE_READDIR) && is_free && reply->len > 0 &&
+           reply->len <= JOURNAL_ENTRIES_BYTES;
+}
+
+static void save_reply(struct inflight *f, struct journal *j, const struct fuse_in_header *header,
                        const struct action *m)
 {
     struct wire_reply reply;
-    if (wire_reply_encode(m, header->opcode, &reply)) {
-        struct record r = record_begin(log, RECORD_REPLY, header->unique);
+    if (!wire_reply_encode(m, header->opcode, &reply)) {
+        return;
+    }
+    bool uses_entries = may_use_entries(f, header->opcode, &reply);
+    struct record r =
+        record_begin(&j->log, uses_entries ? RECORD_ENTRIES : RECORD_REPLY, header->unique);
+    if (uses_entries) {
+        memcpy(journal_entries(j), reply.body, reply.len);
+        record_number(&r, (int64_t)reply.len);
+    } else {
         record_number(&r, reply.error);
         record_bytes(&r, reply.body, &reply.len);
-        record_end(&r);
     }
+    record_end(&r);
 }
 
 void inflight_save_all(struct inflight *f, struct record_log *log)
@@ -149,9 +166,10 @@ static void keep(struct inflight *f, struct record_log *log, const struct op *op
     htable_insert(&f->by_req, &q->by_key, hash_of(q->req));
 }
 
-static void save_action(struct inflight *f, struct record_log *log, const struct op *answered,
+static void save_action(struct inflight *f, struct journal *j, const struct op *answered,
                         const struct action *m)
 {
+    struct record_log *log = &j->log;
     fuse_req_t req = m->kind == ACTION_BEGUN ? m->begun : m->req;
     if (!req) {
         return;
@@ -160,12 +178,12 @@ static void save_action(struct inflight *f, struct record_log *log, const struct
         atomic_fetch_add(&f->unsent, 1);
     }
     if (answered && req == answered->req) {
-        save_reply(log, ((const struct inflight_source *)answered->source)->header, m);
+        save_reply(f, j, ((const struct inflight_source *)answered->source)->header, m);
         return;
     }
     struct inflight_request *q = find(f, req);
     if (m->req) {
-        save_reply(log, inflight_header(q), m);
+        save_reply(f, j, inflight_header(q), m);
         inflight_remove(f, q);
     } else if (m->number) {
         q->has_succeeded = true;
@@ -177,9 +195,10 @@ static void save_action(struct inflight *f, struct record_log *log, const struct
     }
 }
 
-void inflight_save_step(struct inflight *f, struct record_log *log, const struct op *op,
+void inflight_save_step(struct inflight *f, struct journal *j, const struct op *op,
                         const struct mount_actions *actions)
 {
+    struct record_log *log = &j->log;
     struct inflight_source *source = op ? op->source : NULL;
     bool is_kept = op && op->req && !is_answered(op, actions);
     if (is_kept) {
@@ -191,7 +210,7 @@ void inflight_save_step(struct inflight *f, struct record_log *log, const struct
         }
     }
     for (size_t i = 0; i < actions->count; i++) {
-        save_action(f, log, is_kept ? NULL : op, &actions->all[i]);
+        save_action(f, j, is_kept ? NULL : op, &actions->all[i]);
     }
     if (source && source->saved) {
         inflight_remove(f, source->saved);
@@ -218,7 +237,21 @@ static void load_request(struct inflight *f, struct htable *loaded, const void *
     }
 }
 
-static void load_record(struct inflight *f, struct htable *loaded, struct record *r, int fd)
+static void send_saved_reply(const struct journal *j, struct record *r, int fd)
+{
+    size_t len = 0;
+    if (r->type == RECORD_ENTRIES) {
+        RECORD_FIELD(r, len);
+        wire_reply_send(fd, r->id, 0, journal_entries(j), len <= JOURNAL_ENTRIES_BYTES ? len : 0);
+        return;
+    }
+    int error = (int)record_number(r, 0);
+    const void *body = record_bytes(r, NULL, &len);
+    wire_reply_send(fd, r->id, error, body, len);
+}
+
+static void load_record(struct inflight *f, const struct journal *j, struct htable *loaded,
+                        struct record *r, int fd)
 {
     struct inflight_request *q = r->type >= RECORD_REQUEST ? find_loaded(loaded, r->id) : NULL;
     size_t len = 0;
@@ -229,11 +262,9 @@ static void load_record(struct inflight *f, struct htable *loaded, struct record
         load_request(f, loaded, bytes, len);
     } else if (q && r->type == RECORD_BEGUN) {
         q->is_begun = true;
-    } else if (q && r->type == RECORD_REPLY) {
-        int error = (int)record_number(r, 0);
-        const void *body = record_bytes(r, NULL, &len);
+    } else if (q && (r->type == RECORD_REPLY || r->type == RECORD_ENTRIES)) {
         if (!is_forget(inflight_header(q))) {
-            wire_reply_send(fd, r->id, error, body, len);
+            send_saved_reply(j, r, fd);
         }
         htable_remove(loaded, &q->by_key);
         inflight_remove(f, q);
@@ -266,7 +297,7 @@ void inflight_load(struct inflight *f, struct journal *j, int fd)
     }
     const uint8_t *end = j->log.bytes + j->log.len;
     for (const uint8_t *at = j->log.bytes + j->start; record_next(&at, end, &r);) {
-        load_record(f, &loaded, &r, fd);
+        load_record(f, j, &loaded, &r, fd);
     }
     htable_fini(&loaded);
     for (int i = 0; i < JOURNAL_SLOTS; i++) {

@@ -9,7 +9,7 @@
  *      the daemon ended                 the journal has                  the successor
  *      before the request's step        its bytes, in a slot             runs it
  *      while the core kept it           RECORD_REQUEST                   runs it; as op.is_begun if RECORD_BEGUN came last
- *      after the step of its reply      RECORD_REPLY                     sends that reply, which the kernel takes only once
+ *      after the step of its reply      RECORD_REPLY or RECORD_ENTRIES   sends that reply, which the kernel takes only once
  *
  * A reply that has changed nothing is not saved. The successor asks the kernel whether it still waits, and runs the request again.
  * The caller holds the mount's lock.
@@ -58,7 +58,7 @@ void inflight_fini(struct inflight *f);
 /* Saves all requests, at the start of a whole transaction. */
 void inflight_save_all(struct inflight *f, struct record_log *log);
 /* Saves what a step has done with requests. op is its operation, or NULL. */
-void inflight_save_step(struct inflight *f, struct record_log *log, const struct op *op,
+void inflight_save_step(struct inflight *f, struct journal *j, const struct op *op,
                         const struct mount_actions *actions);
 /* Saves a request for the successor, without a step. */
 void inflight_defer(struct inflight *f, struct record_log *log,

@@ -24,7 +24,7 @@ enum {
     RETRY_MS = 1000,
 };
 
-_Static_assert(sizeof(struct journal_header) <= UNIT_BYTES, "the header fits");
+_Static_assert(sizeof(struct journal_header) + JOURNAL_ENTRIES_BYTES <= UNIT_BYTES, "both fit");
 _Static_assert((int)SESSION_REQUEST_BYTES_MAX <= (int)SLOT_BYTES, "a request fits");
 
 /* Exceeding RLIMIT_FSIZE would raise SIGXFSZ. 0 or -errno. */
@@ -193,6 +193,11 @@ int journal_read_log(int fd, struct buf *out)
 void *journal_slot(const struct journal *j, int slot)
 {
     return (char *)j->header + UNIT_BYTES + (size_t)slot * SLOT_BYTES;
+}
+
+void *journal_entries(const struct journal *j)
+{
+    return (char *)j->header + UNIT_BYTES - JOURNAL_ENTRIES_BYTES;
 }
 
 /* ---- transactions ------------------------------------------------------------------------------------------------------ */

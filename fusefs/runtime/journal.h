@@ -3,9 +3,9 @@
 #define FUSEFS_RUNTIME_JOURNAL_H
 
 /*
- * The memfd that holds the takeover state (docs/dev/takeover.md): a header, the workers' request buffers, and the log of
- * records. A transaction is committed by one atomic store, so the process may be killed at any instruction. The caller holds the
- * mount's lock for transactions.
+ * The memfd that holds the takeover state (docs/dev/takeover.md): a header, a reply buffer, the workers' request buffers, and the
+ * log of records. A transaction is committed by one atomic store, so the process may be killed at any instruction. The caller
+ * holds the mount's lock for transactions.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -15,7 +15,7 @@
 #include "common/buf.h"
 #include "fusefs/core/base/record.h"
 
-enum { JOURNAL_SLOTS = 4, JOURNAL_HELPERS = 8 };
+enum { JOURNAL_SLOTS = 4, JOURNAL_HELPERS = 8, JOURNAL_ENTRIES_BYTES = 32 << 10 };
 
 struct journal_header {
     char magic[8];
@@ -55,6 +55,8 @@ int journal_read_log(int fd, struct buf *out);
 
 /* Returns one of the request buffers, of SESSION_REQUEST_BYTES_MAX. */
 void *journal_slot(const struct journal *j, int slot);
+/* Returns the buffer for the last reply with directory entries, of JOURNAL_ENTRIES_BYTES. */
+void *journal_entries(const struct journal *j);
 
 /* Brings the next compaction forward, because about that many bytes of the log are obsolete. */
 void journal_note_freed(struct journal *j, size_t bytes);

@@ -26,6 +26,9 @@ enum { LEAVE_STEP_MS = 2000, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
 /* The disk cache has less, because calls wait meanwhile. */
 enum { LAST_PASS_MS = 500 };
 
+/* Bounds the time for which one transaction holds the lock. */
+enum { UNSAVED_STEPS_MAX = 4096 };
+
 static __thread struct inflight_source *dispatched;
 
 /* ---- life -------------------------------------------------------------------------------------------------------------- */
@@ -189,6 +192,12 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
     if (!t->is_saving || j->fd < 0) {
         return;
     }
+    if (actions->only_reads && t->unsaved_steps < UNSAVED_STEPS_MAX &&
+        !atomic_load(&t->is_leaving)) {
+        t->unsaved_steps++;
+        return;
+    }
+    t->unsaved_steps = 0;
     for (size_t i = 0; i < actions->count; i++) {
         if (actions->all[i].kind == ACTION_TRIM) {
             journal_note_freed(j, actions->all[i].number);
@@ -215,7 +224,7 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
         ev->result->rc == ZKC_WITHDRAWN) {
         leave_withdrawn(t, actions);
     }
-    inflight_save_step(&t->inflight, &j->log, ev->kind == MOUNT_ON_OP ? ev->op : NULL, actions);
+    inflight_save_step(&t->inflight, j, ev->kind == MOUNT_ON_OP ? ev->op : NULL, actions);
     journal_commit(j, is_whole, ev->now.ms);
     if (j->copy_start > 0 && !mount_is_copying(fs->core)) {
         journal_end_copy(j);

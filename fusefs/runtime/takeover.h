@@ -3,9 +3,9 @@
 #define FUSEFS_RUNTIME_TAKEOVER_H
 
 /*
- * Keeps the journal current, and continues a predecessor's (docs/dev/takeover.md). Each step is one transaction, committed
- * before any of its actions is executed. A planned handover only waits for a quiet moment; it saves nothing that a crash would
- * not have left.
+ * Keeps the journal current, and continues a predecessor's (docs/dev/takeover.md). A step ends with a transaction,
+ * committed before any of its actions is executed. A step that only reads is left to the next one. A planned handover only
+ * waits for a quiet moment; it saves nothing that a crash would not have left.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -36,6 +36,7 @@ struct takeover_io {
     struct inflight inflight;
     struct saved_session session;
     char *settings; /* owned; see fusefs_setup */
+    unsigned unsaved_steps; /* since the last transaction */
     bool is_inherited;
     bool is_saving;           /* false until a predecessor's state is restored */
     bool has_connected;       /* in this process */

@@ -42,12 +42,14 @@ static void kill_daemon(struct machine *m)
     fiber_wake_all(&m->end);
 }
 
-/* A missing mark lasts until its object changes again, so a sample of the steps finds it. A check reads the whole log. */
+/* A missing mark lasts until its object changes again, so a sample of the steps finds it. A check reads the whole log.
+ * It also saves, so it waits for a transaction: a kill has to find the steps that only read unsaved. */
 static void check_state(struct machine *m)
 {
     const struct journal *j = &m->fs->takeover.journal;
     uint64_t step = atomic_load(&m->fs->steps);
-    if (step >= m->next_checked_step && m->fs->takeover.is_saving) {
+    bool is_saved = m->fs->takeover.is_saving && m->fs->takeover.unsaved_steps == 0;
+    if (step >= m->next_checked_step && is_saved) {
         takeover_state_check(m->fs);
         m->next_checked_step = step + 1 + (j->log.len - j->start) / CHECKED_BYTES_PER_STEP;
     }

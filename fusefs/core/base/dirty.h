@@ -4,7 +4,7 @@
 
 /*
  * Tracks which objects a step may have changed, so that only those are saved for a successor. Taking or dropping a reference
- * marks an object, which covers every operation that waits. Other changes call dirty_note.
+ * marks an object, which covers every operation that waits. Other changes call dirty_note. inode_pin marks nothing.
  */
 #include <stdbool.h>
 #include <stddef.h>

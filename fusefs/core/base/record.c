@@ -5,7 +5,7 @@
 
 enum { NUMBER_BYTES_MAX = 10, MORE = 0x80 };
 
-static bool has_room(struct record_log *log, size_t len)
+static inline bool has_room(struct record_log *log, size_t len)
 {
     if (!log->has_failed && log->cap - log->len < len) {
         log->has_failed = !log->grow(log, log->len + len);
@@ -22,7 +22,7 @@ static void put(struct record_log *log, const void *bytes, size_t len)
 }
 
 /* Zigzag, then LEB128. */
-static void put_number(struct record_log *log, int64_t number)
+static inline void put_number(struct record_log *log, int64_t number)
 {
     if (!has_room(log, NUMBER_BYTES_MAX)) {
         return;
@@ -48,7 +48,7 @@ static int64_t take_number(struct record *r)
     return (int64_t)(bits >> 1 ^ (bits & 1 ? UINT64_MAX : 0));
 }
 
-int64_t record_number(struct record *r, int64_t number)
+int64_t record_any_number(struct record *r, int64_t number)
 {
     if (!r->log) {
         return take_number(r);

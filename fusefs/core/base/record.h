@@ -35,6 +35,7 @@ enum record_type {
     RECORD_BEGUN = 34,
     RECORD_REPLY = 35,
     RECORD_SETTINGS = 36,
+    RECORD_ENTRIES = 37,
 };
 
 /* The memory that records are appended to. */
@@ -64,8 +65,21 @@ void record_end(struct record *r);
 /* Reads the next record of the bytes from *at to end. False at the end, and if out->is_damaged. */
 bool record_next(const uint8_t **at, const uint8_t *end, struct record *out);
 
+/* The general case of record_number. */
+int64_t record_any_number(struct record *r, int64_t number);
+
 /* These write their argument and return it, or return what they have read, which points into the log. */
-int64_t record_number(struct record *r, int64_t number);
+static inline int64_t record_number(struct record *r, int64_t number)
+{
+    enum { ONE_BYTE_MAX = 63 };
+    struct record_log *log = r->log;
+    /* Most fields are flags. What is added to a failed log is dropped with it. */
+    if (log && (uint64_t)number <= ONE_BYTE_MAX && log->len < log->cap) {
+        log->bytes[log->len++] = (uint8_t)(number << 1);
+        return number;
+    }
+    return record_any_number(r, number);
+}
 const void *record_bytes(struct record *r, const void *bytes, size_t *len);
 /* text may be NULL. */
 const char *record_text(struct record *r, const char *text);

@@ -87,7 +87,7 @@ static void unpin_oldest(struct core *core)
     state->run = 0;
     core->readahead->pinned_count--;
     free_if_unused(inode);
-    core_unref(core, inode);
+    inode_unpin(&core->cache.table, inode);
 }
 
 static bool has_run(const struct core *core)
@@ -119,7 +119,7 @@ static void pin(struct core *core, struct inode *inode)
     struct readahead *r = core->readahead;
     struct inode_readahead *state = need_state(inode);
     if (list_is_empty(&state->link)) {
-        inode_ref(inode);
+        inode_pin(inode);
         r->pinned_count++;
     }
     list_remove(&state->link);

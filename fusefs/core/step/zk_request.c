@@ -161,9 +161,7 @@ struct retry {
 
 bool zk_request_is_refused(const struct core *core, const struct zk_request *a, int rc)
 {
-    bool is_read = a->kind == ZK_REQUEST_GET || a->kind == ZK_REQUEST_EXISTS ||
-                   a->kind == ZK_REQUEST_CHILDREN || a->kind == ZK_REQUEST_GET_ACL;
-    return is_read && (a->flags & ZKC_PATIENT) && backoff_applies(rc) &&
+    return zk_request_is_read(a->kind) && (a->flags & ZKC_PATIENT) && backoff_applies(rc) &&
            core->phase == CORE_SERVING;
 }
 

@@ -110,12 +110,18 @@ static void save_memfile(struct record_log *log, struct memfile *s, struct node_
     }
 }
 
-/* Whether the inode only stands for a name that is being read to arm its directory. A successor arms that again. */
+/* Whether a successor arms the directory again, or need not know each of its entries. */
+static bool allows_placeholders(const struct inode *dir)
+{
+    return watch_is_arming(dir->watch) || watch_has_too_many(dir->watch);
+}
+
+/* Whether the inode only stands for a name that is being read, and a successor can do without it. */
 static bool is_placeholder(const struct inode *inode)
 {
     return inode->saved_round == 0 && inode->kind == INODE_UNKNOWN && !inode->stat_known &&
            !inode->dead && !inode->unreported.create && !inode->unreported.data &&
-           list_is_empty(&inode->children) && watch_is_arming(inode->parent->watch);
+           list_is_empty(&inode->children) && allows_placeholders(inode->parent);
 }
 
 /* A successor would not read the children of an armed directory that it does not know. */
@@ -137,7 +143,7 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
         inode->parent->dir.has_placeholders = true;
         return;
     }
-    if (inode->dir.has_placeholders && !watch_is_arming(inode->watch)) {
+    if (inode->dir.has_placeholders && !allows_placeholders(inode)) {
         mark_placeholders(inode);
     }
     if (inode->saved_round != core->takeover->round) { /* its earlier records will be dropped */

@@ -527,6 +527,16 @@ struct name_diff {
     struct inode *dir;
 };
 
+/* The takeover state has a change of a listing in the record of the entry. An entry whose create was in flight when its
+ * directory was replaced still has the dead one as its parent, so its record would not do. */
+static void mark_entry(const struct name_diff *diff, struct inode *child)
+{
+    dirty_note(&child->dirty);
+    if (child->parent != diff->dir) {
+        dirty_note_name(&diff->c->table.dirty, diff->dir->ino, inode_name(child));
+    }
+}
+
 static void on_name_removed(void *arg, const char *name)
 {
     struct name_diff *diff = arg;
@@ -534,7 +544,7 @@ static void on_name_removed(void *arg, const char *name)
     inode_note_remote_write(diff->dir);
     /* There is none if it was one of too many to have been watched: then nobody knows any more what it was. */
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_FILE);
-    dirty_note(&child->dirty);
+    mark_entry(diff, child);
     if (!inode_is_znode(child)) {
         return; /* hides it */
     }
@@ -549,7 +559,7 @@ static void on_name_added(void *arg, const char *name)
     struct name_diff *diff = arg;
     note_name_come(diff->c, diff->dir);
     struct inode *child = inode_get_child(&diff->c->table, diff->dir, name, INODE_UNKNOWN);
-    dirty_note(&child->dirty);
+    mark_entry(diff, child);
     if (!inode_is_znode(child)) {
         return; /* hides it */
     }
@@ -581,7 +591,9 @@ struct inode *cache_learn_children(struct cache *c, struct inode *inode, const s
         return live;
     }
     live->dir.listing = now;
-    if (old) {
+    if (!old) {
+        live->dir.is_listing_saved = false; /* the takeover state may still have an earlier one */
+    } else {
         bool has_locks = old->lock_entries + live->dir.listing->lock_entries > 0;
         live->dir.listing->is_lock_traffic = has_locks && listing_is_equal(old, live->dir.listing);
         struct name_diff diff = { c, live };

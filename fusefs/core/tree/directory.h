@@ -37,7 +37,7 @@ struct inode_directory {
     bool is_listing_used;        /* the kernel has opened it, or cached a name as absent */
     bool has_negative_entries;   /* the latter */
     bool is_listing_saved;       /* the takeover state has it */
-    bool has_placeholders;       /* children that the takeover state lacks while it is being armed */
+    bool has_placeholders;       /* unread children that the takeover state lacks */
     unsigned pending_deletes;    /* entries whose inotify DELETE is queued, see attr.c */
     int64_t listed_ms;           /* monotonic time of the last listing; 0: never */
     int64_t listed_pzxid;        /* the last change that it includes */

@@ -476,6 +476,21 @@ void inode_reap(struct inode_table *t, struct inode *inode)
     }
 }
 
+void inode_pin(struct inode *inode)
+{
+    inode->refs++;
+}
+
+void inode_unpin(struct inode_table *t, struct inode *inode)
+{
+    zk_assert(inode->refs > 0);
+    inode->refs--;
+    /* inode_reap would leave any other inode as it is. */
+    if (inode->refs == 0 && (inode_is_dir(inode) || is_free(inode))) {
+        inode_reap(t, inode);
+    }
+}
+
 void inode_reap_successor(struct inode_table *t, const struct inode *held)
 {
     struct inode *successor = held->dead && held->refs == 1 ? inode_find_path(t, held->path) : NULL;

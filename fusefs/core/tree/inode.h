@@ -26,6 +26,7 @@
 #include "common/htable.h"
 #include "common/list.h"
 #include "fusefs/core/base/dirty.h"
+#include "fusefs/core/base/name.h"
 #include "common/proto/metadata.h"
 #include "fusefs/core/tree/directory.h"
 #include "fusefs/core/tree/watch_state.h"
@@ -294,6 +295,9 @@ void inode_exchange(struct inode_table *t, struct inode *a, struct inode *b);
 struct inode *inode_ref(struct inode *inode);
 /* Drops a reference, which may free the inode. inode may be NULL. */
 void inode_unref(struct inode_table *t, struct inode *inode);
+/* Likewise for a reference that only keeps the inode in the cache. The inode is not marked for the takeover state. */
+void inode_pin(struct inode *inode);
+void inode_unpin(struct inode_table *t, struct inode *inode);
 /* Drops count of the kernel's references, which may free the inode. */
 void inode_forget(struct inode_table *t, struct inode *inode, uint64_t count);
 /* Frees the inode if it is unused, and the ancestors that only it has pinned. An unused directory loses its listing, so that
@@ -378,11 +382,7 @@ static inline bool inode_has_stale_data(const struct inode *inode)
 
 static inline const char *inode_name(const struct inode *inode)
 {
-    const char *name = inode->path;
-    for (const char *p = name; *p; p++) {
-        name = *p == '/' ? p + 1 : name;
-    }
-    return name;
+    return name_base(inode->path);
 }
 
 #endif

@@ -15,7 +15,8 @@ import pytest
 
 from harness import rawzk
 from harness.bench import BROKEN_LINE, ZKFS
-from harness.mounts import Mount
+from harness.large_tree import create_all
+from harness.mounts import Mount, forget_everything
 from harness.ports import free_port
 from harness.sasl import DIGEST, kazoo, section, server_of
 from harness.servers import NEVER_MS
@@ -485,3 +486,34 @@ def test_replacements_under_load(mount, new_mount, zk, ways):
         assert zk.exists("/app/web") == registered
     lines = zk.get("/app/log")[0].decode().splitlines()
     assert sorted(lines) == sorted(load.acknowledged) and not load.in_doubt
+
+
+@pytest.mark.parametrize("options", [["tree_watch=0"], ["child_watches=100"]], ids=["each-known", "too-many"])
+def test_listings_and_lookup_counts_survive_kills(server, new_mount, options):
+    """The kernel gets every entry once, and the daemon frees each inode that the kernel forgets."""
+    names = sorted(f"f{number}" for number in range(2000))
+    with server.raw() as conn:
+        create_all(conn, ["/d"], None)
+        create_all(conn, [f"/d/{name}" for name in names], b"12345")
+    mount = new_mount(options=PATIENT + options)
+    is_over, listings = threading.Event(), []
+
+    def list_again_and_again():
+        while not is_over.is_set():
+            sizes = [(entry.name, entry.stat().st_size) for entry in os.scandir(mount / "d")]
+            assert sizes == [(name, 5) for name in names]
+            listings.append(len(sizes))
+
+    with ThreadPoolExecutor() as pool:
+        lister = pool.submit(list_again_and_again)
+        try:
+            for _ in range(8):
+                is_over.wait(random.random() / 50)
+                replace(mount, "kill")
+            before = len(listings)
+            wait_for("one more listing", lambda: lister.done() or len(listings) > before)
+        finally:
+            is_over.set()
+        lister.result()
+    forget_everything(mount)
+    wait_for(lambda: f"the inodes are freed: {mount.stats()['zkfs_inodes']}", lambda: mount.stats()["zkfs_inodes"] < 10)
