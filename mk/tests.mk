@@ -23,6 +23,7 @@ endif
 $(B)/unit/%: $(B)/obj/tests/unit/%.o $(TESTLIB_O) $(ALL_A)
 	$(link)
 $(B)/unit/%: LIBS = -lcmocka $(ALL_LIBS)
+$(B)/unit/mount_core/test_listing_cost: LIBS = -Wl,--wrap=mount_step,--wrap=hash_bytes -lcmocka $(ALL_LIBS)
 
 .PHONY: unit
 unit: $(UNIT_TESTS) ## build and run the unit tests of this VARIANT

@@ -10,7 +10,6 @@
 #include "common/try_alloc.h"
 #include "fusefs/core/base/alias.h"
 #include "client/base/errno_map.h"
-#include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/data_file.h"
@@ -147,7 +146,8 @@ static const char *entry_name(const struct core *core, const struct dir_handle *
 }
 
 /* The inode of an entry; NULL if nothing is known of it. */
-static struct inode *entry_inode(struct core *core, const struct dir_handle *d, const char *name)
+static struct inode *entry_inode(struct core *core, const struct dir_handle *d, off_t at,
+                                 const char *name)
 {
     if (!d->names) {
         return control_get_file(core, d->dir, name);
@@ -155,10 +155,14 @@ static struct inode *entry_inode(struct core *core, const struct dir_handle *d, 
     if (control_is_name(core, d->dir, name)) {
         return control_get_dir(core, d->dir);
     }
+    if (at < FIRST_NAME) {
+        return NULL; /* a predecessor has opened it, with the control directory */
+    }
     if (data_file_is_name(core, d->dir, name)) {
         return data_file_find(core, d->dir);
     }
-    struct inode *inode = inode_find_child(&core->cache.table, d->dir, name);
+    struct inode *inode =
+        inode_find_entry(&core->cache.table, d->dir, d->names, (size_t)(at - FIRST_NAME));
     return inode && inode->stat_known && inode->kind != INODE_UNKNOWN ? inode : NULL;
 }
 
@@ -168,7 +172,7 @@ static size_t add_entry(struct readdir *rd, char *buf, size_t room, off_t at, co
                         struct fuse_entry_param *told)
 {
     struct core *core = rd->r.core;
-    struct inode *inode = at >= 2 ? entry_inode(core, rd->d, name) : NULL;
+    struct inode *inode = at >= 2 ? entry_inode(core, rd->d, at, name) : NULL;
     memset(told, 0, sizeof(*told));
     told->attr.st_ino = (ino_t)-1; /* not known; 0 would hide the name */
     if (at < 2) {
@@ -215,9 +219,7 @@ static void on_entries_sent(struct core *core, const struct action *m, int err)
 static void note_entry_used(const struct readdir *rd, const char *name)
 {
     if (watch_has_too_many(rd->d->dir->watch)) {
-        char *path = name_join(rd->d->dir->path, name);
-        readahead_note(rd->r.core, rd->r.thread, path, READAHEAD_LOOKUP);
-        free(path);
+        readahead_note_entry(rd->r.core, rd->r.thread, rd->d->dir, name);
     }
 }
 
@@ -287,9 +289,9 @@ static void fill_buffer(struct readdir *rd)
     size_t end = from + rd->size / ENTRY_BYTES_MIN;
     rd->awaited = 1;
     for (size_t i = from; reads && i < end && i < d->names->count; i++) {
-        const char *name = d->names->names[i];
-        if (!data_file_is_name(core, d->dir, name)) {
-            rd->awaited += readahead_fetch_entry(core, d->dir, name, on_entry_read, rd);
+        if (!data_file_is_name(core, d->dir, d->names->names[i])) {
+            struct inode *inode = inode_get_entry(&core->cache.table, d->dir, d->names, i);
+            rd->awaited += readahead_fetch_entry(core, inode, on_entry_read, rd);
         }
     }
     on_entry_read(rd, ZOK);

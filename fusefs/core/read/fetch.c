@@ -123,8 +123,7 @@ void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *ar
     }
     size_t count = fetch_is_partial(core, dir) ? 0 : dir->dir.listing->count;
     for (size_t i = 0; i < count; i++) {
-        struct inode *child =
-            inode_get_child(&core->cache.table, dir, dir->dir.listing->names[i], INODE_UNKNOWN);
+        struct inode *child = inode_get_entry(&core->cache.table, dir, dir->dir.listing, i);
         if (inode_is_znode(child)) {
             fetch_look(core, child, !child->stat_known || !watch_has_data(child->watch), arming);
         }

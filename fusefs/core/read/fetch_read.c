@@ -249,10 +249,16 @@ void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct 
 
 /* ---- answers ----------------------------------------------------------------------------------------------------------- */
 
+/* Returns the live inode at the path that was read, or NULL. */
+static struct inode *find_subject(const struct fetch_read *r)
+{
+    return inode_find_expected(&r->core->cache.table, r->path, r->inode);
+}
+
 static void check_regression(const struct fetch_read *r, const struct zkc_result *result)
 {
     bool is_checked = !r->inode->dead && zxid_regression_is_checked(r->core, r->inode);
-    struct inode *inode = is_checked ? NULL : core_find_path(r->core, r->path);
+    struct inode *inode = is_checked ? NULL : find_subject(r);
     if (inode && result->rc == ZOK && result->stat) {
         zxid_regression_check(r->core, inode, result->stat);
     }
@@ -269,7 +275,7 @@ static struct inode *note_rc(struct fetch_read *r, int rc)
     if (is_missed && !r->batch->is_arming) {
         refetch_note_unread(r->core, r->inode);
     }
-    struct inode *inode = core_find_path(r->core, r->path);
+    struct inode *inode = find_subject(r);
     if (inode && !inode_is_znode(inode)) {
         return NULL; /* a scratch file has taken the name */
     }
@@ -319,7 +325,7 @@ static bool repeats_with_acl(struct fetch_read *r, const struct zkc_result *resu
                              void (*request)(struct fetch_read *r))
 {
     struct core *core = r->core;
-    struct inode *inode = core->options->posix ? core_find_path(core, r->path) : NULL;
+    struct inode *inode = core->options->posix ? find_subject(r) : NULL;
     if (!inode || !inode_is_znode(inode) || result->rc != ZOK) {
         return false;
     }
@@ -457,7 +463,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
         /* exists has left a watch for the name's return, which would stay for ever. */
         inode_drop_watches(&core->cache.table, r->path, true, false);
         r->path = NULL;
-    } else if (result->rc == ZNOAUTH && (inode = core_find_path(core, r->path)) != NULL) {
+    } else if (result->rc == ZNOAUTH && (inode = find_subject(r)) != NULL) {
         cache_learn_refused(&core->cache, inode);
     }
     end_read(r);

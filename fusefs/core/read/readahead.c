@@ -2,9 +2,10 @@
 /* Follows each thread's access pattern, and sizes its window. */
 #include "fusefs/core/read/readahead.h"
 
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/readahead_window.h"
 #include "fusefs/core/tree/inode.h"
@@ -84,14 +85,19 @@ static enum relation relate(const char *base, const char *path, size_t *dir_len)
 static size_t index_of_first(const struct listing *names, const char *rest)
 {
     char name[READAHEAD_PATH_SIZE];
-    snprintf(name, sizeof(name), "%.*s", (int)strcspn(rest, "/"), rest);
+    *(char *)mempcpy(name, rest, (size_t)(strchrnul(rest, '/') - rest)) = '\0';
     return listing_index(names, name);
 }
 
-static const struct inode *find_prefix(const struct core *core, const char *path, size_t len)
+/* parent: the directory that path is in, or NULL if the caller does not have it. */
+static const struct inode *find_prefix(const struct core *core, const char *path, size_t len,
+                                       const struct inode *parent)
 {
+    if (parent && !strchr(path + len + 1, '/')) {
+        return parent;
+    }
     char prefix[READAHEAD_PATH_SIZE];
-    snprintf(prefix, sizeof(prefix), "%.*s", len > 0 ? (int)len : 1, path);
+    *(char *)mempcpy(prefix, path, len > 0 ? len : 1) = '\0';
     return core_find_path(core, prefix);
 }
 
@@ -104,10 +110,9 @@ static bool is_sequential(const struct readahead_stream *s, const struct inode *
     if (to - from <= STRIDE_MAX) {
         return true;
     }
-    char *const *names = dir->dir.listing->names;
-    bool skips_files = s->has_listed && readahead_entry(s->core, dir, names[to]).kind == INODE_DIR;
+    bool skips_files = s->has_listed && readahead_entry(s->core, dir, to).kind == INODE_DIR;
     for (size_t i = from + 1; skips_files && i < to; i++) {
-        skips_files = readahead_entry(s->core, dir, names[i]).kind == INODE_FILE;
+        skips_files = readahead_entry(s->core, dir, i).kind == INODE_FILE;
     }
     return skips_files;
 }
@@ -175,9 +180,10 @@ static void note_miss(struct readahead_stream *s, size_t dir_len)
 }
 
 /* Records a move to another entry of a common directory, and returns whether it is a hit. */
-static bool note_move(struct readahead_stream *s, const char *path, size_t dir_len, bool is_forward)
+static bool note_move(struct readahead_stream *s, const char *path, const struct inode *parent,
+                      size_t dir_len, bool is_forward)
 {
-    const struct inode *dir = is_forward ? find_prefix(s->core, path, dir_len) : NULL;
+    const struct inode *dir = is_forward ? find_prefix(s->core, path, dir_len, parent) : NULL;
     const struct listing *names = dir ? dir->dir.listing : NULL;
     size_t from = names ? index_of_first(names, s->at + dir_len + 1) : 0;
     size_t to = names ? index_of_first(names, path + dir_len + 1) : 0;
@@ -186,7 +192,7 @@ static bool note_move(struct readahead_stream *s, const char *path, size_t dir_l
         note_miss(s, dir_len);
         return false;
     }
-    const struct readahead_entry entry = readahead_entry(s->core, dir, names->names[to]);
+    const struct readahead_entry entry = readahead_entry(s->core, dir, to);
     note_hit(s, &entry, dir_len);
     return true;
 }
@@ -229,7 +235,9 @@ void readahead_note_arming(struct core *core, pid_t thread)
     widen(s, &s->is_walking, s->has_listed);
 }
 
-void readahead_note(struct core *core, pid_t thread, const char *path, enum readahead_access access)
+/* parent: see find_prefix. */
+static void note_path(struct core *core, pid_t thread, const char *path, const struct inode *parent,
+                      enum readahead_access access)
 {
     struct readahead_stream *s = stream_of(core, thread);
     size_t size = strlen(path) + 1;
@@ -244,9 +252,9 @@ void readahead_note(struct core *core, pid_t thread, const char *path, enum read
         memcpy(s->at, path, size);
         return;
     }
-    bool is_miss = relation >= BEFORE && !note_move(s, path, dir_len, relation == AFTER);
+    bool is_miss = relation >= BEFORE && !note_move(s, path, parent, dir_len, relation == AFTER);
     memcpy(s->at, path, size);
-    if (s->run.hits > 0) {
+    if (s->run.hits > 0 && access != READAHEAD_LOOKUP) {
         note_access(s, access);
     }
     s->run.refills = 0;
@@ -255,4 +263,17 @@ void readahead_note(struct core *core, pid_t thread, const char *path, enum read
     if (s->run.hits >= hits_min && s->run.due == 0 && !is_miss) {
         readahead_fill(s);
     }
+}
+
+void readahead_note(struct core *core, pid_t thread, const char *path, enum readahead_access access)
+{
+    note_path(core, thread, path, NULL, access);
+}
+
+void readahead_note_entry(struct core *core, pid_t thread, const struct inode *dir,
+                          const char *name)
+{
+    char *path = name_join(dir->path, name);
+    note_path(core, thread, path, dir->dead ? NULL : dir, READAHEAD_LOOKUP);
+    free(path);
 }

@@ -80,6 +80,9 @@ void readahead_init(struct readahead *r);
 /* Records an access to the znode at the path, and fills the window if that is due. */
 void readahead_note(struct core *core, pid_t thread, const char *path,
                     enum readahead_access access);
+/* Records a READAHEAD_LOOKUP of the name in the directory. */
+void readahead_note_entry(struct core *core, pid_t thread, const struct inode *dir,
+                          const char *name);
 
 /* Records that the thread needs a directory armed. After a listing that begins a walk. */
 void readahead_note_arming(struct core *core, pid_t thread);
@@ -90,8 +93,7 @@ bool readahead_is_walking(struct core *core, pid_t thread);
 bool readahead_lists_only(struct core *core, pid_t thread);
 
 /* Reads the attributes of an entry, unless they are known or being read. True: done is called when they have arrived. */
-bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *name, done_fn done,
-                           void *arg);
+bool readahead_fetch_entry(struct core *core, struct inode *inode, done_fn done, void *arg);
 
 /* True: the inode's attributes, or its value, are being read ahead, and done is called with the result. */
 bool readahead_wait_for_attributes(struct inode *inode, done_fn done, void *arg);

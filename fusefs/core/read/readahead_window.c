@@ -208,10 +208,8 @@ bool readahead_wait_for_value(struct inode *inode, done_fn done, void *arg)
            wait_for(inode, PART_VALUE, done, arg);
 }
 
-bool readahead_fetch_entry(struct core *core, struct inode *dir, const char *name, done_fn done,
-                           void *arg)
+bool readahead_fetch_entry(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
-    struct inode *inode = inode_get_child(&core->cache.table, dir, name, INODE_UNKNOWN);
     bool is_known = inode->stat_known && inode->kind != INODE_UNKNOWN && inode->perms_known;
     if (!is_known && inode_is_znode(inode) && part_in_flight(inode) == PART_NONE) {
         start_read(core, NULL, inode, PART_ATTRIBUTES);
@@ -253,15 +251,20 @@ static void request(struct fill *f, struct inode *inode, enum part part)
     }
 }
 
-struct readahead_entry readahead_entry(const struct core *core, const struct inode *dir,
-                                       const char *name)
+/* inode may be NULL. */
+static struct readahead_entry entry_of(const struct inode *inode)
 {
-    const struct inode *inode = inode_find_child(&core->cache.table, dir, name);
     if (inode && inode->kind != INODE_UNKNOWN) {
         return (struct readahead_entry){ inode->kind, (size_t)inode->stat.numChildren,
                                          (size_t)inode->stat.dataLength };
     }
     return (struct readahead_entry){ .kind = INODE_UNKNOWN };
+}
+
+struct readahead_entry readahead_entry(const struct core *core, const struct inode *dir,
+                                       size_t index)
+{
+    return entry_of(inode_find_entry(&core->cache.table, dir, dir->dir.listing, index));
 }
 
 /* The next three return false when the window is full. */
@@ -286,30 +289,35 @@ static bool fill_dir(struct fill *f, struct inode *dir, size_t children)
     return true;
 }
 
-static bool fill_entry(struct fill *f, struct inode *dir, const char *name)
+static bool fill_entry(struct fill *f, struct inode *dir, struct listing *names, size_t index)
 {
     const struct readahead_stream *s = f->stream;
-    const struct readahead_entry e = readahead_entry(f->core, dir, name);
+    struct inode_table *t = &f->core->cache.table;
+    if (!take(f, READAHEAD_ENTRY_BYTES)) {
+        return false;
+    }
+    struct inode *inode = inode_get_entry(t, dir, names, index);
+    const struct readahead_entry e = entry_of(inode);
     /* A thread that does not list directories only passes through a large one. */
     bool wants_dir = e.kind == INODE_DIR && s->run.visits_dirs &&
                      (s->has_listed || e.children < FETCH_NAMES_PER_PASS);
     bool wants_value =
         e.kind == INODE_FILE && s->reads_values && e.value_bytes <= REFRESH_EAGER_BYTES;
-    if (!take(f, READAHEAD_ENTRY_BYTES + (wants_value ? e.value_bytes : 0))) {
+    if (wants_value && !take(f, e.value_bytes)) {
+        f->left += READAHEAD_ENTRY_BYTES;
         return false;
     }
     if (!wants_dir && !wants_value && e.kind != INODE_UNKNOWN) {
         return true;
     }
-    struct inode *inode =
-        inode_ref(inode_get_child(&f->core->cache.table, dir, name, INODE_UNKNOWN));
+    inode_pin(inode);
     bool has_room = !wants_dir || fill_dir(f, inode, e.children);
     if (!wants_dir && !inode->stat_known && !inode->perms_known) {
         request(f, inode, PART_ATTRIBUTES);
     } else if (wants_value && !inode->value && inode->stat_known) {
         request(f, inode, PART_VALUE);
     }
-    core_unref(f->core, inode);
+    inode_unpin(t, inode);
     return has_room;
 }
 
@@ -322,7 +330,7 @@ static bool fill_entries(struct fill *f, struct inode *dir, size_t from)
     size_t i = from;
     bool has_room = true;
     for (; has_room && i < names->count; i++) {
-        has_room = fill_entry(f, dir, names->names[i]);
+        has_room = fill_entry(f, dir, names, i);
     }
     if (i > from && !f->is_full) {
         f->is_full = !has_room;

@@ -21,7 +21,7 @@ struct readahead_entry {
 };
 
 struct readahead_entry readahead_entry(const struct core *core, const struct inode *dir,
-                                       const char *name);
+                                       size_t index);
 
 /* Requests what is missing in the stream's window. */
 void readahead_fill(struct readahead_stream *s);

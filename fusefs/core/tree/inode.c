@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/assert.h"
+#include "common/try_alloc.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/st_ino.h"
@@ -27,6 +28,13 @@ static struct inode *from_path_link(struct hlink *l)
 static uint64_t path_hash(const struct inode_table *t, const char *path)
 {
     return hash_bytes(path, strlen(path), t->seed);
+}
+
+/* Consecutive node ids get neighbouring buckets, which spares a listing a cache miss for each entry. */
+static uint64_t ino_hash(const struct inode_table *t, uint64_t ino)
+{
+    enum { RUN_BITS = 8 };
+    return hash_u64(ino >> RUN_BITS, t->seed) + ino;
 }
 
 /* A znode may have the same path as a file of the control directory. */
@@ -73,6 +81,18 @@ static void free_memfile(struct inode_table *t, struct inode *inode)
     }
 }
 
+static bool has_moved(const struct inode *inode)
+{
+    return inode->path != inode->first_path;
+}
+
+static void free_path(struct inode *inode)
+{
+    if (has_moved(inode)) {
+        free(inode->path);
+    }
+}
+
 static void destroy(struct inode_table *t, struct inode *inode)
 {
     free_memfile(t, inode);
@@ -90,7 +110,7 @@ static void destroy(struct inode_table *t, struct inode *inode)
     dir_summary_clear(&inode->dir.summary);
     free(inode->local);
     free(inode->times);
-    free(inode->path);
+    free_path(inode);
     free(inode);
 }
 
@@ -117,9 +137,10 @@ void inode_table_fini(struct inode_table *t)
 struct inode *inode_add(struct inode_table *t, struct inode *parent, const char *path,
                         enum inode_kind kind)
 {
-    struct inode *inode = xcalloc(1, sizeof(*inode));
+    size_t path_size = strlen(path) + 1;
+    struct inode *inode = xcalloc(1, sizeof(*inode) + path_size);
     inode->ino = t->next_ino++;
-    inode->path = xstrdup(path);
+    inode->path = memcpy(inode->first_path, path, path_size);
     inode->parent = parent;
     inode->watch = (struct watch_state){ .session = t->watches.session, .totals = &t->watches };
     dirty_begin(&t->dirty, DIRTY_INODE, &inode->dirty);
@@ -131,7 +152,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
         list_push_back(&parent->children, &inode->sibling);
     }
     list_push_back(&t->all, &inode->all);
-    htable_insert(&t->by_ino, &inode->by_ino, hash_u64(inode->ino, t->seed));
+    htable_insert(&t->by_ino, &inode->by_ino, ino_hash(t, inode->ino));
     t->count++;
     inode_set_kind(inode, kind);
     inode->st_ino = inode_is_znode(inode) ? 0 : st_ino_of_node(inode->ino, t->seed);
@@ -144,7 +165,7 @@ struct inode *inode_add(struct inode_table *t, struct inode *parent, const char 
 
 struct inode *inode_find(const struct inode_table *t, uint64_t ino)
 {
-    uint64_t hash = hash_u64(ino, t->seed);
+    uint64_t hash = ino_hash(t, ino);
     for (struct hlink *l = htable_first(&t->by_ino, hash); l; l = hlink_next(l, hash)) {
         if (from_ino_link(l)->ino == ino) {
             return from_ino_link(l);
@@ -181,6 +202,57 @@ struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const ch
     inode = inode ? inode : inode_add(t, dir, path, kind);
     free(path);
     return inode;
+}
+
+static struct inode *recall_entry(const struct inode_table *t, const struct inode *dir,
+                                  const struct listing *names, size_t index)
+{
+    uint64_t ino = names->node_ids ? names->node_ids[index] : 0;
+    struct inode *inode = ino ? inode_find(t, ino) : NULL;
+    bool is_same = inode && inode->parent == dir && is_found_by_path(inode) && !has_moved(inode);
+    return is_same ? inode : NULL;
+}
+
+/* Returns the inode, which may be NULL. */
+static struct inode *remember_entry(struct listing *names, size_t index, struct inode *inode)
+{
+    if (inode && !names->node_ids) {
+        names->node_ids = try_calloc(names->cap, sizeof(*names->node_ids));
+    }
+    if (inode && names->node_ids) {
+        names->node_ids[index] = inode->ino;
+    }
+    return inode;
+}
+
+struct inode *inode_find_entry(const struct inode_table *t, const struct inode *dir,
+                               struct listing *names, size_t index)
+{
+    struct inode *inode = recall_entry(t, dir, names, index);
+    if (inode) {
+        return inode;
+    }
+    return remember_entry(names, index, inode_find_child(t, dir, names->names[index]));
+}
+
+struct inode *inode_get_entry(struct inode_table *t, struct inode *dir, struct listing *names,
+                              size_t index)
+{
+    struct inode *inode = recall_entry(t, dir, names, index);
+    if (inode) {
+        return inode;
+    }
+    inode = inode_get_child(t, dir, names->names[index], INODE_UNKNOWN);
+    return remember_entry(names, index, inode);
+}
+
+struct inode *inode_find_expected(const struct inode_table *t, const char *path,
+                                  struct inode *expected)
+{
+    if (is_found_by_path(expected) && strcmp(expected->path, path) == 0) {
+        return expected;
+    }
+    return inode_find_path(t, path);
 }
 
 void inode_scan_begin(struct inode_table *t, enum inode_scan scan)
@@ -309,7 +381,7 @@ static void set_path(struct inode_table *t, struct inode *inode, const char *pat
         inode->dir.tree_watch->is_requested = false;
         inode->dir.tree_watch->round = 0;
     }
-    free(inode->path);
+    free_path(inode);
     inode->path = xstrdup(path);
     put_in_path_table(t, inode);
 }
@@ -460,7 +532,8 @@ void inode_reap(struct inode_table *t, struct inode *inode)
     while (inode && is_free(inode)) {
         struct inode *parent = inode->parent;
         times_detach(t, inode);
-        bool has_data = watch_has_data(inode->watch);
+        /* A stray child watch may have been set together with a data watch, see fetch_look. */
+        bool has_data = watch_has_data(inode->watch) || watch_has_stray(inode->watch);
         bool has_children = watch_has_children(inode->watch) || watch_has_stray(inode->watch);
         kill_one(t, inode);
         note_name_left(t, inode);
@@ -468,8 +541,8 @@ void inode_reap(struct inode_table *t, struct inode *inode)
         unlink_inode(t, inode);
         t->value_bytes -= inode->value ? inode->value->len : 0;
         if (has_data || has_children || inode_has_tree_watch(inode)) {
-            drop_watches(t, inode->path, has_data, has_children, inode_has_tree_watch(inode));
-            inode->path = NULL;
+            drop_watches(t, xstrdup(inode->path), has_data, has_children,
+                         inode_has_tree_watch(inode));
         }
         destroy(t, inode);
         inode = parent;

@@ -168,7 +168,7 @@ struct inode {
     struct inode *parent; /* NULL for the root */
     uint64_t ino;         /* FUSE node id */
     uint64_t st_ino;      /* see st_ino.h; 0 until there is a znode */
-    char *path;           /* owned; of the znode, or of the control file as shown */
+    char *path;           /* of the znode, or of the control file as shown; first_path, or owned */
     enum inode_kind kind;
     pid_t retrying;      /* of a dead file: the thread that got ESTALE last; -1: unknown; 0: none */
     uint64_t nlookup;    /* references that the kernel holds */
@@ -213,6 +213,8 @@ struct inode {
     struct inode_last_reader *last_reader; /* compat/replacers.c */
     struct fs_notification *events;        /* notify/notification.h; newest first */
     struct inode_made *made;               /* control/control_create.h */
+
+    char first_path[]; /* its path until it is moved */
 };
 
 /* Watches left at the server by a freed inode, or by a lookup of a missing znode. */
@@ -276,6 +278,16 @@ struct inode *inode_find_child(const struct inode_table *t, const struct inode *
 /* Returns the live child of that name; a new one of that kind if there is none. */
 struct inode *inode_get_child(struct inode_table *t, struct inode *dir, const char *name,
                               enum inode_kind kind);
+/* As inode_find_child, for the name at this index in a listing of dir. The listing remembers the node id, so that an entry is
+ * searched for by its path only once. */
+struct inode *inode_find_entry(const struct inode_table *t, const struct inode *dir,
+                               struct listing *names, size_t index);
+/* Likewise as inode_get_child. A new inode is INODE_UNKNOWN. */
+struct inode *inode_get_entry(struct inode_table *t, struct inode *dir, struct listing *names,
+                              size_t index);
+/* As inode_find_path, and faster if the path is still that of the expected inode. */
+struct inode *inode_find_expected(const struct inode_table *t, const char *path,
+                                  struct inode *expected);
 
 /* Starts the scan, or starts it again. It also visits inodes that are added meanwhile. */
 void inode_scan_begin(struct inode_table *t, enum inode_scan scan);

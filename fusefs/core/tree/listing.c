@@ -32,10 +32,16 @@ struct listing *listing_new(const char *const *names, size_t count)
     l->cap = count;
     l->names = try_calloc(count, sizeof(char *));
     bool is_copied = l->names != NULL;
+    /* Sorted first, so that the copies lie in memory in the order in which they are used. */
+    if (is_copied && count > 0) {
+        memcpy(l->names, names, count * sizeof(char *));
+        qsort(l->names, count, sizeof(char *), compare_names);
+    }
     for (size_t i = 0; is_copied && i < count; i++) {
-        if (!lock_name_is_hidden(names[i])) {
-            is_copied = append(l, names[i]);
-        } else if (!lock_name_is_queue(names[i])) {
+        const char *name = l->names[i];
+        if (!lock_name_is_hidden(name)) {
+            is_copied = append(l, name);
+        } else if (!lock_name_is_queue(name)) {
             l->lock_entries++;
         }
     }
@@ -43,7 +49,6 @@ struct listing *listing_new(const char *const *names, size_t count)
         listing_unref(l);
         return NULL;
     }
-    qsort(l->names, l->count, sizeof(char *), compare_names);
     return l;
 }
 
@@ -61,29 +66,49 @@ void listing_unref(struct listing *l)
     for (size_t i = 0; l->names && i < l->count; i++) {
         free(l->names[i]);
     }
+    free(l->node_ids);
     free(l->names);
     free(l);
 }
 
-size_t listing_index(const struct listing *l, const char *name)
+/* Sets *index as listing_index returns it, and returns whether the name is there. It tries the last result and its successor
+ * first, and bisects after that. */
+static bool search(const struct listing *l, const char *name, size_t *index)
 {
+    enum { GUESSES = 2 };
     size_t low = 0;
     size_t high = l->count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (strcmp(l->names[mid], name) < 0) {
-            low = mid + 1;
+    bool is_found = false;
+    for (size_t turn = 0; low < high; turn++) {
+        size_t at = l->last_index + turn;
+        if (turn >= GUESSES || at < low || at >= high) {
+            at = low + (high - low) / 2;
+        }
+        int order = strcmp(l->names[at], name);
+        is_found = order == 0;
+        if (is_found) {
+            low = high = at;
+        } else if (order < 0) {
+            low = at + 1;
         } else {
-            high = mid;
+            high = at;
         }
     }
-    return low;
+    *index = ((struct listing *)l)->last_index = low;
+    return is_found;
+}
+
+size_t listing_index(const struct listing *l, const char *name)
+{
+    size_t index;
+    search(l, name, &index);
+    return index;
 }
 
 bool listing_has(const struct listing *l, const char *name)
 {
-    size_t i = listing_index(l, name);
-    return i < l->count && strcmp(l->names[i], name) == 0;
+    size_t index;
+    return search(l, name, &index);
 }
 
 bool listing_is_equal(const struct listing *a, const struct listing *b)
@@ -120,6 +145,8 @@ static bool grow(struct listing *l)
     if (names) {
         l->names = names;
         l->cap = cap;
+        free(l->node_ids);
+        l->node_ids = NULL;
     }
     return names != NULL;
 }
@@ -137,6 +164,10 @@ bool listing_add(struct listing **l, const char *name)
     struct listing *own = *l;
     size_t i = listing_index(own, name);
     memmove(own->names + i + 1, own->names + i, (own->count - i) * sizeof(char *));
+    if (own->node_ids) {
+        memmove(own->node_ids + i + 1, own->node_ids + i, (own->count - i) * sizeof(uint64_t));
+        own->node_ids[i] = 0;
+    }
     own->names[i] = copy;
     own->count++;
     own->saved_id = 0;
@@ -157,6 +188,9 @@ bool listing_remove(struct listing **l, const char *name)
     own->count--;
     own->saved_id = 0;
     memmove(own->names + i, own->names + i + 1, (own->count - i) * sizeof(char *));
+    if (own->node_ids) {
+        memmove(own->node_ids + i, own->node_ids + i + 1, (own->count - i) * sizeof(uint64_t));
+    }
     return true;
 }
 

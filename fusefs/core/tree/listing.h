@@ -18,6 +18,10 @@ struct listing {
     char **names;        /* owned, ascending by strcmp */
     size_t lock_entries; /* children that are not listed, since they are places in a lock's queue */
     bool is_lock_traffic; /* nothing else has changed since it was read last */
+    /* Hints, which are checked before use, and which change in a shared listing too. */
+    size_t last_index; /* that listing_index has returned */
+    uint64_t *
+        node_ids; /* owned, or NULL; of an inode that has had each name, or 0; see inode_find_entry */
 };
 
 /* Returns a listing of copies of the names, given in any order, with one reference; NULL without memory. The names of lock
@@ -26,7 +30,7 @@ struct listing *listing_new(const char *const *names, size_t count);
 struct listing *listing_ref(struct listing *l);
 /* Gives a reference back. NULL is fine. */
 void listing_unref(struct listing *l);
-/* Returns the index of the name, or of the first one after it. */
+/* Returns the index of the name, or of the first one after it. Searches in ascending order take constant time each. */
 size_t listing_index(const struct listing *l, const char *name);
 bool listing_has(const struct listing *l, const char *name);
 /* Adds one name to *l, which is replaced by a copy if it is shared. No effect if it is there already. False without memory:

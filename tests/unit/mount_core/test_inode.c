@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/listing.h"
 
 static struct inode_table table;
 
@@ -201,6 +202,41 @@ static void test_control_inodes_leave_paths_to_znodes(void **state)
     assert_true(maker->dead);
 }
 
+static void expect_entries_as_by_path(struct listing *names)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        assert_ptr_equal(inode_find_entry(&table, table.root, names, i),
+                         inode_find_child(&table, table.root, names->names[i]));
+    }
+}
+
+static void test_listing_never_recalls_a_wrong_inode(void **state)
+{
+    (void)state;
+    struct listing *names = listing_new((const char *[]){ "b", "d", "f", "h", "x", "y" }, 6);
+    struct inode *b = add_known(table.root, "/b", INODE_FILE);
+    struct inode *d = add_known(table.root, "/d", INODE_FILE);
+    struct inode *f = add_known(table.root, "/f", INODE_FILE);
+    struct inode *h = add_known(table.root, "/h", INODE_FILE);
+    struct inode *y = add_known(table.root, "/y", INODE_FILE);
+    expect_entries_as_by_path(names);
+    listing_remove(&names, "x");
+    expect_entries_as_by_path(names);
+    listing_add(&names, "a");
+    expect_entries_as_by_path(names);
+    listing_add(&names, "c"); /* it grows */
+    expect_entries_as_by_path(names);
+    inode_exchange(&table, b, d);
+    expect_entries_as_by_path(names);
+    inode_move(&table, y, table.root, "/a");
+    expect_entries_as_by_path(names);
+    inode_kill(&table, f);
+    add_known(table.root, "/f", INODE_DIR);
+    inode_forget(&table, h, 1);
+    expect_entries_as_by_path(names);
+    listing_unref(names);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -214,6 +250,7 @@ int main(void)
         TEST(test_children_of_a_partly_watched_directory_are_not_kept),
         TEST(test_move_takes_what_is_below_along),
         TEST(test_exchange),
+        TEST(test_listing_never_recalls_a_wrong_inode),
         TEST(test_watches_of_freed_inodes_are_told),
         TEST(test_control_inodes_leave_paths_to_znodes),
     };

@@ -108,6 +108,23 @@ static void test_add_and_remove_twice(void **state)
     listing_unref(l);
 }
 
+static void test_search_does_not_depend_on_the_last_one(void **state)
+{
+    (void)state;
+    const char *names[] = { "b", "d", "f", "h", "j" };
+    struct listing *l = listing_new(names, 5);
+    for (int first = 0; first <= 10; first++) {
+        for (int next = 0; next <= 10; next++) {
+            const char name[] = { (char)('a' + next), '\0' };
+            listing_index(l, (char[]){ (char)('a' + first), '\0' });
+            assert_int_equal(listing_index(l, name), next / 2);
+            listing_index(l, (char[]){ (char)('a' + first), '\0' });
+            assert_int_equal(listing_has(l, name), next % 2);
+        }
+    }
+    listing_unref(l);
+}
+
 static void test_without_memory_it_stays_as_it_is(void **state)
 {
     (void)state;
@@ -146,6 +163,7 @@ int main(void)
         cmocka_unit_test(test_lock_queues_are_left_out),
         cmocka_unit_test(test_shared_listing_is_never_changed),
         cmocka_unit_test(test_add_and_remove_twice),
+        cmocka_unit_test(test_search_does_not_depend_on_the_last_one),
         cmocka_unit_test(test_without_memory_it_stays_as_it_is),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
