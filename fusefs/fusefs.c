@@ -2,6 +2,7 @@
 #include "fusefs/fusefs.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -91,14 +92,15 @@ static void step(struct fusefs *fs, enum mount_event_kind kind)
     runtime_step(fs, &(struct mount_event){ .kind = kind });
 }
 
-static struct core *new_core(struct fusefs *fs, unsigned window)
+static struct core *new_core(struct fusefs *fs, const struct fusefs_setup *given)
 {
     struct mount_setup setup = { .options = &fs->options,
                                  .new_acl = zkc_new_acl(fs->zkc),
                                  .host = fs->host,
-                                 .window = window,
+                                 .window = given->window,
+                                 .series_min = given->series_min,
                                  .is_privileged = geteuid() == 0 };
-    if (window == 0 && fs->options.cache_dir) {
+    if (given->window == 0 && fs->options.cache_dir) {
         setup.window = MOUNT_WINDOW - MIRROR_VISITS_MAX;
     }
     gethostname(fs->host, sizeof(fs->host) - 1);
@@ -219,7 +221,9 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
     fs->callback_arg = setup->arg;
     fs->helper = setup->helper;
     int err = takeover_init(fs, setup);
-    fs->core = new_core(fs, setup->window);
+    /* The core allocates under one lock, on any thread. More arenas would only fragment, and grow page by page. */
+    mallopt(M_ARENA_MAX, 1);
+    fs->core = new_core(fs, setup);
 
     fs->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     err = err ? err : start_helper(fs);

@@ -35,6 +35,7 @@ struct fusefs_setup {
     const char *settings; /* the options as `name=value` lines, see fusefs_read_settings; may be NULL */
     struct event_helper *helper; /* from fusefs_start_helper, which fusefs_new takes; NULL: it starts one */
     unsigned window; /* background requests in flight, for the simulator; 0: the default */
+    unsigned series_min; /* see mount_setup; likewise */
     /* Called when serving has ended, so that other processes close /dev/fuse. is_mounted: the kernel has not ended the mount.
      * One that was taken over is left dead for this function to remove. May be NULL. */
     void (*on_unmount)(void *arg, bool is_mounted);

@@ -109,7 +109,9 @@ void zkc_free(struct zkc *z);
 void zkc_get(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 void zkc_exists(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 void zkc_children(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
-/* With ZKC_WATCH it does the work of zkc_exists, too, for a znode that the watch of a tree tells of; ZBADARGUMENTS: none does. */
+/* With ZKC_WATCH it does the work of zkc_exists too, and that of zkc_children if the znode has none. Unless a recursive watch
+ * covers the znode, one setWatches sets a data and a child watch for each of a series of such calls; these may remain whatever the
+ * result. ZBADARGUMENTS: a watch may be missing. */
 void zkc_get_acl(struct zkc *z, const char *path, unsigned flags, zkc_done_fn done, void *arg);
 void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
              uint64_t errand, zkc_done_fn done, void *arg);

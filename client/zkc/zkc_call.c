@@ -20,6 +20,11 @@ bool zkc_call_is_read(const struct zkc_call *call)
     return call->op <= ZKC_OP_GET_ACL;
 }
 
+bool zkc_call_is_watching_acl(const struct zkc_call *call)
+{
+    return call->op == ZKC_OP_GET_ACL && (call->flags & ZKC_WATCH);
+}
+
 static bool is_write(const struct zkc_call *call)
 {
     return call->op >= ZKC_OP_SET && call->op <= ZKC_OP_MULTI;
@@ -84,6 +89,7 @@ static void park_locked(struct zkc *z, struct zkc_call *call)
 {
     zk_assert(!call->is_parked);
     call->is_parked = true;
+    call->follows_watches = false;
     list_push_back(&z->parked, &call->link);
     z->parked_count++;
     if (call->errand != 0) {
@@ -118,6 +124,9 @@ void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call)
 /* Parks a read that was in flight when the connection ended. */
 static void repeat_locked(struct zkc *z, struct zkc_call *call)
 {
+    if (call->follows_watches) {
+        zkc_trees_pause_series_locked(z);
+    }
     unlink_locked(z, call);
     park_locked(z, call);
     if (call->deadline_ms <= clock_now_ms()) {
@@ -214,6 +223,7 @@ static void hold_locked(struct zkc *z, struct zkc_call *call)
         }
         t->resume_ms = clock_now_ms() + t->pause_ms;
     }
+    call->follows_watches = false; /* the connection has survived it */
     repeat_locked(z, call);
     list_remove(&call->link);
     list_push_back(&t->calls, &call->link);
@@ -369,6 +379,9 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
         }
         z->throttle.pause_ms = 0;
         note_anchor_locked(z, call, result);
+    }
+    if (call->follows_watches && !is_unanswered) {
+        zkc_trees_check_watches_locked(z, call, result, on_watch);
     }
     if (result->rc == ZOK && !is_unanswered) {
         note_stats_locked(z, call, result);
@@ -557,13 +570,15 @@ bool zkc_call_send_pins_locked(struct zkc *z)
 
 /* Gives the call to libzookeeper; zkc_io_flush_locked sends it. A refusal means that the
  * session is going away, and then the call has not been sent and is parked. What is wrong with the
- * call itself is returned. */
-static int hand_over_locked(struct zkc *z, struct zkc_call *call)
+ * call itself is returned. followers: how many parked calls are handed over next, without releasing the lock. */
+static int hand_over_locked(struct zkc *z, struct zkc_call *call, size_t followers)
 {
     bool wants_watch = call->flags & ZKC_WATCH;
     call->is_covered =
         wants_watch && !(call->flags & ZKC_CHILD_WATCH) && zkc_trees_cover_locked(z, call->path);
-    if (call->op == ZKC_OP_GET_ACL && wants_watch && !call->is_covered) {
+    bool lacks_watches =
+        zkc_call_is_watching_acl(call) && !call->is_covered && !call->follows_watches;
+    if (lacks_watches && !zkc_trees_watch_series_locked(z, call, followers)) {
         return ZBADARGUMENTS;
     }
     sync_if_due_locked(z);
@@ -606,7 +621,7 @@ void zkc_call_send_parked_locked(struct zkc *z, struct list *refused)
     for (size_t i = 0; i < count; i++) {
         struct zkc_call *call = list_entry(z->parked.next, struct zkc_call, link);
         unlink_locked(z, call);
-        if (hand_over_locked(z, call) != ZOK) {
+        if (hand_over_locked(z, call, count - i - 1) != ZOK) {
             list_remove(&call->timed_link);
             list_push_back(refused, &call->link);
         }
@@ -619,7 +634,7 @@ static bool may_send_locked(const struct zkc *z, const struct zkc_call *call)
     if (!z->connected || !zkc_io_is_mine_locked(z) || !zkc_watches_are_restored(z)) {
         return false;
     }
-    bool must_gather = call->flags & ZKC_MANY && z->io.waits;
+    bool must_gather = (call->flags & ZKC_MANY && z->io.waits) || zkc_call_is_watching_acl(call);
     return !must_gather && z->parked_count == 0;
 }
 
@@ -643,7 +658,7 @@ static int accept_locked(struct zkc *z, struct zkc_call *call)
         park_locked(z, call);
         return ZOK;
     }
-    int rc = hand_over_locked(z, call);
+    int rc = hand_over_locked(z, call, 0);
     if (rc != ZOK) {
         list_remove(&call->timed_link);
     }

@@ -159,7 +159,9 @@ struct zkc_call {
     int mode;                /* of a create; of an unwatch ZooWatcherType; of a tree the request */
     int64_t ttl_ms;          /* of a create; -1: none */
     uint64_t connection;     /* of a tree: that it is for */
-    unsigned refusals;       /* ZKC_CHILD_WATCH: trees.refusals when it was sent */
+    unsigned refusals;       /* trees.refusals when its setWatches was sent */
+    int64_t watched_zxid;    /* trees.heard_zxid at that time */
+    bool follows_watches;    /* it is a getACL whose setWatches has been sent */
     bool is_covered;         /* by the watch of a tree, when it was sent */
     struct ACL_vector acl;   /* owned; ZKC_OP_SET_ACL only */
     struct zkc_steps *steps; /* owned; ZKC_OP_MULTI only */
@@ -174,6 +176,8 @@ struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, u
                               zkc_done_fn done, void *arg);
 /* Reads can be repeated. */
 bool zkc_call_is_read(const struct zkc_call *call);
+/* Whether it is a getACL with ZKC_WATCH, a request that cannot set a watch itself. */
+bool zkc_call_is_watching_acl(const struct zkc_call *call);
 /* The server, or the library before it has sent the request, says by this that the session is the matter, or the
  * connection, not the request. */
 bool zkc_is_lost(int rc);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/clock.h"
 #include "common/xalloc.h"
 #include "client/libzookeeper/private_calls.h"
 #include "client/zkc/zkc_call.h"
@@ -16,6 +17,9 @@
 enum { REMOVE_WATCHES = 18, SET_WATCHES = 101, ADD_WATCH = 106, RECURSIVE = 1 };
 /* No request of its own: REMOVE_WATCHES of the children of a tree that is watched. */
 enum { THIN_WATCHES = -REMOVE_WATCHES };
+
+/* A setWatches grows no further beyond this size, so that it passes any jute.maxbuffer that its reads pass. */
+enum { SERIES_BYTES = 8192, SERIES_PAUSE_MS = 600000 };
 
 struct tree {
     struct hlink link; /* first */
@@ -36,6 +40,7 @@ void zkc_trees_init(struct zkc_trees *t)
     htable_init(&t->table);
     list_init(&t->events);
     atomic_init(&t->refusals, 0);
+    atomic_init(&t->rejections, 0);
     atomic_init(&t->heard_zxid, 0);
 }
 
@@ -192,6 +197,10 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
 static void register_watch(struct zkc *z, const char *path, watcher_fn watcher,
                            enum libzookeeper_watch kind)
 {
+    if (!strchr(z->options->hosts, '/')) {
+        libzookeeper_register_watch(z->zh, kind, path, watcher, z);
+        return;
+    }
     struct buf text = BUF_EMPTY;
     put_text(z, &text, path);
     buf_append(&text, "", 1);
@@ -210,23 +219,94 @@ void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct
     }
 }
 
-bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher)
+/* Sets a child watch on each of the count encoded paths, and with has_data a data watch too. */
+static bool set_watches_locked(struct zkc *z, const struct buf *paths, int32_t count, bool has_data)
 {
     struct buf b = BUF_EMPTY;
     size_t at = begin_request(&b, SET_WATCHES);
-    put_int(&b, INT32_MAX); /* relativeZxid is INT64_MAX: no past change fires the watch */
+    put_int(&b, INT32_MAX); /* relativeZxid is INT64_MAX: no past change fires a watch */
     put_int(&b, -1);
-    put_int(&b, 0); /* dataWatches */
-    put_int(&b, 0); /* existWatches */
-    put_int(&b, 1); /* childWatches */
-    put_path(z, &b, path);
+    put_int(&b, has_data ? count : 0); /* dataWatches */
+    buf_append(&b, paths->data, has_data ? buf_readable(paths) : 0);
+    put_int(&b, 0);     /* existWatches */
+    put_int(&b, count); /* childWatches */
+    buf_append(&b, paths->data, buf_readable(paths));
     set_length(&b, at);
     bool is_sent = insert_locked(z, b.data, buf_readable(&b));
-    if (is_sent) {
-        register_watch(z, path, watcher, LIBZOOKEEPER_CHILD_WATCH);
+    if (!is_sent && transport_flush(z->io.socket)) {
+        is_sent = insert_locked(z, b.data, buf_readable(&b));
     }
     buf_fini(&b);
     return is_sent;
+}
+
+bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher)
+{
+    struct buf paths = BUF_EMPTY;
+    put_path(z, &paths, path);
+    bool is_sent = set_watches_locked(z, &paths, 1, false);
+    if (is_sent) {
+        register_watch(z, path, watcher, LIBZOOKEEPER_CHILD_WATCH);
+    }
+    buf_fini(&paths);
+    return is_sent;
+}
+
+/* ---- watches for a series of getACL ---------------------------------------------------------------------- */
+
+bool zkc_trees_watch_series_locked(struct zkc *z, struct zkc_call *first, size_t followers)
+{
+    if (clock_now_ms() < z->trees.series_ms) {
+        return false;
+    }
+    struct zkc_call *series[ZKC_BATCH] = { first };
+    size_t count = 1;
+    struct buf paths = BUF_EMPTY;
+    put_path(z, &paths, first->path);
+    for (struct list *l = z->parked.next;
+         count <= followers && count < ZKC_BATCH && 2 * buf_readable(&paths) < SERIES_BYTES;
+         l = l->next) {
+        struct zkc_call *next = list_entry(l, struct zkc_call, link);
+        if (!zkc_call_is_watching_acl(next) || zkc_trees_cover_locked(z, next->path)) {
+            break;
+        }
+        put_path(z, &paths, next->path);
+        series[count++] = next;
+    }
+    bool is_sent = set_watches_locked(z, &paths, (int32_t)count, true);
+    for (size_t i = 0; is_sent && i < count; i++) {
+        series[i]->follows_watches = true;
+        series[i]->refusals = atomic_load(&z->trees.refusals);
+        series[i]->watched_zxid = atomic_load(&z->trees.heard_zxid);
+    }
+    buf_fini(&paths);
+    return is_sent;
+}
+
+void zkc_trees_check_watches_locked(struct zkc *z, const struct zkc_call *call,
+                                    struct zkc_result *result, watcher_fn watcher)
+{
+    if (result->rc == ZNONODE) {
+        return;
+    }
+    /* Also after a failure, because the library removes only the watches that it knows. */
+    register_watch(z, call->path, watcher, LIBZOOKEEPER_DATA_WATCH);
+    register_watch(z, call->path, watcher, LIBZOOKEEPER_CHILD_WATCH);
+    if (result->rc != ZOK) {
+        return;
+    }
+    /* A change between the two requests has used up a watch, and the library has dropped the event. */
+    bool may_have_fired = zkc_newest_zxid(result->stat) > call->watched_zxid;
+    if (may_have_fired || atomic_load(&z->trees.refusals) != call->refusals) {
+        *result = (struct zkc_result){ .rc = ZBADARGUMENTS };
+    } else {
+        result->has_no_children = result->stat->numChildren == 0;
+    }
+}
+
+void zkc_trees_pause_series_locked(struct zkc *z)
+{
+    z->trees.series_ms = clock_now_ms() + SERIES_PAUSE_MS;
 }
 
 /* ---- answers --------------------------------------------------------------------------------------------- */
@@ -276,6 +356,7 @@ void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head)
         note_event(z, head);
     } else if (head->xid == TRANSPORT_OWN_XID && head->err != ZOK && head->err != ZNOWATCHER) {
         atomic_fetch_add(&z->trees.refusals, 1); /* those of children may be gone already */
+        atomic_fetch_add(&z->trees.rejections, head->err != ZTHROTTLEDOP);
     }
 }
 
@@ -293,7 +374,8 @@ void zkc_trees_dispatch_events(struct zkc *z)
 
 struct tree_request {
     struct zkc *z;
-    unsigned refusals; /* before */
+    unsigned refusals; /* before, as the next */
+    unsigned rejections;
     char *path;        /* owned; of the tree that is to be watched; NULL: none is */
     zkc_done_fn done;
     void *arg;
@@ -304,10 +386,13 @@ static void on_request_done(void *arg, const struct zkc_result *answer)
     struct tree_request *e = arg;
     struct zkc *z = e->z;
     bool is_answered = answer->rc == ZOK || answer->rc == ZNONODE || answer->rc == ZNOAUTH;
-    bool is_refused = atomic_load(&z->trees.refusals) != e->refusals;
-    struct zkc_result result = { .rc = is_refused    ? ZUNIMPLEMENTED
-                                       : is_answered ? ZOK
-                                                     : answer->rc };
+    bool is_refused = atomic_load(&z->trees.rejections) != e->rejections;
+    struct zkc_result result = { .rc = is_answered ? ZOK : answer->rc };
+    if (is_refused) {
+        result.rc = ZUNIMPLEMENTED;
+    } else if (atomic_load(&z->trees.refusals) != e->refusals) {
+        result.rc = ZTHROTTLEDOP; /* this request, or a setWatches just before it */
+    }
     if (e->path) {
         pthread_mutex_lock(&z->lock);
         z->trees.is_unsupported = z->trees.is_unsupported || is_refused;
@@ -328,8 +413,12 @@ static void submit(struct zkc *z, int type, const char *path, struct buf *take_r
                    zkc_done_fn done, void *arg)
 {
     struct tree_request *e = xcalloc(1, sizeof(*e));
-    *e = (struct tree_request){ z, atomic_load(&z->trees.refusals),
-                                type == ADD_WATCH ? xstrdup(path) : NULL, done, arg };
+    *e = (struct tree_request){ z,
+                                atomic_load(&z->trees.refusals),
+                                atomic_load(&z->trees.rejections),
+                                type == ADD_WATCH ? xstrdup(path) : NULL,
+                                done,
+                                arg };
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_TREE, path, ZKC_PATIENT, on_request_done, e);
     pthread_mutex_lock(&z->lock);
     call->connection = z->connections;

@@ -14,6 +14,11 @@
  *
  * The library treats an event of the recursive watch as that of the znode's one-shot watch: it delivers the event and
  * drops the watch. After a reconnect it restores the watches in its table, which reports the changes missed meanwhile.
+ *
+ * setWatches is inserted in the same way. It sets one-shot watches for many znodes at once, on every server, so that a getACL is
+ * the only request that each of them needs:
+ *
+ *      setWatches of a, b, c --> getACL a --> getACL b --> getACL c
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -28,12 +33,16 @@
 struct reply_header_fields;
 struct zkc;
 struct zkc_call;
+struct zkc_result;
 
 struct zkc_trees {
     struct htable table;   /* by zkc's lock: those that this connection has */
     uint64_t connection;   /* by zkc's lock: which one that is */
     bool is_unsupported;   /* by zkc's lock: by the servers of this session. Old ones end the connection, too */
+    int64_t
+        series_ms; /* by zkc's lock: monotonic; zkc_trees_watch_series_locked fails until then */
     atomic_uint refusals;  /* requests of this kind that a server has refused */
+    atomic_uint rejections;     /* those among them that were not merely throttled */
     _Atomic int64_t heard_zxid; /* highest in a reply header; earlier events have arrived */
     struct list events;    /* the I/O thread's: struct event */
 };
@@ -51,6 +60,15 @@ bool zkc_trees_cover_locked(struct zkc *z, const char *path);
 void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat, watcher_fn watcher);
 /* Sets a child watch by setWatches, which unlike getChildren transfers no names. False: the request cannot be sent now. */
 bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher);
+/* Sends a setWatches for a watching getACL, and for those that follow it directly among the first parked calls, up to followers.
+ * It sets follows_watches in each. False: the request cannot be sent now. */
+bool zkc_trees_watch_series_locked(struct zkc *z, struct zkc_call *first, size_t followers);
+/* Completes the result of a call with follows_watches, and registers its watches in the library. I/O thread only. */
+void zkc_trees_check_watches_locked(struct zkc *z, const struct zkc_call *call,
+                                    struct zkc_result *result, watcher_fn watcher);
+/* Reports that the connection ended after such a setWatches. A server at its limit on watches closes the connection, whereas it
+ * only refuses an ordinary read. So none is sent for some minutes. */
+void zkc_trees_pause_series_locked(struct zkc *z);
 /* Sends the requests of a ZKC_OP_TREE call. Returns a ZooKeeper error code. */
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call);
 

@@ -79,6 +79,7 @@ struct core {
     const struct ACL_vector *new_acl; /* that new znodes get */
     size_t chroot_bytes;              /* length of the prefix of each path on the wire */
     bool is_read_only;                /* the option ro, until the mount is made writable */
+    unsigned series_min;              /* see mount_setup */
     bool is_privileged;               /* the daemon runs as root */
     int64_t started_ms;               /* wall; the time of files that are no znodes */
     enum core_phase phase;

@@ -102,6 +102,7 @@ struct core *mount_new(const struct mount_setup *setup)
     core->chroot_bytes = chroot ? strlen(chroot) : 0;
     core->is_privileged = setup->is_privileged;
     core->is_read_only = setup->options->ro;
+    core->series_min = setup->series_min ? setup->series_min : MOUNT_SERIES_MIN;
     core->eviction->due_ms = INT64_MAX;
 
     cache_init(&core->cache, setup->seed, VALUE_BYTES_MAX, notify_on_change, core);

@@ -372,6 +372,9 @@ struct mount_event {
 /* See read/background.h. */
 enum { MOUNT_WINDOW = 512 };
 
+/* In a directory with at least this many entries, one setWatches sets their watches, and each is read by one getACL. */
+enum { MOUNT_SERIES_MIN = 8 };
+
 /* The pointers are borrowed for the mount's lifetime. */
 struct mount_setup {
     const struct fusefs_options *options;
@@ -379,6 +382,7 @@ struct mount_setup {
     const char *host;                 /* this host's name, for lock znodes */
     bool is_privileged;               /* the daemon runs as root */
     unsigned window;                  /* background requests in flight; 0: MOUNT_WINDOW */
+    unsigned series_min;              /* 0: MOUNT_SERIES_MIN */
     uint64_t seed;                    /* random; for hash tables */
     uint8_t secret[16];               /* random; the GUIDs of locks are made of it */
 };

@@ -56,7 +56,8 @@ static void daemon_main(void *arg)
                                         .device_fd = inherits ? device_fd(m) : -1,
                                         .state_fd = inherits ? fusefs_state_fd(m->fs) : -1,
                                         .mountpoint = device,
-                                        .window = m->window };
+                                        .window = m->window,
+                                        .series_min = m->series_min };
     char *obstacle = inherits ? fusefs_check_state(setup.state_fd, &options, setup.ensemble, NULL) : NULL;
     if (obstacle) {
         timeline_fail("cannot take over: %s", obstacle);
@@ -106,6 +107,7 @@ struct machine *machine_begin(bool has_posix)
     m->has_containers = chance_one_in(3);
     m->tree_watch = chance_one_in(2) ? 2 : 0;
     m->window = 1 + (unsigned)chance_below(WINDOW_MAX);
+    m->series_min = chance_one_in(2) ? 1 : 0;
     m->is_throttled = chance_one_in(4);
     list_init(&m->vnodes);
     waiters_init(&m->end);

@@ -27,6 +27,7 @@ struct machine {
     bool has_page_cache; /* the mount option */
     bool has_posix;      /* the mount option */
     bool has_containers; /* most programs are hidden from the daemon */
+    unsigned series_min; /* see mount_setup */
     int tree_watch;      /* the mount option */
     unsigned window;     /* of background requests */
     bool is_throttled;   /* its server refuses some background reads */

@@ -92,8 +92,8 @@ void call_answer(struct call *c, int rc)
         result.value = c->value;
         result.value_len = c->value_len;
         result.names = &names;
-        result.has_no_children =
-            rc == ZOK && c->is_covered && c->op != CHILDREN && c->stat.numChildren == 0;
+        result.has_no_children = rc == ZOK && (c->is_covered || c->follows_watches) &&
+                                 c->op != CHILDREN && c->stat.numChildren == 0;
         result.is_covered = c->is_covered;
         result.acl = &acl;
         result.name = c->steps[0].path;

@@ -59,6 +59,9 @@ struct call {
     int count;
     int kinds;       /* of an unwatch */
     bool is_covered; /* a read that leaves no watch at the server */
+    bool follows_watches; /* a getACL after a setWatches, see zkc_get_acl */
+    bool lacks_watches;   /* that has been throttled */
+    int64_t watched_zxid; /* the last that the client had seen by then */
     uint64_t errand;
     zkc_done_fn done;
     void *arg;

@@ -140,7 +140,8 @@ int server_serve(struct call *c)
             return ZTHROTTLEDOP;
         }
         rc = read_entry(c);
-        if (c->flags & ZKC_WATCH && !c->is_covered && (rc == ZOK || c->op == EXISTS)) {
+        if (c->flags & ZKC_WATCH && !c->is_covered && c->op != GET_ACL &&
+            (rc == ZOK || c->op == EXISTS)) {
             watcher_add(w, first->path, c->op == CHILDREN ? WATCH_KIDS : WATCH_DATA);
         }
         return rc;

@@ -33,6 +33,8 @@ static void note_own_watch(const struct call *c)
     const char *path = c->steps[0].path;
     if (c->op == UNWATCH) {
         watcher_remove(own, path, c->kinds | (c->kinds & WATCH_DATA ? WATCH_BIRTH : 0));
+    } else if (c->follows_watches && c->rc != ZNONODE) {
+        watcher_add(own, path, WATCH_DATA | WATCH_KIDS);
     } else if (c->flags & ZKC_WATCH && c->rc == ZOK) {
         bool has_none = c->is_covered && c->stat.numChildren == 0;
         watcher_add(own, path, c->op == CHILDREN ? WATCH_KIDS : WATCH_DATA);
@@ -48,6 +50,13 @@ static void end_message(struct message *m)
     free(m);
 }
 
+/* Whether a getACL has to fail, because a watch of its setWatches may be missing. */
+static bool may_lack_watches(const struct call *c)
+{
+    bool has_changed = c->stat.mzxid > c->watched_zxid || c->stat.pzxid > c->watched_zxid;
+    return c->follows_watches && c->rc == ZOK && (has_changed || c->lacks_watches);
+}
+
 static void on_answer(void *arg)
 {
     struct message *m = arg;
@@ -57,7 +66,7 @@ static void on_answer(void *arg)
         z->last_zxid = c->zxid > z->last_zxid ? c->zxid : z->last_zxid;
         note_own_watch(c);
         trees_note_answer(c);
-        call_answer(c, c->rc);
+        call_answer(c, may_lack_watches(c) ? ZBADARGUMENTS : c->rc);
         fiber_wake_all(&z->drained);
     }
     end_message(m);
@@ -145,14 +154,15 @@ void line_send_event(void *owner, int type, const char *path)
 
 /* ---- requests ---------------------------------------------------------------------------------- */
 
-static void arrive_child_watch(void *arg)
+static void arrive_watches(void *arg)
 {
     struct message *m = arg;
-    struct zkc *z = m->call->z;
-    const char *path = m->call->steps[0].path;
-    if (line_is_up(z) && m->line == z->line) {
+    struct call *c = m->call;
+    struct zkc *z = c->z;
+    const char *path = c->steps[0].path;
+    if (line_is_up(z) && m->line == z->line && !c->lacks_watches) {
         if (ensemble_entry(path)->is_there) {
-            watcher_add(&z->server, path, WATCH_KIDS);
+            watcher_add(&z->server, path, WATCH_KIDS | (c->follows_watches ? WATCH_DATA : 0));
         } else {
             line_send_event(z, ZOO_DELETED_EVENT, path);
         }
@@ -160,26 +170,32 @@ static void arrive_child_watch(void *arg)
     end_message(m);
 }
 
-/* setWatches is a request of its own, so a change can fall between it and the exists. */
-static void send_child_watch(struct zkc *z, struct call *c)
+/* setWatches is a request of its own, so a change can fall between it and the read. */
+static void send_watches(struct zkc *z, struct call *c)
 {
     struct message *m = xmalloc(sizeof(*m));
     *m = (struct message){ c, z->line };
     c->refs++;
-    watcher_add(&z->own, c->steps[0].path, WATCH_KIDS);
-    timeline_after(line_way_us(&z->up_us), arrive_child_watch, m);
+    timeline_after(line_way_us(&z->up_us), arrive_watches, m);
 }
 
 void line_send(struct zkc *z, struct call *c)
 {
+    enum { REFUSED_ONE_IN = 16 };
     c->is_covered = c->op <= GET_ACL && c->flags & ZKC_WATCH && !(c->flags & ZKC_CHILD_WATCH) &&
                     trees_cover(z, c->steps[0].path);
-    if (c->op == GET_ACL && c->flags & ZKC_WATCH && !c->is_covered) {
-        call_answer(c, ZBADARGUMENTS);
+    c->follows_watches = c->op == GET_ACL && c->flags & ZKC_WATCH && !c->is_covered;
+    if (c->follows_watches && chance_one_in(REFUSED_ONE_IN)) {
+        call_answer(c, ZBADARGUMENTS); /* the socket is full */
         return;
     }
-    if (c->op == EXISTS && c->flags & ZKC_CHILD_WATCH) {
-        send_child_watch(z, c);
+    if (c->follows_watches) {
+        c->watched_zxid = z->last_zxid;
+        c->lacks_watches = chance_one_in(REFUSED_ONE_IN);
+        send_watches(z, c);
+    } else if (c->op == EXISTS && c->flags & ZKC_CHILD_WATCH) {
+        watcher_add(&z->own, c->steps[0].path, WATCH_KIDS);
+        send_watches(z, c);
     }
     struct message *m = xmalloc(sizeof(*m));
     *m = (struct message){ c, z->line };

@@ -227,11 +227,20 @@ static struct fetch_read *look_new(struct core *core, struct inode *inode,
     return r;
 }
 
+/* Whether the session can watch the inode together with its siblings: see zkc_get_acl. */
+static bool is_watched_with_siblings(const struct core *core, const struct inode *inode)
+{
+    const struct inode *dir = inode->parent;
+    const struct listing *names = dir ? dir->dir.listing : NULL;
+    return (dir && inode_has_tree_watch(dir)) ||
+           (names && names->count >= core->series_min && !core->session.is_cached);
+}
+
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch)
 {
     bool wants_perms = !inode->perms_known;
-    if (wants_stat && wants_perms && inode->parent && inode_has_tree_watch(inode->parent)) {
-        /* An ACL comes with the Stat, and the directory's watch covers it. */
+    if (wants_stat && wants_perms && is_watched_with_siblings(core, inode)) {
+        /* An ACL comes with the Stat. */
         struct fetch_read *r = look_new(core, inode, batch);
         zk_request_get_acl(core, r->path, read_flags(r), on_look, r);
         return;
@@ -579,11 +588,25 @@ static void on_perms(void *arg, const struct zkc_result *result)
     end_read(r);
 }
 
+/* Records that the server may have a child watch that is of no use yet, so that it is removed with the inode. */
+static void note_stray_watch(struct inode *inode)
+{
+    if (inode && !inode->dir.listing && !watch_has_children(inode->watch)) {
+        watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);
+    }
+}
+
 static void on_look(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
-    if (result->rc == ZBADARGUMENTS || result->rc == ZNOAUTH) {
-        /* The directory's watch is gone, or the ACL may not be read. */
+    /* ADMIN is enough for getACL, but a server may send no events without READ. */
+    bool is_unreadable = result->has_no_children && !result->is_covered &&
+                         !(perms_of_mount(r->core, result->acl) & ZOO_PERM_READ);
+    bool has_failed = result->rc == ZBADARGUMENTS || result->rc == ZNOAUTH || is_unreadable;
+    if (has_failed || (result->rc == ZOK && !result->is_covered && !result->has_no_children)) {
+        note_stray_watch(find_subject(r));
+    }
+    if (has_failed) {
         fetch_request_stat(r);
         fetch_request_perms(look_new(r->core, r->inode, r->batch));
     } else {

@@ -51,6 +51,7 @@ class Tap:
         self.word_delay = 0.0  # seconds that it takes to say so
         self.delay = 0.0  # seconds that each piece takes on its way, in either direction
         self.pace = 0.0  # seconds between one answer and the next
+        self.piece_bytes = 65536  # if few, earlier requests have been forwarded when on_request is called
         self._garbage = None
         self._flowing = threading.Event()
         self._flowing.set()
@@ -167,7 +168,7 @@ class Tap:
         threading.Thread(target=self._pass_on, args=passing_on, daemon=True).start()
         pending, frames = b"", 0
         try:
-            while piece := source.recv(65536):
+            while piece := source.recv(self.piece_bytes if is_request else 65536):
                 if piece == b"isro":
                     time.sleep(self.word_delay)
                     self._flowing.wait()

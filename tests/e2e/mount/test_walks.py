@@ -45,7 +45,7 @@ def settled(mount):
 @pytest.mark.own_server()
 @pytest.mark.parametrize(
     "command, most",
-    [("find tree", 3), ("ls -R tree", 3), ("find tree -ls", 3), ("du tree", 3), ("grep -r nothing tree", 4)],
+    [("find tree", 1), ("ls -R tree", 1), ("find tree -ls", 1), ("du tree", 1), ("grep -r nothing tree", 2)],
 )
 def test_requests_a_znode(bench, server, new_mount, command, most):
     """A walk watches what it reads, so a second one costs nothing."""
