@@ -624,6 +624,7 @@ static bool settle(struct load *l)
 {
     const char *error = NULL;
     settle_ports(l->cfg);
+    l->cfg->is_snap_count_set = line_of(l, "snapCount") > 0;
     bool ok = settle_session_timeouts(l);
     ok = settle_sasl(l) && ok;
     ok = settle_trust_store(l) && ok;

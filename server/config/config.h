@@ -127,6 +127,7 @@ struct config {
 
     /* log and snapshots */
     int snap_count;               /* transactions between snapshots */
+    bool is_snap_count_set;       /* otherwise the interval grows with the tree */
     int64_t snap_size_limit_kb;   /* of log between snapshots; <= 0: no limit */
     int64_t txnlog_size_limit_kb; /* of one log file; <= 0: no limit */
     int prealloc_kb;

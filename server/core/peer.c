@@ -461,7 +461,8 @@ struct peer *peer_new(const struct peer_config *config, struct data_tree *tree, 
                        config->seed);
     session_table_init(&p->locals, config->sid, config->start_ms, config->tick_time_ms, now_ms,
                        config->seed);
-    peer_plan_snapshot(p);
+    snapshot_schedule_init(&p->snapshots, config->snap_count, config->scales_snap_count, &p->rng,
+                           p->tree);
     return p;
 }
 

@@ -15,6 +15,7 @@
 #include "server/core/peer_action.h"
 #include "server/core/reaper.h"
 #include "server/core/session.h"
+#include "server/core/snapshot_schedule.h"
 #include "server/core/zab.h"
 #include "server/tree/data_tree.h"
 #include "server/tree/watch.h"
@@ -99,6 +100,7 @@ struct peer_config {
     int32_t min_session_timeout_ms;
     int32_t max_session_timeout_ms;
     int64_t snap_count;
+    bool scales_snap_count; /* see snapshot_schedule.h */
     int32_t jute_maxbuffer;
     int64_t large_request_bytes; /* a larger request counts as large; <= 0: none does */
     int64_t large_requests_max;  /* bytes of large ones in process; who asks for more is closed */
@@ -182,7 +184,7 @@ struct peer {
     int64_t large_bytes; /* of large requests in process */
     uint64_t next_client_id;
     struct prng rng;
-    int64_t txns_until_snapshot;
+    struct snapshot_schedule snapshots;
     int64_t now_ms;  /* of the step at hand */
     int64_t ticked_ms; /* the last PEER_TICK */
     int64_t wall_ms;

@@ -114,16 +114,10 @@ static void end_session(struct peer *p, int64_t session_id, uint64_t origin)
     peer_refuse_waiting(p, session_id);
 }
 
-void peer_plan_snapshot(struct peer *p)
+static void count_for_snapshot(struct peer *p, const struct proposal *prop)
 {
-    int64_t half = p->config.snap_count / 2 + 1;
-    p->txns_until_snapshot = half + (int64_t)prng_below(&p->rng, (uint64_t)half);
-}
-
-static void count_for_snapshot(struct peer *p)
-{
-    if (--p->txns_until_snapshot <= 0) {
-        peer_plan_snapshot(p);
+    snapshot_schedule_add(&p->snapshots, 1, (int64_t)prop->entry.len);
+    if (snapshot_schedule_take_due(&p->snapshots, &p->rng, p->tree)) {
         peer_act(p, (struct peer_action){ .type = PEER_DO_SNAPSHOT });
     }
 }
@@ -193,7 +187,7 @@ void peer_deliver(struct peer *p, const struct proposal *prop)
     peer_identify(p);
     count_commit(p, txn.hdr.time_ms);
     answer_origin(p, prop);
-    count_for_snapshot(p);
+    count_for_snapshot(p, prop);
 }
 
 void peer_deliver_sync(struct peer *p, uint64_t origin, int32_t cxid)

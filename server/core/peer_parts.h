@@ -143,8 +143,6 @@ void peer_on_over_quota(void *arg, const struct quota_excess *excess);
 void peer_deliver(struct peer *p, const struct proposal *prop);
 /* Answers a sync of the client with this id, now that everything before it is in the tree. */
 void peer_deliver_sync(struct peer *p, uint64_t origin, int32_t cxid);
-/* Chooses after how many txns the next snapshot is due. */
-void peer_plan_snapshot(struct peer *p);
 /* Has the proposal logged. */
 void peer_append_to_log(struct peer *p, const struct proposal *prop);
 

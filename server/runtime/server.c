@@ -350,6 +350,7 @@ static void make_peer(struct server *s)
         .min_session_timeout_ms = cfg->session_timeout_ms_min,
         .max_session_timeout_ms = cfg->session_timeout_ms_max,
         .snap_count = cfg->snap_count,
+        .scales_snap_count = !cfg->is_snap_count_set,
         .jute_maxbuffer = cfg->jute_maxbuffer,
         .large_request_bytes = cfg->large_request_bytes,
         .large_requests_max = cfg->large_requests_max,

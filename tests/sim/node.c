@@ -211,6 +211,7 @@ static void start_peer(struct world *w, struct node *n, const struct recovery *s
         .min_session_timeout_ms = 2 * TICK_MS,
         .max_session_timeout_ms = 40 * TICK_MS,
         .snap_count = w->plan.snap_count,
+        .scales_snap_count = w->plan.snap_count % 2 == 0,
         .read_only_enabled = w->plan.is_read_only_enabled,
         .read_only_after_ms = 2 * TICK_MS,
         .local_sessions = w->plan.has_local_sessions,

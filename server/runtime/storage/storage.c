@@ -369,7 +369,7 @@ static void resume_snapshot_schedule(struct storage *s)
     const struct recovery *r = &s->recovered;
     struct peer *p = s->rt->peer;
     s->log_bytes = r->txn_bytes;
-    p->txns_until_snapshot -= r->txn_count;
+    snapshot_schedule_add(&p->snapshots, r->txn_count, r->txn_bytes);
     if (r->txn_count > 0 && (!r->has_sound_snapshot || r->digest_mismatches > 0)) {
         s->rt->outbox.snapshot_due = true;
     }
@@ -473,9 +473,7 @@ void storage_request_snapshot(struct storage *s)
 
 static bool is_due_by_space(const struct storage *s)
 {
-    enum { SNAPSHOT_BYTES_PER_ZNODE = 80 }; /* Stat, ACL id and lengths */
-    const struct data_tree *tree = s->rt->peer->tree;
-    int64_t tree_bytes = tree->data_size + data_tree_count(tree) * SNAPSHOT_BYTES_PER_ZNODE;
+    int64_t tree_bytes = snapshot_estimate_bytes(s->rt->peer->tree);
     return s->snap && snap_thread_wants_snapshot(s->snap, s->log_bytes, tree_bytes);
 }
 

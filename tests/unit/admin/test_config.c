@@ -77,6 +77,7 @@ static void test_defaults(void **state)
     assert_false(cfg->extended_types);
     assert_true(cfg->digest_enabled);
     assert_int_equal(cfg->snap_count, 100000);
+    assert_false(cfg->is_snap_count_set);
     assert_int_equal(cfg->snap_size_limit_kb, 4194304);
     assert_int_equal(cfg->txnlog_size_limit_kb, -1);
     assert_int_equal(cfg->prealloc_kb, 65536);
