@@ -5,7 +5,7 @@ plain pass-through file system and the raw client, and three of ours beside thre
 one machine. Absolute numbers mean little, the ratio in one run does: rounds alternate between the servers, so
 that a busy moment hits all.
 
-    bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity metrics mounts walks trips
+    bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity writes metrics mounts walks trips
                                                     fleet sizing follow rollout secured tree ensembles outages; all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
@@ -27,6 +27,7 @@ from fleet import bench_fleet
 from follow import bench_follow
 from idle import require_idle
 from large_value import bench_large_value
+from large_writes import bench_large_writes
 from loads import JVM, Redis, bench_servers
 from metrics import bench_metrics
 from mounts import bench_mounts
@@ -76,6 +77,7 @@ PARTS = {
     "crowds": on_two_servers(lambda _, servers: bench_crowds(servers)),
     "readers": bench_large_value,
     "capacity": bench_capacity,
+    "writes": bench_large_writes,
     "metrics": bench_metrics,
     "mounts": on_two_servers(bench_mounts),
     "walks": on_two_servers(bench_walks),
@@ -100,7 +102,12 @@ def machine():
     commit = subprocess.run(
         ["git", "describe", "--always", "--dirty"], cwd=REPO, capture_output=True, text=True
     ).stdout.strip()
+    package = subprocess.run(
+        ["dpkg-query", "-Wf", "${source:Upstream-Version}", "libzookeeper-java"], capture_output=True, text=True
+    ).stdout
+    java = subprocess.run(["java", "--version"], capture_output=True, text=True).stdout.split()[:2]
     return {
+        "apache": f"ZooKeeper {package} on {' '.join(java)}",
         "processors": f"{os.cpu_count()} x {model[0] if model else os.uname().machine}",
         "kernel": os.uname().release.partition("-")[0],
         "commit": commit,

@@ -7,6 +7,7 @@ of the other, in an order that turns from round to round."""
 import argparse
 import math
 import statistics
+import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -19,19 +20,23 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "e2e"))
 import capacity
 import crowds
 import ensembles
+import large_writes
 import mounts
 from harness.bench import BIN, Bench
 from harness.ensemble import Ensemble
+from harness.large_tree import create_large_tree
 from harness.mounts import Mount
 from harness.servers import Server
 from loads import JVM, SHAPES, load
 from markdown_table import table
 from programs import create_children, exit_status, run, say, scratch_bench
+from sizing import cpu_seconds, memory_mb
 
 # A title, and a cost: less is better.
 Figures = Iterator[tuple[str, float]]
 Pairs = dict[str, list[tuple[float, float]]]
 CONFIDENCE = 0.9
+LISTED_FILES, WALKED_ZNODES = 100_000, 50_000
 
 
 class Build:
@@ -41,8 +46,8 @@ class Build:
         self.folder, self.bench = folder, bench
         self.mounted = 0
 
-    def server(self, kind: str = "zkserver") -> Server:
-        server = Server(self.bench, kind, jvm=JVM, **capacity.SETTINGS)
+    def server(self, kind: str = "zkserver", settings: dict[str, int] = capacity.SETTINGS) -> Server:
+        server = Server(self.bench, kind, jvm=JVM, **settings)
         server.program = self.folder / "zkserver"
         return server.start()
 
@@ -98,6 +103,11 @@ def capacity_figures(build: Build) -> Figures:
     yield from latency_figures("set under snapshots", {key.removeprefix("set_"): us for key, us in writes.items()})
 
 
+def large_write_figures(build: Build) -> Figures:
+    figures = large_writes.measure(build.server(settings=large_writes.SETTINGS))
+    yield from ((large_writes.TITLES[key], figure) for key, figure in figures.items() if key != "replayed")
+
+
 def ensemble_figures(build: Build) -> Figures:
     ensemble = build.ensemble()
     ensemble.leader().client().create("/failover")
@@ -130,13 +140,52 @@ def list_figures(kind: str, build: Build) -> Figures:
             yield f"{title} {count}, again, ms", again / 1000
 
 
+def cost_figures(build: Build, server: Server, title: str, znodes: int, job: Callable[[Mount], object]) -> Figures:
+    """Runs the job twice on a new mount."""
+    figures = []
+    with build.mount(server) as mount:
+        daemon = mount.process.pid
+        empty_mb = memory_mb(daemon, "VmRSS")
+        for turn in ("first", "again"):
+            before = cpu_seconds(daemon), cpu_seconds(server.process.pid)
+            job(mount)
+            figures.append((f"{title}, {turn}, the daemon's CPU time, ms", (cpu_seconds(daemon) - before[0]) * 1000))
+            if turn == "first":
+                server_ms = (cpu_seconds(server.process.pid) - before[1]) * 1000
+                figures.append((f"{title}, the server's CPU time, ms", server_ms))
+                figures.append((f"{title}, bytes a known znode", (memory_mb(daemon, "VmRSS") - empty_mb) * 1e6 / znodes))
+    yield from figures
+
+
+def walk_figures(kind: str, build: Build) -> Figures:
+    def find(mount: Mount) -> None:
+        subprocess.run(["find", mount / "tree"], check=True, stdout=subprocess.DEVNULL)
+
+    server = build.server(kind)
+    create_large_tree(server, "/tree", WALKED_ZNODES)
+    if kind == "apache":
+        list(cost_figures(build, server, "to warm up the JVM", WALKED_ZNODES, find))
+    yield from cost_figures(build, server, f"find of {WALKED_ZNODES}", WALKED_ZNODES, find)
+
+
+def large_list_figures(build: Build) -> Figures:
+    server = build.server()
+    create_children(server, "/d", LISTED_FILES)
+    title = f"list of {LISTED_FILES}"
+    yield from cost_figures(build, server, title, LISTED_FILES, lambda mount: run("fsload", "list", mount / "d", 1))
+
+
 PARTS: dict[str, Callable[[Build], Figures]] = {
     "mounts": partial(mount_figures, "zkserver"),
     "lists": partial(list_figures, "zkserver"),
+    "large-list": large_list_figures,
+    "walks": partial(walk_figures, "zkserver"),
     "mounts-apache": partial(mount_figures, "apache"),
     "lists-apache": partial(list_figures, "apache"),
+    "walks-apache": partial(walk_figures, "apache"),
     "server": server_figures,
     "capacity": capacity_figures,
+    "writes": large_write_figures,
     "ensembles": ensemble_figures,
 }
 

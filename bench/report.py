@@ -6,6 +6,7 @@ import matplotlib
 
 from follow import describe_follow
 from large_value import describe_large_value
+from large_writes import describe_large_writes
 from markdown_table import table
 from outages import describe_outages
 from rollout import describe_rollout
@@ -159,6 +160,8 @@ def mounts_text(mounts):
         [
             table(["p50 / p99, us", *MOUNT_COLUMNS.values()], calls),
             table(["first / again, ms", *MOUNT_COLUMNS.values()], lists),
+            "For a listing, the libzookeeper column is no lower bound: the stock library makes several system calls"
+            " for each request, and the mount sends its requests in batches.\n",
             table(["p50 / p99, us", "data watch", "inotify", "lost"], events),
         ]
     )
@@ -266,6 +269,7 @@ SECTIONS = [
     ("crowds", "Many clients", crowds_text),
     ("readers", "Many readers of a large value", describe_large_value),
     ("capacity", "A million znodes", capacity_text),
+    ("writes", "Sets on a large tree", describe_large_writes),
     ("ensembles", "Three servers", ensembles_text),
     ("outages", "One of three servers fails", describe_outages),
     ("metrics", "What metrics cost", metrics_text),
@@ -287,6 +291,7 @@ def write_report(results, folder):
         "# Results of `make bench`\n",
         f"{about['processors']}, Linux {about['kernel']}, {about['date']}. The load"
         " generators run on the same machine. Every write is on disk before it is answered, Redis' too."
+        f" Apache's server is {about.get('apache', 'that of Debian')}."
         " docs/reference/performance.md explains the figures.\n",
     ]
     plots = {"server": results.get("server"), "ensembles": results.get("ensembles", {}).get("rows")}

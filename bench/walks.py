@@ -9,7 +9,7 @@ from typing import Any
 from harness import rawzk as z
 from harness.bench import Bench
 from harness.mounts import Mount
-from harness.servers import Server
+from harness.servers import Server, mntr
 from traffic import Connections, watches
 
 COMMANDS = {
@@ -38,19 +38,19 @@ def create_tree(server: Server, root: str, folders: list[str], files: int) -> No
     conn.close()
 
 
-def requests(mount: Mount) -> dict[str, int]:
-    """The mount's, so far, by kind."""
+def requests(server: Server, mount: Mount) -> dict[str, int]:
+    """The mount's, so far, by kind. Only the server counts setWatches."""
     text = (mount / ".zk/stats").read_text()
     found = re.findall(r'zkfs_zookeeper_requests_total\{op="(\w+)"\} (\d+)', text)
-    return {op: int(count) for op, count in found}
+    return {op: int(count) for op, count in [*found, ("set_watches", mntr(server)["zk_op_count_set_watches"])]}
 
 
 def walk(server: Server, mount: Mount, folder: str, command: str) -> dict[str, Any]:
     connections = Connections(server)
-    before, passed, begin = requests(mount), connections.total(), time.monotonic()
+    before, passed, begin = requests(server, mount), connections.total(), time.monotonic()
     subprocess.run(["sh", "-c", command], cwd=mount / folder, check=True)
     seconds = time.monotonic() - begin
-    asked = {op: count - before[op] for op, count in requests(mount).items() if count > before[op]}
+    asked = {op: count - before[op] for op, count in requests(server, mount).items() if count > before[op]}
     return {
         "requests": sum(asked.values()),
         "kinds": asked,
