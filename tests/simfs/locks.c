@@ -39,12 +39,15 @@ void locks_begin(void)
     ensemble_create(path, "00000000\n", NUMBER_BYTES, 0);
 }
 
+/* A successor may send the reply that grants a lock after the session has ended. Then it is the new visitor who is out. */
 static void enter(struct visitor *v)
 {
+    bool is_late = process_current()->machine->zkc->is_ended;
     timeline_note("%5d  has the lock%s", v->pid, v->is_shared ? ", with others" : "");
     list_for_each (l, &inside) {
         struct visitor *other = list_entry(l, struct visitor, link);
-        other->is_out = other->is_out || !(v->is_shared && other->is_shared);
+        struct visitor *loser = is_late ? v : other;
+        loser->is_out = loser->is_out || !(v->is_shared && other->is_shared);
     }
     list_push_back(&inside, &v->link);
 }
