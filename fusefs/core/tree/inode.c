@@ -528,6 +528,9 @@ void inode_reap(struct inode_table *t, struct inode *inode)
     bool is_used = inode->refs > 0 || (inode->nlookup > 0 && !inode->is_helpers);
     if (!is_used && inode_is_dir(inode)) {
         inode_disarm(t, inode);
+        if (inode->dead) {
+            inode_reap_children(t, inode); /* an unused one may have died with it */
+        }
     }
     while (inode && is_free(inode)) {
         struct inode *parent = inode->parent;

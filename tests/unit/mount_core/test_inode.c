@@ -202,6 +202,16 @@ static void test_control_inodes_leave_paths_to_znodes(void **state)
     assert_true(maker->dead);
 }
 
+static void test_dead_directory_is_freed_with_its_unused_children(void **state)
+{
+    (void)state;
+    struct inode *dir = add_known(table.root, "/a", INODE_DIR);
+    inode_add(&table, dir, "/a/b", INODE_UNKNOWN);
+    inode_kill(&table, dir);
+    inode_forget(&table, dir, 1);
+    assert_int_equal(table.count, 1);
+}
+
 static void expect_entries_as_by_path(struct listing *names)
 {
     for (size_t i = 0; i < names->count; i++) {
@@ -250,6 +260,7 @@ int main(void)
         TEST(test_children_of_a_partly_watched_directory_are_not_kept),
         TEST(test_move_takes_what_is_below_along),
         TEST(test_exchange),
+        TEST(test_dead_directory_is_freed_with_its_unused_children),
         TEST(test_listing_never_recalls_a_wrong_inode),
         TEST(test_watches_of_freed_inodes_are_told),
         TEST(test_control_inodes_leave_paths_to_znodes),
