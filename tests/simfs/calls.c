@@ -462,18 +462,6 @@ int call_close(int fd)
 
 /* ---- without a descriptor ------------------------------------------------------------------------------------------------- */
 
-int call_stat(const char *path, struct fuse_attr *out)
-{
-    struct vnode *v;
-    int rc = vnode_walk(enter(SYS_newfstatat), path, NULL, &v);
-    if (rc) {
-        return rc;
-    }
-    rc = vnode_update(v, NULL, out);
-    vnode_unref(v);
-    return rc;
-}
-
 /* Calls fn with the inode of the path. After ESTALE it looks the last name up again, once. */
 static int with_inode(long syscall, const char *path, int (*fn)(struct vnode *v, void *arg),
                       void *arg)
@@ -495,6 +483,16 @@ static int with_inode(long syscall, const char *path, int (*fn)(struct vnode *v,
     }
     vnode_unref(dir);
     return rc;
+}
+
+static int get_attr(struct vnode *v, void *out)
+{
+    return vnode_update(v, NULL, out);
+}
+
+int call_stat(const char *path, struct fuse_attr *out)
+{
+    return with_inode(SYS_newfstatat, path, get_attr, out);
 }
 
 static int change_attr(struct vnode *v, void *arg)
