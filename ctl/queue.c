@@ -192,6 +192,13 @@ static int lock_item(const struct ctl_options *o, const struct item *item)
     return err == -ENOLCK || err == -EINTR ? -CTL_ELOCKED : err;
 }
 
+/* Whether a producer on this host is writing new bytes under the name. A rename would store half of them, and an unlink would
+ * drop them. On another host, the producer gets ESTALE instead. */
+static bool is_being_replaced(const char *path)
+{
+    return getxattr(path, "user.zk.unstored", NULL, 0) > 0;
+}
+
 /* -ENOENT: there is no such item, or not yet. -CTL_ELOCKED: another consumer has it. */
 static int claim(const struct ctl_options *o, struct item *item)
 {
@@ -215,7 +222,7 @@ static int claim(const struct ctl_options *o, struct item *item)
     if (fgetxattr(item->fd, "user.zk.kind", NULL, 0) == (ssize_t)strlen("directory")) {
         return -ENOENT; /* the queue's own data, which dir_data= shows as a file */
     }
-    int err = lock_item(o, item);
+    int err = is_being_replaced(item->path) ? -CTL_ELOCKED : lock_item(o, item);
     if (err) {
         return err;
     }
@@ -255,11 +262,11 @@ static int check_claim(const struct item *item)
     return pread(item->fd, &byte, 1, 0) < 0 ? -errno : 0;
 }
 
-/* -ESTALE: a producer has put other bytes under the name. */
+/* -ESTALE: a producer has put or is putting other bytes under the name. */
 static int check_bytes(const struct item *item, const char *path)
 {
     struct buf present = BUF_EMPTY;
-    int err = files_read_path(path, &present);
+    int err = is_being_replaced(path) ? -ESTALE : files_read_path(path, &present);
     if (!err && (present.len != item->bytes.len ||
                  memcmp(present.data, item->bytes.data, present.len) != 0)) {
         err = -ESTALE;

@@ -21,6 +21,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/access.h"
 #include "fusefs/core/file/commit_acl.h"
+#include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/lock/lock.h"
@@ -53,8 +54,9 @@ static const char fence_attribute[] = "user.zk.fence";
 static const char lease_attribute[] = "user.zk.lease";
 /* Only directories have this one, see xattr_data.c. */
 static const char data_attribute[] = "user.zk.data";
-/* Only this mount has it. It is not listed, so that no copy gets it. */
+/* Only this mount has these. They are not listed, so that no copy gets them. */
 static const char quiet_attribute[] = "user.zk.quiet";
+static const char unstored_attribute[] = "user.zk.unstored";
 
 bool ops_is_own_attribute(const char *name)
 {
@@ -274,20 +276,23 @@ static struct inode *bearer_of(struct inode *inode)
     return inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA ? NULL : inode_owner(inode);
 }
 
-static void get_quiet(struct request *r, const struct op *op)
+static void get_local_flag(struct request *r, const struct op *op, bool is_quiet)
 {
     const struct inode *inode = ops_find(r, op->ino, 0);
     if (inode) {
         struct buf text = BUF_EMPTY;
+        bool is_set =
+            is_quiet ? inode->dir.is_quiet : handle_find_writer(inode, handle_has_unstored) != NULL;
         buf_append_str(&text, "1");
-        xattr_reply(r, inode->dir.is_quiet ? 0 : ENODATA, &text, op->size);
+        xattr_reply(r, is_set ? 0 : ENODATA, &text, op->size);
     }
 }
 
 void ops_getxattr(struct request *r, const struct op *op)
 {
-    if (strcmp(op->name, quiet_attribute) == 0) {
-        get_quiet(r, op);
+    bool is_quiet = strcmp(op->name, quiet_attribute) == 0;
+    if (is_quiet || strcmp(op->name, unstored_attribute) == 0) {
+        get_local_flag(r, op, is_quiet);
         return;
     }
     bool is_of_lock =

@@ -36,6 +36,20 @@ def test_consumer_waits_for_the_rest_of_an_item(ctl, mount, zk, flags):
     ctl.await_lines("got", ["whole", "first", "last"])
 
 
+@pytest.mark.parametrize("name", ["a", "b"], ids=["handled", "queued"])
+def test_consumer_waits_for_the_rest_of_a_replacement(bench, ctl, mount, name):
+    (mount / "q").mkdir()
+    for item in "abc":
+        mount.write(f"q/{item}", f"{item}\n".encode())
+    ctl.start("consume", mount / "q", "--", "sh", "-c", "cat >>got; until [ -e go ]; do sleep 0.02; done")
+    ctl.await_lines("got", ["a"])
+    others = ["a", "b", "c"] if name == "a" else ["a", "c"]
+    with unfinished(mount / "q" / name, os.O_TRUNC):
+        bench.path("go").touch()
+        ctl.await_lines("got", others)
+    ctl.await_lines("got", [*others, "first", "last"])
+
+
 @CREATES
 def test_follower_installs_no_part_of_a_new_file(ctl, mount, zk, flags):
     (mount / "etc").mkdir()
