@@ -24,7 +24,7 @@ import large_writes
 import mounts
 from harness.bench import BIN, Bench
 from harness.ensemble import Ensemble
-from harness.large_tree import create_large_tree
+from harness.large_tree import create_all, create_large_tree
 from harness.mounts import Mount
 from harness.servers import Server
 from loads import JVM, SHAPES, load
@@ -170,7 +170,9 @@ def walk_figures(kind: str, build: Build) -> Figures:
 
 def large_list_figures(build: Build) -> Figures:
     server = build.server()
-    create_children(server, "/d", LISTED_FILES)
+    with server.raw() as conn:  # in so few transactions that no snapshot runs during the listing
+        create_all(conn, ["/d"], None)
+        create_all(conn, [f"/d/n{number}" for number in range(LISTED_FILES)])
     title = f"list of {LISTED_FILES}"
     yield from cost_figures(build, server, title, LISTED_FILES, lambda mount: run("fsload", "list", mount / "d", 1))
 

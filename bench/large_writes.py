@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-calls
 """Sets on a large tree: what its snapshots add to each write, to the start after a crash, and to the disk."""
 import statistics
 from contextlib import suppress
