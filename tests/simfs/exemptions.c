@@ -19,6 +19,7 @@ static const char *const names[EXEMPTION_COUNT] = {
     [EXEMPT_UNLINKED] = "unlinked",
     [EXEMPT_LOCAL_CHANGE] = "local-change",
     [EXEMPT_REPLACED_TWICE] = "replaced-twice",
+    [EXEMPT_DENIED_AS_STALE] = "denied-as-stale",
     [EXEMPT_PADDED_IN_TAKEOVER] = "padded-in-takeover",
 };
 

@@ -25,6 +25,7 @@ enum exemption {
     EXEMPT_LOCAL_CHANGE,
     /* docs/dev/metadata.md, "Limits": the kernel repeats a call only once after ESTALE. */
     EXEMPT_REPLACED_TWICE,
+    EXEMPT_DENIED_AS_STALE, /* so an open that a new mode denies can get ESTALE for EACCES */
     /* docs/dev/mount.md, "The kernel's size": a new daemon's invalidation can pad a sendfile that is under way. */
     EXEMPT_PADDED_IN_TAKEOVER,
     EXEMPTION_COUNT

@@ -223,6 +223,9 @@ static void check_result(const char *path, size_t known, int rc)
     bool is_other_type = path == shared_path && (rc == -ELOOP || rc == -EINVAL);
     if (rc == -ESTALE && count_deletes(ensemble_entry(path), known) >= 2) {
         exemption_use(EXEMPT_REPLACED_TWICE);
+    } else if (rc == -ESTALE && path == edited_path && process_current()->uid != 0 &&
+               ensemble_entry(path)->metadata.mode == SECRET_MODE) {
+        exemption_use(EXEMPT_DENIED_AS_STALE);
     } else if (rc < 0 && !is_offline && !is_refused && !is_other_type) {
         timeline_fail("machine %d cannot read %s: %s", machine_index(), path, strerror(-rc));
     }
