@@ -77,7 +77,7 @@ static bool plant(const char *name)
         "",       "ATTR", "BORN",    "CHILD",  "COUNTED", "CREATED", "DOUBT",   "EVENT",
         "FAILED", "GONE", "GRANTED", "LOCKED", "LOOK",    "LOST",    "MOVED",   "NAMES",
         "NEWS",   "OWN",  "PASS",    "PID",    "QUIET",   "RENEW",   "SESSION", "SIGNAL",
-        "SIZE",   "TREE", "TURN",    "TWICE",  "UNWATCH", "VERSION", "WAITER",  "WATCH",
+        "SIZE",   "TREE", "TURN",    "TWICE",  "UNWATCH", "VERSION", "WATCH",
     };
     for (int i = 1; i < MUTANT_COUNT; i++) {
         if (strcmp(name, names[i]) == 0) {

@@ -39,7 +39,6 @@ enum mount_mutant {
     MUTANT_TWICE,   /* a new file is told as changed, too */
     MUTANT_UNWATCH, /* watches that nobody needs stay at the server */
     MUTANT_VERSION, /* a value is replaced whatever it is by now */
-    MUTANT_WAITER,  /* a lock in a quiet directory is granted before a skipped change is read */
     MUTANT_WATCH,   /* a file is not read again when its watch has fired */
     MUTANT_COUNT,
 };

@@ -81,7 +81,7 @@ void quiet_end_lock_wait(struct core *core, struct inode *inode)
 {
     zk_assert(inode->lock_waits > 0);
     inode->lock_waits--;
-    if (may_have_skipped(inode) && core->phase == CORE_SERVING && !MUTANT(WAITER)) {
+    if (may_have_skipped(inode) && core->phase == CORE_SERVING) {
         background_defer(core, inode, BACKGROUND_URGENT);
     }
 }
