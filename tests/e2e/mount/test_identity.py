@@ -105,7 +105,8 @@ def test_acl_that_the_servers_reject_is_reported(bench, server, zk):
     """The mount still starts, since it can read."""
     point, log = bench.path("mnt"), bench.path("daemon-output")
     point.mkdir()
-    for acl, is_rejected in ("ip:fd00::/64:r", False), ("digets:bob:x:cdrwa", True):
+    address = "fd00::/64" if server.kind == "zkserver" else "10.0.0.0/24"  # Apache 3.8.0 rejects IPv6
+    for acl, is_rejected in (f"ip:{address}:r", False), ("digets:bob:x:cdrwa", True):
         said = bench.run([ZKFS, server.hosts, point, "-o", f"acl={acl},log_file={log}"]).stderr
         try:
             for name in "ab" * is_rejected:
