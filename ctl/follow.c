@@ -205,9 +205,12 @@ static enum follow_event report(struct follower *f)
     apply_discard(&f->apply);
     if (f->sm.outcome != FOLLOW_APPLIED && f->sm.outcome != FOLLOW_CHANGED) {
         /* The report is about another version. But if the source returns to the installed one, a change needs a reload. */
-        struct buf unused = BUF_EMPTY;
-        (void)apply_inspect(&f->apply, &f->monitor, &unused);
-        buf_fini(&unused);
+        struct buf cause = BUF_EMPTY;
+        bool was_intact = f->apply.loaded != 0;
+        if (apply_inspect(&f->apply, &f->monitor, &cause) == FOLLOW_ON_CHANGED && was_intact) {
+            say("%.*s", (int)buf_readable(&cause), (const char *)buf_head(&cause));
+        }
+        buf_fini(&cause);
     }
     log_outcome(f);
     return publish(f);

@@ -11,6 +11,7 @@
 
 #include "common/clock.h"
 #include "common/progress.h"
+#include "common/xalloc.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/group.h"
@@ -67,9 +68,18 @@ static enum report_state state_of_host(const struct content *hosts, const char *
     return REPORT_NONE;
 }
 
-/* A host that the version took down has no entry any more. Its turn remains. */
-static void count_turns(struct tally *t, const struct content *turns, const struct content *hosts,
-                        const char *version)
+static bool has_joined(const struct group *g, const char *host)
+{
+    char *path = xasprintf("%s/%s", g->hosts, host);
+    bool has = words_is_name(host) && access(path, F_OK) == 0;
+    free(path);
+    return has;
+}
+
+/* A host that the version took down has no entry any more. Its turn remains. A host can also have joined and begun its turn since
+ * hosts was read; an event then follows. */
+static void count_turns(struct tally *t, const struct group *g, const struct content *turns,
+                        const struct content *hosts, const char *version)
 {
     for (size_t i = 1; i < turns->count; i++) {
         struct report turn;
@@ -80,7 +90,10 @@ static void count_turns(struct tally *t, const struct content *turns, const stru
             continue;
         }
         enum report_state own = state_of_host(hosts, turn.host, version);
-        if (own == REPORT_NONE) {
+        if (own == REPORT_NONE && has_joined(g, turn.host)) {
+            t->hosts++;
+            t->pending++;
+        } else if (own == REPORT_NONE) {
             add_line(t, turn.host, REPORT_FAILED,
                      state == REPORT_FAILED ? turn.message : "it did not finish its turn");
             t->hosts++;
@@ -112,7 +125,7 @@ static const char *look(const struct ctl_options *o, const struct group *g, stru
         *err = content_read_watched(&turns, g->turns, m);
     }
     if (!*err) {
-        count_turns(t, &turns, &hosts, version);
+        count_turns(t, g, &turns, &hosts, version);
     } else if (!unreadable && *err != -ENOENT) {
         unreadable = o->group;
     }
