@@ -193,10 +193,11 @@ static int lock_item(const struct ctl_options *o, const struct item *item)
 }
 
 /* Whether a producer on this host is writing new bytes under the name. A rename would store half of them, and an unlink would
- * drop them. On another host, the producer gets ESTALE instead. */
+ * drop them. That lasts until the producer's close, since it may have begun just before the rename of remove_item. On another host,
+ * the producer gets ESTALE instead. */
 static bool is_being_replaced(const char *path)
 {
-    return getxattr(path, "user.zk.unstored", NULL, 0) > 0;
+    return getxattr(path, "user.zk.writing", NULL, 0) > 0;
 }
 
 /* -ENOENT: there is no such item, or not yet. -CTL_ELOCKED: another consumer has it. */

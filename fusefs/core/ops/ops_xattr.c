@@ -56,7 +56,7 @@ static const char lease_attribute[] = "user.zk.lease";
 static const char data_attribute[] = "user.zk.data";
 /* Only this mount has these. They are not listed, so that no copy gets them. */
 static const char quiet_attribute[] = "user.zk.quiet";
-static const char unstored_attribute[] = "user.zk.unstored";
+static const char writing_attribute[] = "user.zk.writing";
 
 bool ops_is_own_attribute(const char *name)
 {
@@ -281,8 +281,7 @@ static void get_local_flag(struct request *r, const struct op *op, bool is_quiet
     const struct inode *inode = ops_find(r, op->ino, 0);
     if (inode) {
         struct buf text = BUF_EMPTY;
-        bool is_set =
-            is_quiet ? inode->dir.is_quiet : handle_find_writer(inode, handle_has_unstored) != NULL;
+        bool is_set = is_quiet ? inode->dir.is_quiet : handle_has_writer(inode, 0);
         buf_append_str(&text, "1");
         xattr_reply(r, is_set ? 0 : ENODATA, &text, op->size);
     }
@@ -291,7 +290,7 @@ static void get_local_flag(struct request *r, const struct op *op, bool is_quiet
 void ops_getxattr(struct request *r, const struct op *op)
 {
     bool is_quiet = strcmp(op->name, quiet_attribute) == 0;
-    if (is_quiet || strcmp(op->name, unstored_attribute) == 0) {
+    if (is_quiet || strcmp(op->name, writing_attribute) == 0) {
         get_local_flag(r, op, is_quiet);
         return;
     }

@@ -50,6 +50,19 @@ def test_consumer_waits_for_the_rest_of_a_replacement(bench, ctl, mount, name):
     ctl.await_lines("got", [*others, "first", "last"])
 
 
+def test_consumer_waits_for_a_producer_whose_half_a_rename_has_stored(ctl, mount):
+    """The consumer renames an item to delete it, and back if a producer has just begun to replace it."""
+    (mount / "q").mkdir()
+    mount.write("q/a", b"old\n")
+    with unfinished(mount / "q/a", os.O_TRUNC):
+        os.rename(mount / "q/a", mount / "q/.away")
+        os.rename(mount / "q/.away", mount / "q/a")
+        mount.write("q/b", b"whole\n")
+        ctl.start("consume", mount / "q", "--", "sh", "-c", "cat >>got")
+        ctl.await_lines("got", ["whole"])
+    ctl.await_lines("got", ["whole", "first", "last"])
+
+
 @CREATES
 def test_follower_installs_no_part_of_a_new_file(ctl, mount, zk, flags):
     (mount / "etc").mkdir()
