@@ -15,6 +15,7 @@
 
 #include "common/assert.h"
 #include "common/clock.h"
+#include "common/hosts.h"
 #include "common/log.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
@@ -437,6 +438,19 @@ static bool start(struct mount *m)
     return err == 0;
 }
 
+/* A wrapped line of fstab loses its last options without an error. */
+static void warn_of_open_acl(struct mount *m)
+{
+    const struct fusefs_options *o = &m->options->fs;
+    if (o->acl == NULL && !o->ro && *hosts_chroot(o->hosts) != '\0' &&
+        fusefs_has_private_root(m->fs, m->options->mount_timeout_ms)) {
+        fprintf(stderr,
+                "%szkfs: %s is private, but without acl= every client may read and change "
+                "new files\n",
+                log_priority(LOG_WARN), o->shown_hosts);
+    }
+}
+
 static void step_wait(struct mount *m)
 {
     m->ensemble = successor_name_ensemble(m->options);
@@ -447,6 +461,9 @@ static void step_wait(struct mount *m)
     int err = 0;
     if (m->options->mount_timeout_ms > 0) {
         err = fusefs_connect(m->fs, m->options->mount_timeout_ms);
+        if (err == 0) {
+            warn_of_open_acl(m);
+        }
     }
     bool has_no_server = err == -ETIMEDOUT || m->options->mount_timeout_ms == 0;
     bool has_copy = has_no_server && fusefs_use_disk_cache(m->fs);

@@ -141,6 +141,18 @@ int successor_state_ms(int state_fd)
 
 /* ---- while the daemon serves: each check returns an obstacle, or NULL ------------------------- */
 
+static void warn_of_dropped_acl(const struct successor *s, int state_fd)
+{
+    char *settings = s->options->fs.acl == NULL ? fusefs_read_settings(state_fd) : NULL;
+    if (settings != NULL && strstr(settings, "\nacl=") && !strstr(settings, "\nacl=\n")) {
+        fprintf(stderr,
+                "%szkfs: the running daemon has acl=; without it every client may read and "
+                "change new files\n",
+                log_priority(LOG_WARN));
+    }
+    free(settings);
+}
+
 /* The table does not show that an ordinary user's mount is read-only. */
 static char *check_header(const struct successor *s, int state_fd, bool is_served)
 {
@@ -274,6 +286,8 @@ static char *check_ensemble(const struct successor *s, int state_fd)
         obstacle = xstrdup(trouble);
     } else if (err != 0) {
         obstacle = successor_describe_connect_error(&o->fs, err, timeout_ms, trouble);
+    } else {
+        warn_of_dropped_acl(s, state_fd);
     }
     free(trouble);
     return obstacle;

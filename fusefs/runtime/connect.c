@@ -16,6 +16,9 @@
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/fusefs.h"
 
+/* In place of ZOK and of 0: the reply has an ACL that does not let every client read. */
+enum { PROBE_PRIVATE = 1 };
+
 /* Who waits and the answer have different lives: whoever is last frees. */
 struct probe {
     pthread_mutex_t lock;
@@ -36,12 +39,25 @@ static void probe_unref(struct probe *p)
     }
 }
 
+static bool is_world_readable(const struct ACL_vector *acl)
+{
+    for (int i = 0; i < acl->count; i++) {
+        if (strcmp(acl->data[i].id.scheme, "world") == 0 && (acl->data[i].perms & ZOO_PERM_READ)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_answer(void *arg, const struct zkc_result *result)
 {
     struct probe *p = arg;
     uint64_t one = 1;
     pthread_mutex_lock(&p->lock);
     p->rc = result->rc;
+    if (p->rc == ZOK && result->acl && !is_world_readable(result->acl)) {
+        p->rc = PROBE_PRIVATE;
+    }
     pthread_mutex_unlock(&p->lock);
     ssize_t written = write(p->done_fd, &one, sizeof(one));
     (void)written; /* an eventfd that was 0 takes it */
@@ -59,6 +75,8 @@ static int probe_errno(struct probe *p)
     case ZAUTHFAILED:
     case ZSESSIONCLOSEDREQUIRESASLAUTH:
         return -EACCES;
+    case PROBE_PRIVATE:
+        return PROBE_PRIVATE;
     case ZINVALIDACL:
         return -EINVAL;
     case ZTHROTTLEDOP:
@@ -192,6 +210,16 @@ int fusefs_connect(struct fusefs *fs, int timeout_ms)
                         "its schemes, and whether the servers accept IPv6 addresses");
     }
     return err;
+}
+
+static void ask_root_acl(struct zkc *zkc, zkc_done_fn done, void *arg)
+{
+    zkc_get_acl(zkc, "/", ZKC_PATIENT, done, arg);
+}
+
+bool fusefs_has_private_root(struct fusefs *fs, int timeout_ms)
+{
+    return run_probe(fs->zkc, ask_root_acl, fs->stop_fd, timeout_ms) == PROBE_PRIVATE;
 }
 
 bool fusefs_use_disk_cache(struct fusefs *fs)

@@ -110,6 +110,16 @@ def test_unit_refuses_a_line_that_systemd_would_ignore(bench):
     for step in "ExecStartPre", "ExecReload":
         assert re.search(f"^{step}=(.*)", unit, re.M)[1].endswith("/zkfs-unit check %i /etc/zkfs/%i.conf")
     conf = bench.path("mnt.conf")
+
+    def check(as_systemd_reads_it):
+        command = [REPO / "debian/zkfs-unit", "check", "mnt", conf]
+        return bench.run(command, env={"ZKFS_OPTIONS": as_systemd_reads_it}, check=False)
+
+    conf.write_text("ZKFS_OPTIONS=acl=auth::r\nZKFS_OPTIONS=umask=002\n")
+    done = check("umask=002")
+    assert done.returncode == 1 and "its acl= does not reach the mount" in done.stderr
+    conf.write_text("# ZKFS_OPTIONS=acl=auth::r\nZKFS_OPTIONS=ro\nZKFS_OPTIONS=umask=002\n")
+    assert check("umask=002").returncode == 0
     for lines, wrong_line in {
         "ZKFS_OPTIONS=\n\n # note\n; note\nKRB5_CONFIG=/x\nASAN_OPTIONS=x\nhttps_proxy=x": None,
         "ZKFS_OPTIONS = allow_other,\\\n  acl=auth::r,\\\n  ro": None,
@@ -121,7 +131,7 @@ def test_unit_refuses_a_line_that_systemd_would_ignore(bench):
         "ZKFS_OPTIONS=allow_other,\nro": 3,
     }.items():
         conf.write_text(f"ZKFS_HOSTS=zk1\n{lines}\n")
-        done = bench.run([REPO / "debian/zkfs-unit", "check", "mnt", conf], check=False)
+        done = check("acl=auth::r")
         expected = (1, f"{conf}:{wrong_line}") if wrong_line else (0, "")
         assert (done.returncode, done.stderr.partition(": ")[0]) == expected, lines
 
