@@ -239,7 +239,10 @@ static bool is_watched_with_siblings(const struct core *core, const struct inode
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch)
 {
     bool wants_perms = !inode->perms_known;
-    if (wants_stat && wants_perms && is_watched_with_siblings(core, inode)) {
+    /* A file that has lost both watches would take two requests, even if its ACL is known. */
+    bool lacks_child_watch = inode->kind == INODE_FILE && (inode->perms & ZOO_PERM_READ) &&
+                             !cache_watches_children(inode);
+    if (wants_stat && (wants_perms || lacks_child_watch) && is_watched_with_siblings(core, inode)) {
         /* An ACL comes with the Stat. */
         struct fetch_read *r = look_new(core, inode, batch);
         zk_request_get_acl(core, r->path, read_flags(r), on_look, r);
@@ -599,8 +602,8 @@ static void note_stray_watch(struct inode *inode)
 static void on_look(void *arg, const struct zkc_result *result)
 {
     struct fetch_read *r = arg;
-    /* ADMIN is enough for getACL, but a server may send no events without READ. */
-    bool is_unreadable = result->has_no_children && !result->is_covered &&
+    /* ADMIN is enough for getACL. Without READ a server may refuse exists, and send no events. */
+    bool is_unreadable = result->rc == ZOK && result->acl && !result->is_covered &&
                          !(perms_of_mount(r->core, result->acl) & ZOO_PERM_READ);
     bool has_failed = result->rc == ZBADARGUMENTS || result->rc == ZNOAUTH || is_unreadable;
     if (has_failed || (result->rc == ZOK && !result->is_covered && !result->has_no_children)) {

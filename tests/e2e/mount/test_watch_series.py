@@ -38,6 +38,19 @@ def test_walk_costs_about_one_request_per_znode(server, tap, new_mount, options)
     assert all(asked.op != z.ADD_WATCH for asked in tap.asked)
 
 
+def test_large_directory_with_a_subdirectory_costs_two_requests_per_file(server, tap, new_mount, zk):
+    """The first read finds the subdirectory, for which the recursive watch is given up."""
+    files = 300
+    with server.raw() as conn:
+        create_all(conn, ["/d", "/d/below", "/d/below/f", *(f"/d/f{number}" for number in range(files))])
+    mount = new_mount(hosts=tap.hosts)
+    tap.forget()
+    watcher = mount.watch("d", events=["close_write"])
+    assert len(tap.asked) < 2.25 * files
+    zk.set("/d/f7", b"new")
+    watcher.wait("d/f7", "CLOSE_WRITE")
+
+
 @pytest.mark.apache_ci
 @pytest.mark.usefixtures("middling")
 @pytest.mark.parametrize("reconnects", [False, True], ids=["connected", "reconnected"])
@@ -87,6 +100,16 @@ def test_file_that_may_be_administered_but_not_read_is_not_cached(new_mount, zk)
     assert sorted(before) == sorted(NAMES)
     if before["f5"]:
         wait_for("the size changes", lambda: os.stat(mount / "top/d/f5").st_size == len(b"longer than before"))
+
+
+@pytest.mark.usefixtures("middling")
+def test_unreadable_directory_has_the_same_type_as_among_few_files(new_mount, zk):
+    for path in ("/top/d/closed", "/top/few/closed"):
+        zk.create(f"{path}/child", b"", makepath=True)
+        zk.set_acls(path, [make_acl("world", "anyone", create=True, delete=True, admin=True)])
+    mount = new_mount()
+    types = [{entry.name: entry.is_dir() for entry in os.scandir(mount / "top" / name)} for name in ("d", "few")]
+    assert types[0]["closed"] == types[1]["closed"]
 
 
 @pytest.mark.own_server()
