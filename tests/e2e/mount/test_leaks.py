@@ -209,7 +209,7 @@ def test_walk_through_a_large_tree_leaves_few_watches(server, zk, new_mount):
     command = ["find", mount.path, "-name", "f*", "-size", "1c"]
     found = subprocess.run(command, capture_output=True, check=True)
     assert len(found.stdout.splitlines()) == folders * 1000
-    assert metric(mount, 'zkfs_zookeeper_requests_total{op="exists"}') > folders * 1000
+    assert mount.requests() > folders * 1000
     wait_for("most are gone", lambda: watches(server) < most)
     zk.set("/3/f3", b"new")
     watcher.wait("3/f3", "CLOSE_WRITE")
