@@ -145,6 +145,7 @@ void zkc_free(struct zkc *z)
     }
     zkc_dial_fini(z);
     zkc_witnesses_clear(&z->history.witnesses);
+    free(z->history.denied);
     zkc_trees_fini(&z->trees);
     acl_pins_fini(&z->pins);
     htable_fini(&z->errands);

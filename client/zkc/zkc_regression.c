@@ -9,6 +9,7 @@
 #include "common/xalloc.h"
 #include "client/zkc/zkc_call.h"
 #include "client/zkc/zkc_discovery.h"
+#include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_session.h"
 
 void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat)
@@ -68,6 +69,53 @@ void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
     }
 }
 
+/* ---- a server that denies the mount ------------------------------------------------------------------------- */
+
+/* One server can see the host from an address outside an ip ACL. It consumes the watches of what it denies, and sends no event. */
+static void note_denied(struct zkc *z, const char *path)
+{
+    pthread_mutex_lock(&z->lock);
+    if (!z->history.denied) {
+        z->history.denied = xstrdup(path);
+    }
+    pthread_mutex_unlock(&z->lock);
+}
+
+static void on_denied_read(void *arg, const struct zkc_result *result)
+{
+    struct zkc *z = arg;
+    if (result->rc != ZOK && result->rc != ZNONODE) {
+        return;
+    }
+    pthread_mutex_lock(&z->lock);
+    char *path = z->history.denied;
+    z->history.denied = NULL;
+    if (path && result->rc == ZOK) {
+        atomic_store(&z->watches.are_unreliable, true);
+        atomic_store(&z->dial.is_unfit, true);
+        zkc_io_wake_locked(z);
+    }
+    pthread_mutex_unlock(&z->lock);
+    if (path && result->rc == ZOK) {
+        log_warn("zkc",
+                 "an earlier connection was denied path=%s, and this one is not; check that an ip "
+                 "ACL has every address of this host. Rereading all znodes",
+                 path);
+    }
+    free(path);
+}
+
+static void check_denied(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    char *path = z->history.denied ? xstrdup(z->history.denied) : NULL;
+    pthread_mutex_unlock(&z->lock);
+    if (path) {
+        zkc_exists(z, path, ZKC_PATIENT, on_denied_read, z);
+    }
+    free(path);
+}
+
 /* ---- the witnesses ---------------------------------------------------------------------------------------- */
 
 struct check {
@@ -96,6 +144,8 @@ static void on_witness(void *arg, const struct zkc_result *result)
     enum zkc_testimony testimony = ZKC_TESTIMONY_OVERWRITTEN;
     if (result->rc == ZOK) {
         testimony = zkc_witness_compare(witness, result->stat);
+    } else if (result->rc == ZNOAUTH) {
+        note_denied(c->zkc, witness->path);
     }
     if (result->rc == ZCLOSING || c->zkc->session_id != c->session_id ||
         testimony == ZKC_TESTIMONY_INTACT) {
@@ -117,6 +167,7 @@ void zkc_regression_check(struct zkc *z)
 {
     struct check *c = xcalloc(1, sizeof(*c));
     c->zkc = z;
+    check_denied(z);
     pthread_mutex_lock(&z->lock);
     c->session_id = z->session_id;
     zkc_witnesses_copy_sorted(&z->history.witnesses, &c->witnesses);

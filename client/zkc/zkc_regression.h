@@ -25,6 +25,7 @@ struct zkc;
 struct zkc_regression {
     int64_t zxid;                   /* highest seen in an answer */
     struct zkc_witnesses witnesses; /* of this session */
+    char *denied; /* owned; a witness that the mount could not read after a reconnect; NULL: none */
 };
 
 /* State of the probing while servers refuse the session. */

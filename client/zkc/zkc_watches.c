@@ -35,6 +35,8 @@ void zkc_watches_on_request(void *arg, struct SetWatches *watches)
                  z->watches.failures,
                  watches->dataWatches.count + watches->existWatches.count +
                      watches->childWatches.count);
+    }
+    if (atomic_exchange(&z->watches.are_unreliable, false) || z->watches.failures >= FAILURES_MAX) {
         z->watches.failures = 0;
         drop_watches(z, &watches->dataWatches);
         drop_watches(z, &watches->existWatches);

@@ -11,6 +11,7 @@
  *
  * For the thread that may use the handle (zkc_io.h). Private to zkc*.c.
  */
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include "client/base/watch_restore.h"
@@ -20,7 +21,8 @@ struct zkc;
 
 struct zkc_watches {
     struct watch_restore restore;
-    unsigned failures; /* connections in a row that ended during the restore */
+    unsigned failures;          /* connections in a row that ended during the restore */
+    atomic_bool are_unreliable; /* any thread: the next connection drops them too */
 };
 
 void zkc_watches_init(struct zkc *z);

@@ -456,3 +456,27 @@ def test_events_of_files_that_nobody_may_write(new_mount, zk):
     zk.add_auth("digest", f"bob:{PASSWORD}")
     zk.set("/g", b"2")
     watcher.wait("g", "CLOSE_WRITE")
+
+
+@pytest.mark.parametrize("server_kind", ["zkserver"])
+def test_change_during_a_connection_that_was_denied_arrives_on_the_next(bench, new_mount, tap, zk):
+    """As when one server sees the host from an address outside an ip ACL. It consumes the watch, and sends no event."""
+    bench.expect_log(" WARN +zkc an earlier connection was denied")
+    zk.create("/conf", b"")
+    zk.set("/conf", b"old")  # the mount asks for the last change that it has seen
+    mount = new_mount(hosts=tap.hosts, options=["recheck_time=0"])
+    assert mount.read("conf") == b"old"
+
+    def reconnect(acl):
+        before = mount.stats()["zkfs_reconnects_total"]
+        tap.cut()
+        zk.set_acls("/conf", [acl])
+        tap.mend()
+        wait_for("it has reconnected", lambda: mount.stats()["zkfs_reconnects_total"] > before)
+        mount.sync()
+
+    reconnect(make_acl("world", "anyone", write=True, admin=True))
+    zk.set("/conf", b"new")
+    mount.sync()
+    reconnect(make_acl("world", "anyone", all=True))
+    wait_for("the change arrives", lambda: mount.read("conf") == b"new")
