@@ -372,6 +372,19 @@ def test_make_run_and_make_stop(bench, checkout):
     wait_for("nothing is left", lambda: not bench.pids_of("zkfs", "zkserver"))
 
 
+def test_make_run_lets_no_clean_up_of_the_clone_reach_an_ensemble(bench, server, zk, checkout):
+    zk.create("/f", b"v")
+    try:
+        bench.run([*MAKE_RUN, "-C", checkout, f"ZK={server.hosts}"])
+        (checkout / "mnt/g").write_bytes(b"w")
+        point = (checkout / "mnt").resolve()
+        assert is_mounted(point) and zk.exists("/g")
+        assert "/mnt/f" not in bench.run(["find", checkout]).stdout
+    finally:
+        bench.run(["make", "stop", "-C", checkout])
+    assert not point.exists() and not (checkout / "mnt").is_symlink()
+
+
 def test_make_run_on_an_existing_ensemble(bench, server, zk, checkout):
     zk.create("/f", b"v")
     point = bench.path("elsewhere")
