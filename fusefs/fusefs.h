@@ -32,11 +32,9 @@ struct fusefs_setup {
     int device_fd;
     int state_fd;
     const char *mountpoint;
-    const char
-        *settings; /* the options as `name=value` lines, see fusefs_read_settings; may be NULL */
-    struct event_helper
-        *helper;         /* from fusefs_start_helper, which fusefs_new takes; NULL: it starts one */
-    unsigned window;     /* background requests in flight, for the simulator; 0: the default */
+    const char *settings; /* the options as `name=value` lines, see fusefs_read_settings; may be NULL */
+    struct event_helper *helper; /* from fusefs_start_helper, which fusefs_new takes; NULL: it starts one */
+    unsigned window; /* background requests in flight, for the simulator; 0: the default */
     unsigned series_min; /* see mount_setup; likewise */
     /* Called when serving has ended, so that other processes close /dev/fuse. is_mounted: the kernel has not ended the mount.
      * One that was taken over is left dead for this function to remove. May be NULL. */
@@ -82,8 +80,10 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
  * 0; -ETIMEDOUT when no server answered within timeout_ms; -ENOENT when the chroot does not exist;
  * -EACCES when the ensemble refused the identity; -EINTR when fusefs_stop was called meanwhile. */
 int fusefs_connect(struct fusefs *fs, int timeout_ms);
-/* Asks the server whether the root's ACL keeps some clients from reading it. False if that stays unknown. */
-bool fusefs_has_private_root(struct fusefs *fs, int timeout_ms);
+/* PRIVATE: some clients may not read the root. OPEN: every client may read it and delete its children. */
+enum fusefs_root { FUSEFS_ROOT_OTHER, FUSEFS_ROOT_PRIVATE, FUSEFS_ROOT_OPEN };
+/* Asks the server for the root's ACL. OTHER also if that stays unknown. */
+enum fusefs_root fusefs_classify_root(struct fusefs *fs, int timeout_ms);
 /* Serves the copy in cache_dir until a server answers. Waits until it is verified; false if there is no usable one. */
 bool fusefs_use_disk_cache(struct fusefs *fs);
 /* What is wrong with each server, for people to read; "" if nothing is known. The caller frees. */

@@ -438,15 +438,22 @@ static bool start(struct mount *m)
     return err == 0;
 }
 
-/* A wrapped line of fstab loses its last options without an error. */
+/* A wrapped line of fstab loses its last options without an error, and zkcli takes an ACL for data if the data is left out. */
 static void warn_of_open_acl(struct mount *m)
 {
     const struct fusefs_options *o = &m->options->fs;
-    if (o->acl == NULL && !o->ro && *hosts_chroot(o->hosts) != '\0' &&
-        fusefs_has_private_root(m->fs, m->options->mount_timeout_ms)) {
+    if (o->ro || *hosts_chroot(o->hosts) == '\0' || (o->acl && strstr(o->acl, "world:"))) {
+        return;
+    }
+    enum fusefs_root root = fusefs_classify_root(m->fs, m->options->mount_timeout_ms);
+    if (!o->acl && root == FUSEFS_ROOT_PRIVATE) {
         fprintf(stderr,
                 "%szkfs: %s is private, but without acl= every client may read and change "
                 "new files\n",
+                log_priority(LOG_WARN), o->shown_hosts);
+    } else if (o->acl && root == FUSEFS_ROOT_OPEN) {
+        fprintf(stderr,
+                "%szkfs: %s is open, so in spite of acl= every client may replace its files\n",
                 log_priority(LOG_WARN), o->shown_hosts);
     }
 }

@@ -16,9 +16,6 @@
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/fusefs.h"
 
-/* In place of ZOK and of 0: the reply has an ACL that does not let every client read. */
-enum { PROBE_PRIVATE = 1 };
-
 /* Who waits and the answer have different lives: whoever is last frees. */
 struct probe {
     pthread_mutex_t lock;
@@ -39,10 +36,10 @@ static void probe_unref(struct probe *p)
     }
 }
 
-static bool is_world_readable(const struct ACL_vector *acl)
+static bool grants_world(const struct ACL_vector *acl, int perm)
 {
     for (int i = 0; i < acl->count; i++) {
-        if (strcmp(acl->data[i].id.scheme, "world") == 0 && (acl->data[i].perms & ZOO_PERM_READ)) {
+        if (strcmp(acl->data[i].id.scheme, "world") == 0 && (acl->data[i].perms & perm)) {
             return true;
         }
     }
@@ -55,8 +52,11 @@ static void on_answer(void *arg, const struct zkc_result *result)
     uint64_t one = 1;
     pthread_mutex_lock(&p->lock);
     p->rc = result->rc;
-    if (p->rc == ZOK && result->acl && !is_world_readable(result->acl)) {
-        p->rc = PROBE_PRIVATE;
+    /* An enum fusefs_root takes the place of ZOK, and then of 0. */
+    if (p->rc == ZOK && result->acl && !grants_world(result->acl, ZOO_PERM_READ)) {
+        p->rc = FUSEFS_ROOT_PRIVATE;
+    } else if (p->rc == ZOK && result->acl && grants_world(result->acl, ZOO_PERM_DELETE)) {
+        p->rc = FUSEFS_ROOT_OPEN;
     }
     pthread_mutex_unlock(&p->lock);
     ssize_t written = write(p->done_fd, &one, sizeof(one));
@@ -75,8 +75,9 @@ static int probe_errno(struct probe *p)
     case ZAUTHFAILED:
     case ZSESSIONCLOSEDREQUIRESASLAUTH:
         return -EACCES;
-    case PROBE_PRIVATE:
-        return PROBE_PRIVATE;
+    case FUSEFS_ROOT_PRIVATE:
+    case FUSEFS_ROOT_OPEN:
+        return rc;
     case ZINVALIDACL:
         return -EINVAL;
     case ZTHROTTLEDOP:
@@ -217,9 +218,10 @@ static void ask_root_acl(struct zkc *zkc, zkc_done_fn done, void *arg)
     zkc_get_acl(zkc, "/", ZKC_PATIENT, done, arg);
 }
 
-bool fusefs_has_private_root(struct fusefs *fs, int timeout_ms)
+enum fusefs_root fusefs_classify_root(struct fusefs *fs, int timeout_ms)
 {
-    return run_probe(fs->zkc, ask_root_acl, fs->stop_fd, timeout_ms) == PROBE_PRIVATE;
+    int result = run_probe(fs->zkc, ask_root_acl, fs->stop_fd, timeout_ms);
+    return result > 0 ? (enum fusefs_root)result : FUSEFS_ROOT_OTHER;
 }
 
 bool fusefs_use_disk_cache(struct fusefs *fs)

@@ -104,18 +104,20 @@ def test_advice_for_a_missing_subtree_has_the_acl_and_the_login(bench, server, b
 def test_forgotten_acl_option_draws_a_warning(bench, server, bob, auth_file):
     bob.create("/private", None, acl=[BOB])
     bob.create("/public", None, acl=[BOB, READ_ONLY])
+    bob.create("/open", None)
     point = bench.path("mnt")
     point.mkdir()
 
     def warnings(chroot, *mounts):
         commands = [[ZKFS, server.hosts + chroot, point, "-o", f"auth_file={auth_file},{more}"] for more in mounts]
         try:
-            return [bench.run(command).stderr.count("every client may read and change new files") for command in commands]
+            return [bench.run(command).stderr.count("every client may ") for command in commands]
         finally:
             bench.run(["umount", point])
             wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
 
-    assert warnings("/private", "rw") == [1]
+    assert warnings("/private", "rw") == warnings("/open", "acl=auth::cdrwa") == [1]
+    assert warnings("/open", "rw") == warnings("/public", "acl=auth::cdrwa") == [0]
     assert warnings("/private", "ro") == warnings("/public", "rw") == [0]
     assert warnings("/private", "acl=auth::cdrwa", "takeover,acl=auth::cdrwa", "takeover") == [0, 0, 1]
 
