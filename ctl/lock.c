@@ -152,6 +152,9 @@ static int give_up(const char *path, int err)
 int ctl_lock(const struct ctl_options *o)
 {
     int64_t deadline_ms = o->deadline_ms;
+    if (is_waiting(o) && say_has_terminal() && files_check_session(o->path) != 0) {
+        say_waiting("waiting for a server: the mount of %s has none", o->path);
+    }
     for (;;) {
         struct supervisor_result result = { 0 };
         int err = hold_once(o, deadline_ms, &result);

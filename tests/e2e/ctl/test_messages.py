@@ -7,6 +7,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from harness.ctl import ZKFSCTL, Ctl
 from harness.terminal import CTRL_D, Terminal
+from harness.waiting import wait_for
 
 COMMANDS = ["lock {} -- true", "barrier {} 1", "register {} v", "consume {} -- true", "enqueue {}"]
 
@@ -104,3 +105,15 @@ def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount, zk):
     consume.wait_to_see("ORDER")
     consume.popen.terminate()
     assert consume.end() == 0
+
+
+def test_lock_says_on_a_terminal_that_it_waits_for_a_server(bench, new_mount, tap):
+    mount = new_mount(hosts=tap.hosts, options=["timeout=600"])
+    mount.write("job", b"")
+    assert mount.read("job") == b""
+    tap.cut()
+    wait_for("the mount notices", lambda: mount.session()["state"] != "connected")
+    lock = Terminal(bench, [ZKFSCTL, "lock", mount / "job", "--", "true"])
+    lock.wait_to_see("waiting for a server")
+    tap.mend()
+    assert lock.end() == 0
