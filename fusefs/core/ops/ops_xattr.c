@@ -276,12 +276,23 @@ static struct inode *bearer_of(struct inode *inode)
     return inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA ? NULL : inode_owner(inode);
 }
 
+static bool is_appender(const struct handle *h)
+{
+    return h->is_writable && h->writer.appends;
+}
+
+/* An appender's lines are stored while it runs, so between them it has no unstored changes. */
+static bool is_being_written(const struct inode *inode)
+{
+    return handle_has_writer(inode, 0) || handle_find(inode, is_appender);
+}
+
 static void get_local_flag(struct request *r, const struct op *op, bool is_quiet)
 {
     const struct inode *inode = ops_find(r, op->ino, 0);
     if (inode) {
         struct buf text = BUF_EMPTY;
-        bool is_set = is_quiet ? inode->dir.is_quiet : handle_has_writer(inode, 0);
+        bool is_set = is_quiet ? inode->dir.is_quiet : is_being_written(inode);
         buf_append_str(&text, "1");
         xattr_reply(r, is_set ? 0 : ENODATA, &text, op->size);
     }

@@ -36,6 +36,16 @@ def test_consumer_waits_for_the_rest_of_an_item(ctl, mount, zk, flags):
     ctl.await_lines("got", ["whole", "first", "last"])
 
 
+def test_consumer_waits_for_an_appender_whose_first_line_is_stored(ctl, mount, zk):
+    (mount / "q").mkdir()
+    with unfinished(mount / "q/a", os.O_APPEND):
+        wait_for("the line is stored", lambda: zk.exists("/q/a"))
+        mount.write("q/b", b"whole\n")
+        ctl.start("consume", mount / "q", "--", "sh", "-c", "cat >>got")
+        ctl.await_lines("got", ["whole"])
+    ctl.await_lines("got", ["whole", "first", "last"])
+
+
 @pytest.mark.parametrize("name", ["a", "b"], ids=["handled", "queued"])
 def test_consumer_waits_for_the_rest_of_a_replacement(bench, ctl, mount, name):
     (mount / "q").mkdir()
