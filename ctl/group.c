@@ -69,18 +69,18 @@ static int make_quiet_directory(const char *path)
     return err;
 }
 
-static bool is_name_taken(const struct group *g)
+bool group_lists(const struct group *g, const char *host)
 {
-    char *path = xasprintf("%s/%s", g->hosts, g->name);
-    bool is_taken = access(path, F_OK) == 0 && files_check_session(g->hosts) == 0;
+    char *path = xasprintf("%s/%s", g->hosts, host);
+    bool lists = access(path, F_OK) == 0;
     free(path);
-    return is_taken;
+    return lists;
 }
 
 static int join(struct group *g, const struct buf *text)
 {
     /* The create would wait for the name for two session timeouts, and no signal would end that. */
-    if (g->entry < 0 && is_name_taken(g)) {
+    if (g->entry < 0 && group_lists(g, g->name) && files_check_session(g->hosts) == 0) {
         return -EEXIST;
     }
     files_close(g->entry);

@@ -37,6 +37,9 @@ void group_fini(struct group *g);
 int group_version(const struct group *g, const struct content *source, struct monitor *m,
                   char version[REPORT_VERSION_BYTES]);
 
+/* Whether hosts/ has an entry of this name now. */
+bool group_lists(const struct group *g, const char *host);
+
 /* Lists this host with the report. Creates the group's files, or the host's entry, if they are gone. */
 int group_publish(struct group *g, const struct report *report);
 

@@ -24,7 +24,7 @@ static int check_no_file_lock(const char *path)
 {
     char *real = realpath(path, NULL);
     const char *whole = real ? real : path;
-    const char *name = strrchr(whole, '/') ? strrchr(whole, '/') + 1 : whole;
+    const char *name = files_base_name(whole);
     char *queue = xasprintf("%.*s.zklock.%s", (int)(name - whole), whole, name);
     int64_t entries = 0;
     int err = files_read_number(queue, "numChildren", &entries);

@@ -11,7 +11,6 @@
 
 #include "common/clock.h"
 #include "common/progress.h"
-#include "common/xalloc.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
 #include "ctl/group.h"
@@ -68,14 +67,6 @@ static enum report_state state_of_host(const struct content *hosts, const char *
     return REPORT_NONE;
 }
 
-static bool has_joined(const struct group *g, const char *host)
-{
-    char *path = xasprintf("%s/%s", g->hosts, host);
-    bool has = words_is_name(host) && access(path, F_OK) == 0;
-    free(path);
-    return has;
-}
-
 /* A host that the version took down has no entry any more. Its turn remains. A host can also have joined and begun its turn since
  * hosts was read; an event then follows. */
 static void count_turns(struct tally *t, const struct group *g, const struct content *turns,
@@ -90,7 +81,7 @@ static void count_turns(struct tally *t, const struct group *g, const struct con
             continue;
         }
         enum report_state own = state_of_host(hosts, turn.host, version);
-        if (own == REPORT_NONE && has_joined(g, turn.host)) {
+        if (own == REPORT_NONE && words_is_name(turn.host) && group_lists(g, turn.host)) {
             t->hosts++;
             t->pending++;
         } else if (own == REPORT_NONE) {
