@@ -231,6 +231,10 @@ void leader_on_tick(struct zab *z)
         return; /* who is gone has been told to go */
     }
     drop_silent(z);
+    if (l->skip_from_ms != 0 && z->now_ms >= l->skip_from_ms) {
+        l->skip_from_ms = 0;
+        leader_advance(z);
+    }
     if (l->phase == LEADER_RETIRING) {
         if (z->now_ms >= l->deadline_ms) {
             leader_leave(z);
@@ -265,7 +269,8 @@ int64_t leader_deadline_ms(const struct zab *z)
     int64_t ping_ms =
         l->phase == LEADER_SYNC || l->phase == LEADER_BROADCAST ? l->next_ping_ms : INT64_MAX;
     int64_t end_ms = l->phase == LEADER_BROADCAST ? INT64_MAX : l->deadline_ms;
-    return earlier(l->next_silence_ms, earlier(ping_ms, end_ms));
+    int64_t skip_ms = l->skip_from_ms != 0 ? l->skip_from_ms : INT64_MAX;
+    return earlier(earlier(l->next_silence_ms, skip_ms), earlier(ping_ms, end_ms));
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
@@ -289,6 +294,8 @@ static void begin_discovery(struct zab *z)
     struct leader *l = &z->leader;
     l->phase = LEADER_DISCOVERY;
     l->deadline_ms = z->now_ms + zab_ticks_ms(z, z->config.init_limit_ticks);
+    bool is_transfer = z->handover.phase == HANDOVER_MOVING;
+    l->skip_from_ms = is_transfer ? z->now_ms + z->config.tick_time_ms : 0;
 }
 
 void leader_begin(struct zab *z)

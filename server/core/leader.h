@@ -104,6 +104,9 @@ struct leader {
     struct list syncs;    /* struct leader_sync.line */
     int64_t next_zxid;
     int64_t deadline_ms;  /* of the other phases than BROADCAST */
+    /* DISCOVERY in a transfer: until then the leader waits for a quorum that needs no skipped epochs (D7), which would disconnect
+     * the clients. 0: it does not wait. */
+    int64_t skip_from_ms;
     int64_t designated_sid; /* RETIRING; itself: an election decides */
     int64_t next_ping_ms;
     int64_t active_since_ms; /* BROADCAST */

@@ -74,12 +74,17 @@ static bool remembers_epochs(const struct handler *h, const void *arg)
            !may_be_unrelated(arg, h);
 }
 
+static bool knows_latest_epoch(const struct zab *z)
+{
+    return z->accepted_epoch == 0 || zab_is_unused(z) || MUTANT(D7) ||
+           leader_has_quorum_of(z, z->ensemble.active, remembers_epochs, z);
+}
+
 /* D7: a quorum that needs a member with an emptied disk may not know the latest epoch. It takes that of the clock,
  * as a restore does (D4). */
 static int64_t choose_epoch(const struct zab *z, int64_t highest)
 {
-    if (z->accepted_epoch == 0 || zab_is_unused(z) || MUTANT(D7) ||
-        leader_has_quorum_of(z, z->ensemble.active, remembers_epochs, z)) {
+    if (knows_latest_epoch(z)) {
         return highest + 1;
     }
     int64_t by_clock = clock_epoch_at(z->wall_ms);
@@ -103,6 +108,7 @@ static void fix_epoch(struct zab *z)
     }
     l->epoch = choose_epoch(z, highest);
     l->phase = LEADER_EPOCH;
+    l->skip_from_ms = 0;
     z->accepted_epoch = l->epoch;
     zab_add(z, ZAB_DO_SAVE_ACCEPTED_EPOCH)->epoch = l->epoch;
     list_for_each (it, &l->handlers) {
@@ -380,7 +386,8 @@ static void begin_sync(struct zab *z)
 
 void leader_advance(struct zab *z)
 {
-    if (z->leader.phase == LEADER_DISCOVERY && leader_has_quorum(z, has_said_epoch, NULL)) {
+    if (z->leader.phase == LEADER_DISCOVERY && leader_has_quorum(z, has_said_epoch, NULL) &&
+        (knows_latest_epoch(z) || z->leader.skip_from_ms == 0)) {
         fix_epoch(z);
     }
     if (z->leader.phase == LEADER_EPOCH && leader_has_quorum(z, has_acked_epoch, NULL)) {

@@ -307,24 +307,8 @@ int64_t node_job_us(struct world *w, const struct node *n)
     return n->log_latency_us * 2 + world_below(w, 4 * n->log_latency_us + w->plan.job_us);
 }
 
-static bool skips_for_empty_member(const struct zab *z, int64_t epoch)
-{
-    if (z->role != STATE_LEADING || epoch <= z->current_epoch + 1) {
-        return false;
-    }
-    list_for_each (it, &z->leader.handlers) {
-        const struct handler *h = list_entry(it, struct handler, all);
-        if (!h->is_observer && h->state >= HANDLER_INFO &&
-            (h->accepted_epoch == 0 || h->is_unused)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void node_save_epoch(struct world *w, struct node *n, const struct zab_action *a)
 {
-    w->has_skipped_epochs |= skips_for_empty_member(&n->peer->zab, a->epoch);
     const struct fsops *fs = fake_fs_ops(n->fs);
     bool is_accepted = a->type == ZAB_DO_SAVE_ACCEPTED_EPOCH;
     int rc = is_accepted ? epochs_write_accepted(fs, n->snapshot_dir, a->epoch)

@@ -77,7 +77,7 @@ void user_on_closed(struct world *w, struct user *u, struct link *link)
     if (u->link == link) {
         u->link = NULL;
         /* Who has found no leader and only reads is sent away when there is one. */
-        bool is_kept = !u->is_closing && !u->is_read_only && !w->has_skipped_epochs;
+        bool is_kept = !u->is_closing && !u->is_read_only;
         if (w->plan.story == STORY_HANDOVER && w->is_hostile && u->line_count > 0 && is_kept) {
             sim_fail(w, "user %d lost its connection, though nothing but hand-overs happened",
                      u->index);

@@ -168,7 +168,6 @@ struct world {
     uint64_t trace; /* hash of everything that was noted */
     bool is_verbose;
     bool is_hostile;
-    bool has_skipped_epochs; /* for an empty member (D7), which disconnects the clients */
     int64_t sights[SIGHTS];
     int64_t served_us;
     int64_t undecided_count; /* registers whose history was too long to search */

@@ -34,6 +34,31 @@ static void test_D7_a_quorum_with_an_emptied_member_skips_epochs(void **state)
     }
 }
 
+static void test_D7_a_transfer_waits_one_tick_for_a_quorum_that_remembers(void **state)
+{
+    (void)state;
+    for (int comes = 0; comes <= 1; comes++) {
+        struct fixture f;
+        lead_ours(&f);
+        f.tree->root->stat.version = 1;
+        f.wall_ms = CLOCK_EPOCH_ORIGIN_MS + 90000000LL * 1000;
+        handover_roll(&f.z);
+        step(&f, (struct zab_event){ .type = ZAB_ON_TICK });
+        step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
+        join_ours(&f, -2, 2, 0);
+        assert_false(sends(&f, ZAB_LEADERINFO));
+        if (comes) {
+            join_ours(&f, -3, 1, 5);
+        } else {
+            assert_int_equal(leader_deadline_ms(&f.z), f.now_ms + f.z.config.tick_time_ms);
+            f.now_ms = leader_deadline_ms(&f.z);
+            step(&f, (struct zab_event){ .type = ZAB_ON_TICK });
+        }
+        assert_int_equal(announced_epoch(&f), comes ? 6 : 90000000);
+        fini(&f);
+    }
+}
+
 static void test_D8_a_serving_quorum_moves_past_a_returning_member(void **state)
 {
     (void)state;
@@ -90,6 +115,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_D7_a_quorum_with_an_emptied_member_skips_epochs),
+        cmocka_unit_test(test_D7_a_transfer_waits_one_tick_for_a_quorum_that_remembers),
         cmocka_unit_test(test_D8_a_serving_quorum_moves_past_a_returning_member),
         cmocka_unit_test(test_D4_a_member_restored_by_a_fast_clock_is_admitted),
         cmocka_unit_test(test_D4_a_restored_member_follows_a_lower_epoch),
