@@ -95,6 +95,7 @@ void refetch_on_watch(struct core *core, int type, const char *path)
     count_event(core, type == ZOO_CHANGED_EVENT ? inode->parent : NULL);
     if (type == ZOO_CHANGED_EVENT && quiet_skips(inode)) {
         watch_state_step(&inode->watch, WATCH_DATA_FIRED);
+        cache_drop_value(&core->cache, inode); /* an outage would serve it */
         core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     } else if (type == ZOO_CHILD_EVENT && refetch_is_busy(inode) && is_unused_dir(inode)) {
         watch_state_step(&inode->watch, WATCH_CHILDREN_FIRED);

@@ -40,7 +40,7 @@ static void report(struct cache *c, enum change change, struct inode *inode)
 
 /* ---- values ------------------------------------------------------------------------------------------ */
 
-static void drop_value(struct cache *c, struct inode *inode)
+void cache_drop_value(struct cache *c, struct inode *inode)
 {
     if (inode->opens > 0 || inode->dead) { /* the takeover state has their values */
         dirty_note(&inode->dirty);
@@ -65,7 +65,7 @@ void cache_touch_value(struct cache *c, struct inode *inode)
 /* Takes the reference; NULL: nothing is to be kept, or can be. */
 static void keep_value(struct cache *c, struct inode *inode, struct value *take_value)
 {
-    drop_value(c, inode);
+    cache_drop_value(c, inode);
     if (!take_value) {
         return;
     }
@@ -73,7 +73,7 @@ static void keep_value(struct cache *c, struct inode *inode, struct value *take_
     c->table.value_bytes += inode->value->len;
     list_push_back(&c->table.lru, &inode->lru);
     while (c->table.value_bytes > c->value_bytes_max && c->table.lru.next != &inode->lru) {
-        drop_value(c, list_entry(c->table.lru.next, struct inode, lru));
+        cache_drop_value(c, list_entry(c->table.lru.next, struct inode, lru));
     }
 }
 
@@ -271,7 +271,7 @@ static void report_differences(struct cache *c, struct inode *inode, const struc
         note_change(inode, now_ms);
         inode_note_remote_write(inode);
         if (inode->value && inode->value->mzxid != now->mzxid) {
-            drop_value(c, inode);
+            cache_drop_value(c, inode);
         }
         /* It may be our own write, whose answer was lost: cache_write_settled knows. An event needs the type, too. */
         inode->unreported.data = inode_local(inode)->writing > 0 || inode->kind == INODE_UNKNOWN;
@@ -357,7 +357,7 @@ static struct inode *apply_stat(struct cache *c, struct inode *inode, const stru
     if (!inode->unreported.create) {
         report_differences(c, inode, &old, now_ms);
     } else if (inode->value && inode->value->mzxid != stat->mzxid) {
-        drop_value(c, inode);
+        cache_drop_value(c, inode);
     }
     apply_acl(inode, stat->aversion != old.aversion || stat->czxid != old.czxid);
     return inode;
@@ -506,7 +506,7 @@ void cache_learn_acl(struct cache *c, struct inode *inode, const struct Stat *st
 
 struct inode *cache_learn_unreadable(struct cache *c, struct inode *inode)
 {
-    drop_value(c, inode); /* an outage would serve it again */
+    cache_drop_value(c, inode); /* an outage would serve it again */
     if (inode->stat_known && inode->kind == INODE_UNKNOWN) {
         return apply_kind(c, inode, INODE_FILE);
     }
@@ -825,7 +825,7 @@ void cache_forget(struct cache *c, struct inode *inode)
     if (inode->stat_known) {
         times_keep_shown(inode, c->wall_ms);
     }
-    drop_value(c, inode);
+    cache_drop_value(c, inode);
     dirty_note(&inode->dirty);
     inode->stat_known = false;
     inode->unreported.create = false;

@@ -128,6 +128,8 @@ void cache_moved(struct cache *c, struct inode *inode, struct inode *dir, const 
 /* Takes in that this mount has exchanged the data of two znodes. Each inode goes with its data. */
 void cache_exchanged(struct cache *c, struct inode *a, struct inode *b);
 
+/* Drops the kept value, if there is one. The Stat stays. */
+void cache_drop_value(struct cache *c, struct inode *inode);
 /* Marks a kept value as just used. */
 void cache_touch_value(struct cache *c, struct inode *inode);
 /* Whether a watch tells when the znode gets children, or it can get none, as an ephemeral. */

@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from harness.mounts import forget_everything
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import OFFLINE, TIMEOUT, wait_for
 
 QUIET = "user.zk.quiet"
 NAMES = ["opened", *(f"other{number}" for number in range(5))]
@@ -74,6 +74,21 @@ def test_only_a_file_that_was_opened_is_read_and_announced(new_mount, zk, tree, 
     zk.delete("/q/other2")
     events.wait("q/new", "CREATE")
     events.wait("q/other2", "DELETE")
+
+
+def test_version_before_a_skipped_change_is_not_read_in_an_outage(new_mount, tap, zk, tree):
+    mount = new_mount(hosts=tap.hosts, options=["recheck_time=0", "timeout=2", "session_timeout=300"])
+    os.setxattr(mount / "q", QUIET, b"1")
+    assert mount.read("q/opened") == mount.read("q/other0") == b"first"
+    assert cost_of_changes(mount, zk, ["opened"], b"second") > 0
+    assert cost_of_changes(mount, zk, ["opened"], b"skipped") == 0
+    tap.cut()
+    wait_for("it is cut off", lambda: mount.session()["state"] != "connected")
+    assert mount.read("q/other0") == b"first"
+    with pytest.raises(OSError):
+        mount.read("q/opened")
+    tap.mend()
+    wait_for("it reads the change", lambda: mount.read("q/opened") == b"skipped", ignoring=OFFLINE)
 
 
 def test_open_file_follows_every_change(mount, zk, tree):

@@ -119,8 +119,6 @@ class Cluster:
         for tap in self.taps.values():
             tap.mend()
         self._connect()
-        if "quiet" in self.setup.options:
-            self.barrier("A")  # without a server, a quiet directory does not show the changes that it has skipped
 
     def barrier(self, acting):
         """Returns when both mounts show all that the acting host has done."""

@@ -7,7 +7,7 @@ import errno
 import os
 from typing import Callable, NamedTuple
 
-from .steps import KINDS, Setup, Step
+from .steps import KINDS, Setup
 
 
 class Excuse(NamedTuple):
@@ -180,16 +180,4 @@ EXCUSES = [
     ),
 ]
 
-KNOWN_FAILURES = [
-    # The read should fail with ESTALE. It gets the version that the mount read before it skipped a change.
-    KnownFailure(
-        "bind-mount-of-a-skipped-change",
-        lambda f: "quiet" in f.setup.options
-        and holds(f, "bind")
-        and is_displaced_remotely(f.held)
-        and not f.held.is_cached
-        and f.got.succeeded,
-        Setup(options=("quiet",)),
-        [Step("redirect", "B"), Step("read"), Step("redirect", "B"), Step("redirect", "B"), Step("bind"), Step("rm", "B")],
-    ),
-]
+KNOWN_FAILURES = []
