@@ -28,6 +28,8 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
 
+enum { READ_BACK_PAUSE_MS = 100 };
+
 struct commit {
     struct core *core;
     struct commit_sm sm;
@@ -616,10 +618,50 @@ static void on_resumed(void *arg, int rc)
     }
 }
 
+static void read_back_resumed(void *arg);
+
+static void on_read_back_pause(void *arg, bool is_due)
+{
+    struct commit *c = arg;
+    if (is_due) {
+        read_back_resumed(c);
+    } else {
+        zk_write_on_reply(&c->write, &(struct zkc_result){ .rc = ZCLOSING });
+    }
+}
+
+/* The first lines of an emptied log cannot be sent again blindly, and an unknown outcome would fail the file. So their
+ * read-back outlasts an outage, unless a program waits for it. */
+static void on_read_back_resumed(void *arg, const struct zkc_result *result)
+{
+    struct commit *c = arg;
+    const struct handle *h = c->handle;
+    bool is_first_lines = h->writer.appends && h->draft.base != DRAFT_APPENDS;
+    bool may_wait = list_is_empty(&h->commit.waiters) && !list_is_empty(&h->link) &&
+                    c->core->phase == CORE_SERVING;
+    bool has_no_server = result->rc == ZKC_OFFLINE || in_doubt_is_unknown(result->rc);
+    if (has_no_server && is_first_lines && may_wait) {
+        zk_request_defer_read(c->core, READ_BACK_PAUSE_MS, on_read_back_pause, c);
+    } else {
+        zk_write_on_reply(&c->write, result);
+    }
+}
+
+static void read_back_resumed(void *arg)
+{
+    struct commit *c = arg;
+    zk_request_get(c->core, c->path, 0, on_read_back_resumed, c);
+}
+
+static const struct zk_write_ops resumed_ops = { .send = send_set,
+                                                 .read_back = read_back_resumed,
+                                                 .done = on_set };
+
 void commit_resume(struct handle *h, struct value *take_value, const char *guard)
 {
     const struct commit_sent *sent = &h->commit.sent;
     struct commit *c = commit_of(h, NULL, on_resumed, h);
+    c->write.ops = &resumed_ops;
     c->value = take_value;
     c->sent = sent->len;
     c->path = xstrdup(h->node->path);

@@ -273,6 +273,26 @@ def test_an_append_in_flight_is_stored_once(new_mount, tap, zk):
     assert (value, stat.version) == (b"1\n2\n", 1)
 
 
+@pytest.mark.parametrize("is_applied", [True, False])
+def test_first_line_of_an_emptied_log_survives_a_crash_in_an_outage(new_mount, tap, zk, is_applied):
+    zk.create("/log", b"old\n")
+    mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "timeout=2"])
+    mount.options += ["session_timeout=4"]  # how long the successor waits for a server
+    start = prepare_successor(mount)
+    log = os.open(mount / "log", os.O_WRONLY | os.O_APPEND | os.O_TRUNC)
+    killed = tap.lose_answer(rawzk.SET_DATA, before=not is_applied, then=lambda: (mount.kill9(), tap.cut()))
+    os.write(log, b"1\n")
+    wait_for("the daemon is killed", killed.is_set)
+    assert start()
+    errno_of(os.mkdir, mount / "times-out")
+    tap.mend()
+    wait_for("it is connected", lambda: mount.session()["state"] == "connected")
+    mount.sync()
+    os.write(log, b"2\n")
+    os.close(log)
+    assert zk.get("/log")[0] == b"1\n2\n"
+
+
 @pytest.mark.old_kernel
 def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(new_mount, tap, zk):
     zk.create("/f", b"old")
