@@ -195,7 +195,8 @@ enum proc_query_kind {
     PROC_QUERY_ONLY_READS,      /* whether its system call only reads what it looks up */
     PROC_QUERY_IS_SAME_PROCESS, /* whether opener is in its process, or PROC_QUERY_UNKNOWN */
     PROC_QUERY_HAS_WRITER, /* whether its process or a child can write st_ino, or PROC_QUERY_UNKNOWN */
-    PROC_QUERY_IS_TRUNCATE, /* whether its system call is truncate(2) */
+    PROC_QUERY_IS_TRUNCATE,    /* whether its system call is truncate(2) */
+    PROC_QUERY_EDITS_IN_PLACE, /* whether its command line has the option -i.tmp */
     PROC_QUERY_COUNT,
 };
 

@@ -46,6 +46,8 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
         return descriptor_has_writer(p->thread, p->st_ino, p->former_st_ino);
     case PROC_QUERY_IS_TRUNCATE:
         return caller_is_truncating(p->thread);
+    case PROC_QUERY_EDITS_IN_PLACE:
+        return replacer_edits_in_place(p->thread);
     default:
         return 0;
     }

@@ -38,3 +38,17 @@ int64_t replacer_started_ms(const char *programs, pid_t thread)
     int64_t age_ms = clock_boot_ms() - ticks * 1000 / sysconf(_SC_CLK_TCK);
     return clock_now_ms() - age_ms;
 }
+
+bool replacer_edits_in_place(pid_t thread)
+{
+    char arguments[PROCESS_LINE_BYTES] = "";
+    if (!process_read(thread, "cmdline", arguments, sizeof(arguments))) {
+        return false;
+    }
+    for (size_t at = 0; at < sizeof(arguments); at += strlen(arguments + at) + 1) {
+        if (scratch_pattern_match("-i.tmp:-[!-]*i.tmp:--in-place=.tmp", arguments + at, false)) {
+            return true;
+        }
+    }
+    return false;
+}

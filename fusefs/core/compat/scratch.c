@@ -36,11 +36,16 @@ static bool has_made_copy(const struct core *core, const struct inode *dir, pid_
     return false;
 }
 
+bool scratch_may_be_claim(const char *name)
+{
+    return scratch_pattern_match("*.tmp", name, false);
+}
+
 bool scratch_is_backup(const struct core *core, const struct inode *file, const struct inode *dir,
-                       const char *name, pid_t process)
+                       const char *name, pid_t process, bool is_in_place_edit)
 {
     return file->parent == dir && strstr(name, inode_name(file)) &&
-           (!scratch_pattern_match("*.tmp", name, false) || has_made_copy(core, dir, process));
+           (!scratch_may_be_claim(name) || is_in_place_edit || has_made_copy(core, dir, process));
 }
 
 bool scratch_is_session(const struct inode *inode)

@@ -25,11 +25,14 @@ struct op;
 /* Whether a rename to this name makes a scratch file. */
 bool scratch_is_name(const struct core *core, const char *name);
 
+/* Whether programs also rename a file to this name to claim it, which other hosts must see at once. */
+bool scratch_may_be_claim(const char *name);
+
 /* Whether a process that renames the file to this scratch name in dir seems to be about to save it. The name then contains the
- * file's. Programs also rename a file to *.tmp to claim it, which other hosts must see at once. So that name counts only if the
- * process has the new contents in a scratch file beside it, as `sed -i.tmp` has. process may be 0. */
+ * file's. A name that may be a claim counts only in an in-place edit, or if the process has the new contents in a scratch file
+ * beside it. process may be 0. */
 bool scratch_is_backup(const struct core *core, const struct inode *file, const struct inode *dir,
-                       const char *name, pid_t process);
+                       const char *name, pid_t process, bool is_in_place_edit);
 
 /* Whether this CREATE or MKNOD makes one, by its name and flags. */
 bool scratch_is_created_by(const struct core *core, const struct op *op);

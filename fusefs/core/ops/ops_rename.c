@@ -202,7 +202,8 @@ static bool stays_in_memory(const struct rename *n)
     if (n->from_scratch) {
         return true;
     }
-    if (!scratch_is_backup(n->r.core, n->from, n->to_dir, n->to_name, n->maker)) {
+    if (!scratch_is_backup(n->r.core, n->from, n->to_dir, n->to_name, n->maker,
+                           n->is_in_place_edit)) {
         return false;
     }
     const struct value *v = n->from->value;
@@ -412,6 +413,11 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     if (may_defer_unlink && !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &maker)) {
         return;
     }
+    int64_t is_in_place_edit = false;
+    if (may_defer_unlink && scratch_may_be_claim(op->new_name) &&
+        !deferred_op_query_kind(r, op, PROC_QUERY_EDITS_IN_PLACE, &is_in_place_edit)) {
+        return;
+    }
     struct rename *n = request_keep(r, sizeof(*n), REQUEST_CHANGES);
     if (!n) {
         return;
@@ -423,6 +429,7 @@ static void rename_start(struct request *r, const struct op *op, struct inode *f
     n->to_name = xstrdup(op->new_name);
     n->flags = op->flags;
     n->maker = (pid_t)maker;
+    n->is_in_place_edit = is_in_place_edit;
     n->to_has_scratch_name = has_scratch_name;
     mark_scratch_files(n, true);
     /* A directory cannot take the place of its znode: that is settled first. */

@@ -46,6 +46,7 @@ struct rename {
     struct subtree *tree;  /* owned; the whole source, if it gets a new znode; or NULL */
     struct Stat from_stat; /* as the multi is for */
     int64_t to_mzxid;      /* 0: there was none */
+    bool is_in_place_edit; /* PROC_QUERY_EDITS_IN_PLACE */
     bool to_has_scratch_name;
     bool to_exists;
     bool to_has_queues; /* an empty directory, but for queues of locks, which go first */

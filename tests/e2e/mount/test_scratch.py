@@ -226,9 +226,19 @@ def test_file_renamed_away_and_not_written_again_is_renamed(config, zk):
     wait_for("it is read", lambda: (config.folder / "app.conf~").read_bytes() == b"by another")
 
 
-@pytest.mark.parametrize("tool", ["sed -i.tmp", "perl -i.tmp -pe"])
-def test_edit_with_a_temporary_backup_keeps_the_znode(bench, config, zk, tool):
-    bench.run(["sh", "-c", f"{tool} 's/^/#/' app.conf && rm app.conf.tmp"], cwd=config.folder)
+@pytest.mark.parametrize(
+    "edit",
+    [
+        "sed -i.tmp 's/^/#/'",
+        "perl -i.tmp -pe 's/^/#/'",
+        """perl -pe 'BEGIN { $^I = ".tmp" } s/^/#/'""",
+        "busybox sed -Ei.tmp 's/^/#/'",
+        "busybox sed --in-place=.tmp 's/^/#/'",
+        pytest.param("""ruby -i.tmp -pe 'print "#"'""", marks=pytest.mark.programs),
+    ],
+)
+def test_edit_with_a_temporary_backup_keeps_the_znode(bench, config, zk, edit):
+    bench.run(["sh", "-c", f"{edit} app.conf && rm app.conf.tmp"], cwd=config.folder)
     value, status = zk.get("/etc/app.conf")
     assert value.startswith(b"#") and status.czxid == config.before.czxid
 
