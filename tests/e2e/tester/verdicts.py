@@ -85,9 +85,18 @@ def is_cut_or_padded(finding):
     return any(version is not None and version.startswith(start) for version in versions)
 
 
+def reads_cached_pages(finding):
+    return "page_cache" in finding.setup.options and finding.step.way in ("sendfile", "splice", "mmap", "mmap-shared")
+
+
+def reads_pages_of_an_emptied_file(finding):
+    is_empty = holds(finding, "descriptor") and finding.expected.succeeded and finding.expected.output == ""
+    return is_empty and reads_cached_pages(finding) and shows_another_version(finding)
+
+
 def reads_pages_beside_an_older_version(finding):
     step = finding.step
-    if "page_cache" not in finding.setup.options or step.way not in ("sendfile", "splice", "mmap", "mmap-shared"):
+    if not reads_cached_pages(finding):
         return False
     if finding.check == "look":
         # The reply to a SETATTR gives the kernel the size of a descriptor that has not read since the change.
@@ -127,6 +136,12 @@ EXCUSES = [
         "reference/guarantees.md",
         "or while a [`page_cache`](#read-modes) reader is in an older version, only `read` is exact",
         lambda f: reads_pages_beside_an_older_version(f) and is_cut_or_padded(f),
+    ),
+    Excuse(
+        "page_cache-pages-of-an-emptied-file",
+        "reference/guarantees.md",
+        "those calls can return the earlier version until the descriptor's next `read`",
+        reads_pages_of_an_emptied_file,
     ),
     Excuse(
         "remote-rename-is-a-change-in-place",
