@@ -10,6 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #include "common/log.h"
 #include "common/version.h"
@@ -139,6 +142,17 @@ static int run(struct mountd_options *o, char *const argv[])
     return exit_code;
 }
 
+/* A thread of zkc_discovery.h may still wait for a server or a KDC. exit() would free the global state of OpenSSL and
+ * Kerberos, and the thread would crash the process when its call continues. */
+_Noreturn static void exit_without_destructors(int exit_code)
+{
+    fflush(stdout);
+#ifdef __SANITIZE_ADDRESS__
+    __lsan_do_leak_check(); /* otherwise an exit handler */
+#endif
+    _exit(exit_code);
+}
+
 int main(int argc, char *argv[])
 {
     struct mountd_options o;
@@ -160,5 +174,5 @@ int main(int argc, char *argv[])
         exit_code = run(&o, argv);
     }
     mountd_options_fini(&o);
-    return exit_code;
+    exit_without_destructors(exit_code);
 }

@@ -5,7 +5,7 @@
 /*
  * Runs the operations that can block in background threads: name resolution, Kerberos ticket requests, and probes of
  * single servers (zkc_probe.h). Each job has a detached thread, so a hung one delays neither the session nor unmounting.
- * Thread-safe. Private to zkc*.c.
+ * Such a thread can outlive zkc_discovery_free, so the process must end by _exit. Thread-safe. Private to zkc*.c.
  */
 #include <stdbool.h>
 #include <stdint.h>

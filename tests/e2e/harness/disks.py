@@ -10,7 +10,7 @@ FAULTS = Path(__file__).resolve().parents[1] / "faults"
 LEFT = "leaving the quorum until the disk works"
 
 
-def _preload(bench, name):
+def preload(bench, name):
     """Builds a library from faults/, and returns the environment that preloads it."""
     library = bench.path(f"{name}.so")
     if not library.exists():
@@ -22,14 +22,14 @@ def _preload(bench, name):
 
 def in_a_shared_folder(bench):
     """The environment of a program whose files are on another host, by NFS or the like."""
-    return _preload(bench, "shared_folder")
+    return preload(bench, "shared_folder")
 
 
 def give_orders(bench, server):
     """Before its start: its disk does what is written to server.order, while that is there. A number is how
     many ms each sync takes, "hang" and "readonly" say themselves, "fail" is an EIO."""
     server.order = bench.path(f"{server.name}-order")
-    server.environment = {**_preload(bench, "slow_sync"), "ZKFS_SYNC_FILE": str(server.order)}
+    server.environment = {**preload(bench, "slow_sync"), "ZKFS_SYNC_FILE": str(server.order)}
     return server
 
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A sanitizer's report fails the test, whatever becomes of stderr and the exit status."""
+from pathlib import Path
+
 import pytest
 
-from harness.bench import REPO, Bench
+from harness.bench import REPO, ZKFS, Bench
 
 pytestmark = pytest.mark.slow
 
@@ -31,3 +33,19 @@ def test_report_of_a_silent_process_is_found(bench, report):
     inner = Bench("inner", bench.path("inner"))
     inner.sh(f"{program} 2>/dev/null; true")
     assert report in "".join(inner.close())
+
+
+LEAKING_LIBRARY = """
+#include <stdlib.h>
+char *volatile p;
+__attribute__((constructor)) void leak(void) { for (int i = 0; i < 100; i++) p = malloc(1); }
+"""
+
+
+def test_zkfs_is_checked_for_leaks_although_it_skips_exit_handlers(bench):
+    library = bench.path("leak.so")
+    bench.run(["gcc", "-shared", "-fPIC", "-x", "c", "-o", library, "-"], stdin=LEAKING_LIBRARY)
+    inner = Bench("inner", bench.path("inner"))
+    inner.run([ZKFS, "--version"], env={"LD_PRELOAD": str(library)}, check=False)
+    has_asan = b"__asan_init" in Path(ZKFS).read_bytes()
+    assert ("detected memory leaks" in "".join(inner.close())) == has_asan
