@@ -1,19 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-# Express answers with size and tag by fstat, and then streams the file.
+# Express takes the size from stat, and then opens the file and streams that many bytes. If a shorter file is renamed over it in
+# between, the answer is cut in any file system. So the versions only grow, and each has lines of its own.
 cat > "$TMPDIR/serve.js" <<'END'
 const express = require("express");
 express().use(express.static("tree")).listen(process.argv[2], "127.0.0.1");
 END
 port=$(free_port)
 node "$TMPDIR/serve.js" "$port" &
-get() { curl -fs "127.0.0.1:$port/logs/log"; }
+get() { curl -fsS "127.0.0.1:$port/logs/log"; }
 soon get
 get | cmp - tree/logs/log
-(for n in {1..100}; do seq "$((n * 20))" > "$THERE/tree/logs/new" && mv "$THERE/tree/logs/new" "$THERE/tree/logs/log"; done) &
-mixed=0
+publish() {
+    seq "$(($1 * 20))" | sed "s/.*/$((1000 + $1))/" > "$THERE/tree/logs/new"
+    mv "$THERE/tree/logs/new" "$THERE/tree/logs/log"
+}
+publish 1
+converge
+(for n in {2..100}; do publish "$n"; done) &
 for _ in {1..100}; do
-    get > "$TMPDIR/got" && seq "$(wc -l < "$TMPDIR/got")" | cmp -s - "$TMPDIR/got" || mixed=$((mixed + 1))
+    get > "$TMPDIR/got"
+    [[ $(uniq "$TMPDIR/got") = 1??? ]] || { echo "not one version:" && uniq -c "$TMPDIR/got"; }
 done
 wait %%
-echo "$mixed mixed answers"
-get | tail -n 1
+converge
+get | uniq -c
