@@ -84,6 +84,19 @@ def test_with_page_cache_pread_moves_on_after_the_lock_of_a_child(new_mount, zk)
         assert os.pread(file.fileno(), 2, 2) == b"b2"
 
 
+def test_with_page_cache_sendfile_moves_on_after_a_read(bench, new_mount, zk):
+    zk.create("/f", b"old")
+    mount = new_mount(options=["page_cache"])
+    with open(mount / "f", "rb", buffering=0) as file, open(bench.path("sent"), "wb") as sent:
+        assert file.read() == b"old"
+        zk.set("/f", b"")
+        mount.sync()
+        os.sendfile(sent.fileno(), file.fileno(), 0, 100)
+        assert bench.path("sent").read_bytes() in (b"old", b"")  # the kernel may have reclaimed the page
+        assert os.pread(file.fileno(), 100, 0) == b""
+        assert os.sendfile(sent.fileno(), file.fileno(), 0, 100) == 0
+
+
 @pytest.mark.parametrize("mode", ["ab", "r+b"], ids=["append", "locked"])
 def test_any_close_stores_an_append_or_a_locked_file(zk, f, mode):
     with open(f, mode, buffering=0) as file:
