@@ -107,11 +107,13 @@ class _Forwarding:
 
     def _take_weather(self):
         line = sys.stdin.readline()
-        for source, target, *weather in json.loads(line or "[]"):
+        if not line:
+            return False
+        for source, target, *weather in json.loads(line):
             assert source in self.devices and target in self.devices
-        self.weather = {(s, t): Weather(*weather) for s, t, *weather in json.loads(line or "[]")}
+        self.weather = {(s, t): Weather(*weather) for s, t, *weather in json.loads(line)}
         print("ready", flush=True)
-        return bool(line)
+        return True
 
     def _take_frames(self, device):
         source = self.names[device]
