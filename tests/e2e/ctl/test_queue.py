@@ -58,6 +58,7 @@ def test_single_consumer_keeps_the_order_after_its_crash(bench, ctl, mount):
     ctl.await_lines("log", ["up"])
     first.popen.kill()
     first.killed_by_test = True
+    os.waitid(os.P_PID, first.pid, os.WEXITED | os.WNOWAIT)  # a zombie counts as dead
     second = ctl.start("consume", mount / "q", "--until-empty", "--", "sh", "-c", "cat >>got")
     wait_for("it waits, or has gone on", lambda: "waiting for it" in second.log() or ctl.lines("got"))
     bench.path("go").touch()
