@@ -14,6 +14,7 @@
 #include "server/core/zxid.h"
 #include "server/store/txnlog.h"
 #include "server/store/txnlog_file.h"
+#include "server/store/txnlog_repeat.h"
 #include "server/commands/java_text.h"
 #include "server/commands/new_file.h"
 #include "server/commands/file_progress.h"
@@ -113,6 +114,7 @@ struct run {
     int64_t previous_zxid; /* 0: none yet */
     bool has_zxid;         /* chop: the last txn to keep was there */
     bool is_damaged;       /* chop: what is kept ends in front of a damaged record */
+    struct txnlog_repeat repeat;
     struct buf text;
 };
 
@@ -247,6 +249,14 @@ static int chop_damage(struct run *r, const char *reason)
     return CHOPPED;
 }
 
+static bool is_repeat(struct run *r, const struct txnlog_record *record)
+{
+    int64_t offset = record->end - TXNLOG_RECORD_EXTRA_BYTES - (int64_t)record->len;
+    return r->options->mode == MODE_CHOP && record->state == RECORD_OK &&
+           record->zxid <= r->previous_zxid &&
+           txnlog_repeat_find(&r->repeat, &fsops_posix, r->options->path, offset, record) == 1;
+}
+
 /* CHOPPED when all that is wanted has been copied. */
 static int chop_record(struct run *r, const struct txnlog_record *record)
 {
@@ -324,8 +334,10 @@ static int take_file(struct run *r)
         if (record.state != RECORD_OK && !record.data) {
             return end_of_log(r, &record, offset);
         }
-        status = take_record(r, &record);
-        r->count++;
+        if (!is_repeat(r, &record)) {
+            status = take_record(r, &record);
+            r->count++;
+        }
         offset = record.end;
     }
     return status == CHOPPED ? 0 : status;
@@ -423,6 +435,7 @@ int tool_txnlog(int argc, char **argv)
         txnlog_file_close(&r.log);
     }
     file_progress_fini(&progress);
+    txnlog_repeat_fini(&r.repeat);
     buf_fini(&r.text);
     int ended = snapshot_command_end();
     return ended != 0 ? ended : status;

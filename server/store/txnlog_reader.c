@@ -11,6 +11,7 @@
 #include "common/proto/txn.h"
 #include "server/store/txnlog.h"
 #include "server/store/txnlog_file.h"
+#include "server/store/txnlog_repeat.h"
 
 /* A torn record at the end of a file that others follow; excused if they bring the txn again. */
 struct tear {
@@ -36,6 +37,8 @@ struct txnlog_reader {
     int64_t seen_zxid;       /* of the last valid record */
     int64_t last_zxid;       /* of the last txn given out; after_zxid before the first */
     struct tear tear;
+    struct txnlog_repeat repeat;
+    size_t repeat_index; /* of the file that had its last match */
     struct txnlog_tail tail;
     int failed;  /* 0 or the error that ended reading */
     char *error; /* owned; its text */
@@ -232,6 +235,7 @@ void txnlog_reader_close(struct txnlog_reader *r)
         return;
     }
     close_current(r);
+    txnlog_repeat_fini(&r->repeat);
     version_list_fini(&r->list);
     free(r->tail.reason);
     free(r->error);
@@ -277,6 +281,36 @@ static bool is_next_zxid(int64_t previous, int64_t zxid)
 static bool repeats_zxid(const struct txnlog_reader *r, const struct txnlog_record *record)
 {
     return record->zxid == r->seen_zxid && is_error(record);
+}
+
+static int find_original(struct txnlog_reader *r, size_t index, const struct txnlog_record *record)
+{
+    char *path = fs_join(r->dir, name_of(r, index));
+    int rc = txnlog_repeat_find(&r->repeat, r->fs, path, index == r->index ? r->offset : INT64_MAX,
+                                record);
+    free(path);
+    r->repeat_index = index;
+    return rc < 0 ? fault_io(r, index, rc) : rc;
+}
+
+/* Whether the record adds nothing to those before it. 1, 0 or -errno. */
+static int is_repeat(struct txnlog_reader *r, const struct txnlog_record *record)
+{
+    if (record->zxid > r->seen_zxid) {
+        return 0;
+    }
+    /* A purge must not make a log unreadable by removing the original of a txn that is not needed any more. */
+    bool is_purged = record->zxid < r->list.files[0].zxid && record->zxid <= r->after_zxid;
+    if (is_purged || repeats_zxid(r, record)) {
+        return 1;
+    }
+    int rc = r->repeat.path ? find_original(r, r->repeat_index, record) : 0;
+    for (size_t i = r->index + 1; i > 0 && rc == 0; i--) {
+        if (r->list.files[i - 1].zxid <= record->zxid) {
+            rc = find_original(r, i - 1, record);
+        }
+    }
+    return rc;
 }
 
 /* Is this valid record at its place in the row? */
@@ -368,8 +402,13 @@ static int step(struct txnlog_reader *r, struct txnlog_entry *entry)
     if (record.state != RECORD_OK) {
         return leave_file(r, &record);
     }
-    bool is_repeated = repeats_zxid(r, &record);
-    rc = is_repeated ? 0 : check_order(r, &record);
+    rc = is_repeat(r, &record);
+    if (rc == 1) {
+        r->file_records++;
+        r->offset = record.end;
+        return 0;
+    }
+    rc = rc != 0 ? rc : check_order(r, &record);
     if (rc != 0) {
         return rc;
     }
@@ -384,7 +423,7 @@ static int step(struct txnlog_reader *r, struct txnlog_entry *entry)
     r->seen_zxid = record.zxid;
     r->file_records++;
     r->offset = record.end;
-    if (is_repeated || record.zxid <= r->after_zxid) {
+    if (record.zxid <= r->after_zxid) {
         return 0;
     }
     r->last_zxid = record.zxid;

@@ -16,7 +16,7 @@
  * are remains of a start that did not get far, and are removed (rule L3). Damage in the last file
  * is a torn tail only if no valid record stands behind it that was not part of the same unsynced
  * batch: otherwise cutting would lose acknowledged txns (rule L4). A hole in the row of zxids is
- * refused (rule L9).
+ * refused (rule L9). A record that exactly repeats an earlier one is skipped (rule L12).
  *
  * Reading changes nothing on disk; txnlog_truncate.h does, given the tail found here. One thread.
  */

@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "server/store/txnlog.h"
+#include "server/store/txnlog_file.h"
 #include "server/tree/mutant.h"
 
 static int remove_later_files(const struct fsops *fs, const char *dir,
@@ -73,6 +74,43 @@ static int find_cut(struct txnlog_reader *reader, int64_t zxid, struct txnlog_ta
     return 1;
 }
 
+/* L12: a file may begin by repeating the end of the one before it. Moves the cut into file index, if that has a txn after
+ * zxid too. 1 if it does, 0 or -errno. */
+static int move_cut(const struct fsops *fs, const char *dir, const struct version_list *files,
+                    size_t index, int64_t zxid, struct txnlog_tail *tail)
+{
+    struct txnlog_file file;
+    struct txnlog_record record;
+    char *path = fs_join(dir, files->files[index].name);
+    int rc = txnlog_file_open(fs, path, 0, &file);
+    free(path);
+    if (rc != 0) {
+        return rc;
+    }
+    int64_t offset = TXNLOG_HEADER_BYTES;
+    while ((rc = txnlog_file_record(&file, offset, &record)) == 0 && record.state == RECORD_OK) {
+        if (record.zxid > zxid) {
+            tail->keep_files = index + 1;
+            tail->cut_bytes = offset;
+            rc = 1;
+            break;
+        }
+        offset = record.end;
+    }
+    txnlog_file_close(&file);
+    return rc;
+}
+
+static int cut_log(const struct fsops *fs, const char *dir, const struct version_list *files,
+                   int64_t zxid, struct txnlog_tail *tail)
+{
+    int rc = 1;
+    for (size_t whole = tail->keep_files - (tail->cut_bytes >= 0); whole > 0 && rc == 1; whole--) {
+        rc = move_cut(fs, dir, files, whole - 1, zxid, tail);
+    }
+    return rc < 0 ? rc : txnlog_repair(fs, dir, files, tail);
+}
+
 int txnlog_truncate(const struct fsops *fs, const char *dir, int64_t zxid, size_t entry_bytes_max)
 {
     struct txnlog_reader *reader;
@@ -83,7 +121,7 @@ int txnlog_truncate(const struct fsops *fs, const char *dir, int64_t zxid, size_
     struct txnlog_tail tail = { .cut_bytes = -1 };
     rc = find_cut(reader, zxid, &tail);
     if (rc == 1) {
-        rc = txnlog_repair(fs, dir, txnlog_reader_files(reader), &tail);
+        rc = cut_log(fs, dir, txnlog_reader_files(reader), zxid, &tail);
     }
     txnlog_reader_close(reader);
     return rc;

@@ -471,7 +471,13 @@ static void test_L2_descending_zxid_is_a_stop(void **state)
 {
     struct fake_fs *f = *state;
     fixture_write_log(f, "/d", 1, 5);
-    fixture_write_log(f, "/d", 4, 6);
+    struct buf other = BUF_EMPTY;
+    fixture_entry(&other, 4, 99);
+    struct txnlog *log = txnlog_new(fake_fs_ops(f), "/d", &fixture_log_options, 3);
+    assert_int_equal(txnlog_append(log, 4, other.data, other.len), 0);
+    assert_int_equal(txnlog_commit(log), 0);
+    txnlog_free(log);
+    buf_fini(&other);
     assert_refused(f, -EBADMSG, "/d/log.4: zxid 0x4 at offset 16 comes after zxid 0x5");
 }
 
@@ -651,6 +657,51 @@ static void test_S10_each_file_call_may_fail_once(void **state)
     }
 }
 
+/* Appends the records of the txns from first to last to a file. */
+static void extend_by_txns(struct fake_fs *f, const char *path, size_t first, size_t last)
+{
+    size_t len;
+    struct fake_fs *source = fake_fs_new();
+    fake_fs_make_dir(source, "/d");
+    fixture_write_log(source, "/d", 1, (int64_t)last);
+    const uint8_t *data = fake_fs_get(source, "/d/log.1", &len);
+    extend(f, path, data + record_at(first - 1), len - record_at(first - 1));
+    fake_fs_free(source);
+}
+
+static void assert_reads_once(struct fake_fs *f, int64_t from, int64_t last)
+{
+    for (int64_t after = from; after <= last; after++) {
+        struct fixture_read got = fixture_read_log(f, "/d", after);
+        assert_int_equal(got.rc, 0);
+        assert_int_equal(got.count, last - after);
+        assert_false(got.needs_repair);
+    }
+}
+
+static void test_L12_exact_repeats_are_skipped(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, "/d", 1, 4);
+    fixture_write_log(f, "/d", 5, 6);
+    extend_by_txns(f, "/d/log.5", 3, 8);
+    extend_by_txns(f, "/d/log.5", 6, 7);
+    assert_reads_once(f, 0, 8);
+    const struct fsops *fs = fake_fs_ops(f);
+    assert_int_equal(fs->unlink(fs->ctx, "/d/log.1"), 0);
+    assert_reads_once(f, 4, 8);
+}
+
+static void test_L12_a_truncation_removes_both_copies(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, "/d", 1, 6);
+    fixture_write_log(f, "/d", 3, 8);
+    assert_reads_once(f, 0, 8);
+    assert_int_equal(txnlog_truncate(fake_fs_ops(f), "/d", 4, FIXTURE_ENTRY_MAX), 0);
+    assert_reads_once(f, 0, 4);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
@@ -693,6 +744,8 @@ int main(void)
         T(test_S10_truncate_to_each_zxid),
         T(test_S10_unknown_zxid_changes_nothing),
         T(test_S10_each_file_call_may_fail_once),
+        T(test_L12_exact_repeats_are_skipped),
+        T(test_L12_a_truncation_removes_both_copies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
