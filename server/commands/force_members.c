@@ -59,8 +59,11 @@ static bool begin_epoch(const char *dir, bool is_standalone)
         fprintf(stderr, "warning: the clock of this host gives no usable epoch; skipping %d\n",
                 CLOCK_EPOCH_SKIP);
         epoch += CLOCK_EPOCH_SKIP;
+    } else if (epoch < CLOCK_EPOCH_LARGE) {
+        epoch = clock_epoch_to_force(epoch - 1, clock_wall_ms());
+    } else {
+        epoch = restore_take_epoch(epoch);
     }
-    epoch = restore_take_epoch(epoch);
     int err = epochs_write_restored(&fsops_posix, dir, epoch);
     err = err != 0 ? err : restore_owner(dir, "restoredEpoch");
     err = err != 0 ? err : restore_owner(dir, "acceptedEpoch");

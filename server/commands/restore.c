@@ -8,6 +8,7 @@
 
 #include "common/clock.h"
 #include "server/config/member_record.h"
+#include "server/store/backup_origin.h"
 #include "server/store/number_file.h"
 #include "server/store/restore.h"
 #include "server/commands/data_dirs.h"
@@ -24,7 +25,9 @@ struct options {
 };
 
 static const struct argp_option option_table[] = {
-    { "epoch", 'e', "N", 0, "the lowest new epoch; needed only if a clock is or was wrong", 0 },
+    { "epoch", 'e', "N", 0,
+      "the lowest new epoch, above all that clients have seen; for a rebuilt host or a wrong clock",
+      0 },
     { 0 },
 };
 
@@ -140,13 +143,21 @@ static bool replace(const struct fsops *fs, const struct config *cfg, const stru
     }
     const struct data_dir *snapshots = &dirs.dirs[0];
     const char *log_dir = dirs.dirs[dirs.count - 1].path;
-    int64_t epoch = restore_next_epoch(fs, snapshots->path, log_dir, backup->zxid);
-    epoch = restore_take_epoch(epoch > options->epoch ? epoch : options->epoch);
+    int64_t next = restore_next_epoch(fs, snapshots->path, log_dir, backup->zxid);
+    bool is_in_place = backup_is_of_directory(backup, &fsops_posix, snapshots->path, log_dir);
+    int64_t epoch = restore_choose_epoch(next, options->epoch, is_in_place);
     bool ok = epoch <= INT32_MAX || complain(snapshots->path, "all epochs are used up");
     ok = ok && data_dirs_prepare(&dirs) && fill(fs, cfg, backup, snapshots, epoch) &&
          data_dirs_replace(&dirs);
     if (ok) {
         tell(cfg, options, snapshots->path, backup, epoch);
+    }
+    if (ok && options->epoch == 0 && restore_enlarges_zxids(next, epoch)) {
+        fprintf(stderr,
+                "warning: %s had no record of the backup's epochs, so zxids will exceed 2^53, "
+                "which jq, awk and JavaScript round. To avoid that, empty it before the server "
+                "starts, and restore with an --epoch above all that clients have seen\n",
+                snapshots->path);
     }
     data_dirs_release(&dirs);
     return ok;

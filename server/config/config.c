@@ -620,10 +620,23 @@ static bool settle_trust_store(struct load *l)
 }
 
 /* What one key says about another, once all are read. */
+/* A file with one server.N line needs no limits, but the server may still be a member of a recorded ensemble (F11). */
+static void settle_limits(struct config *cfg)
+{
+    enum { USUAL_INIT_TICKS = 10, USUAL_SYNC_TICKS = 5 };
+    if (cfg->members->server_count == 1 && cfg->standalone_enabled) {
+        cfg->init_limit_ticks =
+            cfg->init_limit_ticks > 0 ? cfg->init_limit_ticks : USUAL_INIT_TICKS;
+        cfg->sync_limit_ticks =
+            cfg->sync_limit_ticks > 0 ? cfg->sync_limit_ticks : USUAL_SYNC_TICKS;
+    }
+}
+
 static bool settle(struct load *l)
 {
     const char *error = NULL;
     settle_ports(l->cfg);
+    settle_limits(l->cfg);
     l->cfg->is_snap_count_set = line_of(l, "snapCount") > 0;
     bool ok = settle_session_timeouts(l);
     ok = settle_sasl(l) && ok;

@@ -97,6 +97,48 @@ static void take(struct ensemble *e, const struct record *r, struct quorum_confi
     quorum_config_unref(next);
 }
 
+/* Tells a directory from its copy. 0 if that is unknown. */
+static uint64_t find_place(const char *dir)
+{
+    struct stat st;
+    return stat(dir, &st) == 0 ? st.st_ino : 0;
+}
+
+static bool is_wildcard(const struct quorum_server *line)
+{
+    const char *host = line->addresses[0].host;
+    return host[strspn(host, "0.:")] == '\0';
+}
+
+/* A wildcard address is the same on every host. It counts only if there is no other line to compare, and the record
+ * cannot lead a copy of the directory to the original members. */
+static bool shares_a_server(const struct record *r, const char *dir,
+                            const struct quorum_config *file)
+{
+    if (!r->config) {
+        return false;
+    }
+    bool counts_wildcard =
+        r->config->server_count == 1 || (file->server_count == 1 && r->place == find_place(dir));
+    for (size_t i = 0; i < file->server_count; i++) {
+        const struct quorum_server *line = &file->servers[i];
+        const struct quorum_server *recorded = quorum_config_find(r->config, line->sid);
+        if (recorded && quorum_config_same_address(recorded, line) &&
+            (counts_wildcard || !is_wildcard(line))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A server that follows without a vote is not in its own record. Without the record, several such servers whose files name
+ * only each other would elect a second leader. */
+static bool is_of_non_member(const struct record *r, const char *dir, const struct ensemble *e)
+{
+    return !quorum_config_find(r->config, e->former_sid) &&
+           (r->place == 0 || r->place == find_place(dir));
+}
+
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,
                        const char **name)
 {
@@ -119,6 +161,10 @@ int member_record_load(const struct fsops *fs, const char *dir, struct ensemble 
             err = MEMBER_RECORD_STALE;
         } else if (ensemble_is_renumbered(e, active.config)) {
             err = MEMBER_RECORD_RENUMBERED;
+        } else if (!is_of_non_member(&active, dir, e) &&
+                   !shares_a_server(&active, dir, e->wanted) &&
+                   !shares_a_server(&next, dir, e->wanted)) {
+            err = MEMBER_RECORD_FOREIGN;
         } else {
             take(e, &active, next.config);
         }
@@ -126,13 +172,6 @@ int member_record_load(const struct fsops *fs, const char *dir, struct ensemble 
     quorum_config_unref(active.config);
     quorum_config_unref(next.config);
     return err;
-}
-
-/* Tells a directory from its copy. 0 if that is unknown. */
-static uint64_t find_place(const char *dir)
-{
-    struct stat st;
-    return stat(dir, &st) == 0 ? st.st_ino : 0;
 }
 
 static bool binds(const struct record *r, const char *dir, const struct quorum_server *line)
@@ -206,7 +245,10 @@ int member_record_confirm(const struct fsops *fs, const char *dir, const struct 
     int err = read_one(fs, dir, active_name, &r);
     err = err != 0 ? err : read_epoch(fs, dir, accepted_name, &accepted);
     if (err == 0 && r.config && r.config->version == e->active->version &&
-        (r.epoch != accepted || r.sid != e->self_sid || r.place != find_place(dir))) {
+        (r.epoch != accepted || r.sid != e->self_sid || r.place != find_place(dir) ||
+         !quorum_config_equal(r.config, e->active))) {
+        quorum_config_unref(r.config);
+        r.config = quorum_config_ref(e->active);
         r.epoch = accepted;
         r.sid = e->self_sid;
         err = write_one(fs, dir, active_name, &r);

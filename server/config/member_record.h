@@ -19,6 +19,7 @@
 enum {
     MEMBER_RECORD_STALE = 1, /* a server that does not maintain it has run on the data since (F8) */
     MEMBER_RECORD_RENUMBERED, /* zoo.cfg has its servers under other ids (F9) */
+    MEMBER_RECORD_FOREIGN,    /* zoo.cfg has none of its servers (F13) */
 };
 
 /* Takes the recorded members into e, which has those of zoo.cfg; those become a wish. Does nothing if there is no
@@ -34,8 +35,8 @@ enum sole_member { SOLE_MEMBER_NONE, SOLE_MEMBER_SELF, SOLE_MEMBER_OTHER };
 enum sole_member member_record_find_sole(const struct fsops *fs, const char *dir);
 /* Durable and whole when it returns 0; else -errno. */
 int member_record_save(const struct fsops *fs, const char *dir, const struct ensemble *e);
-/* Notes that the record is valid up to acceptedEpoch, if e uses it. Call it before currentEpoch is written. 0 or
- * -errno. */
+/* Notes that the record is valid up to acceptedEpoch, and the members' present addresses, if e uses it. Call it
+ * before currentEpoch is written. 0 or -errno. */
 int member_record_confirm(const struct fsops *fs, const char *dir, const struct ensemble *e);
 /* Puts the members of e's own file in force, in e and in the record, whatever was recorded. 0 or -errno. */
 int member_record_force(const struct fsops *fs, const char *dir, struct ensemble *e,

@@ -142,7 +142,8 @@ static int recall_members(struct membership *m, bool is_reconfig_enabled)
     if (err > 0) {
         log_info(module, "ignoring %s/members and using the server.N lines: %s", m->record_dir,
                  err == MEMBER_RECORD_STALE ? "another server version has run on these data since"
-                                            : "the servers were renumbered");
+                 : err == MEMBER_RECORD_FOREIGN ? "they name none of its servers"
+                                                : "the servers were renumbered");
     }
     tell_difference(&m->ensemble, is_reconfig_enabled);
     return 0;

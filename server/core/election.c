@@ -249,7 +249,7 @@ static void decide(struct election *e, const struct vote *v)
     bool leads = v->leader == e->ensemble->self_sid;
     e->current = *v;
     for (int32_t i = 0; i < e->member_count; i++) {
-        e->members[i].is_deserter = false;
+        e->members[i].stance = STANCE_BACKS;
     }
     e->settle_at_ms = 0;
     e->is_decided = true;
@@ -269,14 +269,24 @@ static void decide_by_votes(struct election *e)
     int32_t count = ensemble_voters(e->ensemble, voters);
     decide(e, &e->proposal);
     for (int32_t i = 0; i < count; i++) {
-        get(e, voters[i])->is_deserter = !backs_proposal(e, voters[i]);
+        get(e, voters[i])->stance = backs_proposal(e, voters[i]) ? STANCE_BACKS : STANCE_DISSENTS;
     }
 }
 
 bool election_is_backer(const struct election *e, int64_t sid)
 {
     const struct election_member *m = find(e, sid);
-    return !m || !m->is_deserter;
+    return !m || m->stance == STANCE_BACKS;
+}
+
+bool election_was_given_up(const struct election *e)
+{
+    for (int32_t i = 0; i < e->member_count; i++) {
+        if (e->members[i].stance == STANCE_GAVE_UP) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int64_t election_heard_epoch(const struct election *e, int64_t sid)
@@ -458,6 +468,19 @@ static void join_round(struct election *e, int64_t round)
     }
 }
 
+/* A restarted voter looks in an earlier round. A settled vote of an earlier round is a late reply. */
+static void note_stance(struct election *e, int64_t from, const struct notification *n)
+{
+    int64_t round = e->current.election_epoch;
+    if (n->state == STATE_LOOKING && n->election_epoch > round) {
+        get(e, from)->stance = STANCE_GAVE_UP;
+    } else if (n->state == STATE_LOOKING || n->election_epoch >= round) {
+        bool is_for_other =
+            n->leader != e->current.leader && ensemble_is_voter(e->ensemble, n->leader);
+        get(e, from)->stance = is_for_other ? STANCE_DISSENTS : STANCE_BACKS;
+    }
+}
+
 void election_on_notification(struct election *e, int64_t from, const struct notification *n,
                               int64_t now_ms)
 {
@@ -472,8 +495,8 @@ void election_on_notification(struct election *e, int64_t from, const struct not
         return;
     }
     if (e->state != STATE_LOOKING) {
+        note_stance(e, from, n);
         if (n->state == STATE_LOOKING) {
-            get(e, from)->is_deserter = n->election_epoch > e->current.election_epoch;
             answer(e, from);
         }
         return;
@@ -566,6 +589,13 @@ void election_set_epoch(struct election *e, int64_t peer_epoch)
 void election_steer(struct election *e, int64_t sid)
 {
     e->steered_sid = sid;
+}
+
+void election_announce(struct election *e, int64_t to)
+{
+    zk_assert(e->state != STATE_LOOKING);
+    begin_call(e);
+    answer(e, to);
 }
 
 void election_canvass(struct election *e, int64_t to, int64_t leader, int64_t zxid, int64_t round)

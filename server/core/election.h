@@ -39,6 +39,13 @@ struct ballot {
 
 enum { ELECTION_UNHEARD = -2, ELECTION_NO_DATABASE = -1 };
 
+/* What a voter has last said about this server's settled vote. */
+enum election_stance {
+    STANCE_BACKS,
+    STANCE_DISSENTS, /* it has not voted for that leader, or has changed its vote */
+    STANCE_GAVE_UP,  /* it has begun a later round */
+};
+
 /* What is known of one voter. */
 struct election_member {
     int64_t sid;
@@ -46,7 +53,7 @@ struct election_member {
     struct ballot outside;  /* while it was settled, whatever its round */
     int64_t heard_epoch;    /* see election_heard_epoch */
     bool is_missing;        /* nobody knows where it is */
-    bool is_deserter;       /* it does not stand behind current, for all we have heard */
+    enum election_stance stance;
 };
 
 /* One message to one member. */
@@ -102,6 +109,10 @@ void election_avoid(struct election *e, int64_t sid, int64_t until_ms);
 void election_set_missing(struct election *e, int64_t sid, bool is_missing);
 /* Whether this voter stands behind the settled vote, for all we have heard. */
 bool election_is_backer(const struct election *e, int64_t sid);
+/* Whether a voter has begun a later round than that of the settled vote. */
+bool election_was_given_up(const struct election *e);
+/* Sends the settled vote to a server that has not asked for it. */
+void election_announce(struct election *e, int64_t to);
 /* Returns the peerEpoch of this voter's last vote since election_start; ELECTION_NO_DATABASE if it abstains;
  * ELECTION_UNHEARD if it is silent or has a leader. */
 int64_t election_heard_epoch(const struct election *e, int64_t sid);

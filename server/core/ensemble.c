@@ -80,6 +80,21 @@ bool ensemble_wants_news(const struct ensemble *e)
     return quorum_config_votes(e->wanted) != e->heeded;
 }
 
+static bool is_sole(const struct quorum_config *c, int64_t sid)
+{
+    return c->server_count == 1 && quorum_config_is_voter(c, sid);
+}
+
+bool ensemble_wants_to_be_sole(const struct ensemble *e)
+{
+    return is_sole(e->wanted, e->self_sid) && ensemble_wants_news(e);
+}
+
+bool ensemble_wants_others(const struct ensemble *e)
+{
+    return is_sole(e->active, e->self_sid) && !ensemble_is_pending(e) && ensemble_wants_news(e);
+}
+
 bool ensemble_record_is_stale(int64_t recorded_epoch, int64_t current_epoch)
 {
     return recorded_epoch >= 0 && current_epoch > recorded_epoch && !MUTANT(F8);

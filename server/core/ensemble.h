@@ -34,6 +34,10 @@ void ensemble_fini(struct ensemble *e);
 void ensemble_want(struct ensemble *e, struct quorum_config *c, uint64_t heeded);
 /* Whether the own file has been changed since the active configuration came into force. */
 bool ensemble_wants_news(const struct ensemble *e);
+/* Whether the own file has been reduced to this server, while other members are in force (F11). */
+bool ensemble_wants_to_be_sole(const struct ensemble *e);
+/* Whether this server is the only member, and others have been added to its file (F12). */
+bool ensemble_wants_others(const struct ensemble *e);
 /* Whether another program has run on the data since the members were recorded (F8): this one updates the record before
  * currentEpoch. recorded_epoch -1: the record does not say. */
 bool ensemble_record_is_stale(int64_t recorded_epoch, int64_t current_epoch);

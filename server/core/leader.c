@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/xalloc.h"
+#include "server/core/zab_sole.h"
 #include "server/core/zxid.h"
 
 /* ---- handlers -------------------------------------------------------------------------------- */
@@ -88,6 +89,22 @@ void leader_look_if_deserted(struct zab *z)
         !ensemble_has_quorum(&z->ensemble, may_follow, z)) {
         zab_look(z, "the expected followers started a new election");
     }
+}
+
+bool leader_seems_unreachable(const struct zab *z)
+{
+    enum {
+        DIAL_MS = 2000
+    }; /* Apache's learners give up after 4 s of refusals, ours after syncLimit */
+    const struct leader *l = &z->leader;
+    if (l->phase != LEADER_DISCOVERY ||
+        leader_has_quorum_of(z, z->ensemble.active, is_connected, NULL)) {
+        return false;
+    }
+    int64_t waited_ms = z->now_ms - l->deadline_ms + zab_ticks_ms(z, z->config.init_limit_ticks);
+    bool had_time =
+        waited_ms >= DIAL_MS || 2 * waited_ms >= zab_ticks_ms(z, z->config.sync_limit_ticks);
+    return z->now_ms >= l->deadline_ms || (had_time && election_was_given_up(&z->election));
 }
 
 /* ---- links ----------------------------------------------------------------------------------- */
@@ -256,6 +273,7 @@ void leader_on_tick(struct zab *z)
     }
     if (z->now_ms >= l->next_ping_ms) {
         leader_ping(z);
+        zab_sole_invite(z);
         leader_heed_wishes(z);
     }
 }

@@ -84,14 +84,7 @@ static bool knows_latest_epoch(const struct zab *z)
  * as a restore does (D4). */
 static int64_t choose_epoch(const struct zab *z, int64_t highest)
 {
-    if (knows_latest_epoch(z)) {
-        return highest + 1;
-    }
-    int64_t by_clock = clock_epoch_at(z->wall_ms);
-    if (clock_epoch_is_wrong(by_clock, highest)) {
-        return highest + CLOCK_EPOCH_SKIP;
-    }
-    return by_clock > highest ? by_clock : highest + 1;
+    return knows_latest_epoch(z) ? highest + 1 : clock_epoch_after(highest, z->wall_ms);
 }
 
 /* A quorum is here: the new epoch is larger than any that one of them has accepted. Ours is durable

@@ -69,6 +69,13 @@ bool learner_is_pausing(const struct zab *z)
     return l->state == LEARNER_CONNECTING && l->link == 0 && pause_ms(z) > 0;
 }
 
+/* E9: a leader that lacks txns of this server steps down if it learns that before it has a quorum (E5). */
+static int64_t head_start_ms(const struct zab *z)
+{
+    bool is_ahead = z->low_vote_until_ms != 0 && z->election.current.zxid < z->history.logged_zxid;
+    return is_ahead ? z->config.tick_time_ms / 2 : 0;
+}
+
 void learner_begin(struct zab *z, int64_t leader_sid)
 {
     struct learner *l = &z->learner;
@@ -82,7 +89,7 @@ void learner_begin(struct zab *z, int64_t leader_sid)
     l->acked_zxid = z->history.logged_zxid;
     /* Its port is open as soon as it knows that it was elected. */
     l->deadline_ms = z->now_ms + zab_ticks_ms(z, z->config.sync_limit_ticks) + pause_ms(z);
-    l->redial_at_ms = z->now_ms + pause_ms(z);
+    l->redial_at_ms = z->now_ms + pause_ms(z) + head_start_ms(z);
     if (l->redial_at_ms == z->now_ms) {
         learner_dial(z);
     }

@@ -9,6 +9,7 @@
 #include "server/core/invariants.h"
 #include "server/core/zab_config.h"
 #include "server/core/zab_identity.h"
+#include "server/core/zab_sole.h"
 #include "server/core/zxid.h"
 #include "common/proto/opcode.h"
 #include "common/proto/txn.h"
@@ -39,7 +40,7 @@ void zab_send(struct zab *z, int64_t link, const struct quorum_packet *packet)
     a->len = z->bytes.len - a->at;
 }
 
-static void add_votes(struct zab *z)
+void zab_add_votes(struct zab *z)
 {
     for (int32_t i = 0; i < z->election.out_count; i++) {
         const struct election_send *s = &z->election.out[i];
@@ -49,6 +50,7 @@ static void add_votes(struct zab *z)
         struct buf config = BUF_EMPTY;
         buf_append(&config, message.config.data, slice_size(message.config));
         zab_print_identity(z, &config);
+        zab_sole_print_invitation(z, s->sid, &config);
         message.config = (struct slice){ config.data, (int32_t)config.len };
         a->at = z->bytes.len;
         notification_encode(&z->bytes, &message);
@@ -126,6 +128,7 @@ void zab_take_role(struct zab *z)
     } else {
         learner_begin(z, z->election.current.leader);
     }
+    z->low_vote_until_ms = 0;
 }
 
 /* The vote is for what the log holds, so the log must have settled (S11). Alone there is nothing to elect. */
@@ -147,10 +150,12 @@ static void start_election(struct zab *z)
         return;
     }
     /* S14: a diverged tree must not lead. The low vote is safe, since no leader counts this server's ACKEPOCH
-     * if it is ahead. */
-    election_start(&z->election, z->wants_snap ? 0 : z->history.logged_zxid,
+     * if it is ahead. E9: an unreachable server keeps its epoch, so that it loses only to members of that epoch. */
+    bool votes_low = z->wants_snap || (z->low_vote_until_ms != 0 && z->current_epoch > 0 &&
+                                       z->history.logged_zxid > 0);
+    election_start(&z->election, votes_low ? 0 : z->history.logged_zxid,
                    z->wants_snap ? 0 : z->current_epoch, z->now_ms);
-    add_votes(z);
+    zab_add_votes(z);
 }
 
 /* Whether clients may wait for answers to what is committed, which lack only the own log, and there is time for that. */
@@ -190,6 +195,9 @@ void zab_look(struct zab *z, const char *reason)
     z->role = STATE_LOOKING;
     z->election.state = STATE_LOOKING;
     if (old == STATE_LEADING) {
+        if (leader_seems_unreachable(z)) {
+            z->low_vote_until_ms = z->now_ms + zab_ticks_ms(z, z->config.sync_limit_ticks);
+        }
         leader_end(z);
     } else {
         if (z->next_leader == NOBODY) {
@@ -227,7 +235,7 @@ void zab_look(struct zab *z, const char *reason)
 static void after_election(struct zab *z)
 {
     bool decided = z->election.is_decided;
-    add_votes(z);
+    zab_add_votes(z);
     if (decided) {
         z->election.is_decided = false;
         zab_take_role(z);
@@ -251,7 +259,7 @@ static bool win_over(struct zab *z, int64_t sid, const struct notification *n)
         return false;
     }
     election_canvass(&z->election, sid, leader, z->history.logged_zxid + 1, n->election_epoch);
-    add_votes(z);
+    zab_add_votes(z);
     return true;
 }
 
@@ -275,7 +283,11 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
         win_over(z, ev->notification.sid, ev->notification.message)) {
         return;
     }
-    if (z->role == STATE_LOOKING &&
+    if (zab_sole_is_invited(z, ev->notification.sid, ev->notification.message)) {
+        zab_look(z,
+                 "a member has served alone while this one was stopped, and its history prevails");
+    }
+    if (z->role == STATE_LOOKING && !z->is_draining &&
         (zab_adopt_config(z, ev->notification.message) ||
          zab_see_other_leader(z, ev->notification.sid, ev->notification.message))) {
         start_election(z); /* among other members */
@@ -305,12 +317,23 @@ static void on_missing(struct zab *z, int64_t sid, bool is_missing)
     }
 }
 
+static void on_others_absent(struct zab *z)
+{
+    if (zab_sole_is_waiting(z)) {
+        zab_sole_force(z);
+        start_election(z);
+    }
+}
+
 static void on_tick(struct zab *z)
 {
     if (z->role == STATE_LEADING) {
         leader_on_tick(z);
     } else if (z->role != STATE_LOOKING) {
         learner_on_tick(z);
+    } else if (!z->is_draining && z->low_vote_until_ms != 0 && z->now_ms >= z->low_vote_until_ms) {
+        z->low_vote_until_ms = 0;
+        start_election(z);
     } else if (!z->is_draining) {
         election_on_tick(&z->election, z->now_ms);
         after_election(z);
@@ -484,6 +507,9 @@ void zab_step(struct zab *z, const struct zab_event *ev)
         break;
     case ZAB_ON_MISSING:
         on_missing(z, ev->missing.sid, ev->missing.on);
+        break;
+    case ZAB_ON_OTHERS_ABSENT:
+        on_others_absent(z);
         break;
     case ZAB_ON_LINK_UP:
     case ZAB_ON_LINK_DOWN:

@@ -32,6 +32,7 @@ enum zab_event_type {
     ZAB_ON_TICK,           /* time has passed; see zab_deadline_ms */
     ZAB_ON_NOTIFICATION,   /* election port: from sid */
     ZAB_ON_MISSING,        /* election port: the name of sid cannot be resolved, or can be again */
+    ZAB_ON_OTHERS_ABSENT,  /* election port: no other member has run for initLimit (F11) */
     ZAB_ON_LINK_UP,        /* quorum port: a learner has connected, or our CONNECT has succeeded */
     ZAB_ON_LINK_DOWN,      /* quorum port: it is gone, or our CONNECT has failed */
     ZAB_ON_PACKET,         /* quorum port: one packet */
@@ -187,6 +188,7 @@ struct zab {
     bool is_serving;
     bool wants_snap; /* the tree is not the leader's: a snapshot is asked for next time (S14) */
     int64_t next_leader; /* designated: the next role is taken without an election; -1: none */
+    int64_t low_vote_until_ms; /* LOOKING after its voters could not reach it (E9); else 0 */
     int32_t short_roles; /* in a row that ended before they were good for anything (ZAB-12) */
     const char *reason; /* why the last role was given up; static text */
     int64_t now_ms;
@@ -256,6 +258,8 @@ void zab_take_request(struct zab *z, const struct request *req);
 void zab_take_role(struct zab *z);
 /* Adds an action of this type to the step, and returns it to be filled in. */
 struct zab_action *zab_add(struct zab *z, enum zab_action_type type);
+/* Adds the actions that send the notifications of the election's last call. */
+void zab_add_votes(struct zab *z);
 /* Adds the action that sends the packet over the link. */
 void zab_send(struct zab *z, int64_t link, const struct quorum_packet *packet);
 /* Appends to the history and to the log. */

@@ -74,6 +74,12 @@ static bool is_compatible(enum identity_verdict verdict)
     return verdict == IDENTITY_ACCEPT || verdict == IDENTITY_BEHIND;
 }
 
+bool zab_is_sender_related(const struct zab *z, const struct notification *n)
+{
+    const struct identity other = identity_parse(n->config);
+    return is_compatible(judge(z, &other, false));
+}
+
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
 {
     const struct ensemble *e = &z->ensemble;

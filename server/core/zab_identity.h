@@ -17,6 +17,8 @@ bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id);
 /* Whether this server's history has never had a user's znode, as after the loss of its disk. */
 bool zab_is_unused(const struct zab *z);
 
+/* Whether the sender of a notification may have the same database. */
+bool zab_is_sender_related(const struct zab *z, const struct notification *n);
 /* Checks the sender of a notification. False: the election must not see it. */
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);
 /* Checks the payload of LEADERINFO, and notes the leader's id. False: the role has ended. */

@@ -68,6 +68,20 @@ static int begin_connect(struct dialer *d, const struct sockaddr_storage *addres
     return err;
 }
 
+static void note_error(struct dialer *d, int error)
+{
+    d->error = strerrordesc_np(error);
+    d->refused_count += error == ECONNREFUSED;
+    d->unusable_count += error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
+}
+
+bool dialer_proves_absence(const struct dialer *d)
+{
+    return d->answer.result == LOOKUP_NO_SUCH_NAME ||
+           (d->answer.result == LOOKUP_FOUND && d->refused_count > 0 &&
+            d->refused_count + d->unusable_count == d->answer.count);
+}
+
 static void try_next(struct dialer *d)
 {
     while (d->next < d->answer.count) {
@@ -75,7 +89,7 @@ static void try_next(struct dialer *d)
         if (err == 0) {
             return;
         }
-        d->error = strerrordesc_np(-err);
+        note_error(d, -err);
     }
     fail(d, d->error);
 }
@@ -93,7 +107,7 @@ static void on_event(void *arg, uint32_t events)
         succeed(d);
         return;
     }
-    d->error = strerrordesc_np(error);
+    note_error(d, error);
     drop_socket(d);
     try_next(d);
 }
@@ -102,11 +116,11 @@ static void on_answer(void *arg, const struct resolver_answer *answer)
 {
     struct dialer *d = arg;
     d->query = NULL;
+    d->answer = *answer;
     if (answer->count == 0) {
         fail(d, answer->error);
         return;
     }
-    d->answer = *answer;
     d->next = 0;
     try_next(d);
 }
@@ -129,6 +143,9 @@ void dialer_start(struct dialer *d, const char *host, int port, int timeout_ms)
     zk_assert(!d->is_busy);
     d->is_busy = true;
     d->error = NULL;
+    d->answer.result = LOOKUP_FAILED;
+    d->refused_count = 0;
+    d->unusable_count = 0;
     loop_timer_set(d->loop, &d->timer, clock_now_ms() + timeout_ms);
     d->query = resolver_ask(d->resolver, host, port, on_answer, d);
 }

@@ -7,17 +7,14 @@
 
 enum { UNACKNOWLEDGED_MS_MAX = 5000, IDLE_SECONDS = 5, PROBE_SECONDS = 1 };
 
-#include "server/net/peer_address.h"
-
 struct member_peer member_socket_peer(int fd)
 {
-    struct member_peer peer = { "an unknown address" };
+    struct member_peer peer = { .text = "an unknown address" };
     struct sockaddr_storage address = { 0 };
     socklen_t len = sizeof(address);
     if (getpeername(fd, (struct sockaddr *)&address, &len) == 0) {
-        struct peer_address remote;
-        peer_address_of(&address, &remote);
-        peer_address_format(&remote, peer.text, sizeof(peer.text));
+        peer_address_of(&address, &peer.address);
+        peer_address_format(&peer.address, peer.text, sizeof(peer.text));
     }
     return peer;
 }

@@ -4,7 +4,7 @@
 
 /*
  * Where the servers of the ensemble listen for one another (core/quorum_config.h), how they speak there, and
- * what this one's zoo.cfg says about its own ports. A name is resolved at each connect, never kept (E7).
+ * what this one's zoo.cfg says about its own ports. A name is resolved at each connect (E7, resolver.h).
  * Borrowed by both ports.
  */
 #include <stdbool.h>

@@ -4,8 +4,8 @@
 
 /*
  * Names to addresses without stopping the loop: getaddrinfo(3) may wait for a name server, so it runs
- * in threads of its own, several, since a name may hold one up. Nothing is remembered: a server that has
- * moved is found at the next try.
+ * in threads of its own, several, since a name may hold one up. A name is looked up at each use, so a server that
+ * has moved is found at the next try. If the lookup fails or is slow, the answer has the name's last addresses.
  *
  *      loop: resolver_ask --> [queue] --> threads: getaddrinfo --> [queue] --> loop: answer
  *
@@ -17,8 +17,15 @@
 
 enum { RESOLVER_ADDRESSES_MAX = 8 };
 
+enum lookup_result {
+    LOOKUP_FAILED, /* says nothing about the name */
+    LOOKUP_FOUND,
+    LOOKUP_NO_SUCH_NAME,
+};
+
 struct resolver_answer {
-    int count;         /* 0: the name could not be resolved */
+    enum lookup_result result; /* of the name's last lookup that has ended */
+    int count;                 /* 0: no address is known */
     const char *error; /* static text, when count is 0 */
     struct sockaddr_storage addresses[RESOLVER_ADDRESSES_MAX]; /* with the port */
 };
@@ -37,6 +44,8 @@ void resolver_stop(struct resolver *r);
 /* host: a name, or an address without brackets; copied. */
 struct resolver_query *resolver_ask(struct resolver *r, const char *host, int port,
                                     resolver_answer_fn *fn, void *arg);
+/* Looks a name up only so that its addresses are known later. */
+void resolver_prefetch(struct resolver *r, const char *host);
 /* No answer comes any more. */
 void resolver_cancel(struct resolver_query *q);
 

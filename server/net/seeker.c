@@ -10,7 +10,7 @@ static void on_answer(void *arg, const struct resolver_answer *answer)
 {
     struct seeker *s = arg;
     s->query = NULL;
-    if (answer->count > 0) {
+    if (s->has_moved ? answer->result == LOOKUP_FOUND : answer->count > 0) {
         s->is_busy = false;
         s->found(s->arg);
     } else {
@@ -32,12 +32,14 @@ void seeker_init(struct seeker *s, struct loop *loop, struct resolver *resolver,
     s->again = (struct loop_timer){ .fn = ask, .arg = s };
 }
 
-void seeker_start(struct seeker *s, const struct quorum_address *addresses, size_t count)
+void seeker_start(struct seeker *s, const struct quorum_address *addresses, size_t count,
+                  bool has_moved)
 {
     zk_assert(!s->is_busy && count > 0);
     s->addresses = addresses;
     s->address_count = count;
     s->next = 0;
+    s->has_moved = has_moved;
     s->is_busy = true;
     ask(s);
 }

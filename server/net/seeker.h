@@ -19,6 +19,7 @@ struct seeker {
     size_t next;                  /* of them */
     struct resolver_query *query; /* NULL: not resolving */
     struct loop_timer again;
+    bool has_moved;
     bool is_busy;
     seeker_found_fn *found;
     void *arg;
@@ -26,8 +27,9 @@ struct seeker {
 
 void seeker_init(struct seeker *s, struct loop *loop, struct resolver *resolver,
                  seeker_found_fn *found, void *arg);
-/* Must not be busy. */
-void seeker_start(struct seeker *s, const struct quorum_address *addresses, size_t count);
+/* Must not be busy. has_moved: the addresses of earlier lookups do not count. */
+void seeker_start(struct seeker *s, const struct quorum_address *addresses, size_t count,
+                  bool has_moved);
 /* Nothing is reported any more. Fine when it is not busy. */
 void seeker_cancel(struct seeker *s);
 

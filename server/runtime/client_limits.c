@@ -116,13 +116,13 @@ static void report_ahead(struct client_limits *s, const struct client_conn *conn
     bool has_gone_back = p->is_leader || zxid_epoch(p->stats.zxid_ahead) > p->zab.current_epoch;
     if (p->stats.clients_ahead != told->clients_ahead && has_gone_back &&
         quiet_may_tell(&told->ahead, s->rt->loop.now_ms)) {
-        log_warn(module,
-                 "refusing session from %s: client zxid 0x%" PRIx64
-                 " is ahead of server zxid 0x%" PRIx64
-                 ". The ensemble was restored or rebuilt; restart the client; "
-                 "refused so far: %" PRId64,
-                 conn->peer.host, (uint64_t)p->stats.zxid_ahead, (uint64_t)p->tree->last_zxid,
-                 p->stats.clients_ahead);
+        log_warn(
+            module,
+            "refusing session from %s: client zxid 0x%" PRIx64 " is ahead of server zxid 0x%" PRIx64
+            ". The ensemble was restored or rebuilt; restart the client; "
+            "refused so far: %" PRId64 "; `zkserver restore --epoch=%" PRId64 "` would admit it",
+            conn->peer.host, (uint64_t)p->stats.zxid_ahead, (uint64_t)p->tree->last_zxid,
+            p->stats.clients_ahead, zxid_epoch(p->stats.zxid_ahead) + 1);
     }
     told->clients_ahead = p->stats.clients_ahead;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "server/core/zxid.h"
 #include "server/store/disk_space.h"
 #include "server/store/replaced.h"
 #include "server/store/snapshot_reader.h"
@@ -124,6 +125,30 @@ int purge_run_since(const struct fsops *fs, const char *snapshot_dir, const char
     }
     version_list_fini(&snapshots);
     return rc;
+}
+
+/* A lower bound, since zxids do not show where an epoch has ended. */
+static int64_t count_txns(int64_t after_zxid, int64_t zxid)
+{
+    return zxid_epoch(after_zxid) == zxid_epoch(zxid) ? zxid - after_zxid : zxid_counter(zxid);
+}
+
+size_t purge_count_early(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                         size_t retain_count, int64_t interval_txns, int64_t now_ms)
+{
+    struct version_list list;
+    int64_t young_zxid;
+    if (txnlog_find_file_at(fs, log_dir, now_ms - PURGE_YOUNG_MS, &young_zxid) != 0 ||
+        version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &list) != 0) {
+        return PURGE_EARLY_MAX;
+    }
+    size_t early = 0;
+    for (size_t i = list.count; i > 1 && list.count - i < retain_count + early; i--) {
+        int64_t zxid = list.files[i - 1].zxid;
+        early += zxid >= young_zxid && count_txns(list.files[i - 2].zxid, zxid) < interval_txns;
+    }
+    version_list_fini(&list);
+    return early < PURGE_EARLY_MAX ? early : PURGE_EARLY_MAX;
 }
 
 int purge_before(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,

@@ -37,6 +37,14 @@ int purge_run_since(const struct fsops *fs, const char *snapshot_dir, const char
 /* The since_ms that keeps the last retain_ms; INT64_MAX, which keeps nothing more, if that is 0. */
 int64_t purge_since_ms(int64_t now_ms, int64_t retain_ms);
 
+enum { PURGE_YOUNG_MS = 7 * 24 * 3600 * 1000, PURGE_EARLY_MAX = 32 };
+
+/* Returns by how much to raise retain_count, so that the snapshots of restarts do not displace a young history. That is the
+ * number of early snapshots among those to keep, at most PURGE_EARLY_MAX. An early one follows its predecessor by fewer than
+ * interval_txns, and ends a log that may have txns of the last PURGE_YOUNG_MS. */
+size_t purge_count_early(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                         size_t retain_count, int64_t interval_txns, int64_t now_ms);
+
 /* Deletes what the snapshot of zxid does not need. The caller knows that it is whole. Adds to *result; otherwise as purge_run. */
 int purge_before(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                  int64_t zxid, struct purge_result *result);

@@ -96,6 +96,22 @@ int64_t restore_take_epoch(int64_t next_epoch)
     return epoch;
 }
 
+int64_t restore_choose_epoch(int64_t next_epoch, int64_t lowest_epoch, bool is_in_place)
+{
+    int64_t epoch = larger(next_epoch, lowest_epoch);
+    int64_t now_ms = clock_wall_ms();
+    bool is_known = is_in_place || lowest_epoch > 0;
+    if (!is_known || epoch >= CLOCK_EPOCH_LARGE || clock_epoch_at(now_ms) == 0) {
+        return restore_take_epoch(epoch);
+    }
+    return larger(epoch, clock_epoch_after(next_epoch - 1, now_ms));
+}
+
+bool restore_enlarges_zxids(int64_t next_epoch, int64_t epoch)
+{
+    return next_epoch < CLOCK_EPOCH_LARGE && epoch >= CLOCK_EPOCH_LARGE;
+}
+
 /* ---- the new directory ----------------------------------------------------------------------- */
 
 static int copy_record(const struct fsops *fs, const char *old_dir, const char *new_dir,

@@ -5,7 +5,7 @@
 /*
  * What `zkserver restore' makes of a backup: a directory version-2 with which a new history begins. The sessions of the
  * backup are over (backup_tree.h). The new epoch comes from the clock, so that its zxids exceed all that a client can
- * have seen, whatever the disk remembers (D4). All members of an ensemble are restored, from the same snapshot.
+ * have seen (D4). All members of an ensemble are restored, from the same snapshot.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,9 +18,14 @@ int64_t restore_next_epoch(const struct fsops *fs, const char *snapshot_dir, con
                            int64_t zxid);
 /* Returns why a clock that shows wall_ms cannot give the epoch of a restore, as static text; NULL if it can. */
 const char *restore_check_clock(const struct backup_tree *backup, int64_t wall_ms);
-/* Returns next_epoch or the epoch of the clock (core/clock_epoch.h), whichever is larger. Blocks for a few seconds at
+/* Returns next_epoch or the fine epoch of the clock (core/clock_epoch.h), whichever is larger. Blocks for a few seconds at
  * most, until the clock has reached the result, so that the next restore gets a larger one on any host. */
 int64_t restore_take_epoch(int64_t next_epoch);
+/* Returns the epoch of a restore: a coarse one if the disk (is_in_place) or the operator (lowest_epoch, or 0) shows that
+ * the epochs in use are small, else that of restore_take_epoch. */
+int64_t restore_choose_epoch(int64_t next_epoch, int64_t lowest_epoch, bool is_in_place);
+/* Whether epoch takes the zxids above 2^53, and next_epoch would not. */
+bool restore_enlarges_zxids(int64_t next_epoch, int64_t epoch);
 /* Fills new_dir, an empty directory that is to take the place of old_dir. Who the members are does not change with the
  * data (config/member_record.h). 0 or -errno. */
 int restore_write(const struct fsops *fs, const struct backup_tree *backup, const char *old_dir,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/clock_epoch.h"
 #include "server/store/epoch_file.h"
 #include "tests/lib/ensembles.h"
 #include "tests/sim/node_parts.h"
@@ -16,7 +17,12 @@ enum {
     RESTART_US = 50000,
 };
 
-static const int64_t WALL_MS = 1700000000000;
+/* In half of the runs the clocks are too early to give an epoch (D7). */
+static int64_t wall_start_ms(const struct world *w)
+{
+    const int64_t day_ms = 86400000;
+    return CLOCK_EPOCH_ORIGIN_MS + (w->seed / 64 % 2 == 0 ? day_ms : -day_ms);
+}
 
 /* Only a reply without a record is small. No client is closed. */
 static const struct reply_limits tight_limits = { 96, 400, INT32_MAX };
@@ -95,7 +101,7 @@ static void take_log_batch(struct world *w, struct node *n)
 void node_step(struct world *w, struct node *n, struct peer_event *ev)
 {
     ev->now_ms = node_now_ms(w, n);
-    ev->wall_ms = WALL_MS + ev->now_ms;
+    ev->wall_ms = wall_start_ms(w) + ev->now_ms;
     peer_step(n->peer, ev);
 }
 
@@ -205,7 +211,7 @@ static void start_peer(struct world *w, struct node *n, const struct recovery *s
         .act = on_action,
         .act_arg = n,
         .sid = n->sid,
-        .start_ms = WALL_MS + node_now_ms(w, n),
+        .start_ms = wall_start_ms(w) + node_now_ms(w, n),
         .seed = w->seed + n->life,
         .tick_time_ms = TICK_MS,
         .min_session_timeout_ms = 2 * TICK_MS,

@@ -218,9 +218,14 @@ static void report_missing(void *arg)
     election_port_print_missing(&r->election, &missing);
     bool is_any = buf_readable(&missing) > 0;
     char *names = buf_take_str(&missing);
-    log_warn(module, "no leader for %" PRId64 " s, %s%s",
+    const struct ensemble *e = &r->rt->peer->zab.ensemble;
+    const char *remedy = quorum_config_votes(e->wanted) == quorum_config_votes(e->active)
+                             ? ""
+                             : "; zoo.cfg names other members than the recorded ones. If those are "
+                               "gone for good, stop this server and run `zkserver force-members`";
+    log_warn(module, "no leader for %" PRId64 " s, %s%s%s",
              (now_ms - r->stats.looking_since_ms) / 1000,
-             is_any ? "no connection with " : "although all voters are connected", names);
+             is_any ? "no connection with " : "although all voters are connected", names, remedy);
     free(names);
 }
 
@@ -337,7 +342,8 @@ static void report_only_copy(struct replication *r, const struct zab *z, int64_t
 static void set_ports(struct replication *r, const struct ensemble *e)
 {
     r->rt->membership.members.config = e->active;
-    election_port_set_members(&r->election, e->active, e->last_seen);
+    election_port_set_members(&r->election, e->active,
+                              ensemble_wants_others(e) ? e->wanted : e->last_seen);
     election_port_listen_first(&r->election, e->wanted);
     learner_port_set_members(&r->learners, e->active, e->last_seen);
 }
@@ -586,6 +592,7 @@ int replication_start(struct replication *r)
                                    storage_entry_bytes_max(r->storage) };
     log_sender_init(&r->log_sender, &r->learners, r->storage->jobs, &dirs, &log_sender_ops, r);
     watch_for_others(r, STATE_LOOKING);
+    absence_watch_start(&r->absence, r->rt, &r->election);
     return 0;
 }
 
@@ -595,6 +602,7 @@ void replication_stop(struct replication *r)
         return;
     }
     loop_timer_cancel(&r->rt->loop, &r->peer_check);
+    absence_watch_stop(&r->absence);
     image_sender_abandon(&r->sender);
     log_sender_fini(&r->log_sender);
     stop_receiving(r);

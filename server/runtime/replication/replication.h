@@ -11,6 +11,7 @@
 #include "server/net/election_port.h"
 #include "server/net/learner_port.h"
 #include "server/net/resolver.h"
+#include "server/runtime/replication/absence_watch.h"
 #include "server/runtime/replication/image_sender.h"
 #include "server/runtime/replication/log_sender.h"
 #include "server/runtime/replication/split_brain.h"
@@ -33,6 +34,7 @@ struct replication {
     int64_t role_since_ms;        /* monotonic */
     struct loop_timer peer_check; /* set while looking or leading */
     struct split_brain_watch split_brain;
+    struct absence_watch absence;
     struct quiet unreadable; /* log rate limit: malformed votes */
     struct quiet unrelated;  /* likewise: unrelated databases */
     struct replication_stats {

@@ -17,6 +17,7 @@
 #include "common/xalloc.h"
 #include "server/config/member_record.h"
 #include "server/core/zxid.h"
+#include "server/store/backup_origin.h"
 #include "server/store/discard.h"
 #include "server/store/rebuild.h"
 #include "server/store/replaced.h"
@@ -215,8 +216,16 @@ static int begin_history(struct disk_job *d)
 {
     const struct recovery *r = &d->storage->recovered;
     int64_t seen = d->backup.zxid > d->zxid ? d->backup.zxid : d->zxid;
-    int64_t epoch =
-        restore_take_epoch(restore_next_epoch(&fsops_posix, r->snapshot_dir, r->log_dir, seen));
+    int64_t next = restore_next_epoch(&fsops_posix, r->snapshot_dir, r->log_dir, seen);
+    bool is_in_place =
+        backup_is_of_directory(&d->backup, &fsops_posix, r->snapshot_dir, r->log_dir);
+    int64_t epoch = restore_choose_epoch(next, 0, is_in_place);
+    if (restore_enlarges_zxids(next, epoch)) {
+        log_info(module,
+                 "%s has no record of the backup's epochs, so zxids will exceed 2^53; "
+                 "`zkserver restore --epoch` on an empty directory avoids that",
+                 r->snapshot_dir);
+    }
     int64_t zxid = zxid_make(epoch, 0);
     int err = epochs_write_accepted(&fsops_posix, r->snapshot_dir, epoch);
     err = err != 0 ? err : backup_tree_write(&d->backup, &fsops_posix, r->snapshot_dir, zxid);
@@ -359,6 +368,9 @@ static void go_on(struct storage *s, struct disk_job *d)
         s->recovered.last_zxid = r->last_zxid;
         r->tree = NULL;
         r->sessions = NULL;
+        if (d->work == DISK_TRUNCATE && r->txn_count > 0) {
+            s->rt->outbox.snapshot_due = true; /* the truncation has removed that of the start */
+        }
     }
     int rc = storage_start_threads(s, last_zxid);
     if (rc < 0) {

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,9 +20,13 @@ enum { LOG_BACKLOG_BYTES_MAX = 64 * 1024 * 1024, LOG_BATCH_BYTES_USUAL = 256 * 1
  * leader's snapshot does not fit. */
 enum { DISK_RETRY_MS_MAX = 60000 };
 
+/* How long a start and a stop wait for the snapshot of the start. At a start the sessions' timeouts are running. */
+enum { START_WAIT_MS = 200, STOP_WAIT_MS = 4000 };
+
 static const char module[] = "server";
 
 static void take_events(struct storage *s);
+static void begin_snapshot(struct storage *s);
 
 size_t storage_entry_bytes_max(const struct storage *s)
 {
@@ -181,6 +186,8 @@ static int start_snapshots(struct storage *s)
         .log_dir = s->recovered.log_dir,
         .retain_count = cfg->purge_interval_ms > 0 ? (size_t)cfg->purge_retain_count : 0,
         .retain_ms = cfg->purge_retain_ms,
+        .sparing_count = cfg->purge_retain_count - s->snapshot_count,
+        .interval_txns = cfg->snap_count / 2,
         .events = &s->events,
     };
     int err = snap_thread_start(&config, &s->snap);
@@ -286,6 +293,7 @@ static void on_snap_written(struct storage *s, const struct store_event *done)
     if (!snapshotter_ended(&s->snapshotter, done->serial, true)) {
         return; /* of a tree that is not ours any more */
     }
+    s->snapshot_count++;
     log_info(module, "snapshot written zxid=0x%" PRIx64 " ms=%" PRId64, done->zxid,
              done->duration_us / 1000);
     s->ops->on_snapshot(s->arg, done->zxid, 0);
@@ -362,21 +370,39 @@ static void on_snapshot_slice(void *arg)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
-/* A restart alone causes no snapshot, since each one makes the purge drop history. The replayed txns count towards the
- * next. */
-static void resume_snapshot_schedule(struct storage *s)
+/* Operators rely on the newest snapshot being current after a restart, as with Apache's server. */
+static void plan_first_snapshot(struct storage *s)
 {
-    const struct recovery *r = &s->recovered;
-    struct peer *p = s->rt->peer;
-    s->log_bytes = r->txn_bytes;
-    snapshot_schedule_add(&p->snapshots, r->txn_count, r->txn_bytes);
-    if (r->txn_count > 0 && (!r->has_sound_snapshot || r->digest_mismatches > 0)) {
-        s->rt->outbox.snapshot_due = true;
-    }
+    s->rt->outbox.snapshot_due = s->recovered.txn_count > 0;
     if (s->rt->cfg->purge_interval_ms > 0) {
         snap_thread_purge(s->snap,
                           (size_t)s->rt->cfg->purge_retain_count); /* the limits may be new */
     }
+}
+
+static bool writes_first_snapshot(const struct storage *s)
+{
+    return s->recovered.txn_count > 0 && s->snapshot_count == 0 && s->snapshotter.is_writing &&
+           !s->is_saving_received && !s->rt->failure;
+}
+
+static void await_first_snapshot(struct storage *s, int wait_ms)
+{
+    int64_t deadline_ms = clock_now_ms() + wait_ms;
+    struct pollfd events = { .fd = thread_queue_fd(&s->events), .events = POLLIN };
+    while (writes_first_snapshot(s) && clock_now_ms() < deadline_ms) {
+        s->snapshotter.is_awaited = true;
+        if (!snapshotter_turn(&s->snapshotter, clock_now_ms(), 0) && poll(&events, 1, 1) > 0) {
+            take_events(s);
+        }
+        s->snapshotter.is_awaited = false;
+    }
+}
+
+void storage_begin_first_snapshot(struct storage *s)
+{
+    begin_snapshot(s);
+    await_first_snapshot(s, START_WAIT_MS);
 }
 
 int storage_start(struct storage *s)
@@ -403,7 +429,7 @@ int storage_start(struct storage *s)
     if (err < 0) {
         goto err_jobs;
     }
-    resume_snapshot_schedule(s);
+    plan_first_snapshot(s);
     return 0;
 
 err_jobs:
@@ -432,6 +458,7 @@ void storage_stop(struct storage *s)
         s->log = NULL;
     }
     take_events(s);
+    await_first_snapshot(s, STOP_WAIT_MS);
     snapshotter_abandon(&s->snapshotter);
     if (s->snap) {
         snap_thread_stop(s->snap);

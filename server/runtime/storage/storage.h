@@ -53,6 +53,7 @@ struct storage {
     struct loop_timer snapshot_slice;
     atomic_bool snapshot_wanted;
     int64_t log_bytes;       /* since the last snapshot */
+    int64_t snapshot_count;  /* written since the start */
     bool is_saving_received; /* the running snapshot is storage_save_received's */
     int64_t shared_zxid;     /* of that call */
 
@@ -83,6 +84,9 @@ int storage_read_epochs_and_tail(const struct storage *s, const struct recovery 
                                  struct epochs *epochs, struct history_tail *tail);
 /* Starts the log, snapshot and job threads; the loop and the peer must exist. 0 or -errno. */
 int storage_start(struct storage *s);
+/* Begins the snapshot of the start, if one is due, and blocks for a moment: that of a small tree is then durable before the server
+ * reports that it is ready. The peer must have started. */
+void storage_begin_first_snapshot(struct storage *s);
 /* Syncs what was logged, stops the threads, and handles their last events. */
 void storage_stop(struct storage *s);
 /* Removes the timers and the event queue. */

@@ -201,3 +201,47 @@ def test_a_restore_for_three_forgets_a_shrink_to_one(bench):
         bench.run([ZKSERVER, "restore", backup, server.config])
     everybody_has(ensemble.start_some(THREE, THREE), [1, 2, 3], ensemble.servers)
     ensemble.close()
+
+
+def use_wildcard(ensemble, server, members):
+    ensemble.write_file(server, members)
+    server.settings[f"server.{server.sid}"] = ensemble.lines[server.sid].replace("127.0.0.1", "0.0.0.0")
+    server.write_config()
+    return server.start(wait=False)
+
+
+@pytest.mark.parametrize("is_copy", [False, True])
+def test_a_wildcard_line_binds_only_the_original_directory(bench, is_copy):
+    ensemble = Filed(bench, [OURS] * 3, standaloneEnabled="false")
+    for server in ensemble.servers:
+        use_wildcard(ensemble, server, THREE)
+    first = with_data(ensemble.wait_until_serving()).servers[0]
+    ensemble.start_some((2, 3), THREE).client(ensemble.running()).create("/later")
+    if is_copy:
+        ensemble.close()  # the copy has the original's ports
+        shutil.copytree((first.data / "version-2").rename(first.data / "original"), first.data / "version-2")
+    use_wildcard(ensemble, first, (1,))
+    assert bool(ensemble.wait_until_serving().client([first]).exists("/later")) != is_copy
+    assert ("they name none of its servers" in first.process.log()) == is_copy
+    ensemble.close()
+
+
+def test_a_copy_at_a_new_address_ignores_the_record(bench):
+    ensemble = with_data(Filed(bench, [OURS] * 4, standaloneEnabled="false").start_some(THREE, THREE))
+    *originals, copy = ensemble.servers
+    shutil.copytree(originals[2].data, copy.data, dirs_exist_ok=True)
+    ensemble.start_some(THREE, THREE)
+    ensemble.lines[3] = ensemble.lines[4]
+    ensemble.start_some((4,), (3,)).client([copy]).create("/paid/staging")
+    assert not ensemble.client(originals).exists("/paid/staging")
+    assert not any("says that it is at" in server.process.log() for server in originals)
+    ensemble.close()
+
+
+def test_the_record_follows_members_that_move_one_by_one(bench):
+    ensemble = with_data(Filed(bench, [OURS] * 3).start_some(THREE, THREE))
+    for sid in THREE:
+        ensemble.lines[sid] = ensemble.lines[sid].replace("127.0.0.1", "127.0.0.2")
+        ensemble.start_some(THREE, THREE).close()
+        assert all(ensemble.lines[sid] in record(server).read_text() for server in ensemble.servers)
+        assert not any("ignoring" in server.process.log() for server in ensemble.servers)

@@ -70,7 +70,7 @@ def test_clients_go_on_with_the_old_tree(ours, send, backup, bench):
     zk.add_listener(lambda state: is_lost.set() if state == KazooState.LOST else None)
     status, answer = send(path)
     assert (status, answer["error"], answer["command"]) == (200, None, "restore")
-    assert answer["last_zxid"] > before and answer["last_zxid"] % (1 << 32) == 0
+    assert before < answer["last_zxid"] < 2**53 and answer["last_zxid"] % (1 << 32) == 0
     assert is_lost.wait(TIMEOUT)
     wait_for_reply(zk)
     assert set(zk.get_children("/")) == {"kept", "zookeeper"} and zk.get("/kept")[0] == b"old"

@@ -41,17 +41,18 @@ def start_large(new_server, **settings):
 
 
 @pytest.mark.slow
-def test_default_interval_grows_with_the_tree_and_survives_a_crash(new_server):
+def test_default_interval_grows_with_the_tree(new_server):
     server, zxid = start_large(new_server)
     write(server, DEFAULT_SNAP_COUNT + BURST)
-    server.kill9()
-    server.start()
-    write(server, BURST)
     assert newest_snapshot_zxid(server) == zxid
     write(server, ZNODES - DEFAULT_SNAP_COUNT)
     wait_for("the next snapshot", lambda: newest_snapshot_zxid(server) > zxid)
     assert ZNODES // 2 <= newest_snapshot_zxid(server) - zxid
-    assert server.client().exists("/f0").version == ZNODES + 2 * BURST
+    last = server.zxid()
+    server.kill9()
+    server.start().stop()
+    assert newest_snapshot_zxid(server) == last, "a stop completes the snapshot of the start"
+    assert server.start().client().exists("/f0").version == ZNODES + BURST
 
 
 @pytest.mark.slow

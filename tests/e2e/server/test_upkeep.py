@@ -180,28 +180,91 @@ def test_clients_that_are_ahead_are_admitted_after_a_restore_of_the_own_state(ou
     assert ours.start().raw(last_zxid=0x500000007).ok(z.EXISTS, z.watched("/"))
 
 
+@pytest.mark.parametrize("lost", [None, "snapshot.*", "log.*"])
+def test_restores_in_place_keep_zxids_small(ours, tool, bench, lost):
+    put(ours.start(), "/kept")
+    backup = shutil.copy(tool("snapshot")[1].strip(), bench.folder)
+    for files in lost, None:
+        seen = ours.zxid()
+        ours.close_clients()
+        ours.stop()
+        for file in list(ours.folder.glob(f"*/version-2/{files}")) if files else []:
+            file.unlink()
+        status, text = tool("restore", backup)
+        assert status == 0 and "2^53" not in text
+        assert seen < ours.start().zxid() < 2**53
+
+
+def test_a_restore_on_a_rebuilt_host_names_the_way_to_small_zxids(ours, tool, bench):
+    def empty():
+        ours.close_clients()
+        ours.stop()
+        for folder in ours.data, ours.folder / "txns":
+            shutil.rmtree(folder / "version-2")
+
+    put(ours.start(), "/kept")
+    backup = shutil.copy(tool("snapshot")[1].strip(), bench.folder)
+    empty()
+    put(ours.start(), "/kept")  # a client has found the new server
+    assert tool("snapshot")[0] == 0
+    ours.stop()
+    status, text = tool("restore", backup)
+    assert status == 0 and "exceed 2^53" in text and "--epoch" in text
+    shutil.rmtree(ours.data / "version-2")
+    assert "2^53" not in tool("restore", "--epoch=2000000", backup)[1]
+    assert ours.start().zxid() == 2000000 << 32
+
+
+def restart_with_a_snapshot(server):
+    server.raw()
+    server.close_clients()
+    server.restart()
+    wait_for("a snapshot is written", lambda: "snapshot written" in server.process.log())
+
+
 def test_restarts_keep_a_young_history(new_server, bench):
     server = new_server("zkserver").start()
     put(server, "/app")
     server.client().delete("/app")
     for _ in range(4):
-        server.close_clients()
-        server.restart()
+        restart_with_a_snapshot(server)
+    for _ in range(3):
+        assert "znodes=1" in bench.run([ZKSERVER, "export", "--before-delete", "/app", server.config]).stderr
         server.raw()
-    assert [path.name for path in server.data.glob("version-2/snapshot.*")] == ["snapshot.0"]
-    assert "znodes=1" in bench.run([ZKSERVER, "export", "--before-delete", "/app", server.config]).stderr
+        bench.run([ZKSERVER, "snapshot", server.config])
+    wait_for("the purge is back to three", lambda: len(list(server.data.glob("version-2/snapshot.*"))) == 3)
 
 
-def test_replayed_txns_count_towards_the_next_snapshot(new_server):
+def test_the_newest_snapshot_is_current_after_a_restart(new_server):
     server = new_server("zkserver").start()
-    for number in range(20):
-        put(server, f"/n{number}")
-    server.close_clients()
-    server.settings["snapCount"] = 20
-    server.write_config()
-    server.restart()
-    server.raw()
-    wait_for("a snapshot is written", lambda: "snapshot written" in server.process.log())
+    put(server, "/paid")
+    restart_with_a_snapshot(server)
+    server.stop()
+    for log in server.data.glob("version-2/log.*"):
+        log.unlink()
+    assert names(server.start()) == {"zookeeper", "paid"}
+
+
+def test_a_log_with_repeated_txns_opens(ours, tool):
+    """As an Apache follower leaves it after ZOOKEEPER-4394."""
+    zk = ours.start().client()
+    zk.create("/a")
+    for value in b"1", b"2", b"3":
+        zk.set("/a", value)
+    ours.close_clients()
+    ours.stop()
+    log = ours.folder / "txns/version-2/log.1"
+    data, ends = log.read_bytes(), [16]
+    for _ in range(4):
+        ends.append(ends[-1] + 13 + int.from_bytes(data[ends[-1] + 8 : ends[-1] + 12], "big"))
+    log.write_bytes(data[: ends[4]] + data[ends[1] : ends[3]] + data[ends[4] :])
+    assert tool("last-zxid") == (0, "0x6\n")
+    assert tool("history", "/a")[1].count("create") == 1
+    assert '"data":"3"' in tool("export", "/a")[1]
+    status, text = tool("txnlog", "chop", "-z", "4", log, config=False)
+    assert status == 0 and "gap" not in text
+    assert log.with_name("log.1.chopped4").read_bytes() == data[: ends[4]]
+    assert ours.start().client().get("/a")[1].version == 3
 
 
 def test_stop_finds_a_server_of_any_name(ours, bench):
@@ -297,7 +360,7 @@ def test_an_ensemble_built_anew_tells_why_clients_stay_out(new_server, bench):
         assert server.tcp().connect(last_zxid=0x5000) is None
     line = f"refusing session from 127.0.0.1: client zxid 0x5000 is ahead of server zxid {server.zxid():#x}"
     wait_for("it is said", lambda: line in server.process.log())
-    assert server.process.log().count(line) == 1
+    assert server.process.log().count(line) == 1 and "restore --epoch=1`" in server.process.log()
     assert "zk_clients_ahead_refused\t3\n" in server.four_letter("mntr")
 
 

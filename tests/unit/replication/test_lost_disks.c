@@ -19,9 +19,9 @@ static void test_D7_a_quorum_with_an_emptied_member_skips_epochs(void **state)
         int64_t epoch;
     } cases[] = {
         { 3, 90000000, 5 },
-        { 0, 90000000, 90000000 },
+        { 0, 90000000, 150000 },
         { 0, -1, 1004 },
-        { 0, 2, 5 },
+        { 0, 2, 104 },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct fixture f;
@@ -54,7 +54,7 @@ static void test_D7_a_transfer_waits_one_tick_for_a_quorum_that_remembers(void *
             f.now_ms = leader_deadline_ms(&f.z);
             step(&f, (struct zab_event){ .type = ZAB_ON_TICK });
         }
-        assert_int_equal(announced_epoch(&f), comes ? 6 : 90000000);
+        assert_int_equal(announced_epoch(&f), comes ? 6 : 150000);
         fini(&f);
     }
 }
@@ -111,6 +111,19 @@ static void test_D4_a_restored_member_follows_a_lower_epoch(void **state)
     }
 }
 
+static void test_D7_clock_epochs_stay_small_unless_they_are_large(void **state)
+{
+    (void)state;
+    const int64_t now_ms = CLOCK_EPOCH_ORIGIN_MS + 90000000LL * 1000;
+    assert_int_equal(clock_epoch_after(4, now_ms), 150000);
+    assert_int_equal(clock_epoch_after(150000, now_ms), 150100);
+    assert_int_equal(clock_epoch_to_force(4, now_ms), 150100);
+    assert_int_equal(clock_epoch_after(80000000, now_ms), 90000000);
+    assert_int_equal(clock_epoch_to_force(80000000, now_ms), 90000000);
+    assert_int_equal(clock_epoch_after(90000000, now_ms), 90000001);
+    assert_int_equal(clock_epoch_after(99000000, now_ms), 99001000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +132,7 @@ int main(void)
         cmocka_unit_test(test_D8_a_serving_quorum_moves_past_a_returning_member),
         cmocka_unit_test(test_D4_a_member_restored_by_a_fast_clock_is_admitted),
         cmocka_unit_test(test_D4_a_restored_member_follows_a_lower_epoch),
+        cmocka_unit_test(test_D7_clock_epochs_stay_small_unless_they_are_large),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,9 +26,10 @@ static void test_a_leader_without_a_quorum_hears_that_nobody_will_follow(void **
     struct fixture f;
     lead(&f); /* by the votes of 1 and 3 */
     int64_t round = f.z.election.current.election_epoch;
-    struct notification late = { STATE_LOOKING, 1, 0x40000000a, round, 4, 0, SLICE_NULL };
+    struct notification late = { STATE_LOOKING, 3, 0x40000000a, round, 4, 0, SLICE_NULL };
     struct notification again = late;
     again.election_epoch++;
+    again.leader = 1;
     hear(&f, 2, late);
     hear(&f, 1, again);
     assert_int_equal(f.z.role, STATE_LEADING); /* 2 will come */
@@ -560,6 +561,73 @@ static void test_a_sync_is_answered_before_later_proposals_are_committed(void **
     fini(&f);
 }
 
+/* 3 is elected, and after waited_ms its only voter begins a later round. */
+static void be_given_up(struct fixture *f, int64_t waited_ms, int64_t voters_zxid)
+{
+    lead(f);
+    tick(f, waited_ms);
+    for (int i = 0; i < 2; i++) {
+        hear(f, 1, (struct notification){ STATE_LOOKING, 1, voters_zxid, 3, 4, 0, SLICE_NULL });
+    }
+    assert_int_equal(f->z.role, STATE_LOOKING);
+}
+
+static void test_E9_an_unreachable_leader_yields(void **state)
+{
+    (void)state;
+    struct fixture f;
+    be_given_up(&f, 1, 0x40000000a);
+    assert_int_equal(f.z.election.proposal.leader, 3);
+    fini(&f);
+    for (int lag = 0; lag <= 1; lag++) {
+        be_given_up(&f, (int64_t)SYNC_TICKS * TICK_MS, 0x40000000a - lag);
+        tick(&f, 200);
+        assert_int_equal(f.z.role, STATE_FOLLOWING);
+        assert_int_equal(find(&f, ZAB_DO_CONNECT) >= 0, lag == 0);
+        fini(&f);
+    }
+}
+
+static void test_E9_it_yields_to_no_earlier_epoch_and_not_for_long(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead(&f);
+    tick(&f, (int64_t)INIT_TICKS * TICK_MS);
+    hear(&f, 1, (struct notification){ STATE_LOOKING, 1, 0x300000001, 2, 3, 0, SLICE_NULL });
+    assert_int_equal(f.z.election.proposal.leader, 3);
+    assert_int_equal(f.z.election.proposal.zxid, 0);
+    tick(&f, (int64_t)SYNC_TICKS * TICK_MS);
+    assert_int_equal(f.z.election.proposal.zxid, 0x40000000a);
+    fini(&f);
+}
+
+static void test_ZAB_11_a_leader_whose_voter_chooses_another_looks_at_once(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t from;
+        int64_t round;
+        enum server_state says;
+        enum server_state role;
+    } cases[] = {
+        { 1, 1, STATE_LOOKING, STATE_LOOKING },   /* it has heard a better vote */
+        { 1, 0, STATE_LOOKING, STATE_LOOKING },   /* it was restarted */
+        { 1, 1, STATE_FOLLOWING, STATE_LOOKING }, /* it has decided */
+        { 1, 0, STATE_FOLLOWING, STATE_LEADING }, /* a late reply */
+        { 2, 1, STATE_LOOKING, STATE_LEADING },   /* not its voter */
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        lead(&f);
+        hear(&f, cases[i].from,
+             (struct notification){ cases[i].says, 2, 0x40000000b, cases[i].round, 4, 0,
+                                    SLICE_NULL });
+        assert_int_equal(f.z.role, cases[i].role);
+        fini(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -588,6 +656,9 @@ int main(void)
         cmocka_unit_test(test_a_sync_is_confirmed_by_a_quorum_after_it_came),
         cmocka_unit_test(test_a_sync_is_not_confirmed_by_who_has_answered_nothing),
         cmocka_unit_test(test_a_sync_is_answered_before_later_proposals_are_committed),
+        cmocka_unit_test(test_E9_an_unreachable_leader_yields),
+        cmocka_unit_test(test_E9_it_yields_to_no_earlier_epoch_and_not_for_long),
+        cmocka_unit_test(test_ZAB_11_a_leader_whose_voter_chooses_another_looks_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -206,6 +206,18 @@ static void test_L8_each_file_call_may_fail_once(void **state)
     assert_true(nth > 15);
 }
 
+static void test_only_early_snapshots_of_a_young_history_are_not_counted(void **state)
+{
+    (void)state;
+    struct fake_fs *f = make_history();
+    const struct fsops *fs = fake_fs_ops(f);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, 11, 0), 6);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, 10, 0), 0);
+    /* The last log may have young txns, whenever it began. */
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, 11, INT64_MAX), 1);
+    fake_fs_free(f);
+}
+
 int main(void)
 {
     log_set_level(LOG_ERROR);
@@ -218,6 +230,7 @@ int main(void)
         cmocka_unit_test(test_L8_a_snapshot_that_is_there_twice_counts_once),
         cmocka_unit_test(test_a_whole_snapshot_from_before_the_retained_time_stays),
         cmocka_unit_test(test_L8_each_file_call_may_fail_once),
+        cmocka_unit_test(test_only_early_snapshots_of_a_young_history_are_not_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
