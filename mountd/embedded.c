@@ -29,6 +29,9 @@
 
 #define MODULE "embedded"
 
+/* Every release has written this line, and it identifies the files that zkfs may replace. */
+#define CONFIG_HEADER "# Written by zkfs at each start of its embedded server.\n"
+
 enum {
     LOCK_WAIT_MS = 3000,   /* the server of a killed daemon needs a moment to go */
     READY_WAIT_MS = 60000, /* it may have a large log to replay */
@@ -66,6 +69,11 @@ char *embedded_default_dir(void)
         home = entry != NULL ? entry->pw_dir : NULL;
     }
     return home != NULL && *home == '/' ? xasprintf("%s/.local/state/zkfs", home) : NULL;
+}
+
+char *embedded_choose_dir(const char *given)
+{
+    return given != NULL ? xstrdup(given) : embedded_default_dir();
 }
 
 /* mkdir -p, private to the user. */
@@ -140,6 +148,39 @@ static int lock_dir(struct embedded *e, int signal_fd, char **error)
 
 /* ---- port and configuration ----------------------------------------------------------------- */
 
+/* A start that was interrupted may have left an empty file, and a power loss one of zeros. */
+static bool is_foreign_config(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return access(path, W_OK) == 0; /* otherwise it is new, or the start fails with the cause */
+    }
+    char line[256];
+    bool has_text = false;
+    bool has_header = false;
+    while (!has_header && fgets(line, sizeof(line), file) != NULL) {
+        has_text = has_text || *line != '\0';
+        has_header = strcmp(line, CONFIG_HEADER) == 0;
+    }
+    fclose(file);
+    return has_text && !has_header;
+}
+
+int embedded_check_config(const char *given, char **error)
+{
+    char *dir = embedded_choose_dir(given);
+    char *path = dir != NULL ? xasprintf("%s/zoo.cfg", dir) : NULL;
+    int err = path != NULL && is_foreign_config(path) ? -EEXIST : 0;
+    if (err != 0) {
+        *error = xasprintf("%s: not written by zkfs, which would replace it; give --embedded "
+                           "another directory, or start that server and mount its address",
+                           path);
+    }
+    free(path);
+    free(dir);
+    return err;
+}
+
 /* The port of the start before, so that other clients find the server where it was; 0: none. */
 static int last_port(const struct embedded *e)
 {
@@ -201,17 +242,16 @@ static int write_config(struct embedded *e)
         return -errno;
     }
     fprintf(file,
-            "# Written by zkfs at each start of its embedded server.\n"
-            "dataDir=%s/data\n"
-            "clientPort=%d\n"
-            "clientPortAddress=127.0.0.1\n"
-            "tickTime=1000\n"
-            "maxClientCnxns=0\n"
-            "admin.enableServer=%s\n"
-            "extendedTypesEnabled=true\n"
-            "4lw.commands.whitelist=*\n"
-            "autopurge.snapRetainCount=3\n"
-            "autopurge.purgeInterval=1\n",
+            CONFIG_HEADER "dataDir=%s/data\n"
+                          "clientPort=%d\n"
+                          "clientPortAddress=127.0.0.1\n"
+                          "tickTime=1000\n"
+                          "maxClientCnxns=0\n"
+                          "admin.enableServer=%s\n"
+                          "extendedTypesEnabled=true\n"
+                          "4lw.commands.whitelist=*\n"
+                          "autopurge.snapRetainCount=3\n"
+                          "autopurge.purgeInterval=1\n",
             e->dir, e->port, e->admin_port > 0 ? "true" : "false");
     if (e->admin_port > 0) {
         fprintf(file, "admin.serverPort=%d\n", e->admin_port);

@@ -21,6 +21,14 @@ struct embedded;
  * there is no home directory. */
 char *embedded_default_dir(void);
 
+/* A copy of `given`, or embedded_default_dir() if that is NULL. */
+char *embedded_choose_dir(const char *given);
+
+/* Call it before embedded_start, and before a running daemon is asked to leave. Returns -EEXIST if
+ * the chosen directory has a zoo.cfg that zkfs has not written, with *error one line that the caller
+ * frees; otherwise 0. Changes nothing. */
+int embedded_check_config(const char *given, char **error);
+
 /* Where it shall listen. Of a port that is in use the next free one takes the place. */
 struct embedded_ports {
     int client; /* 0: the port of the start before, or any */

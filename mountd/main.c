@@ -23,6 +23,7 @@
 #include "mountd/mount.h"
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
+#include "mountd/path_options.h"
 #include "mountd/remount.h"
 
 static int complain(int exit_code, char *error)
@@ -30,21 +31,6 @@ static int complain(int exit_code, char *error)
     fprintf(stderr, "%szkfs: %s\n", log_priority(LOG_ERROR), error);
     free(error);
     return exit_code;
-}
-
-/* Paths of the options as the daemon needs them, which leaves the current directory. */
-static void make_absolute(char **path)
-{
-    if (*path == NULL || **path == '/') {
-        return;
-    }
-    char *cwd = getcwd(NULL, 0);
-    if (cwd != NULL) {
-        char *absolute = xasprintf("%s/%s", cwd, *path);
-        free(*path);
-        *path = absolute;
-    }
-    free(cwd);
 }
 
 /* In the process that will serve the mount. */
@@ -86,17 +72,7 @@ static int run(struct mountd_options *o, char *const argv[])
 {
     log_set_level(o->log_level);
     char *error = NULL;
-    make_absolute(&o->embedded_dir);
-    make_absolute(&o->fs.security.files.trust_store.location); /* these are read again later, too */
-    make_absolute(&o->fs.security.files.key_store.location);
-    make_absolute(&o->fs.security.files.key_store.key_location);
-    make_absolute(&o->fs.security.password_file);
-    make_absolute(&o->fs.security.keytab);
-    make_absolute(&o->fs.security.jaas);
-    make_absolute(&o->fs.auth_file);
-    make_absolute(&o->fs.cache_dir);
-    make_absolute(&o->pid_file);
-    make_absolute(&o->log_file);
+    path_options_make_absolute(o);
     if (o->is_remount) {
         return remount(o, argv, &error) == 0 ? EXIT_OK : complain(EXIT_MOUNT_FAILED, error);
     }
@@ -121,17 +97,16 @@ static int run(struct mountd_options *o, char *const argv[])
         free(mountpoint);
         return complain(EXIT_USAGE, error);
     }
-    if (o->fs.cache_dir && mountpoint_covers(mountpoint, o->fs.cache_dir)) {
+    /* If zkfs is mounted there, the successor checks the log file. */
+    bool checks_log = !o->foreground && !mountpoint_is_zkfs(mountpoint, NULL);
+    error = path_options_check(o, mountpoint, checks_log ? START_BACKGROUND : START_FOREGROUND);
+    if (error != NULL) {
         free(mountpoint);
-        return complain(EXIT_USAGE, xasprintf("cache_dir=%s: must be outside the mount point",
-                                              o->fs.cache_dir));
+        return complain(EXIT_USAGE, error);
     }
-    /* The daemon would keep its own mount busy, and wait for itself. A takeover has its own check. */
-    if (o->log_file && !o->foreground && !mountpoint_is_zkfs(mountpoint, NULL) &&
-        mountpoint_covers(mountpoint, o->log_file)) {
+    if (o->is_embedded && embedded_check_config(o->embedded_dir, &error) != 0) {
         free(mountpoint);
-        return complain(EXIT_USAGE,
-                        xasprintf("log_file=%s: must be outside the mount point", o->log_file));
+        return complain(EXIT_MOUNT_FAILED, error);
     }
     if (mountpoint_hides_files(mountpoint)) {
         fprintf(stderr, "%szkfs: %s is not empty; its files are hidden until it is unmounted\n",

@@ -284,8 +284,7 @@ static void watcher_stop(struct mount *m)
 static int start_server(struct mount *m)
 {
     char *error = NULL;
-    char *dir = m->options->embedded_dir != NULL ? xstrdup(m->options->embedded_dir)
-                                                 : embedded_default_dir();
+    char *dir = embedded_choose_dir(m->options->embedded_dir);
     int err = -ENOENT;
     if (dir == NULL) {
         error = xstrdup("no home directory to keep data in; give one with --embedded=DIR");

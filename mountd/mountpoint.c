@@ -112,6 +112,16 @@ bool mountpoint_covers(const char *mountpoint, const char *path)
     return covers;
 }
 
+bool mountpoint_has_file(const char *mountpoint, int dir_fd, const char *path)
+{
+    struct statx mount;
+    struct statx file;
+    const int flags = AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT | AT_EMPTY_PATH;
+    return statx(AT_FDCWD, mountpoint, flags, 0, &mount) == 0 &&
+           statx(dir_fd, path, flags, 0, &file) == 0 && file.stx_dev_major == mount.stx_dev_major &&
+           file.stx_dev_minor == mount.stx_dev_minor;
+}
+
 bool mountpoint_hides_files(const char *path)
 {
     char *type = mounted_type(path, NULL, NULL);

@@ -28,6 +28,9 @@ bool mountpoint_hides_files(const char *path);
 /* Whether a mount on the resolved mount point would hide the absolute path, which need not exist yet. */
 bool mountpoint_covers(const char *mountpoint, const char *path);
 
+/* Whether the file, named as for statx, is on the file system that is mounted there. */
+bool mountpoint_has_file(const char *mountpoint, int dir_fd, const char *path);
+
 /* Checks the means of mounting: /dev/fuse, fusermount3, allow_other for ordinary users. 0, or
  * -errno with *error set. */
 int mountpoint_check_means(const struct fusefs_options *o, char **error);

@@ -25,6 +25,7 @@
 #include "mountd/guard.h"
 #include "mountd/holder.h"
 #include "mountd/mountpoint.h"
+#include "mountd/path_options.h"
 #include "mountd/options.h"
 #include "mountd/remount.h"
 
@@ -46,7 +47,7 @@ char *successor_name_ensemble(const struct mountd_options *o)
     if (!o->is_embedded) {
         return xstrdup(o->fs.hosts);
     }
-    char *dir = o->embedded_dir != NULL ? xstrdup(o->embedded_dir) : embedded_default_dir();
+    char *dir = embedded_choose_dir(o->embedded_dir);
     char *name = xasprintf("embedded:%s", dir != NULL ? dir : "");
     free(dir);
     return name;
@@ -206,41 +207,18 @@ static char *check_resources(void)
     return NULL;
 }
 
-static bool is_on_mount(const struct successor *s, int dir_fd, const char *path)
-{
-    struct statx mount;
-    struct statx file;
-    const int flags = AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT | AT_EMPTY_PATH;
-    return statx(AT_FDCWD, s->mountpoint, flags, 0, &mount) == 0 &&
-           statx(dir_fd, path, flags, 0, &file) == 0 && file.stx_dev_major == mount.stx_dev_major &&
-           file.stx_dev_minor == mount.stx_dev_minor;
-}
-
 /* Nobody would answer the successor's own calls on the mount. */
 static char *check_independence(const struct successor *s)
 {
-    const struct mountd_options *o = s->options;
-    const struct security *security = &o->fs.security;
-    const char *const paths[] = { o->pid_file,
-                                  o->log_file,
-                                  o->fs.auth_file,
-                                  security->jaas,
-                                  security->keytab,
-                                  security->password_file,
-                                  security->files.trust_store.location,
-                                  security->files.key_store.location,
-                                  security->files.key_store.key_location };
-    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        if (paths[i] != NULL &&
-            (mountpoint_covers(s->mountpoint, paths[i]) || is_on_mount(s, AT_FDCWD, paths[i]))) {
-            return xasprintf("%s must be outside the mount", paths[i]);
-        }
+    char *error = path_options_check(s->options, s->mountpoint, START_TAKEOVER);
+    if (error != NULL) {
+        return error;
     }
-    if (is_on_mount(s, AT_FDCWD, "/proc/self/exe")) {
+    if (mountpoint_has_file(s->mountpoint, AT_FDCWD, "/proc/self/exe")) {
         return xstrdup("the program zkfs must be outside the mount");
     }
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
-        if (is_on_mount(s, fd, "")) {
+        if (mountpoint_has_file(s->mountpoint, fd, "")) {
             return xstrdup("standard input, output and error must be outside the mount");
         }
     }
