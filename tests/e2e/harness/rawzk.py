@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """ZooKeeper's client protocol, frame by frame. For what no client library would send, and to see
-the bytes of an answer. Nothing is hidden: a closed connection is None, an error is a number."""
+the bytes of an answer. A closed connection is None, an error is a number. Only the pings that keep
+an idle session alive are hidden."""
+import contextlib
+import select
 import socket
 import struct
-from collections import namedtuple
+import threading
+import time
+from collections import deque, namedtuple
 
+from . import keepalive
 from .waiting import TIMEOUT
 
 CREATE, DELETE, EXISTS, GET_DATA, SET_DATA, GET_ACL, SET_ACL, GET_CHILDREN, SYNC = range(1, 10)
@@ -12,6 +18,9 @@ PING, GET_CHILDREN2, CHECK, MULTI, CREATE2, RECONFIG = 11, 12, 13, 14, 15, 16
 CHECK_WATCHES, REMOVE_WATCHES, CREATE_CONTAINER, CREATE_TTL, MULTI_READ = 17, 18, 19, 21, 22
 AUTH, SET_WATCHES, SASL, SET_WATCHES2, ADD_WATCH, CLOSE = 100, 101, 102, 105, 106, -11
 GET_EPHEMERALS, GET_ALL_CHILDREN_NUMBER, WHO_AM_I = 103, 104, 107
+
+PING_XID = -2
+DEFAULT_SESSION_MS = 10000
 
 OPEN_ACL = [(31, "world", "anyone")]
 EVENT_NAMES = {1: "created", 2: "deleted", 3: "changed", 4: "children"}
@@ -87,7 +96,7 @@ def multi_body(ops):
     return b"".join(parts) + jint(-1) + jbool(True) + jint(-1)
 
 
-def connect_body(timeout=10000, session=0, password=bytes(16), last_zxid=0, read_only=False):
+def connect_body(timeout=DEFAULT_SESSION_MS, session=0, password=bytes(16), last_zxid=0, read_only=False):
     """read_only None leaves the byte out, as clients before 3.4 do."""
     body = jint(0) + jlong(last_zxid) + jint(timeout) + jlong(session) + jbuf(password)
     return body if read_only is None else body + jbool(read_only)
@@ -225,6 +234,10 @@ class RawConn:
         self.event_zxids = []  # of their headers
         self.xid = 0
         self.is_over = False  # the server has closed it
+        self._send_lock = threading.Lock()
+        self._idle_since = None  # None: the last bytes may have been part of a frame
+        self._ping_interval_s = None
+        self._pings = deque()  # for each unanswered ping, whether the test has sent it
 
     def __enter__(self):
         return self
@@ -233,13 +246,39 @@ class RawConn:
         self.close()
 
     def close(self):
+        keepalive.remove(self)
         self.sock.close()
 
     def send(self, data):
-        self.sock.sendall(data)
+        """Sends any bytes. The session gets no ping until the next whole frame."""
+        with self._send_lock:
+            self._idle_since = None
+            self.sock.sendall(data)
 
     def send_frame(self, body):
-        self.send(jint(len(body)) + body)
+        with self._send_lock:
+            self._send_frame(body, by_test=True)
+
+    def _send_frame(self, body, by_test):
+        if body[4:8] == jint(PING):
+            self._pings.append(by_test)
+        self._idle_since = None
+        self.sock.sendall(jint(len(body)) + body)
+        self._idle_since = time.monotonic()
+
+    def ping_if_idle(self):
+        """For the keepalive thread. Never blocks."""
+        if not self._send_lock.acquire(blocking=False):
+            return
+        try:
+            if self._idle_since and time.monotonic() - self._idle_since > self._ping_interval_s:
+                with contextlib.suppress(OSError, ValueError):  # the test finds a closed connection itself
+                    poll = select.poll()
+                    poll.register(self.sock, select.POLLOUT | select.POLLRDHUP)
+                    if [events for _, events in poll.poll(0)] == [select.POLLOUT]:
+                        self._send_frame(jint(PING_XID) + jint(PING), by_test=False)
+        finally:
+            self._send_lock.release()
 
     def _read(self, count):
         data = b""
@@ -256,15 +295,23 @@ class RawConn:
 
     def read_frame(self):
         """The next frame, or None if the server closed the connection."""
-        head = self._read(4)
-        return None if head is None else self._read(struct.unpack(">i", head)[0])
+        deadline = time.monotonic() + (self.sock.gettimeout() or TIMEOUT)
+        while True:
+            head = self._read(4)
+            frame = None if head is None else self._read(struct.unpack(">i", head)[0])
+            answers_ping = self._pings and frame and frame.startswith(jint(PING_XID))
+            if not answers_ping or self._pings.popleft():
+                return frame
+            if time.monotonic() > deadline:
+                raise TimeoutError("the server answers only pings")
 
     def is_closed(self):
         """Waits for the server's close; whatever it still sends is an answer and means "no"."""
         return self.read_frame() is None
 
     def connect(self, **fields):
-        """The session that the server gave, or None if it closed the connection."""
+        """The session that the server gave, or None if it closed the connection. It is kept alive,
+        unless the test asks for a timeout of at most DEFAULT_SESSION_MS, or uses TLS."""
         self.send_frame(connect_body(**fields))
         frame = self.read_frame()
         if frame is None:
@@ -273,6 +320,10 @@ class RawConn:
         assert cursor.int() == 0, "protocol version"
         timeout, session, password = cursor.int(), cursor.long(), cursor.buf()
         rest = cursor.rest()
+        may_expire = "timeout" in fields and fields["timeout"] <= DEFAULT_SESSION_MS
+        if session and not may_expire and type(self.sock) is socket.socket:  # two threads cannot share an SSLSocket
+            self._ping_interval_s = timeout / 3000
+            keepalive.add(self)
         return Connected(timeout, session, password, None if rest == b"" else rest != b"\0")
 
     def request(self, op, body=b"", xid=None):
@@ -331,7 +382,7 @@ class RawConn:
         return self.call(AUTH, jint(0) + jstr(scheme) + jbuf(data), xid=-4)
 
     def ping(self):
-        return self.call(PING, xid=-2)
+        return self.call(PING, xid=PING_XID)
 
     def next_event(self):
         """The oldest notification that nobody took yet; waits for one."""
