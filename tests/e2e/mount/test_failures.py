@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from harness import rawzk as z
+from harness import write_as
 from harness.ensemble import Ensemble
 from harness.files import fails_with
 from harness.mounts import helper_and_begin, helper_of, helpers
@@ -428,23 +429,6 @@ def test_name_that_is_taken_here_before_its_delete_is_made(mount, zk, how):
     assert not file.of_kind("DELETE_SELF")
 
 
-def write_as(number, path, value):
-    """Writes the value by a process with this number. False: somebody else has it."""
-    for _ in range(100):
-        Path("/proc/sys/kernel/ns_last_pid").write_text(str(number - 1))
-        pid = os.fork()
-        if pid == 0:
-            try:
-                if os.getpid() == number:
-                    path.write_bytes(value)
-            finally:
-                os._exit(0)
-        os.waitpid(pid, 0)
-        if pid == number:
-            return True
-    return False
-
-
 def test_no_stranger_is_taken_for_the_helper(bench, new_mount, zk):
     """Whoever gets the process id of a dead helper has his writes stored as everybody has."""
     bench.expect_log(r" WARN +notify the event helper exited")
@@ -456,7 +440,7 @@ def test_no_stranger_is_taken_for_the_helper(bench, new_mount, zk):
         watcher = mount.watch("f", events=["close_write"])
         zk.set("/f", b"by the cluster %d" % attempt)  # the daemon finds out
         watcher.wait("f", "CLOSE_WRITE")
-        if write_as(old, mount / "f", b"by a stranger"):
+        if bench.run([sys.executable, "-IS", write_as.__file__, old, mount / "f", "by a stranger"], check=False).returncode == 0:
             break
     assert zk.get("/f")[0] == b"by a stranger"
 
