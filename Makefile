@@ -16,7 +16,11 @@ endif
 
 # All cores, unless the caller says otherwise. A make that this one starts has its share of them.
 ifeq ($(IS_INNER),)
-MAKEFLAGS += --jobs=$(shell nproc) --output-sync=line
+MAKEFLAGS += --jobs=$(shell nproc)
+# It holds back a command's output until its end, and these goals begin with a long installation.
+ifeq ($(filter deps run test check-ci check-release,$(MAKECMDGOALS)),)
+MAKEFLAGS += --output-sync=line
+endif
 endif
 
 comma := ,
@@ -141,7 +145,7 @@ build/version.h: always
 # ---- install ------------------------------------------------------------------------------------
 .PHONY: deps install uninstall deb dist dist-bin
 deps: ## install the missing Debian packages for building, running and testing
-	@scripts/deps build run test
+	@scripts/deps build run test servers
 
 install: all ## install programs, manual and units; DESTDIR= PREFIX=/usr/local
 	$(Q)tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && scripts/stage $(B)/bin "$$tree" && \
@@ -166,6 +170,7 @@ deb: ## install what is missing, build, make the Debian packages zkserver, zkfs 
 # ---- run ----------------------------------------------------------------------------------------
 .PHONY: run stop
 run: ## install what is missing, build, mount at MNT=./mnt; ZK=host:2181 mounts that ensemble, with -o posix only if POSIX=1
+	@scripts/check-machine run
 	@scripts/deps build run
 	@IS_INNER=yes $(MAKE) --no-print-directory -s all
 	@MNT='$(MNT)' ZK='$(ZK)' POSIX='$(POSIX)' scripts/run

@@ -111,11 +111,12 @@ check: all unit sim-check sim-mount-check fuzz-replay lint-arrows ## fast tests,
 # back what a long run prints.
 PYTEST := /usr/bin/python3 -m pytest -c tests/e2e/pytest.ini
 
-.PHONY: e2e-programs e2e test check-ci check-release soak
+.PHONY: test-programs e2e-programs e2e test check-ci check-release soak
 e2e-programs: all $(B)/bin/zkfs-faults $(B)/bin/zkworker build/fileop
 ifeq ($(VARIANT),rel)
 e2e-programs: build/bin/zkfs-faults
 endif
+test-programs: e2e-programs $(UNIT_TESTS) $(FUZZERS) $(B)/bin/sim $(B)/bin/simfs
 
 SUITE ?= $(if $(F)$(T),,quick)
 e2e: export ZKFS_BIN ?= $(B)/bin
@@ -142,15 +143,18 @@ $(B)/bin/zkfs-faults: $(B)/obj/mountd/main.o $(B)/obj/tests/lib/alloc_fault.o $(
 $(B)/bin/zkfs-faults: LIBS = -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,--wrap=writev,--wrap=fuse_session_process_buf $(MOUNT_LIBS)
 $(B)/obj/tests/e2e/pauses.o: CPPFLAGS_ALL += $(FUSE_CFLAGS)
 
-test: ## install what is missing, build, run the quick tests; about ten minutes on two cores
+test: ## install what is missing, build, run the quick tests that this machine allows
+	@scripts/check-machine test
 	@scripts/deps build run test
 	+@tests/run-all test $(STEPS)
 
 check-ci: ## what .ci/run adds to make test: sanitizers, linters, a set of tests with Apache's server
+	@NO_SKIPS=1 scripts/check-machine test
 	@scripts/deps build run test lint programs
 	+@tests/run-all ci $(STEPS)
 
 check-release: ## upgrades, the full Apache matrix, other clients, packages, mutants, long seed runs; STEPS='upgrade packages' selects
+	@NO_SKIPS=1 scripts/check-machine test
 	@scripts/deps
 	+@tests/run-all release $(STEPS)
 
@@ -172,6 +176,7 @@ lint: lint-arrows ## layering of includes, purity of the core, clang-tidy, gcc's
 .PHONY: check-packages check-dist check-arm64
 check-packages: $(if $(DEBIAN),,deb) ## install, use and remove the packages in a fresh Debian system; DEBIAN=trixie makes them there, OVER=v0.1.0 installs them over that release
 	@scripts/deps packages
+	@$(if $(OVER)$(DEBIAN),,IS_INNER=yes $(MAKE) --no-print-directory test-programs)
 	$(Q)tests/packages/run $(if $(OVER),--over $(OVER)) $(DEBIAN)
 
 check-dist: deb dist ## build, package and install the source tarball as an ordinary user; use the binary tarball on glibc 2.34

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures of the end-to-end tests. A test asks for `server` and gets both servers in turn;
 everything it starts lives on its own `bench` and is gone, or counted against it, when it ends."""
+import collections
 import os
 import re
+import resource
 import shutil
 import subprocess
 import sys
@@ -14,7 +16,7 @@ import pytest
 
 pytest.register_assert_rewrite("harness")  # so that its assertions, too, say what they compared
 
-from harness import namespaces, reaper, selection
+from harness import namespaces, privileges, reaper, selection
 from harness.bench import REPO, RUN, Bench, run_token
 from harness.certificates import Authority
 from harness.complaints import complaints
@@ -27,11 +29,20 @@ from harness.settings import SETTINGS, mount_in
 from harness.tap import Tap
 from harness.waiting import TIMEOUT
 
+# Debian leaves these out of an ordinary user's PATH.
+os.environ["PATH"] += ":/usr/sbin:/sbin"
+# A login shell's soft limit is 1,024, and some tests open more connections.
+_soft, _hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+resource.setrlimit(resource.RLIMIT_NOFILE, (max(_soft, min(_hard, 16384)), _hard))
+
 
 @pytest.fixture(scope="session", autouse=True)
 def private_namespaces():
-    """Each worker has its own ports and mounts, and no test can reach another host."""
-    namespaces.isolate()
+    """Each worker has its own ports and mounts, and no test can reach another host. That needs privileges."""
+    if privileges.lacks():
+        privileges.watch_calls()
+    else:
+        namespaces.isolate()
 
 
 @pytest.fixture(scope="session")
@@ -63,7 +74,7 @@ def name_of(nodeid):
 
 def pytest_sessionfinish(session):
     terminal = session.config.pluginmanager.get_plugin("terminalreporter")
-    if terminal and terminal.stats.get("skipped"):
+    if terminal and not all(map(privileges.excuse_of, terminal.stats.get("skipped", []))):
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
     session.config.exit_status = int(session.exitstatus)
 
@@ -80,6 +91,7 @@ def pytest_unconfigure(config):
 
 
 def pytest_addoption(pluginmanager):
+    pluginmanager.register(privileges)
     pluginmanager.register(selection)
 
 
@@ -105,7 +117,9 @@ def bench(request, scratch):
     guard.start()
     yield bench
     guard.cancel()
-    complaints = bench.close(grace=0 if _has_failed(request.node) else TIMEOUT)
+    complaints = bench.close(grace=0 if _has_failed(request.node) or privileges.has_skipped() else TIMEOUT)
+    if privileges.has_skipped():
+        complaints = []  # the test was stopped halfway
     if complaints or _has_failed(request.node):
         print(f"logs and repro.sh: {bench.keep()}")
     shutil.rmtree(bench.folder, ignore_errors=True)
@@ -331,12 +345,15 @@ def small_disk(bench):
 
 
 def pytest_terminal_summary(terminalreporter):
-    """What tests/run-all reads: the tests that failed, and the one line that it adds up."""
+    """What tests/run-all reads: the tests that failed, what was left out, and the one line that it adds up."""
     stats = terminalreporter.stats
-    # What is skipped proves nothing.
-    bad = [r for key in ("failed", "error", "skipped") for r in stats.get(key, [])]
-    failed = {name_of(r.nodeid) for r in bad}
-    passed = {name_of(r.nodeid) for r in stats.get("passed", [])} - failed
+    needs = {name_of(r.nodeid): privileges.excuse_of(r) for r in stats.get("skipped", [])}
+    failed = {name_of(r.nodeid) for key in ("failed", "error") for r in stats.get(key, [])}
+    failed |= {name for name, need in needs.items() if not need}
+    passed = {name_of(r.nodeid) for r in stats.get("passed", [])} - failed - set(needs)
+    skipped = collections.Counter(need for name, need in needs.items() if name not in failed)
     for name in sorted(failed):
         terminalreporter.write_line(f"FAILED: tests/e2e/{name}")
-    terminalreporter.write_line(f"e2e: {len(passed)} passed, {len(failed)} failed")
+    for need, count in skipped.most_common():
+        terminalreporter.write_line(f"LEFT OUT: {count} {'test needs' if count == 1 else 'tests need'} {need}")
+    terminalreporter.write_line(f"e2e: {len(passed)} passed, {len(failed)} failed" + (f", {skipped.total()} skipped" if skipped else ""))

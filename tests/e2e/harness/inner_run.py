@@ -6,6 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from .bench import BIN
 from .waiting import TIMEOUT
 
 
@@ -19,4 +20,5 @@ def run_alone(folder, test, *options):
     argv = [sys.executable, "-m", "pytest", *options, str(folder)]
     env = {k: v for k, v in os.environ.items() if not k.startswith("PYTEST")}
     env["ZKFS_E2E_KEEP"] = str(folder / "kept")
+    env["ZKFS_BIN"] = str(BIN)
     return subprocess.run(argv, capture_output=True, text=True, timeout=TIMEOUT, env=env, cwd=folder)

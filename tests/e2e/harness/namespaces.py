@@ -33,7 +33,7 @@ def isolate():
     host = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
     if _libc.unshare(CLONE_NEWNET | CLONE_NEWNS) != 0:
         error = ctypes.get_errno()
-        raise OSError(error, f"cannot create namespaces: {os.strerror(error)}; run the tests as root")
+        raise OSError(error, f"cannot create namespaces: {os.strerror(error)}")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     subprocess.run(["sh", "-c", f"mount --make-rprivate / || exit; {LET_GO_OF_MOUNTS} true"], check=True)
     ON_HOST_NETWORK[:] = ["nsenter", f"--net=/proc/{os.getpid()}/fd/{host}"]

@@ -1,10 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pytest plugin for --suite. It refuses tests that no suite would run."""
+import functools
+import inspect
 import re
 
 import pytest
 
+from .bench import REPO
 from .suites import MARKED_DIRECTORIES, NEED_A_REASON, SUITES, suites_of
+
+# The names by which tests reach Java and the KDC, which make test does not install.
+NEED_SERVERS = {"APACHE_CLASSPATH", "apaches_shell", "Realm"}
+# {FILE::FUNCTION: the pattern of its slow cases}
+SLOWEST = dict(re.findall(r"^(\S+::\w+) ?(.*)", (REPO / "tests/e2e/slowest.txt").read_text(), re.M))
 
 
 def pytest_addoption(parser):
@@ -25,11 +33,33 @@ def has_apache(value):
     return isinstance(value, str) and value == "apache"
 
 
+def names_in(code):
+    return set(code.co_names).union(*(names_in(inner) for inner in code.co_consts if inspect.iscode(inner)))
+
+
+@functools.cache
+def needs_servers(function):
+    """Whether it, or a function that it calls by name, uses one of NEED_SERVERS. Methods are not followed."""
+    reached = [function]
+    for caller in filter(inspect.isfunction, reached):
+        names = names_in(caller.__code__)
+        if NEED_SERVERS & {*names, str(caller.__module__).rpartition(".")[2]}:
+            return True
+        reached += [f for f in map(caller.__globals__.get, names) if inspect.isfunction(f) and f not in reached]
+    return False
+
+
 def pytest_itemcollected(item):
     if item.path.parent.name in MARKED_DIRECTORIES:
         item.add_marker(item.path.parent.name)
     if hasattr(item, "callspec") and has_apache(list(item.callspec.params.values())):
         item.add_marker("apache")
+    fixtures = [definitions[-1].func for definitions in item._fixtureinfo.name2fixturedefs.values()]
+    if any(map(needs_servers, [item.function, *fixtures])):
+        item.add_marker("programs")
+    function, _, case = item.nodeid.partition("[")
+    if function in SLOWEST and re.match(SLOWEST[function], case) and not item.get_closest_marker("no_sanitizer"):
+        item.add_marker("slow")
 
 
 def suites_with(item):

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from harness import privileges
 from harness.bench import BIN, REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.namespaces import AS_NOBODY
 from harness.ports import free_port
@@ -211,6 +212,7 @@ def test_bash_completes_what_help_lists(bench):
 
 
 def test_bash_completes_znodes_of_the_server_that_is_named(bench, new_server, authority):
+    privileges.require(privileges.NAMESPACES)  # `zkcli help` connects to localhost:2181
     secure = free_port()
     stores = authority.stores("ssl", authority.folder / "server.pem")
     server = new_server("zkserver", secureClientPort=secure, **stores).start()

@@ -2,8 +2,12 @@
 """No test is left out silently."""
 import pytest
 
+from harness.bench import REPO
 from harness.inner_run import run_alone
+from harness.selection import SLOWEST
 from harness.suites import suites_of
+
+pytestmark = pytest.mark.slow
 
 MARKED = """
 import pytest
@@ -23,12 +27,32 @@ def test_unmarked_test_runs_in_make_test_and_under_asan():
     assert suites_of([]) == ["quick", "asan"]
 
 
+def test_the_slowest_tests_exist():
+    assert SLOWEST
+    for file, function in (name.split("::") for name in SLOWEST):
+        assert f"\ndef {function}(" in (REPO / "tests/e2e" / file).read_text(), function
+
+
 def test_markers_select_and_wrong_markers_fail(tmp_path):
     done = run_alone(tmp_path, MARKED, "--suite=asan")
     assert done.returncode == 1
     assert "e2e: 2 passed, 3 failed" in done.stdout and "1 deselected" in done.stdout
     for cause in ("no suite runs", "no_sanitizer needs a reason", "needs @pytest.mark.apache"):
         assert cause in done.stdout
+
+
+NEEDING_SERVERS = """
+from harness.apaches_shell import zkcli
+def helper(): zkcli()
+def test_java(): helper()
+def test_kdc(realm): assert False
+def test_neither(): pass
+"""
+
+
+def test_make_test_leaves_out_what_needs_java_or_a_kdc(tmp_path):
+    done = run_alone(tmp_path, NEEDING_SERVERS, "--suite=quick")
+    assert "e2e: 1 passed, 0 failed" in done.stdout and "2 deselected" in done.stdout
 
 
 def test_empty_selection_fails(tmp_path):
