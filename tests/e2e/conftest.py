@@ -2,6 +2,7 @@
 """Fixtures of the end-to-end tests. A test asks for `server` and gets both servers in turn;
 everything it starts lives on its own `bench` and is gone, or counted against it, when it ends."""
 import collections
+import gc
 import os
 import re
 import resource
@@ -65,6 +66,15 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if "nothing_new" in item.fixturenames:  # the stories of a file, in their order
             item.add_marker(pytest.mark.xdist_group(item.module.__name__))
+
+
+def pytest_collection_finish(session):
+    """A worker that stalls for a session timeout loses the sessions of its clients. Linux divides the CPU among process sessions
+    (autogroup), and each program of a test has its own, so each worker gets one too. A garbage collection stops all threads, so it
+    leaves out the collected tests."""
+    if hasattr(session.config, "workerinput"):
+        os.setsid()
+    gc.freeze()
 
 
 def name_of(nodeid):
