@@ -18,12 +18,12 @@
 #include "ctl/signals.h"
 
 enum {
-    LINGER_MS = 5000,
     SPREAD_EVERY_MS = 300, /* between looks for a job that a shell waits for after a stop */
     SPREAD_LOOKS = 10,
     PROBE_MS = 1000,     /* between looks for a stop that the sentinel cannot report */
     HOME_STOP_MS = 300,  /* for the home group to act on ^Z */
     INTERRUPT_MS = 5000, /* a command that fails this soon after ^C was ended by it */
+    CONSOLE_MS = 500,    /* so was one with the terminal that succeeds this soon */
     GROUP_POLL_MS = 10,  /* no signal reports the end of a process that is not our child */
     TRACK_MS = 200,      /* between looks at the groups and the terminal, while the command runs */
     DETACHED_MS = 1000,  /* a group without a parent in the command is then a daemon's */
@@ -34,7 +34,7 @@ enum {
 
 /* The lease limits a holder's grace. A reload's patience grows by its timeout, since its rollback should not overlap it. */
 static const struct ending_rules rules_of[] = {
-    [COMMAND_HOLDER] = { .linger_ms = LINGER_MS, .grace_ms = CTL_NEVER, .patience_ms = CTL_NEVER },
+    [COMMAND_HOLDER] = { .ends_leftovers = true, .grace_ms = CTL_NEVER, .patience_ms = CTL_NEVER },
     [COMMAND_SERVER] = { .grace_ms = 60000, .patience_ms = CTL_NEVER },
     [COMMAND_MEMBER] = { .grace_ms = 5000, .patience_ms = CTL_NEVER },
     [COMMAND_RELOAD] = { .grace_ms = 1000, .patience_ms = 1000 },
@@ -114,6 +114,7 @@ int command_start(struct command *c, const struct command_job *job)
     if (forked > 0) {
         struct ending_rules rules = rules_of[job->kind];
         rules.timeout_ms = job->timeout_ms;
+        rules.linger_ms = job->linger_ms;
         if (job->kind == COMMAND_RELOAD) {
             rules.patience_ms += job->timeout_ms;
         }
@@ -241,6 +242,7 @@ static void on_terminal_signal(struct command *c, int number)
         bool is_first = c->result.keyboard_signal == 0;
         c->result.keyboard_signal = number;
         c->interrupted_until_ms = signals_after(INTERRUPT_MS);
+        c->handled_ms = signals_after(CONSOLE_MS);
         pgroups_gather(&c->groups);
         /* The key may already have ended the parent of a step that no look has seen. */
         pgroups_gather_orphans(&c->groups, clock_boot_ms() - DETACHED_MS);
@@ -280,6 +282,7 @@ static void serve_terminal(struct command *c, int64_t now_ms)
         on_terminal_signal(c, number);
     }
     if (c->child.status != CHILD_RUNNING) {
+        c->exited_ms = c->exited_ms ? c->exited_ms : now_ms;
         terminal_end_sentinel(&c->terminal);
     }
     if (c->wants_terminal && terminal_give(&c->terminal)) {
@@ -336,6 +339,7 @@ static void pass_stop(struct command *c, int number)
         c->stopped_ms = clock_boot_ms();
     }
     c->stop_signal = number;
+    c->handled_ms = signals_after(INTERRUPT_MS);
 }
 
 void command_signal(struct command *c, int number)
@@ -364,7 +368,13 @@ void command_signal(struct command *c, int number)
         }
         bool would_stop_workers = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
         bool is_alone = c->kind == COMMAND_SERVER || would_stop_workers;
-        kill(is_alone ? c->child.pid : -c->child.pid, number);
+        bool is_request =
+            number == SIGHUP || number == SIGQUIT || number == SIGUSR1 || number == SIGUSR2;
+        if (is_alone && is_request) {
+            pgroups_signal_past_wrappers(&c->groups, c->child.pid, number);
+        } else {
+            kill(is_alone ? c->child.pid : -c->child.pid, number);
+        }
     }
     if (c->wants_terminal) {
         resume(c); /* a stopped process does not act on the signal */
@@ -391,9 +401,9 @@ static void terminate(struct command *c)
         pgroups_signal(&c->groups, SIGTERM);
     }
     pgroups_signal(&c->groups, SIGCONT);
-    if (cause == ENDING_BY_LINGER) {
-        take_notice(c, xasprintf("terminating what %s has left running for %d s after its exit",
-                                 c->name, LINGER_MS / 1000));
+    if (cause == ENDING_BY_LINGER && c->ending.rules.linger_ms > 0) {
+        take_notice(c, xasprintf("terminating what %s has left running for %g s after its exit",
+                                 c->name, (double)c->ending.rules.linger_ms / 1000));
     }
 }
 
@@ -496,6 +506,10 @@ struct command_result command_finish(struct command *c)
     }
     pgroups_fini(&c->groups);
     child_release(&c->child);
+    if (is_main(c) && c->child.status == 0 && c->handled_ms && c->exited_ms >= c->handled_ms) {
+        c->result.has_handled_interrupt = true;
+        c->result.keyboard_signal = 0;
+    }
     c->result.status = c->child.status;
     c->result.cause = c->ending.cause;
     return c->result;

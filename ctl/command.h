@@ -34,14 +34,17 @@ struct command_job {
     int fds[3];                /* standard input, output and error; -1 inherits one */
     int64_t timeout_ms;        /* may be CTL_NEVER */
     const struct lease *lease; /* of a COMMAND_HOLDER */
+    int64_t linger_ms;         /* for what a COMMAND_HOLDER leaves running */
 };
 
 struct command_result {
     int status; /* as a shell reports it; CHILD_RUNNING if the wait was given up before the command ended */
     enum ending_cause cause;
     int keyboard_signal; /* SIGINT or SIGQUIT, if the command alone got that from the terminal; or 0 */
-    bool was_denied;     /* a process could not be signalled; a message has said so */
-    bool has_survivor; /* the wait was given up, and a process still runs */
+    bool
+        has_handled_interrupt; /* it has worked on after its last ^C or stop signal, and succeeded */
+    bool was_denied;           /* a process could not be signalled; a message has said so */
+    bool has_survivor;         /* the wait was given up, and a process still runs */
 };
 
 /* A stop signal on its way to the jobs that a shell of the command waits for. */
@@ -65,6 +68,8 @@ struct command {
     bool wants_terminal; /* it is stopped until zkfsctl is in the foreground */
     struct command_spread spread;
     int64_t interrupted_until_ms; /* until when a failure is put down to the keyboard_signal */
+    int64_t handled_ms;           /* from when a success means has_handled_interrupt; 0: never */
+    int64_t exited_ms;            /* 0: it runs */
     int64_t gather_ms;            /* when to gather the groups again, while it has the terminal */
     int64_t resumed_ms;           /* when it was last continued after a stop for the terminal */
     int64_t recheck_ms;           /* when to look for a stopped member, or CTL_NEVER */

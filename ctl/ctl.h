@@ -52,7 +52,7 @@ struct ctl_options {
     const char *name; /* NULL: not given */
     const char *to, *group, *failed, *check_dir;
     const char *render, *check, *verify, *health;
-    int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms;
+    int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms, linger_ms;
     int64_t deadline_ms; /* of lock and barrier: when --timeout ends the first wait */
     int64_t parallel, hosts, attempts, failures;
     struct copy_access access;

@@ -16,6 +16,7 @@
 #include "ctl/say.h"
 #include "ctl/signals.h"
 #include "ctl/supervisor.h"
+#include "ctl/terminal.h"
 
 enum { LEADER_TRIES = 20, LEADER_RETRY_MS = 50 };
 
@@ -122,9 +123,12 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
     }
     signals_limit_calls(CTL_NEVER);
     if (!err) {
-        const struct supervisor_job job = {
-            .lock = lock, .path = o->path, .argv = o->command, .input = -1, .timeout_ms = CTL_NEVER
-        };
+        const struct supervisor_job job = { .lock = lock,
+                                            .path = o->path,
+                                            .argv = o->command,
+                                            .input = -1,
+                                            .timeout_ms = CTL_NEVER,
+                                            .linger_ms = o->linger_ms };
         int leader = is_named ? announce_leader(o->path, o->name ? o->name : o->host) : -1;
         signals_discard();
         signals_stop_at_hangup(false);
@@ -149,9 +153,22 @@ static int give_up(const char *path, int err)
     return CTL_EXIT_TIMEOUT;
 }
 
+/* Whether this is the main process of a unit or a container, and has no terminal that could hang up. Before version 248,
+ * systemd sets only INVOCATION_ID. */
+static bool is_service(void)
+{
+    const char *main_pid = getenv("SYSTEMD_EXEC_PID");
+    bool is_main = main_pid ? strtol(main_pid, NULL, 10) == getpid()
+                            : getenv("INVOCATION_ID") && getppid() == 1;
+    return (is_main || getpid() == 1) && !terminal_exists();
+}
+
 int ctl_lock(const struct ctl_options *o)
 {
     int64_t deadline_ms = o->deadline_ms;
+    if (is_service()) {
+        signals_take_hangup_for_reload();
+    }
     if (is_waiting(o) && say_has_terminal() && files_check_session(o->path) != 0) {
         say_waiting("waiting for a server: the mount of %s has none", o->path);
     }

@@ -102,12 +102,47 @@ static bool is_blocked_in_wait(pid_t pid)
            strcmp(function, "do_wait") == 0;
 }
 
-static bool ignores(pid_t pid, int number)
+/* /proc does not show the signals that sigwait waits for as blocked. */
+static bool is_in_sigwait(pid_t pid)
+{
+    char function[64];
+    return process_read(pid, "wchan", function, sizeof(function)) &&
+           strstr(function, "sigtimedwait");
+}
+
+enum disposition {
+    DISPOSITION_UNKNOWN,
+    DISPOSITION_DEFAULT,
+    DISPOSITION_IGNORED,
+    DISPOSITION_CAUGHT,
+    DISPOSITION_BLOCKED, /* and neither ignored nor caught */
+};
+
+static bool has_signal(const char *status, const char *field, int number)
+{
+    const char *line = strstr(status, field);
+    return line && (strtoull(line + strlen(field), NULL, 16) >> (number - 1) & 1) != 0;
+}
+
+static enum disposition read_disposition(pid_t pid, int number)
 {
     char status[4096];
-    const char *line =
-        process_read(pid, "status", status, sizeof(status)) ? strstr(status, "\nSigIgn:") : NULL;
-    return !line || (strtoull(line + strlen("\nSigIgn:"), NULL, 16) >> (number - 1) & 1) != 0;
+    if (!process_read(pid, "status", status, sizeof(status)) || !strstr(status, "\nSigCgt:")) {
+        return DISPOSITION_UNKNOWN;
+    }
+    if (has_signal(status, "\nSigIgn:", number)) {
+        return DISPOSITION_IGNORED;
+    }
+    if (has_signal(status, "\nSigCgt:", number)) {
+        return DISPOSITION_CAUGHT;
+    }
+    return has_signal(status, "\nSigBlk:", number) ? DISPOSITION_BLOCKED : DISPOSITION_DEFAULT;
+}
+
+static bool ignores(pid_t pid, int number)
+{
+    enum disposition d = read_disposition(pid, number);
+    return d == DISPOSITION_UNKNOWN || d == DISPOSITION_IGNORED;
 }
 
 static bool is_of_other_user(pid_t pid)
@@ -351,4 +386,26 @@ bool pgroups_has_stopped(const struct pgroups *g, enum pgroups_member which)
     }
     buf_fini(&table);
     return is_found;
+}
+
+void pgroups_signal_past_wrappers(const struct pgroups *g, pid_t pid, int number)
+{
+    enum disposition own = read_disposition(pid, number);
+    bool is_wrapper =
+        !is_in_sigwait(pid) &&
+        (own == DISPOSITION_IGNORED || (own == DISPOSITION_BLOCKED && is_blocked_in_wait(pid)));
+    struct buf table = BUF_EMPTY;
+    size_t count = is_wrapper ? read_processes(&table) : 0;
+    const struct process *all = (const struct process *)table.data;
+    kill(pid, number);
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].parent != pid || all[i].group != g->own) {
+            continue;
+        }
+        enum disposition d = read_disposition(all[i].pid, number);
+        if ((d != DISPOSITION_UNKNOWN && d != DISPOSITION_DEFAULT) || is_in_sigwait(all[i].pid)) {
+            pgroups_signal_past_wrappers(g, all[i].pid, number);
+        }
+    }
+    buf_fini(&table);
 }

@@ -55,6 +55,10 @@ bool pgroups_stop_awaited(struct pgroups *g, int number);
 /* Whether pgroups_stop_awaited would signal a group. */
 bool pgroups_has_awaited(const struct pgroups *g, int number);
 
+/* Signals the process. If that ignores the signal, or blocks it while it waits for a child, the same is done for each of its
+ * children in the command's own group that would not die of it. */
+void pgroups_signal_past_wrappers(const struct pgroups *g, pid_t pid, int number);
+
 enum pgroups_member { PGROUPS_ANY_USER, PGROUPS_OTHER_USER };
 
 /* Whether such a member of the command's own group is stopped. False if /proc does not show that. */

@@ -382,6 +382,7 @@ static int attempt(const struct ctl_options *o, struct item *item)
                                         .argv = o->command,
                                         .input = files_open_memory(&item->bytes),
                                         .timeout_ms = o->timeout_ms,
+                                        .linger_ms = o->linger_ms,
                                         .outlasts_stop = true };
     int err = job.input < 0 ? job.input : store_record(o->path, item->record, &item->report);
     if (!err) {

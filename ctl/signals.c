@@ -32,6 +32,7 @@ static struct sigaction inherited[NSIG]; /* of those in caught */
 static sigset_t caught;
 static volatile sig_atomic_t stop_signal;
 static volatile sig_atomic_t stops_at_hangup;
+static volatile sig_atomic_t is_hangup_reload;
 static volatile sig_atomic_t has_keyboard_interrupt;
 static volatile sig_atomic_t is_in_flock;
 static int deferrals;
@@ -48,7 +49,7 @@ static bool is_suspending(int number)
 static bool is_stopping(int number)
 {
     return number == SIGTERM || number == SIGINT ||
-           (stops_at_hangup && (number == SIGHUP || number == SIGQUIT));
+           (stops_at_hangup && ((number == SIGHUP && !is_hangup_reload) || number == SIGQUIT));
 }
 
 /* Whether the kernel raises it for a fault or a limit of this process. */
@@ -260,6 +261,11 @@ void signals_stop_at_hangup(bool stops)
     stops_at_hangup = stops;
 }
 
+void signals_take_hangup_for_reload(void)
+{
+    is_hangup_reload = 1;
+}
+
 void signals_share_keyboard(int number)
 {
     if (number && getpgrp() == child_home_group()) {
@@ -268,6 +274,11 @@ void signals_share_keyboard(int number)
         }
         kill(0, number);
     }
+}
+
+void signals_forget_keyboard(void)
+{
+    has_keyboard_interrupt = 0;
 }
 
 void signals_die_of_interrupt(int status)

@@ -76,6 +76,7 @@ static _Noreturn void be_supervisor(const struct supervisor_job *job, int link,
                                              .argv = job->argv,
                                              .fds = { job->input, -1, -1 },
                                              .timeout_ms = job->timeout_ms,
+                                             .linger_ms = job->linger_ms,
                                              .lease = lease };
     signals_defer_suspension();
     signals_init(true);
@@ -239,6 +240,9 @@ int supervisor_run(const struct supervisor_job *job, struct supervisor_result *r
         *result = conclude(job, &last);
         child_wait(&supervisor, CTL_NEVER);
         child_release(&supervisor);
+        if (last.result.has_handled_interrupt && !job->outlasts_stop) {
+            signals_forget_keyboard();
+        }
         signals_share_keyboard(last.result.keyboard_signal);
     }
     signals_allow_suspension();

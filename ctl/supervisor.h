@@ -20,6 +20,7 @@ struct supervisor_job {
     char *const *argv;
     int input;          /* -1: inherited */
     int64_t timeout_ms; /* after which the command is ended; may be CTL_NEVER */
+    int64_t linger_ms;  /* for the processes that it leaves behind */
     bool outlasts_stop; /* the first SIGTERM or SIGINT is not passed on */
 };
 

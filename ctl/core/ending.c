@@ -53,7 +53,7 @@ enum ending_action ending_step(struct ending *e, enum ending_state state, int64_
         return ENDING_FINISH;
     }
     if (e->cause == ENDING_NO_CAUSE && state == ENDING_EXITED && !e->is_lingering) {
-        if (e->rules.linger_ms == 0) {
+        if (!e->rules.ends_leftovers) {
             return ENDING_FINISH;
         }
         e->is_lingering = true;

@@ -14,9 +14,10 @@
 #include "ctl/core/lease.h"
 
 struct ending_rules {
-    int64_t timeout_ms; /* limit of the command itself */
-    int64_t linger_ms; /* for what it leaves in its group at a normal exit; 0: that keeps running */
-    int64_t grace_ms;  /* from SIGTERM to SIGKILL, unless the lease ends sooner */
+    int64_t timeout_ms;  /* limit of the command itself */
+    bool ends_leftovers; /* what it leaves in its group at a normal exit */
+    int64_t linger_ms;   /* for those to finish first */
+    int64_t grace_ms;    /* from SIGTERM to SIGKILL, unless the lease ends sooner */
     int64_t patience_ms; /* from SIGKILL until the wait is given up */
 };
 

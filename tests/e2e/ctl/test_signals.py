@@ -342,3 +342,56 @@ def test_command_gets_the_terminal_from_sudo_in_a_pipeline(bench, mount, shell, 
     shell.press("it\r")
     shell.wait_to_see("got-it")
     shell.wait_to_see("prompt> ")
+
+
+# ---- reloads and handled interrupts
+
+
+RELOADING = """import signal, subprocess, sys
+worker = subprocess.Popen(["env", "--default-signal", "sleep", "1000"])
+signal.signal(signal.SIGHUP, lambda *_: print("reloaded", flush=True))
+print(f"worker {worker.pid} is up", flush=True)
+worker.wait()
+"""
+
+
+@pytest.mark.parametrize("wrapper", [["runuser", "-u", "nobody", "--"], ["sh", "-c", 'trap "" HUP; "$@" | cat', "sh"]], ids=["runuser", "pipe"])
+def test_reload_reaches_the_server_behind_a_wrapper_and_no_worker(ctl, mount, wrapper):
+    process = ctl.start(*words("register", mount), *wrapper, "/usr/bin/python3", "-c", RELOADING)
+    await_log(process, "is up")
+    for count in 1, 2:
+        process.signal(signal.SIGHUP)
+        await_log(process, "reloaded", count)
+    worker = int(process.log().partition("worker ")[2].split()[0])
+    assert is_alive(worker)
+    os.kill(worker, signal.SIGKILL)
+    assert process.wait() == 0
+
+
+@pytest.mark.parametrize("number, status", [(signal.SIGHUP, 0), (signal.SIGQUIT, 131)], ids=["HUP", "QUIT"])
+def test_standby_of_a_unit_outlasts_a_reload(ctl, mount, zk, held, number, status):
+    as_unit = ["sh", "-c", 'exec env --default-signal SYSTEMD_EXEC_PID=$$ "$@"', "sh"]
+    standby = ctl.start("lock", mount / "l", "--", "true", prefix=as_unit)
+    await_waiters(zk, 2)
+    standby.signal(number)
+    held.close()
+    assert standby.wait() == status
+
+
+@pytest.mark.parametrize("verb, prompt, seconds", [*((verb, "read a;", 2) for verb in VERBS), pytest.param("lock", "", 7, marks=pytest.mark.slow)])
+def test_script_goes_on_after_an_interrupt_that_the_command_has_outlasted(bench, ctl, mount, verb, prompt, seconds):
+    job = f'trap "go=1" INT; {prompt} echo $$ >pid; until [ "$go" ]; do sleep 0.02; done; sleep {seconds}'
+    terminal = Terminal(bench, ["bash", "-c", f"{line(verb, mount)} sh -c '{job}'; touch went-on"])
+    terminal.press("yes\n")
+    await_pid(ctl)
+    terminal.press(CTRL_C)
+    assert terminal.end() == 0 and bench.path("went-on").exists()
+
+
+@pytest.mark.parametrize("verb", [["lock"], ["consume", "--until-empty"]], ids=lambda verb: verb[0])
+@pytest.mark.parametrize("linger, said", [("0", ""), ("250ms", "for 0.25 s after its exit")])
+def test_linger_limits_what_the_command_leaves(ctl, mount, verb, linger, said):
+    ctl.run("enqueue", mount / "q", stdin="item")
+    done = ctl.run(*verb, mount / "q", "--linger", linger, "--", "sh", "-c", "sleep 1000 & echo $! >pid")
+    assert done.returncode == 0 and not is_alive(await_pid(ctl))
+    assert said in done.stderr if said else done.stderr == ""

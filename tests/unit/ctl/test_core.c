@@ -43,6 +43,7 @@ static void test_lost_lock_kills_at_once_and_surrender_does_not(void **state)
 }
 
 static const struct ending_rules unlimited = { .timeout_ms = INT64_MAX,
+                                               .ends_leftovers = true,
                                                .linger_ms = 5000,
                                                .grace_ms = INT64_MAX,
                                                .patience_ms = INT64_MAX };
