@@ -70,6 +70,7 @@ enum {
     /* For the mount's disk cache; zkc ignores them. */
     ZKC_CACHED = 16,         /* the copy may reply while there is no server */
     ZKC_CACHED_ABSENCE = 32, /* it may also reply ZNONODE */
+    ZKC_NO_CHROOT = 64,      /* the path of a get without a watch is the server's */
 };
 
 /* Session ids are negative if their server's id is 128 or more. A server that reveals containers marks them with INT64_MIN. */

@@ -317,3 +317,12 @@ int transport_serialize_create(struct oarchive *out, const char *tag, struct Cre
     }
     return serialize_CreateRequest(out, tag, &sent);
 }
+
+int transport_serialize_get(struct oarchive *out, const char *tag, struct GetDataRequest *get)
+{
+    struct GetDataRequest sent = *get;
+    if (server_path) {
+        sent.path = (char *)server_path;
+    }
+    return serialize_GetDataRequest(out, tag, &sent);
+}

@@ -16,6 +16,7 @@
 #include "client/address.h"
 
 struct CreateRequest;
+struct GetDataRequest;
 struct SetWatches;
 struct identity;
 struct oarchive;
@@ -63,7 +64,7 @@ enum { TRANSPORT_OWN_XID = -8 };
 bool transport_insert(int fd, const void *frame, size_t len);
 /* While hides is true, the watch flag of outgoing reads is cleared: only the library records the watch. */
 void transport_hide_watches(int fd, bool hides);
-/* Until it is called with NULL, this thread's creates have this path of the server, which is borrowed. */
+/* Until it is called with NULL, this thread's creates and gets have this path of the server, which is borrowed. */
 void transport_ignore_chroot(const char *path);
 
 /* mk/libzookeeper.mk redirects the library's send, recv, poll and close to these. They behave like the system calls,
@@ -81,5 +82,7 @@ int transport_getaddrinfo(const char *host, const char *port, const struct addri
 int transport_serialize_watches(struct oarchive *out, const char *tag, struct SetWatches *watches);
 /* The same for serialize_CreateRequest. */
 int transport_serialize_create(struct oarchive *out, const char *tag, struct CreateRequest *create);
+/* The same for serialize_GetDataRequest. */
+int transport_serialize_get(struct oarchive *out, const char *tag, struct GetDataRequest *get);
 
 #endif

@@ -316,6 +316,9 @@ static void note_deleted_locked(struct zkc *z, const char *path)
 static void note_anchor_locked(struct zkc *z, const struct zkc_call *call,
                                const struct zkc_result *result)
 {
+    if (call->flags & ZKC_NO_CHROOT) {
+        return;
+    }
     bool is_missing = result->rc == ZNONODE && zkc_call_is_read(call);
     bool is_deleted = result->rc == ZOK && call->op == ZKC_OP_DELETE;
     if (is_missing || is_deleted) {
@@ -383,7 +386,7 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
     if (call->follows_watches && !is_unanswered) {
         zkc_trees_check_watches_locked(z, call, result, on_watch);
     }
-    if (result->rc == ZOK && !is_unanswered) {
+    if (result->rc == ZOK && !is_unanswered && !(call->flags & ZKC_NO_CHROOT)) {
         note_stats_locked(z, call, result);
         result->is_covered = call->is_covered;
         if (call->is_covered && call->op != ZKC_OP_CHILDREN) {
@@ -468,12 +471,20 @@ static void on_void(int rc, const void *arg)
     on_answer(call, &result);
 }
 
+static int hand_over_get(struct zkc *z, struct zkc_call *call, watcher_fn watcher)
+{
+    transport_ignore_chroot(call->flags & ZKC_NO_CHROOT ? call->path : NULL);
+    int rc = zoo_awget(z->zh, call->path, watcher, z, on_data, call);
+    transport_ignore_chroot(NULL);
+    return rc;
+}
+
 static int hand_over_read(struct zkc *z, struct zkc_call *call)
 {
     watcher_fn watcher = call->flags & ZKC_WATCH ? on_watch : NULL;
     switch (call->op) {
     case ZKC_OP_GET:
-        return zoo_awget(z->zh, call->path, watcher, z, on_data, call);
+        return hand_over_get(z, call, watcher);
     case ZKC_OP_EXISTS:
         if (call->flags & ZKC_CHILD_WATCH) {
             call->refusals = atomic_load(&z->trees.refusals);

@@ -71,6 +71,7 @@ static void learn_gone(struct gone *g)
 }
 
 static void gone_check(struct gone *g);
+static bool control_is_held(struct core *core, const char *path);
 
 static void on_deleted(void *arg, const struct zkc_result *result)
 {
@@ -95,6 +96,12 @@ static void on_checked(void *arg, const struct zkc_result *result)
     struct gone *g = arg;
     bool is_ours = result->rc == ZOK && result->stat->ephemeralOwner == g->session_id &&
                    (g->czxid == 0 || result->stat->czxid == g->czxid);
+    /* acl= denies this mount its own znode, which would otherwise stay for as long as the mount. */
+    if (result->rc == ZNOAUTH && g->czxid != 0 && g->session_id == g->core->session.id &&
+        !control_is_held(g->core, g->path)) {
+        zk_request_delete(g->core, g->path, -1, NULL, on_deleted, g);
+        return;
+    }
     if (!is_ours) {
         gone_free(g);
         return;

@@ -55,6 +55,8 @@ struct lock {
     char *queue;               /* owned; path of the znode whose children are the entries */
     enum lock_action deferred; /* a request that waits for appended lines, see lock_send.c */
     bool has_made_lock_dir;
+    int lock_dir_answers;    /* to those creates, one for each name of the path */
+    int lock_dir_depth;      /* of the last that has succeeded; 0: none */
     bool has_made_queue;     /* together with its last create */
     bool has_removed_queue;  /* together with its entries, unless others were in it */
     bool has_early_look;     /* a listing has been sent together with its last create */

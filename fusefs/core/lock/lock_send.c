@@ -29,6 +29,9 @@ enum { MINE_MAX = 16 };
 /* Between attempts to remove entries through a read-only server. */
 enum { READ_ONLY_RETRY_MS = 1000 };
 
+/* Between listings of a queue whose entries this mount may not read. */
+enum { UNWATCHED_RETRY_MS = 250 };
+
 /* The GUIDs of the owner's locks of this file. */
 static size_t collect_mine(const struct lock *l, const char *mine[MINE_MAX])
 {
@@ -80,11 +83,37 @@ static void on_created(void *arg, const struct zkc_result *result)
     ev.names = names;
     l->is_just_created = result->rc == ZOK;
     /* acl= denies this mount the queue that it has just made. No server reaps a container that never had a child, so the queue
-     * would deny the other hosts for ever. */
-    if (result->rc == ZNOAUTH && !l->sm.is_dir && (l->has_made_queue || l->sm.tries > 0)) {
+     * would deny the other hosts for ever. At a hard quota it would take up a znode for ever. */
+    bool is_refused = result->rc == ZNOAUTH || ev.err == EDQUOT;
+    if (is_refused && !l->sm.is_dir && (l->has_made_queue || l->sm.tries > 0)) {
         zk_request_delete(l->core, l->queue, -1, NULL, NULL, NULL);
     }
     take_answer(l, &ev);
+}
+
+static void on_lock_dir_made(void *arg, const struct zkc_result *result)
+{
+    struct lock *l = arg;
+    l->lock_dir_answers++;
+    if (result->rc == ZOK) {
+        l->lock_dir_depth = l->lock_dir_answers;
+    }
+    lock_unref(l);
+}
+
+/* acl= denies this mount the directory that it has just made, which would deny the other hosts too. */
+static void remove_lock_dir(struct lock *l)
+{
+    const char *lock_dir = l->core->options->lock_dir;
+    size_t len = 0;
+    for (; l->lock_dir_depth > 0; l->lock_dir_depth--) {
+        len += 1 + strcspn(lock_dir + len + 1, "/");
+    }
+    if (len > 0) {
+        char *path = xstrndup(lock_dir, len);
+        zk_request_delete(l->core, path, -1, NULL, NULL, NULL);
+        free(path);
+    }
 }
 
 /* Creates the directory of -o lock_dir and its ancestors. The create that follows shows whether that has worked. */
@@ -94,7 +123,8 @@ static void make_lock_dir(struct lock *l, const char *lock_dir)
     for (size_t len = 0; lock_dir[len];) {
         len += 1 + strcspn(lock_dir + len + 1, "/");
         char *path = xstrndup(lock_dir, len);
-        zk_request_create(l->core, path, NULL, -1, NULL, NULL, NULL);
+        l->refs++;
+        zk_request_create(l->core, path, NULL, -1, NULL, on_lock_dir_made, l);
         free(path);
     }
 }
@@ -114,6 +144,9 @@ static void on_queue_made(void *arg, const struct zkc_result *result)
         return;
     }
     struct lock_event ev = answer_to(LOCK_ACTION_MAKE_QUEUE, result);
+    if (l->has_made_lock_dir && (missing_dir || result->rc == ZNOAUTH)) {
+        remove_lock_dir(l);
+    }
     if (missing_dir) {
         action_log(
             l->core, LOG_WARN, "lock",
@@ -158,8 +191,20 @@ static void on_listed_early(void *arg, const struct zkc_result *result)
     lock_unref(l);
 }
 
+static void look_again(void *arg, bool is_due)
+{
+    const struct zkc_result result = { .rc = is_due ? ZNONODE : ZCLOSING };
+    struct lock_event ev = answer_to(LOCK_ACTION_WATCH, &result);
+    take_answer(arg, &ev);
+}
+
 static void on_watched(void *arg, const struct zkc_result *result)
 {
+    struct lock *l = arg;
+    if (result->rc == ZNOAUTH) { /* the predecessor's acl= allows no watch */
+        zk_request_timer(l->core, UNWATCHED_RETRY_MS, look_again, l);
+        return;
+    }
     struct lock_event ev = answer_to(LOCK_ACTION_WATCH, result);
     take_answer(arg, &ev);
 }

@@ -60,6 +60,7 @@ static const char data_attribute[] = "user.zk.data";
 static const char quiet_attribute[] = "user.zk.quiet";
 static const char writing_attribute[] = "user.zk.writing";
 static const char sync_attribute[] = "user.zk.sync";
+static const char room_attribute[] = "user.zk.room";
 
 bool ops_is_own_attribute(const char *name)
 {
@@ -360,6 +361,10 @@ void ops_getxattr(struct request *r, const struct op *op)
     bool is_quiet = strcmp(op->name, quiet_attribute) == 0;
     if (is_quiet || strcmp(op->name, writing_attribute) == 0) {
         get_local_flag(r, op, is_quiet);
+        return;
+    }
+    if (strcmp(op->name, room_attribute) == 0) {
+        xattr_room_get(r, op);
         return;
     }
     if (strcmp(op->name, sync_attribute) == 0) {

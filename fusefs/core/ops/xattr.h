@@ -21,6 +21,9 @@ bool xattr_data_exists(struct request *r, const struct op *op, struct inode *dir
 void xattr_data_get(struct request *r, const struct op *op, struct inode *dir);
 void xattr_data_set(struct request *r, const struct op *op, struct inode *dir);
 
+/* xattr_room.c: answers a getxattr of user.zk.room. */
+void xattr_room_get(struct request *r, const struct op *op);
+
 /* set_kind.c: makes the inode's znode an INODE_DIR or INODE_FILE, and answers. An empty znode gets null or empty data, which
  * every mount sees. One with data keeps them, and changes its kind on this mount only. EPERM: see access.h; ENOTEMPTY: it has children; EBUSY: it is
  * the root, or matches dirs=; ENOTDIR: an ephemeral cannot be a directory. The inode is replaced, which raises events. */

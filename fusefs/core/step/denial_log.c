@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/step/denial_log.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "client/security.h"
 #include "common/log.h"
 #include "common/xalloc.h"
@@ -162,6 +164,9 @@ void denial_log_on_reply(struct core *core, const struct zk_request *request,
                          const struct zkc_result *result)
 {
     note_wrong_options(core, request, result->rc);
+    if (errno_from_zk(result->rc) == EDQUOT) {
+        core->denials->quota_ms = core->now.ms;
+    }
     if (result->rc != ZNOAUTH || request->refusal != ZOK) {
         return;
     }

@@ -38,6 +38,7 @@ struct denial_log {
     struct denial seen[DENIALS_MAX];
     size_t count;
     int64_t since_ms; /* when the first of them was seen */
+    int64_t quota_ms; /* when a server last enforced a hard quota; 0: never */
     unsigned notices; /* bits of enum denial_notice that have been logged */
 };
 
