@@ -14,15 +14,22 @@
 #include "common/xalloc.h"
 #include "ctl/copy.h"
 #include "ctl/files.h"
+#include "ctl/notice.h"
 #include "ctl/say.h"
 #include "ctl/script.h"
 #include "ctl/signals.h"
 
+enum {
+    CLAIM_RETRY_MS = 50,
+    PRESTART_WAIT_MS = 5000,
+    SERVICE_START_MS = 10000, /* until a provisional install with a fallback is reloaded */
+};
+
 void apply_init(struct apply *a, const struct ctl_options *o)
 {
-    *a = (struct apply){ .o = o, .target.claim = -1 };
+    *a = (struct apply){ .o = o, .target.claim = -1, .reloading = -1, .rejection = -1 };
     if (o->to) {
-        target_init(&a->target, o->to, &o->access);
+        target_init(&a->target, o->to, &o->access, o->command != NULL);
     }
 }
 
@@ -34,6 +41,8 @@ static void discard_value(struct apply *a)
     free(a->temporary);
     a->temporary = NULL;
     a->value = NULL;
+    a->is_reinstall = false;
+    notice_withdraw(&a->reloading);
     content_free(&a->rendered);
 }
 
@@ -47,6 +56,7 @@ void apply_fini(struct apply *a)
 {
     discard_value(a);
     target_fini(&a->target);
+    notice_withdraw(&a->rejection);
     content_free(&a->installed);
 }
 
@@ -84,16 +94,60 @@ static enum follow_event fail_to_write(const char *path, int err, struct buf *ca
     return FOLLOW_ON_UNWRITABLE;
 }
 
+bool apply_is_prestart(const struct ctl_options *o)
+{
+    return o->once && o->to && !o->command && !o->verify;
+}
+
+bool apply_yields_to_reload(struct apply *a)
+{
+    if (apply_is_prestart(a->o) && notice_exists(a->target.path, NOTICE_RELOADING)) {
+        say("a follower is reloading %s; leaving the file to it", a->target.path);
+        a->has_yielded = true;
+    }
+    return a->has_yielded;
+}
+
+bool apply_yields_to_rejection(struct apply *a, const struct content *source)
+{
+    if (apply_is_prestart(a->o) && !apply_has_nothing(a) &&
+        notice_exists(a->target.path, content_hash(source))) {
+        say("the follower of %s has rejected this version; leaving the file to it", a->target.path);
+        a->has_yielded = true;
+    }
+    return a->has_yielded;
+}
+
+/* A service's start waits for a follower's check, but not for the turns of other hosts. */
 static int claim(struct apply *a)
 {
-    int err = target_claim(&a->target, 0);
+    int64_t patience_ms = a->o->once ? 0 : CTL_NEVER;
+    if (apply_is_prestart(a->o)) {
+        patience_ms = signals_earlier(a->o->timeout_ms, PRESTART_WAIT_MS);
+    }
+    int64_t deadline_ms = signals_after(signals_later(patience_ms, CLAIM_RETRY_MS));
+    int err = target_claim(&a->target);
     if (err == -CTL_ELOCKED) {
         say("another follower is installing %s", a->target.path);
-        if (!a->o->once) {
-            err = target_claim(&a->target, CTL_NEVER);
-        }
+    }
+    while (err == -CTL_ELOCKED && !apply_yields_to_reload(a) && clock_boot_ms() < deadline_ms) {
+        int64_t pause_ms = CLAIM_RETRY_MS + getpid() % CLAIM_RETRY_MS; /* two can deny each other */
+        err = signals_sleep(signals_after(pause_ms)) ? target_claim(&a->target) : -EINTR;
     }
     return err;
+}
+
+static bool is_provisional(const struct ctl_options *o)
+{
+    return o->once && !o->verify;
+}
+
+static void confirm(struct apply *a)
+{
+    target_confirm(&a->target, apply_is_prestart(a->o));
+    if (!is_provisional(a->o)) {
+        target_unmark_provisional(&a->target);
+    }
 }
 
 /* ---- the check --------------------------------------------------------------------------------------------------------- */
@@ -178,8 +232,8 @@ static enum follow_event copy_source(struct apply *a, const struct content *sour
     int err;
     char *copy;
     if (a->o->to) {
-        copy = xstrdup(a->target.source);
         err = claim(a);
+        copy = xstrdup(a->target.source);
         err = err ? err : target_copy_source(&a->target, source);
     } else {
         const char *dir = getenv("TMPDIR");
@@ -234,6 +288,58 @@ static enum follow_event stage(struct apply *a, struct buf *cause)
     return a->o->check_dir ? check_in_directory(a, cause) : check_beside_target(a, cause);
 }
 
+/* From here on the service may start with the installed file. */
+static void begin_reload(struct apply *a)
+{
+    setenv("ZKFS_FILE", a->target.path, 1);
+    if (a->reloading < 0 && !apply_is_prestart(a->o)) {
+        a->reloading = notice_post(a->target.path, NOTICE_RELOADING);
+    }
+}
+
+/* The service has got the file at its start, and needs no reload. But it may still be starting. */
+static bool await_verification(struct apply *a)
+{
+    struct buf failure = BUF_EMPTY;
+    int64_t limit_ms = target_has_fallback(&a->target) ? SERVICE_START_MS : CTL_NEVER;
+    int64_t deadline_ms = signals_after(signals_earlier(limit_ms, a->o->timeout_ms));
+    bool is_verified = false;
+    target_clear_directory(&a->target);
+    begin_reload(a);
+    for (int64_t pause_ms = a->o->settle_ms; signals_sleep(signals_after(pause_ms));
+         pause_ms = CTL_RETRY_MS) {
+        buf_reset(&failure);
+        is_verified = run(a, "verify", a->o->verify, a->value, NULL, &failure);
+        if (is_verified) {
+            break;
+        }
+        if (clock_boot_ms() >= deadline_ms) {
+            say("--once has installed %s, but %.*s", a->target.path, (int)buf_readable(&failure),
+                (const char *)buf_head(&failure));
+            break;
+        }
+    }
+    buf_fini(&failure);
+    return is_verified;
+}
+
+/* A provisional install that fails its verification is repeated as an ordinary one. */
+static enum follow_event finish_provisional(struct apply *a, struct buf *cause)
+{
+    int err = claim(a);
+    if (err == -CTL_ELOCKED || err == -EINTR) {
+        return FOLLOW_ON_ERROR;
+    }
+    if (a->o->verify && !await_verification(a)) {
+        a->loaded = 0;
+        return signals_stop() ? FOLLOW_ON_ERROR : stage(a, cause);
+    }
+    if (!err) {
+        confirm(a);
+    }
+    return FOLLOW_ON_SAME;
+}
+
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause)
 {
     const struct ctl_options *o = a->o;
@@ -246,9 +352,11 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
     if (event != FOLLOW_ON_OK) {
         return event;
     }
+    a->is_reinstall = o->to && !is_provisional(o) && target_is_provisional(&a->target) &&
+                      target_has(&a->target, a->value, &a->installed);
     if (a->loaded == content_hash(a->value) &&
         (!o->to || target_has(&a->target, a->value, &a->installed))) {
-        return FOLLOW_ON_SAME;
+        return a->is_reinstall ? finish_provisional(a, cause) : FOLLOW_ON_SAME;
     }
     if (o->to) {
         return stage(a, cause);
@@ -263,12 +371,51 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
 
 /* ---- install, reload, verify ------------------------------------------------------------------------------------------- */
 
+/* Returns 0, -ESTALE if the file differs, or the error of reading it. */
+static int compare(const struct content_entry *e, const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0) {
+        return -errno;
+    }
+    size_t len = buf_readable(&e->bytes);
+    if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT)) {
+        return -ESTALE;
+    }
+    if (S_ISDIR(e->mode)) {
+        return 0;
+    }
+    struct buf bytes = BUF_EMPTY;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int err = fd < 0 ? -errno : files_read(fd, &bytes, len);
+    if (err == -EFBIG ||
+        (!err && (buf_readable(&bytes) != len ||
+                  (len > 0 && memcmp(buf_head(&bytes), buf_head(&e->bytes), len) != 0)))) {
+        err = -ESTALE;
+    }
+    files_close(fd);
+    buf_fini(&bytes);
+    return err;
+}
+
+/* A file that the reload has changed is the service's own, and is not inspected. */
+static void note_rewritten_files(struct apply *a)
+{
+    for (size_t i = 0; i < a->installed.count && (a->o->command || a->o->verify); i++) {
+        struct content_entry *e = &a->installed.entries[i];
+        char *path = xasprintf("%s%s", a->target.path, e->path);
+        e->is_rewritten = compare(e, path) != 0;
+        free(path);
+    }
+}
+
 static bool reload(struct apply *a, const struct content *value, struct buf *cause)
 {
     const struct ctl_options *o = a->o;
     a->loaded = 0;
     if (o->to) {
-        setenv("ZKFS_FILE", a->target.path, 1);
+        target_clear_directory(&a->target);
+        begin_reload(a);
     }
     if (o->command && !run(a, "reload", NULL, value, NULL, cause)) {
         return false;
@@ -282,7 +429,9 @@ static bool reload(struct apply *a, const struct content *value, struct buf *cau
         }
     }
     if (o->to) {
-        target_confirm(&a->target);
+        confirm(a);
+        note_rewritten_files(a);
+        a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
     }
     a->loaded = content_hash(value);
     return true;
@@ -325,7 +474,10 @@ static void roll_back(struct apply *a, struct buf *result)
 enum follow_event apply_install(struct apply *a, struct buf *cause)
 {
     if (a->o->to) {
-        int err = target_install(&a->target);
+        if (is_provisional(a->o)) {
+            target_mark_provisional(&a->target, a->o->group != NULL);
+        }
+        int err = target_install(&a->target, a->is_reinstall);
         if (err) {
             buf_printf(cause, "cannot write %s: %s", a->target.path, say_reason(err));
             return FOLLOW_ON_UNWRITABLE;
@@ -341,6 +493,21 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
         roll_back(a, cause);
     }
     return FOLLOW_ON_REJECTED;
+}
+
+void apply_note_rejection(struct apply *a, const struct content *source)
+{
+    int last = a->rejection;
+    a->rejection =
+        source && a->o->to && !a->o->once ? notice_post(a->target.path, content_hash(source)) : -1;
+    notice_withdraw(&last);
+    if (source && a->is_reinstall && target_has_fallback(&a->target)) {
+        struct buf result = BUF_EMPTY;
+        roll_back(a, &result);
+        char *text = buf_take_str(&result);
+        say("--once has installed a rejected version of %s; %s", a->target.path, text);
+        free(text);
+    }
 }
 
 enum follow_event apply_recover(struct apply *a)
@@ -365,7 +532,7 @@ enum follow_event apply_recover(struct apply *a)
         read_installed(a);
         a->loaded = content_hash(&a->installed);
     }
-    target_release(&a->target);
+    apply_discard(a);
     return FOLLOW_ON_OK;
 }
 
@@ -382,31 +549,12 @@ static void watch(struct monitor *m, const char *path, const char *name)
     }
 }
 
-/* Returns 0, -ESTALE if the file differs, or the error of reading it. */
-static int compare(const struct content_entry *e, const char *path)
+void apply_settle(struct apply *a)
 {
-    struct stat st;
-    if (stat(path, &st) != 0) {
-        return -errno;
+    if (clock_boot_ms() < a->settled_ms) {
+        signals_sleep(a->settled_ms);
+        note_rewritten_files(a);
     }
-    size_t len = buf_readable(&e->bytes);
-    if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT)) {
-        return -ESTALE;
-    }
-    if (S_ISDIR(e->mode)) {
-        return 0;
-    }
-    struct buf bytes = BUF_EMPTY;
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    int err = fd < 0 ? -errno : files_read(fd, &bytes, len);
-    if (err == -EFBIG ||
-        (!err && (buf_readable(&bytes) != len ||
-                  (len > 0 && memcmp(buf_head(&bytes), buf_head(&e->bytes), len) != 0)))) {
-        err = -ESTALE;
-    }
-    files_close(fd);
-    buf_fini(&bytes);
-    return err;
 }
 
 enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause)
@@ -416,6 +564,7 @@ enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *
     }
     char *parent = files_parent(a->target.path);
     watch(m, parent, files_base_name(a->target.path));
+    monitor_add_mounts(m, a->target.path);
     free(parent);
     int err = 0;
     for (size_t i = 0; i < a->installed.count && !err; i++) {
@@ -424,7 +573,7 @@ enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *
         if (i == 0 || S_ISDIR(e->mode)) {
             watch(m, path, NULL);
         }
-        err = compare(e, path);
+        err = e->is_rewritten ? 0 : compare(e, path);
         if (err == -ESTALE || err == -ENOENT) {
             buf_printf(cause, "%s was %s on this host", path,
                        err == -ENOENT ? "removed" : "changed");

@@ -24,6 +24,7 @@
 #include "ctl/files.h"
 #include "ctl/say.h"
 #include "ctl/signals.h"
+#include "ctl/watchdog.h"
 #include "ctl/monitor.h"
 
 struct barrier {
@@ -92,8 +93,8 @@ static int take_census(const struct barrier *b, struct census *c)
             if (arrival > c->admitted) {
                 buf_append(&arrivals, &arrival, sizeof(arrival));
             }
-        } else if (err == -ENOENT || err == -ESTALE || err == -ENODATA) {
-            err = 0;
+        } else if (err == -ENOENT || err == -ESTALE || err == -ENODATA || err == -EACCES) {
+            err = 0; /* a host with a wrong acl= is no member */
         }
         free(path);
     }
@@ -221,6 +222,7 @@ static int give_up(const struct barrier *b, int err)
 static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t deadline_ms)
 {
     b->deadline_ms = deadline_ms;
+    watchdog_set(deadline_ms);
     signals_limit_calls(b->o->timeout_ms > 0 ? deadline_ms : CTL_NEVER);
     while (!signals_stop()) {
         char real[PATH_MAX];
@@ -233,7 +235,7 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t
         if (result == 0) {
             result = step(b);
         }
-        result = files_name_outage(b->o->path, result);
+        result = files_name_outage(b->o->path, files_undo_if_denied(b->o->path, result));
         if (result == -ECANCELED || (result == -ENOENT && step == step_confirm)) {
             say("lost the place in %s; the others may have gone on", b->o->path);
             return CTL_EXIT_LOCK_LOST;
@@ -269,6 +271,7 @@ static int run_command(char *const *argv)
                                      .fds = { -1, -1, -1 },
                                      .timeout_ms = CTL_NEVER };
     signals_limit_calls(CTL_NEVER);
+    watchdog_set(CTL_NEVER);
     signals_discard();
     signals_stop_at_hangup(false);
     if (signals_stop()) {
@@ -298,6 +301,7 @@ int ctl_barrier(const struct ctl_options *o)
     int status = await_step(&b, step_enter, o->deadline_ms);
     if (!status && o->command) {
         status = run_command(o->command);
+        watchdog_set(signals_after(o->timeout_ms));
     }
     if (!status && o->command) {
         status = await_step(&b, step_confirm, signals_after(o->timeout_ms));

@@ -48,6 +48,7 @@ void content_free(struct content *c)
 {
     cut_entries(c, 0);
     free(c->entries);
+    buf_fini(&c->skipped);
     *c = (struct content){ 0 };
 }
 
@@ -92,6 +93,21 @@ static int read_file(struct content *c, const char *real, const char *path, cons
     return err;
 }
 
+/* Whether the entries from this index on, less hidden ones, are ephemerals, and at least one. */
+static bool are_instances(const struct content *c, size_t first)
+{
+    int64_t owner = 0;
+    for (size_t i = first; i < c->count; i++) {
+        const struct content_entry *e = &c->entries[i];
+        if (files_base_name(e->path)[0] != '.' &&
+            (S_ISDIR(e->mode) || files_read_number(e->origin, "ephemeralOwner", &owner) != 0 ||
+             owner == 0)) {
+            return false;
+        }
+    }
+    return owner != 0;
+}
+
 /* real has no link in it, if there is a monitor. */
 static int read_node(struct content *c, const char *real, const char *path, struct monitor *m,
                      int depth)
@@ -117,6 +133,8 @@ static int read_node(struct content *c, const char *real, const char *path, stru
         return -errno;
     }
     char *target = xmalloc(PATH_MAX);
+    size_t first = c->count;
+    bool has_skipped = false;
     for (int i = 0; i < count && !err; i++) {
         char *entry = xasprintf("%s/%s", real, names[i]->d_name);
         char *below = join_local(path, names[i]->d_name);
@@ -131,7 +149,13 @@ static int read_node(struct content *c, const char *real, const char *path, stru
         if (!err) {
             err = read_node(c, is_link ? target : entry, below, m, depth + 1);
         }
-        if (err == -ENOENT || err == -ESTALE) { /* removed since the listing; an event follows */
+        bool is_skipped = m && err == -EACCES && !is_link && files_is_unreadable(entry);
+        if (is_skipped) {
+            buf_append(&c->skipped, entry, strlen(entry) + 1);
+            has_skipped = true;
+        }
+        /* An event follows for an entry that was removed since the listing. */
+        if (is_skipped || err == -ENOENT || err == -ESTALE) {
             cut_entries(c, before);
             err = 0;
         }
@@ -143,7 +167,7 @@ static int read_node(struct content *c, const char *real, const char *path, stru
     }
     free(names);
     free(target);
-    return err;
+    return !err && has_skipped && !are_instances(c, first) ? -EACCES : err;
 }
 
 int content_read(struct content *out, const char *path)

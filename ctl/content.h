@@ -19,6 +19,7 @@ struct content_entry {
     mode_t allowed; /* the permissions that a copy may have */
     gid_t group;
     struct buf bytes;
+    bool is_rewritten; /* of an installed file: by the service, at its reload */
 };
 
 /* Each directory precedes its entries, which are sorted by name. All zero: nothing. */
@@ -26,10 +27,12 @@ struct content {
     struct content_entry *entries;
     size_t count;
     size_t bytes;
+    struct buf skipped; /* the paths of unreadable instances, each with its NUL */
 };
 
 /* Reads the stored bytes from a mount, which are what other hosts read (files_open_stored). Adds watches for all that it read,
- * also if it fails. A directory that is empty only for lack of a server is an error. */
+ * also if it fails. A directory that is empty only for lack of a server is an error. So is an unreadable entry, unless
+ * all visible entries beside it are ephemeral: that is a list of instances, which one host must not freeze. */
 int content_read_watched(struct content *out, const char *path, struct monitor *m);
 /* Reads a local file or directory. */
 int content_read(struct content *out, const char *path);

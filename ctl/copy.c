@@ -53,23 +53,30 @@ static int copy_attributes(int fd, const char *like)
     return 0;
 }
 
-static mode_t kept_mode(const struct content_entry *e, const struct stat *like)
+/* A group that the user has chosen keeps its permissions. That of a set-gid directory keeps them only if the source's mode lets a
+ * group read, and the user has closed the file to others. */
+static mode_t kept_mode(const struct content_entry *e, const struct stat *like, gid_t inherited)
 {
     mode_t mode = like->st_mode & 07777;
+    bool has_default_group =
+        like->st_gid == getegid() ||
+        (like->st_gid == inherited && ((mode & S_IROTH) || !(e->mode & S_IRGRP)));
     if (e->path[0] || S_ISDIR(e->mode)) {
-        mode &= e->allowed | ~(mode_t)(like->st_gid == getegid() ? S_IRWXG | S_IRWXO : S_IRWXO);
+        mode &= e->allowed | ~(mode_t)(has_default_group ? S_IRWXG | S_IRWXO : S_IRWXO);
     }
     return S_ISDIR(e->mode) ? mode | S_IRWXU : mode;
 }
 
-/* Also gives the file the source's group, if that has permissions which others lack. */
-static mode_t first_mode(int fd, const struct content_entry *e)
+/* Also gives the file the source's group, if that has permissions which others lack. A file whose source all may read keeps
+ * the group of a set-gid directory. */
+static mode_t first_mode(int fd, const struct content_entry *e, gid_t inherited)
 {
     mode_t mask = umask(0);
     umask(mask);
     mode_t mode = (e->allowed & ~mask) | (S_ISDIR(e->mode) ? S_IRWXU : S_IRUSR);
     mode_t of_group_only = mode & S_IRWXG & ~(mode << 3);
-    if (of_group_only && fchown(fd, (uid_t)-1, e->group) != 0) {
+    bool keeps_group = inherited != getegid() && !(of_group_only & ~(e->allowed << 3));
+    if (of_group_only && !keeps_group && fchown(fd, (uid_t)-1, e->group) != 0) {
         mode &= ~of_group_only;
     }
     return mode;
@@ -81,15 +88,23 @@ static int set_permissions(int fd, const struct content_entry *e, const char *li
     struct stat st;
     mode_t mode;
     int err;
+    struct stat created;
+    if (fstat(fd, &created) != 0) {
+        return -errno;
+    }
     if (stat(like, &st) == 0 && S_ISDIR(st.st_mode) == S_ISDIR(e->mode)) {
-        mode = access->mode >= 0 ? requested_mode(access, e) : kept_mode(e, &st);
+        mode = access->mode >= 0 ? requested_mode(access, e) : kept_mode(e, &st, created.st_gid);
+        mode |= S_ISDIR(e->mode) ? st.st_mode & S_ISGID : 0;
         err = set_owner(fd, st.st_uid, st.st_gid, access);
         if (!err) {
             err = copy_attributes(fd, like);
         }
     } else {
-        mode = access->mode >= 0 ? requested_mode(access, e) : first_mode(fd, e);
+        mode = access->mode >= 0 ? requested_mode(access, e) : first_mode(fd, e, created.st_gid);
         err = set_owner(fd, (uid_t)-1, (gid_t)-1, access);
+    }
+    if (fstat(fd, &st) == 0 && st.st_gid == created.st_gid) {
+        mode |= created.st_mode & S_ISGID; /* a directory passes the volume's group on */
     }
     return !err && fchmod(fd, mode) != 0 ? -errno : err;
 }

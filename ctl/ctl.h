@@ -4,8 +4,8 @@
 
 /*
  * zkfsctl: configuration, locks, registrations and queues, done with file operations and inotify on a mount. It has no
- * ZooKeeper client and no threads. Any call on a mount can block while the daemon is frozen, so a process that must keep a
- * deadline makes none: it leaves them to another process (supervisor.h, register.c, status.c).
+ * ZooKeeper client. Any call on a mount can block while the daemon is frozen, so a process that must keep a
+ * deadline makes none: it leaves them to another process (supervisor.h, register.c, status.c). watchdog.h limits the other waits.
  *
  * Functions return 0 or -errno unless they say otherwise. Times are those of clock_boot_ms.
  */
@@ -26,6 +26,8 @@ enum {
     CTL_ELOCKED = 4096, /* another process holds the lock */
     CTL_EOWNER,         /* the process may not give a file its owner or group */
     CTL_EMOUNTPOINT,    /* a mount point cannot be renamed over */
+    CTL_ENOROOM,        /* a hard quota refuses a consumer's znodes */
+    CTL_EOWNACL,        /* the mount may not read what it has created */
 };
 
 enum ctl_exit {
@@ -58,6 +60,9 @@ struct ctl_options {
     struct copy_access access;
     bool once, nonblock, campaign, retry, until_empty, json, prometheus;
 };
+
+/* Whether --once leaves its target to a follower's reload. It makes no call on the mount, which a rollback must not need. */
+bool ctl_follow_yields(const struct ctl_options *o);
 
 /* Each returns the exit status. */
 int ctl_follow(const struct ctl_options *o);

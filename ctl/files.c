@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,6 +183,32 @@ bool files_is_read_only(const char *path)
     return is_read_only;
 }
 
+/* No directory can be made below one that denies the mount, so only the last one can. */
+static char last_made[PATH_MAX];
+
+int files_undo_if_denied(const char *path, int err)
+{
+    size_t len = strlen(last_made);
+    if ((err == -EACCES || err == -ENOTDIR) && len > 0 && strncmp(path, last_made, len) == 0 &&
+        (path[len] == '/' || path[len] == '\0')) {
+        /* A directory that the mount may not read can show as a file. */
+        if (rmdir(last_made) != 0 && errno == ENOTDIR && files_is_unreadable(last_made)) {
+            unlink(last_made);
+        }
+        last_made[0] = '\0';
+    }
+    return err;
+}
+
+bool files_is_unreadable(const char *path)
+{
+    char byte;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool is_denied = (fd < 0 || read(fd, &byte, 1) < 0) && errno == EACCES;
+    files_close(fd);
+    return is_denied;
+}
+
 int files_make_directory(const char *path)
 {
     struct stat st;
@@ -198,10 +225,14 @@ int files_make_directory(const char *path)
     char *parent = files_parent(path);
     err = files_make_directory(parent);
     free(parent);
-    if (!err && mkdir(path, 0777) != 0 && errno != EEXIST) {
-        err = -errno;
+    if (err) {
+        return err;
     }
-    return err;
+    if (mkdir(path, 0777) != 0) {
+        return errno == EEXIST ? 0 : files_undo_if_denied(path, -errno);
+    }
+    snprintf(last_made, sizeof(last_made), "%s", path);
+    return 0;
 }
 
 const char *files_control_name(void)

@@ -34,6 +34,11 @@ int files_check_mount(const char *path);
 bool files_is_read_only(const char *path);
 /* mkdir -p, on a zkfs mount only. */
 int files_make_directory(const char *path);
+/* If err denies the path, removes the empty directory that files_make_directory has just made there or above. That directory has the
+ * mount's acl=, and would deny the other hosts too. Returns err. */
+int files_undo_if_denied(const char *path, int err);
+/* Whether a read of the file or directory is denied. */
+bool files_is_unreadable(const char *path);
 /* The name of the control directory: $ZKFS_CONTROL_NAME or ".zk". */
 const char *files_control_name(void);
 /* Opens DIR/.zk/NAME, or DIR/.zk/KIND/NAME. Returns the descriptor or -errno. */

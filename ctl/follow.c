@@ -21,6 +21,7 @@
 #include "ctl/monitor.h"
 #include "ctl/say.h"
 #include "ctl/signals.h"
+#include "ctl/watchdog.h"
 
 enum {
     EMPTY_WAIT_MS = 2000, /* cp creates an empty file, and then writes it */
@@ -37,6 +38,7 @@ struct follower {
     bool is_file;           /* the source has been a file, so a directory is no version of it */
     int64_t empty_until_ms; /* when a source that is empty counts; 0: it is not empty */
     uint64_t logged;        /* hash of the last outcome that was printed */
+    uint64_t skipped;       /* hash of the last list of unreadable instances */
     int error;              /* the last one of this pass; 0: none */
     int64_t give_up_ms;     /* with --once, after the first error; 0: there has been none */
 };
@@ -73,6 +75,16 @@ static bool may_be_directory(const struct ctl_options *o)
     return o->to || o->render || (slash && !slash[1]);
 }
 
+static void log_skipped(struct follower *f, const struct buf *skipped)
+{
+    const char *paths = (const char *)skipped->data;
+    uint64_t hash = words_hash(WORDS_HASH_START, paths, skipped->len);
+    for (size_t at = 0; hash != f->skipped && at < skipped->len; at += strlen(paths + at) + 1) {
+        say("leaving out %s, which this mount may not read; check acl= on its host", paths + at);
+    }
+    f->skipped = hash;
+}
+
 static enum follow_event read_content(struct follower *f, struct content *source, struct buf *cause)
 {
     int err = content_read_watched(source, f->o->path, &f->monitor);
@@ -82,6 +94,7 @@ static enum follow_event read_content(struct follower *f, struct content *source
         err = -EISDIR;
     }
     if (!err) {
+        log_skipped(f, &source->skipped);
         return is_being_created(f, source) ? FOLLOW_ON_ERROR : FOLLOW_ON_OK;
     }
     f->empty_until_ms = 0;
@@ -135,12 +148,33 @@ static enum follow_event confirm_source(struct follower *f)
 
 /* ---- the group --------------------------------------------------------------------------------------------------------- */
 
+/* Before a service's start nothing runs the version yet. The host's follower, or that of the last boot, may have the name. */
+static int publish_prestart(struct follower *f)
+{
+    int err = f->sm.outcome == FOLLOW_APPLIED ? 0 : group_publish(&f->group, &f->sm.report);
+    return err == -EEXIST ? 0 : err;
+}
+
 static enum follow_event publish(struct follower *f)
 {
-    int err = f->o->group ? group_publish(&f->group, &f->sm.report) : 0;
+    if (!f->o->group) {
+        return FOLLOW_ON_OK;
+    }
+    int err =
+        apply_is_prestart(f->o) ? publish_prestart(f) : group_publish(&f->group, &f->sm.report);
     const char *verb =
         err == -EEXIST ? "join under a name that another follower has; use --name:" : "join";
     return conclude(f, err, verb, f->o->group);
+}
+
+static enum follow_event take_turn(struct follower *f)
+{
+    const char *group = f->o->group;
+    if (f->group.entry < 0 && apply_yields_to_rejection(&f->apply, &f->source)) {
+        return FOLLOW_ON_STOP;
+    }
+    return group ? conclude(f, group_take_turn(&f->group), "take a turn in", group)
+                 : FOLLOW_ON_ALONE;
 }
 
 static enum follow_event record_turn(struct follower *f)
@@ -201,7 +235,10 @@ static void log_outcome(struct follower *f)
 
 static enum follow_event report(struct follower *f)
 {
+    bool is_rejected = f->sm.outcome == FOLLOW_REFUSED || f->sm.outcome == FOLLOW_FAILED ||
+                       f->sm.outcome == FOLLOW_HELD;
     group_release_turn(&f->group);
+    apply_note_rejection(&f->apply, is_rejected ? &f->source : NULL);
     apply_discard(&f->apply);
     if (f->sm.outcome != FOLLOW_APPLIED && f->sm.outcome != FOLLOW_CHANGED) {
         /* The report is about another version. But if the source returns to the installed one, a change needs a reload. */
@@ -213,6 +250,7 @@ static enum follow_event report(struct follower *f)
         buf_fini(&cause);
     }
     log_outcome(f);
+    watchdog_set(0);
     return publish(f);
 }
 
@@ -295,8 +333,7 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
     case FOLLOW_PREPARE_IN_TURN:
         return note_claim(f, apply_prepare(&f->apply, &f->source, detail));
     case FOLLOW_TAKE_TURN:
-        return group ? conclude(f, group_take_turn(&f->group), "take a turn in", group)
-                     : FOLLOW_ON_ALONE;
+        return take_turn(f);
     case FOLLOW_CONFIRM:
         return confirm_source(f);
     case FOLLOW_CHECK_TURNS:
@@ -312,6 +349,9 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
                                                                        : FOLLOW_ON_NONE;
     case FOLLOW_INSPECT:
     case FOLLOW_INSPECT_CHANGED:
+        if (group && !f->o->once) {
+            apply_settle(&f->apply); /* the next host has the turn already */
+        }
         return apply_inspect(&f->apply, &f->monitor, detail);
     case FOLLOW_FIND_OUTDATED:
         return find_outdated_turn(f);
@@ -334,6 +374,9 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
 /* The exit status of --once. last is the state in which the follower stopped. */
 static int status_of(const struct follower *f, enum follow_state last)
 {
+    if (f->apply.has_yielded) {
+        return 0;
+    }
     if (last == FOLLOW_IDLE && f->sm.outcome != FOLLOW_PENDING) {
         return f->sm.outcome == FOLLOW_APPLIED ? 0 : CTL_EXIT_FAILED;
     }
@@ -379,6 +422,15 @@ static bool catch_up(struct follower *f)
     return f->give_up_ms == 0;
 }
 
+bool ctl_follow_yields(const struct ctl_options *o)
+{
+    struct apply a;
+    apply_init(&a, o);
+    bool yields = apply_yields_to_reload(&a);
+    apply_fini(&a);
+    return yields;
+}
+
 int ctl_follow(const struct ctl_options *o)
 {
     struct follower f = { .o = o };
@@ -393,6 +445,7 @@ int ctl_follow(const struct ctl_options *o)
     enum follow_state last = f.sm.state;
     while (f.sm.state != FOLLOW_DONE) {
         struct buf detail = BUF_EMPTY;
+        watchdog_set(f.sm.state == FOLLOW_INSTALL ? CTL_NEVER : 0);
         bool stops = signals_stop() && follow_accepts(&f.sm, FOLLOW_ON_STOP);
         enum follow_event event = stops ? FOLLOW_ON_STOP : perform(&f, &detail);
         char *text = buf_take_str(&detail);

@@ -49,20 +49,28 @@ int group_version(const struct group *g, const struct content *source, struct mo
     return err;
 }
 
-/* O_EXCL, so that the file is never written by accident. */
+/* O_EXCL, so that the file is never written by accident. One that acl= denies to this mount would stop the group. */
 static int create_file(const char *path)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     int err = fd < 0 && errno != EEXIST ? -errno : 0;
     files_close(fd);
-    return err;
+    if (fd >= 0 && files_is_unreadable(path)) {
+        unlink(path);
+        err = -EACCES;
+    }
+    return files_undo_if_denied(path, err);
 }
 
 /* Stops the mount from reading every other host's report and turn. A follower opens again whatever it gets an event for, so it
  * misses none. A mount of 0.2.0 refuses the attribute, which only costs requests. */
 static int make_quiet_directory(const char *path)
 {
+    bool is_new = access(path, F_OK) != 0;
     int err = files_make_directory(path);
+    if (is_new && !err && files_is_unreadable(path)) {
+        return files_undo_if_denied(path, -EACCES);
+    }
     if (!err) {
         (void)setxattr(path, "user.zk.quiet", "1", 1, 0);
     }

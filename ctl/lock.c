@@ -17,6 +17,7 @@
 #include "ctl/signals.h"
 #include "ctl/supervisor.h"
 #include "ctl/terminal.h"
+#include "ctl/watchdog.h"
 
 enum { LEADER_TRIES = 20, LEADER_RETRY_MS = 50 };
 
@@ -115,6 +116,7 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
     bool is_file;
     signals_stop_at_hangup(!o->campaign); /* a standby gets the SIGHUP that reloads the leader */
     signals_limit_calls(is_waiting(o) ? deadline_ms : CTL_NEVER);
+    watchdog_set(deadline_ms);
     int lock = open_lock(o->path, is_named, &is_file);
     signals_defer_suspension(); /* a stopped holder would keep the lock from all hosts */
     int err = lock < 0 ? lock : acquire(o, lock, deadline_ms);
@@ -140,7 +142,7 @@ static int hold_once(const struct ctl_options *o, int64_t deadline_ms,
     }
     files_close(lock);
     signals_allow_suspension();
-    return err;
+    return files_undo_if_denied(o->path, err);
 }
 
 /* Any error but a taken lock has been reported. */
@@ -166,6 +168,7 @@ static bool is_service(void)
 int ctl_lock(const struct ctl_options *o)
 {
     int64_t deadline_ms = o->deadline_ms;
+    watchdog_keep_locker();
     if (is_service()) {
         signals_take_hangup_for_reload();
     }

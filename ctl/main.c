@@ -21,6 +21,7 @@
 #include "ctl/files.h"
 #include "ctl/say.h"
 #include "ctl/signals.h"
+#include "ctl/watchdog.h"
 
 enum { COUNT_MAX = 100000, OPTIONS_MAX = 14 };
 
@@ -437,6 +438,22 @@ static void cut_lock_file(char *path)
     free(suffix);
 }
 
+/* The --timeout of follow limits each step, not the whole run. */
+static void start_watchdog(const struct verb *v, const struct ctl_options *o)
+{
+    if (o->once) {
+        watchdog_init(o->path, signals_later(o->timeout_ms, WATCHDOG_SILENCE_MS),
+                      CTL_EXIT_UNAVAILABLE);
+        watchdog_set(0);
+    } else if ((v->run == ctl_lock || v->run == ctl_barrier || v->run == ctl_wait) &&
+               o->timeout_ms != CTL_NEVER) {
+        watchdog_init(o->path, WATCHDOG_SILENCE_MS,
+                      v->run == ctl_barrier ? CTL_EXIT_TIMEOUT : CTL_EXIT_UNAVAILABLE);
+        watchdog_set(o->deadline_ms);
+    }
+    atexit(watchdog_fini);
+}
+
 static int run_verb(const struct verb *v, char **words)
 {
     static struct ctl_options o = { .timeout_ms = CTL_NEVER, .access = COPY_ACCESS_NONE };
@@ -449,6 +466,9 @@ static int run_verb(const struct verb *v, char **words)
     parse_words(v, words, &o);
     check_usage(v, &o);
     o.host = gethostname(host, sizeof(host)) == 0 && words_is_name(host) ? host : "localhost";
+    if (o.once && ctl_follow_yields(&o)) {
+        return 0;
+    }
     if (v->run != ctl_status) {
         char *path = files_absolute(o.operands[0]);
         if (v->run == ctl_lock) {
@@ -459,6 +479,7 @@ static int run_verb(const struct verb *v, char **words)
         if ((v->run == ctl_lock || v->run == ctl_barrier) && !o.nonblock && o.timeout_ms > 0) {
             signals_limit_calls(o.deadline_ms);
         }
+        start_watchdog(v, &o);
         int status = check_paths(v, &o);
         if (status) {
             return status;

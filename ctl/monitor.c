@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "ctl/core/mount_table.h"
 #include "ctl/core/words.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
@@ -39,6 +40,31 @@ static size_t count_watches(const struct buf *array)
     return array->len / sizeof(struct watch);
 }
 
+static char *read_mount_table(void)
+{
+    struct buf table = BUF_EMPTY;
+    if (files_read_path("/proc/self/mountinfo", &table) != 0) {
+        buf_fini(&table);
+        return NULL;
+    }
+    return buf_take_str(&table);
+}
+
+static void note_path(struct monitor *m, const char *dir, const char *name)
+{
+    buf_printf(&m->paths, "%s/%s", strcmp(dir, "/") == 0 ? "" : dir, name ? name : "");
+    buf_append(&m->paths, "", 1);
+}
+
+void monitor_add_mounts(struct monitor *m, const char *path)
+{
+    char *real = realpath(path, NULL);
+    if (real) {
+        note_path(m, real, NULL);
+    }
+    free(real);
+}
+
 int monitor_init(struct monitor *m)
 {
     *m = (struct monitor){ .inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK),
@@ -48,6 +74,7 @@ int monitor_init(struct monitor *m)
         return errno == EMFILE ? -ETOOMANYREFS : -errno;
     }
     m->mounts = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+    m->table = read_mount_table();
     return 0;
 }
 
@@ -56,6 +83,8 @@ void monitor_fini(struct monitor *m)
     files_close(m->inotify);
     files_close(m->mounts);
     buf_fini(&m->watches);
+    buf_fini(&m->paths);
+    free(m->table);
     buf_fini(&m->stale);
 }
 
@@ -81,6 +110,7 @@ void monitor_end(struct monitor *m)
 
 int monitor_add(struct monitor *m, const char *path, const char *name)
 {
+    note_path(m, path, name);
     uint32_t mask = IN_MASK_ADD | (name ? NAME_EVENTS : ALL_EVENTS);
     const struct watch watch = { inotify_add_watch(m->inotify, path, mask),
                                  name ? hash_name(name) : 0 };
@@ -116,6 +146,7 @@ static int descend(struct monitor *m, char *real, const char *name, char target[
     if (snprintf(next, sizeof(next), "%s/%s", real, name) >= (int)sizeof(next)) {
         return -ENAMETOOLONG;
     }
+    note_path(m, dir, name);
     bool is_fuse = (stat(dir, &st) == 0 && st.st_dev == m->device) ||
                    (statfs(dir, &fs) == 0 && fs.f_type == FUSE_SUPER_MAGIC);
     if (is_fuse || (lstat(next, &st) == 0 && S_ISLNK(st.st_mode))) {
@@ -206,18 +237,32 @@ static bool read_events(const struct monitor *m)
     return has_relevant;
 }
 
+/* Without a known device, the paths may be unresolved, or any mount may bring the source. */
+static bool has_relevant_mount_changed(struct monitor *m)
+{
+    char *before = m->table;
+    m->table = read_mount_table();
+    bool has_changed = m->device == 0 || !before || !m->table ||
+                       mount_table_hash(before, &m->paths) != mount_table_hash(m->table, &m->paths);
+    free(before);
+    return has_changed;
+}
+
 /* fds: the inotify descriptor and the mount table, after a poll. Returns whether there is reason to look again. */
 static bool take_events(struct monitor *m, const struct pollfd fds[2])
 {
     bool is_due = clock_boot_ms() >= m->again_ms;
-    if (fds[1].revents) {
+    bool has_event = fds[0].revents && read_events(m);
+    /* A mount that was replaced can have got the same numbers. Its watches have then raised IN_UNMOUNT. */
+    bool has_moved = fds[1].revents && (has_relevant_mount_changed(m) || has_event);
+    if (has_moved) {
         m->device = 0;
         /* A mount is listed before it raises events. */
         monitor_look_again(m);
     } else if (is_due) {
         m->again_ms = CTL_NEVER;
     }
-    return (fds[0].revents && read_events(m)) || fds[1].revents || is_due;
+    return has_event || has_moved || is_due;
 }
 
 void monitor_begin(struct monitor *m)
@@ -230,6 +275,7 @@ void monitor_begin(struct monitor *m)
     buf_fini(&m->stale);
     m->stale = m->watches;
     buf_init(&m->watches);
+    buf_reset(&m->paths);
 }
 
 bool monitor_wait(struct monitor *m, int held, int64_t deadline_ms)

@@ -3,16 +3,23 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <limits.h>
+#include <linux/openat2.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "common/buf.h"
+#include "common/process.h"
 #include "common/xalloc.h"
+#include "ctl/files.h"
 
 static FTS *open_walk(const char *path)
 {
@@ -125,4 +132,102 @@ bool old_copy_is_in_use(const char *path)
     }
     buf_fini(&set.numbers);
     return is_used;
+}
+
+/* ---- command lines ----------------------------------------------------------------------------------------------------- */
+
+struct search {
+    const char *copy;
+    const char *link;
+    pid_t pid;
+};
+
+static bool has_file(const struct search *s, const char *below)
+{
+    struct stat st;
+    char *file = xasprintf("%s/%s", s->copy, below);
+    bool has = !strstr(below, "../") && lstat(file, &st) == 0 && S_ISREG(st.st_mode);
+    free(file);
+    return has;
+}
+
+/* Whether the first len bytes of the process's path are known to lead elsewhere than the link does. */
+static bool leads_elsewhere(const struct search *s, const char *path, int len)
+{
+    struct stat theirs;
+    struct stat ours;
+    char *whole =
+        xasprintf("/proc/%d/%s%.*s", (int)s->pid, path[0] == '/' ? "root" : "cwd/", len, path);
+    bool differs = stat(whole, &theirs) == 0 && stat(s->link, &ours) == 0 &&
+                   (theirs.st_dev != ours.st_dev || theirs.st_ino != ours.st_ino);
+    free(whole);
+    return differs;
+}
+
+/* python and node also run a directory. */
+static bool passes_link(const struct search *s, const char *path, bool may_end_there)
+{
+    const char *name = files_base_name(s->link);
+    for (const char *at = path; (at = strstr(at, name)) != NULL; at++) {
+        const char *rest = at + strlen(name);
+        bool ends = rest[strspn(rest, "/")] == '\0';
+        if ((at == path || at[-1] == '/') &&
+            (ends ? may_end_there : rest[0] == '/' && has_file(s, rest)) &&
+            !leads_elsewhere(s, path, (int)(rest - path))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For a script that was started through a link, as in /usr/local/bin. Uses only cached names, since a network file system may hang. */
+static bool links_through(const struct search *s, const char *path)
+{
+    char text[PATH_MAX] = "";
+    struct open_how how = { .flags = O_PATH | O_NOFOLLOW | O_CLOEXEC, .resolve = RESOLVE_CACHED };
+    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
+    bool is_link = fd >= 0 && readlinkat(fd, "", text, sizeof(text) - 1) > 0;
+    files_close(fd);
+    return is_link && passes_link(s, text, false);
+}
+
+/* The working directory of another user's process may be the copy. */
+static bool hides_working_directory(pid_t pid)
+{
+    char byte;
+    char *path = xasprintf("/proc/%d/cwd", (int)pid);
+    bool hides = readlink(path, &byte, 1) < 0 && errno == EACCES;
+    free(path);
+    return hides;
+}
+
+static bool is_named_by(const struct search *s)
+{
+    char line[PROCESS_LINE_BYTES] = "";
+    (void)process_read(s->pid, "cmdline", line, sizeof(line) - 1);
+    int index = 0;
+    for (const char *word = line; *word; word += strlen(word) + 1, index++) {
+        bool is_path = word[0] == '/' || (word[0] != '-' && !strchr(word, ' '));
+        if (is_path && (passes_link(s, word, index == 1) ||
+                        (word[0] == '/' ? links_through(s, word)
+                                        : has_file(s, word) && hides_working_directory(s->pid)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool old_copy_is_named(const char *path, const char *link)
+{
+    DIR *proc = opendir("/proc");
+    if (!proc) {
+        return false;
+    }
+    bool is_named = false;
+    for (const struct dirent *e; !is_named && (e = readdir(proc)) != NULL;) {
+        const struct search s = { path, link, (pid_t)strtol(e->d_name, NULL, 10) };
+        is_named = s.pid > 0 && s.pid != getpid() && is_named_by(&s);
+    }
+    closedir(proc);
+    return is_named;
 }

@@ -29,6 +29,7 @@
 #include "ctl/child.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
+#include "ctl/room.h"
 #include "ctl/say.h"
 #include "ctl/script.h"
 #include "ctl/signals.h"
@@ -37,6 +38,11 @@
 
 /* What the mount takes in one write. */
 enum { ITEM_BYTES_MAX = 255 * 4096 };
+
+static char *record_path(const char *dir, const char *name)
+{
+    return xasprintf("%s/.%s.attempts", dir, name);
+}
 
 /* ---- enqueue ----------------------------------------------------------------------------------------------------------- */
 
@@ -66,10 +72,47 @@ static int read_item(const char *file, struct buf *out, mode_t *mode)
     return err || buf_readable(out) == 0 ? CTL_EXIT_FAILED : 0;
 }
 
+/* An empty queue takes any item that its quota allows, however small that quota is. */
+static bool has_item(const char *queue)
+{
+    DIR *dir = opendir(queue);
+    if (!dir) {
+        return true;
+    }
+    const struct dirent *e;
+    do {
+        e = readdir(dir);
+    } while (e && e->d_name[0] == '.');
+    bool has = e != NULL;
+    closedir(dir);
+    return has;
+}
+
+/* For producers that have all seen the same room. Returns false if a consumer has the item already. */
+static bool take_back(const char *queue, const char *line)
+{
+    char *name = xstrndup(line, strcspn(line, "\n"));
+    char *path = xasprintf("%s/%s", queue, name);
+    char *record = record_path(queue, name);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    struct flock holder = { .l_type = F_WRLCK };
+    bool is_removed = fd >= 0 && fcntl(fd, F_GETLK, &holder) == 0 && holder.l_type == F_UNLCK &&
+                      access(record, F_OK) != 0 && unlink(path) == 0;
+    files_close(fd);
+    free(record);
+    free(path);
+    free(name);
+    return is_removed;
+}
+
 static int append_item(const char *queue, const struct buf *item, mode_t mode)
 {
-    char name[64];
+    char name[64] = "";
     int err = files_make_directory(queue);
+    int room = err ? -ENODATA : room_check(queue, 1, buf_readable(item));
+    if (room && room != -ENODATA && (room != -EDQUOT || has_item(queue))) {
+        return say_cannot("add an item to", queue, room);
+    }
     mode_t mask = umask(0);
     umask(mask | (~mode & 077));
     int fd = err ? err : files_create_znode(queue, "sequential", "item-", item);
@@ -79,13 +122,16 @@ static int append_item(const char *queue, const struct buf *item, mode_t mode)
         return CTL_EXIT_UNAVAILABLE;
     }
     if (fd < 0) {
-        return say_cannot("add an item to", queue, fd);
+        return say_cannot("add an item to", queue, files_undo_if_denied(queue, fd));
     }
-    ssize_t len = read(fd, name, sizeof(name));
+    ssize_t len = read(fd, name, sizeof(name) - 1);
+    close(fd);
+    if (len > 0 && room == 0 && room_check(queue, 0, 0) == -EDQUOT && take_back(queue, name)) {
+        return say_cannot("add an item to", queue, -EDQUOT);
+    }
     if (len > 0) {
         (void)files_write(STDOUT_FILENO, name, (size_t)len);
     }
-    close(fd);
     return 0;
 }
 
@@ -117,11 +163,6 @@ struct item {
     struct buf bytes;
     struct report report;
 };
-
-static char *record_path(const char *dir, const char *name)
-{
-    return xasprintf("%s/.%s.attempts", dir, name);
-}
 
 /* What a consumer creates is as open as the queue: other users' consumers must write it, and nobody else may read it. Returns the
  * previous umask. */
@@ -320,7 +361,7 @@ static int remove_item(const char *queue, const struct item *item)
         if (rename(item->path, done) == 0) {
             path = done;
             err = check_bytes(item, done);
-        } else if (!files_is_permanent(-errno) && errno != EXDEV) {
+        } else if (!files_is_permanent(-errno) && errno != EXDEV && errno != EDQUOT) {
             err = -errno;
         }
     }
@@ -334,7 +375,7 @@ static int remove_item(const char *queue, const struct item *item)
     return err;
 }
 
-static int set_aside(const struct ctl_options *o, struct item *item)
+static int move_to_failed(const struct ctl_options *o, struct item *item)
 {
     char *dir = o->failed ? xstrdup(o->failed) : xasprintf("%s/.failed", o->path);
     char *name = xstrdup(item->name);
@@ -355,13 +396,28 @@ static int set_aside(const struct ctl_options *o, struct item *item)
         say("%s is set aside as %s after %d attempts: %s", item->name, to, item->report.attempts,
             item->report.message);
         char *record = record_path(dir, name);
-        (void)store_record(o->path, record, &item->report);
         unlink(item->record);
+        if (room_check(dir, 0, 0) != -EDQUOT) {
+            (void)store_record(o->path, record, &item->report);
+        }
         free(record);
     }
     free(to);
     free(name);
     free(dir);
+    return err;
+}
+
+/* A rename creates a znode before it deletes one. At a hard quota the record makes room for that. */
+static int set_aside(const struct ctl_options *o, struct item *item)
+{
+    int err = move_to_failed(o, item);
+    if (err == -EDQUOT && unlink(item->record) == 0) {
+        err = move_to_failed(o, item);
+        if (err) {
+            (void)store_record(o->path, item->record, &item->report);
+        }
+    }
     return err;
 }
 
@@ -385,7 +441,7 @@ static int attempt(const struct ctl_options *o, struct item *item)
                                         .linger_ms = o->linger_ms,
                                         .outlasts_stop = true };
     int err = job.input < 0 ? job.input : store_record(o->path, item->record, &item->report);
-    if (!err) {
+    if (!err || err == -EDQUOT) { /* the lock alone excludes other consumers */
         err = supervisor_run(&job, &result);
     }
     files_close(job.input);
@@ -455,7 +511,12 @@ static int consume_item(const struct ctl_options *o, const char *name, bool is_p
     if (!err) {
         err = handle(o, &item);
     }
-    if (err && err != -ENOENT && err != -CTL_ELOCKED && err != -ECANCELED) {
+    if (err == -EDQUOT) {
+        say_cannot("consume", item.path, -CTL_ENOROOM);
+        if (item.report.attempts >= o->attempts) {
+            err = -CTL_ELOCKED; /* the later items will make room to set it aside */
+        }
+    } else if (err && err != -ENOENT && err != -CTL_ELOCKED && err != -ECANCELED) {
         say_cannot("consume", item.path, err);
     }
     files_close(item.fd);
@@ -581,7 +642,7 @@ int ctl_consume(const struct ctl_options *o)
             continue;
         }
         if (err && err != -EAGAIN) {
-            say_cannot("consume", o->path, err);
+            say_cannot("consume", o->path, files_undo_if_denied(o->path, err));
         }
         if (files_is_permanent(err) || (pass.permanent && o->until_empty)) {
             status = CTL_EXIT_UNAVAILABLE;

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -23,18 +24,29 @@
 #include "ctl/script.h"
 #include "ctl/signals.h"
 
-enum { UNLIST_WAIT_MS = 2000 };
+enum { UNLIST_WAIT_MS = 2000, FIRST_TRY_WAIT_MS = 2000, FIRST_TRY_POLL_MS = 5 };
+
+/* How far the lister's first try has got. It is in memory that both processes share. */
+enum first_try { FIRST_TRY_PENDING, FIRST_TRY_NAME_TAKEN, FIRST_TRY_DONE };
+static volatile enum first_try *first_try;
 
 /* ---- the lister -------------------------------------------------------------------------------------------------------- */
 
-/* The mount waits for a name that is taken, in case its holder is a session that is about to expire. */
-static void explain_wait(const char *dir, const char *name)
+static void say_name_taken(const char *dir, const char *name)
 {
-    char *path = xasprintf("%s/%s", dir, name);
-    if (access(path, F_OK) == 0) {
-        say_waiting("waiting for the name %s in %s, which another instance has", name, dir);
+    say("cannot register in %s: another instance has the name %s; use --name", dir, name);
+}
+
+/* The mount waits for a name that is taken, in case its holder is a session that is about to expire. */
+static void note_wait(const char *dir, const char *path)
+{
+    if (files_check_session(dir) == 0 && access(path, F_OK) == 0) {
+        say_waiting("waiting for the name %s in %s, which another instance has",
+                    files_base_name(path), dir);
+        if (*first_try == FIRST_TRY_PENDING) {
+            *first_try = FIRST_TRY_NAME_TAKEN;
+        }
     }
-    free(path);
 }
 
 /* Returns the descriptor that holds the znode, or -errno. */
@@ -43,20 +55,25 @@ static int list_instance(const struct ctl_options *o, const char *name)
     struct buf line = BUF_EMPTY;
     buf_printf(&line, "%s\n", o->operands[1]);
     int err = files_make_directory(o->path);
-    if (!err && say_has_terminal()) {
-        explain_wait(o->path, name);
+    char *path = xasprintf("%s/%s", o->path, name);
+    if (!err) {
+        note_wait(o->path, path);
     }
     int fd = err ? err : files_create_znode(o->path, "service", name, &line);
     buf_fini(&line);
     if (fd == -EEXIST) {
-        say("cannot register in %s: another instance has the name %s; use --name", o->path, name);
+        say_name_taken(o->path, name);
     } else if (fd < 0) {
-        say_cannot("register in", o->path, fd);
+        say_cannot("register in", o->path, files_undo_if_denied(o->path, fd));
     } else if (fgetxattr(fd, "user.zk.path", NULL, 0) < 0 && errno == ENODATA) {
         say("%s will be listed in %s when a server answers", name, o->path);
     } else {
         say("listed %s in %s", name, o->path);
+        if (files_is_unreadable(path)) {
+            say_cannot("read", path, -CTL_EOWNACL);
+        }
     }
+    free(path);
     return fd;
 }
 
@@ -120,6 +137,7 @@ static int keep_listed(const struct ctl_options *o, const char *name)
             }
             was_listed = was_listed || entry >= 0;
         }
+        *first_try = FIRST_TRY_DONE;
         await_change(o, &monitor, name, entry);
     }
     if (entry >= 0) {
@@ -141,6 +159,15 @@ static void stop_lister(struct child *lister)
         child_signal(lister, SIGKILL);
     }
     child_release(lister);
+}
+
+/* A short command can end before its registration is refused. */
+static void await_first_try(struct child *lister)
+{
+    int64_t deadline_ms = signals_after(FIRST_TRY_WAIT_MS);
+    while (*first_try != FIRST_TRY_DONE && !signals_stop() && clock_boot_ms() < deadline_ms &&
+           !child_wait(lister, signals_after(FIRST_TRY_POLL_MS))) {
+    }
 }
 
 /* Passes on all signals but the first stop signal, until the command (NULL: none) exits or the deadline comes. With a lister it
@@ -181,6 +208,11 @@ static int run(const struct ctl_options *o, const char *name)
                                      .argv = o->command,
                                      .fds = { -1, -1, -1 },
                                      .timeout_ms = CTL_NEVER };
+    first_try =
+        mmap(NULL, sizeof(*first_try), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (first_try == MAP_FAILED) {
+        return say_cannot("start", "a process", -errno);
+    }
     int err = command ? command_start(command, &job) : 0;
     int forked = err ? err : child_fork(&lister, false);
     if (forked < 0) {
@@ -191,7 +223,13 @@ static int run(const struct ctl_options *o, const char *name)
         _exit(keep_listed(o, name));
     }
     attend(command, &lister, CTL_NEVER);
+    await_first_try(&lister);
     bool has_failed = lister.status > 0;
+    if (!has_failed && *first_try == FIRST_TRY_NAME_TAKEN && !signals_stop() && command &&
+        command->child.status == 0) {
+        say_name_taken(o->path, name);
+        has_failed = true;
+    }
     stop_lister(&lister);
     if (!has_failed) {
         attend(command, NULL, signals_after(o->drain_ms));
@@ -214,6 +252,9 @@ int ctl_register(const struct ctl_options *o)
         name = xasprintf("%s-%08x", o->host, (unsigned)(hash >> 32));
     }
     int err = files_is_read_only(o->path) ? -EROFS : files_make_directory(o->path);
+    if (!err && o->health && files_check_session(o->path) == 0 && files_is_unreadable(o->path)) {
+        (void)files_undo_if_denied(o->path, -EACCES); /* the first try may be long in coming */
+    }
     int status = is_refusal(o->path, err) ? say_cannot("register in", o->path, err) : run(o, name);
     free(name);
     return status;

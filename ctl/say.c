@@ -90,6 +90,12 @@ const char *say_reason(int err)
                "to this user and its group, or choose those with --owner";
     case CTL_EMOUNTPOINT:
         return "it is a mount point, which a rename cannot replace; mount its directory instead";
+    case CTL_ENOROOM:
+        return "Disk quota exceeded: a consumer needs 4 free znodes and 512 bytes; raise the limit "
+               "with `zkcli setquota`, or move some items out of the queue";
+    case CTL_EOWNACL:
+        return "Permission denied: acl= does not admit this mount, so other hosts may be denied "
+               "too; check its networks and logins";
     case ESHUTDOWN:
         return "the mount's daemon is stopping";
     case ENOTCONN:

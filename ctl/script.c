@@ -13,6 +13,7 @@
 #include "ctl/files.h"
 #include "ctl/say.h"
 #include "ctl/signals.h"
+#include "ctl/watchdog.h"
 
 enum { ERROR_TAIL_BYTES = 800 };
 
@@ -135,6 +136,7 @@ char *script_run(const struct script_job *job, bool *has_survivor)
     struct pollfd pipes[2] = { { .fd = -1, .events = POLLIN }, { .fd = -1, .events = POLLIN } };
     struct buf errors = BUF_EMPTY;
     struct buf failure = BUF_EMPTY;
+    watchdog_set(CTL_NEVER);
     int err = start_job(&c, job, pipes);
     if (err) {
         buf_printf(&failure, "%s cannot start: %s", job->role, say_reason(err));

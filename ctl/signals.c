@@ -19,6 +19,7 @@
 #include "ctl/child.h"
 #include "ctl/ctl.h"
 #include "ctl/say.h"
+#include "ctl/watchdog.h"
 
 enum { INTERRUPT_EVERY_MS = 100, BRIEF_STOP_MS = 200 };
 
@@ -404,7 +405,7 @@ static int flock_until(int fd, int operation, int64_t deadline_ms)
     }
     set_timer(deadline_ms);
     sigprocmask(SIG_BLOCK, &blocked, &before);
-    int err = flock(fd, operation) == 0 ? 0 : -errno;
+    int err = watchdog_flock(fd, operation);
     sigprocmask(SIG_SETMASK, &before, NULL);
     if (err == -EINTR && clock_boot_ms() >= deadline_ms) {
         return -ETIMEDOUT;

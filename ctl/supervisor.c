@@ -19,6 +19,7 @@
 #include "ctl/files.h"
 #include "ctl/say.h"
 #include "ctl/signals.h"
+#include "ctl/watchdog.h"
 
 /* No signal reports the end of a process that is in the group but is not our child. */
 enum { GROUP_POLL_MS = 10, CONFIRM_RETRY_MS = 100 };
@@ -220,6 +221,7 @@ int supervisor_run(const struct supervisor_job *job, struct supervisor_result *r
     if (err) {
         return err;
     }
+    watchdog_set(CTL_NEVER);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, link) != 0) {
         return -errno;
     }

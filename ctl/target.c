@@ -10,15 +10,18 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "common/assert.h"
 #include "common/xalloc.h"
 #include "ctl/ctl.h"
 #include "ctl/files.h"
+#include "ctl/notice.h"
 #include "ctl/old_copy.h"
 #include "ctl/say.h"
 #include "ctl/signals.h"
+#include "ctl/state_dir.h"
 
 /* ---- names ------------------------------------------------------------------------------------------------------------- */
 
@@ -64,11 +67,23 @@ static char *find_free_copy_name(const struct target *t)
     return NULL;
 }
 
-void target_init(struct target *t, const char *path, const struct copy_access *access)
+static void free_work_paths(struct target *t)
 {
-    char *real = letter_of(path) ? NULL : realpath(path, NULL);
-    *t = (struct target){ .path = real ? real : xstrdup(path), .access = access, .claim = -1 };
-    t->work = sibling(t, "work", "~");
+    free(t->work);
+    free(t->candidate);
+    free(t->previous);
+    free(t->unverified);
+    free(t->copies);
+    free(t->candidate_copy);
+    free(t->previous_copy);
+    free(t->source);
+}
+
+static void set_work_paths(struct target *t, char *take_work)
+{
+    zk_assert(!t->staged);
+    free_work_paths(t);
+    t->work = take_work;
     t->candidate = xasprintf("%s/new", t->work);
     t->previous = xasprintf("%s/old", t->work);
     t->unverified = xasprintf("%s/unverified", t->work);
@@ -78,18 +93,29 @@ void target_init(struct target *t, const char *path, const struct copy_access *a
     t->source = xasprintf("%s/source", t->copies);
 }
 
+void target_init(struct target *t, const char *path, const struct copy_access *access,
+                 bool has_reload)
+{
+    char *real = letter_of(path) ? NULL : realpath(path, NULL);
+    *t = (struct target){ .path = real ? real : xstrdup(path),
+                          .access = access,
+                          .has_reload = has_reload,
+                          .claim = -1,
+                          .notice = -1 };
+    t->work_beside = sibling(t, "work", "~");
+    t->unverified_beside = sibling(t, "unverified", "~");
+    t->provisional = sibling(t, "once", "~");
+    set_work_paths(t, xstrdup(t->work_beside));
+}
+
 void target_fini(struct target *t)
 {
     target_release(t);
+    free_work_paths(t);
     free(t->path);
-    free(t->work);
-    free(t->candidate);
-    free(t->previous);
-    free(t->unverified);
-    free(t->copies);
-    free(t->candidate_copy);
-    free(t->previous_copy);
-    free(t->source);
+    free(t->work_beside);
+    free(t->unverified_beside);
+    free(t->provisional);
 }
 
 bool target_exists(const struct target *t)
@@ -102,7 +128,8 @@ bool target_has(const struct target *t, const struct content *c, struct content 
     struct content local;
     if (content_read(&local, t->path) != 0 || !content_equals(&local, c) ||
         (t->access->mode < 0 && content_is_wider(&local, c)) ||
-        !copy_has_access(c, t->path, t->access) || exists(t->unverified)) {
+        !copy_has_access(c, t->path, t->access) || exists(t->unverified) ||
+        exists(t->unverified_beside)) {
         content_free(&local);
         return false;
     }
@@ -112,6 +139,18 @@ bool target_has(const struct target *t, const struct content *c, struct content 
 }
 
 /* ---- the working directory --------------------------------------------------------------------------------------------- */
+
+/* A service that loads every name must be able to read it. */
+static int create_marker(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (fd < 0) {
+        return errno == EEXIST ? 0 : -errno;
+    }
+    fchmod(fd, 0644);
+    close(fd);
+    return 0;
+}
 
 static int make_copies_directory(const struct target *t)
 {
@@ -141,13 +180,16 @@ static void discard(const struct target *t, const char *path)
     free(aside);
 }
 
-/* A program resolves its directory once, so an old copy that is in use keeps its name, unless that exposes a file. */
-static bool may_stay(const struct target *t, const char *copy)
+/* A program resolves its directory once, so an old copy that is in use keeps its name, unless that exposes a file. A command line
+ * does not show which copy a script has resolved, so it counts only until the next install. */
+static bool may_stay(const struct target *t, const char *copy, bool is_latest)
 {
-    return old_copy_is_in_use(copy) && !old_copy_exposes(copy, t->path);
+    return exists(copy) &&
+           (old_copy_is_in_use(copy) || (is_latest && old_copy_is_named(copy, t->path))) &&
+           !old_copy_exposes(copy, t->path);
 }
 
-static void discard_unused_copies(const struct target *t)
+static void discard_unused_copies(const struct target *t, bool are_latest)
 {
     enum { STAYING_MAX = 20 }; /* the other letters are for the next versions */
     char installed = letter_of(t->path);
@@ -156,7 +198,7 @@ static void discard_unused_copies(const struct target *t)
     for (int letter = 'a'; letter <= 'z'; letter++) {
         if (letter != installed && letter != previous) {
             char *name = copy_name(t, letter);
-            if (staying < STAYING_MAX && may_stay(t, name)) {
+            if (staying < STAYING_MAX && may_stay(t, name, are_latest)) {
                 staying++;
             } else {
                 discard(t, name);
@@ -178,7 +220,8 @@ static void remove_leftovers(const struct target *t)
     }
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         char *path = xasprintf("%s/%s", t->copies, e->d_name);
-        if (e->d_name[0] != '.' && !old_copy_is_in_use(path)) {
+        bool is_previous = strcmp(path, t->previous_copy) == 0 && exists(t->previous);
+        if (e->d_name[0] != '.' && !is_previous && !old_copy_is_in_use(path)) {
             (void)copy_remove(path);
         }
         free(path);
@@ -188,7 +231,7 @@ static void remove_leftovers(const struct target *t)
 }
 
 /* A process that held the lock may have removed the directory meanwhile: -ESTALE. */
-static int lock_work(struct target *t, int64_t deadline_ms)
+static int lock_work(struct target *t)
 {
     struct stat st;
     if (mkdir(t->work, 0755) != 0 && errno != EEXIST) {
@@ -198,7 +241,7 @@ static int lock_work(struct target *t, int64_t deadline_ms)
     if (fd < 0) {
         return errno == ENOENT ? -ESTALE : -errno;
     }
-    int err = signals_flock(fd, LOCK_EX, deadline_ms);
+    int err = signals_flock(fd, LOCK_EX, 0);
     if (err == -EBADF || err == -ENOLCK || err == -EOPNOTSUPP) {
         err = 0; /* NFS locks no directory */
     }
@@ -213,19 +256,85 @@ static int lock_work(struct target *t, int64_t deadline_ms)
     return 0;
 }
 
-int target_claim(struct target *t, int64_t deadline_ms)
+static bool is_work_beside(const struct target *t)
+{
+    return strcmp(t->work, t->work_beside) == 0;
+}
+
+/* Only the notice excludes other followers from a working directory that they do not see. */
+static void move_work_away(struct target *t)
+{
+    char *place = t->notice >= 0 && is_work_beside(t) ? state_dir_move_in(t->work) : NULL;
+    if (place) {
+        set_work_paths(t, place);
+    }
+}
+
+int target_claim(struct target *t)
 {
     enum { ATTEMPTS_MAX = 10 };
-    int err = t->claim >= 0 ? 0 : -ESTALE;
+    if (t->claim >= 0 && exists(t->work)) {
+        return 0;
+    }
+    target_release(t);
     char *parent = files_parent(t->path);
-    if (err && files_check_mount(parent) == 0) {
-        err = -EPERM; /* a mount has covered it since the start, and all hosts share that file */
-    }
+    bool is_covered = files_check_mount(parent) == 0;
     free(parent);
-    for (int i = 0; i < ATTEMPTS_MAX && err == -ESTALE; i++) {
-        err = lock_work(t, deadline_ms);
+    if (is_covered) {
+        return -EPERM; /* a mount has covered it since the start, and all hosts share that file */
     }
-    return err;
+    t->notice = notice_post_alone(t->path, NOTICE_CLAIMED);
+    if (t->notice >= 0) {
+        state_dir_move_out(t->work);
+    }
+    int err = t->notice == -CTL_ELOCKED ? t->notice : -ESTALE;
+    for (int i = 0; i < ATTEMPTS_MAX && err == -ESTALE; i++) {
+        err = lock_work(t);
+    }
+    if (err) {
+        notice_withdraw(&t->notice);
+        return err;
+    }
+    (void)rename(t->unverified_beside, t->unverified);
+    /* A service that tolerates a directory's copies tolerates one more directory. */
+    if (!letter_of(t->path) && (t->has_reload || exists(t->path))) {
+        move_work_away(t);
+    }
+    return 0;
+}
+
+static void remove_work(const struct target *t)
+{
+    if (!exists(t->previous) && exists(t->unverified)) {
+        if (create_marker(t->unverified_beside) == 0) {
+            unlink(t->unverified);
+        }
+        rmdir(t->copies);
+    }
+    rmdir(t->work);
+}
+
+void target_clear_directory(struct target *t)
+{
+    if (is_work_beside(t) && t->notice >= 0 && !letter_of(t->path) && !exists(t->previous)) {
+        remove_work(t);
+    }
+}
+
+bool target_has_fallback(const struct target *t)
+{
+    return t->claim >= 0 && exists(t->previous) && !exists(t->unverified);
+}
+
+/* No follower may ever come to remove a fallback, so it must not stay beside the target. */
+static void store_fallback(struct target *t)
+{
+    if (!letter_of(t->previous) || !state_dir_is_temporary()) {
+        move_work_away(t);
+    }
+    if (is_work_beside(t)) {
+        unlink(t->previous);
+    }
 }
 
 void target_release(struct target *t)
@@ -233,17 +342,21 @@ void target_release(struct target *t)
     if (t->claim < 0) {
         return;
     }
+    t->staged = NULL;
     unlink(t->candidate);
     discard(t, t->candidate_copy);
     discard(t, t->source);
-    discard_unused_copies(t);
-    if (!exists(t->previous)) {
-        remove_leftovers(t);
+    if (target_has_fallback(t)) {
+        store_fallback(t);
     }
-    rmdir(t->work);
+    discard_unused_copies(t, true);
+    remove_leftovers(t);
+    remove_work(t);
+    state_dir_prune();
+    set_work_paths(t, xstrdup(t->work_beside));
     close(t->claim);
     t->claim = -1;
-    t->staged = NULL;
+    notice_withdraw(&t->notice);
 }
 
 /* Moves a sibling to its place in the working directory, or with NULL removes it. */
@@ -265,7 +378,7 @@ bool target_recover(struct target *t)
     adopt(t, "old", t->previous);
     adopt(t, "new", NULL);
     adopt(t, "source", NULL);
-    return exists(t->previous);
+    return exists(t->previous) && !target_has_fallback(t);
 }
 
 /* ---- the candidate ----------------------------------------------------------------------------------------------------- */
@@ -403,9 +516,9 @@ static int move_previous_copy(const struct target *t, bool is_hidden)
         return 0;
     }
     char *name = copy_name(t, letter);
-    int result = !is_hidden          ? rename(t->previous_copy, name)
-                 : may_stay(t, name) ? 0
-                                     : rename(name, t->previous_copy);
+    int result = !is_hidden                ? rename(t->previous_copy, name)
+                 : may_stay(t, name, true) ? 0
+                                           : rename(name, t->previous_copy);
     int err = result == 0 || errno == ENOENT ? 0 : -errno;
     free(name);
     return err;
@@ -428,16 +541,19 @@ static int replace(struct target *t)
     return err == -EXDEV || err == -EBUSY ? -CTL_EMOUNTPOINT : err;
 }
 
-int target_install(struct target *t)
+int target_install(struct target *t, bool keeps_fallback)
 {
     zk_assert(t->staged);
-    bool was_verified = !exists(t->unverified);
-    int marker = open(t->unverified, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (marker < 0) {
-        return -errno;
+    if (!keeps_fallback && target_has_fallback(t)) {
+        unlink(t->previous);
     }
-    close(marker);
-    int err = replace(t);
+    discard_unused_copies(t, false);
+    bool was_verified = !exists(t->unverified);
+    int err = create_marker(t->unverified);
+    if (err) {
+        return err;
+    }
+    err = replace(t);
     t->staged = NULL;
     if (!err) {
         (void)move_previous_copy(t, true); /* or else it stays in sight until the verification */
@@ -458,14 +574,55 @@ int target_restore(struct target *t)
         return -errno;
     }
     unlink(t->previous); /* rename keeps both names of one file */
-    discard_unused_copies(t);
+    discard_unused_copies(t, true);
     return 0;
 }
 
-void target_confirm(struct target *t)
+void target_confirm(struct target *t, bool keeps_fallback)
 {
     zk_assert(t->claim >= 0);
-    unlink(t->previous);
+    if (!keeps_fallback) {
+        unlink(t->previous);
+    }
     unlink(t->unverified);
-    discard_unused_copies(t);
+    unlink(t->unverified_beside);
+    discard_unused_copies(t, true);
+}
+
+/* ---- provisional installs ---------------------------------------------------------------------------------------------- */
+
+static const char provisional_attribute[] = "user.zkfsctl.once";
+
+/* The owner too needs write permission for an attribute. */
+static bool change_attribute(const char *path, bool is_set)
+{
+    struct stat st;
+    bool is_read_only = geteuid() != 0 && stat(path, &st) == 0 && !(st.st_mode & S_IWUSR) &&
+                        chmod(path, st.st_mode | S_IWUSR) == 0;
+    int result = is_set ? setxattr(path, provisional_attribute, "1", 1, 0)
+                        : removexattr(path, provisional_attribute);
+    if (is_read_only) {
+        chmod(path, st.st_mode);
+    }
+    return result == 0;
+}
+
+void target_mark_provisional(struct target *t, bool may_add_file)
+{
+    zk_assert(t->staged);
+    if (!change_attribute(t->staged, true) && may_add_file) {
+        (void)create_marker(t->provisional);
+    }
+}
+
+bool target_is_provisional(const struct target *t)
+{
+    return getxattr(t->path, provisional_attribute, NULL, 0) > 0 || exists(t->provisional);
+}
+
+void target_unmark_provisional(struct target *t)
+{
+    if (target_is_provisional(t) && unlink(t->provisional) != 0) {
+        (void)change_attribute(t->path, false); /* or else each start verifies it */
+    }
 }

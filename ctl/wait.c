@@ -51,6 +51,12 @@ static void count_hosts(struct tally *t, const struct content *hosts, const char
         t->pending += state == REPORT_PENDING || state == REPORT_RUNNING;
         add_line(t, e->path + 1, state, state == report.state ? report.message : "");
     }
+    const char *paths = (const char *)hosts->skipped.data;
+    for (size_t at = 0; at < hosts->skipped.len; at += strlen(paths + at) + 1) {
+        t->hosts++;
+        add_line(t, files_base_name(paths + at), REPORT_UNKNOWN,
+                 "its report may not be read; check acl= on that host");
+    }
 }
 
 static enum report_state state_of_host(const struct content *hosts, const char *name,

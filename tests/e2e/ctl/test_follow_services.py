@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -92,6 +93,9 @@ def test_nginx_that_rejects_a_checked_file_gets_the_previous_one(bench, host):
         status, text = host.roll_out(conf("three", f"listen 127.0.0.1:{taken.getsockname()[1]};"))
     assert status == 1 and "Address already in use" in text and "nginx has rejected" in text and "restored and reloaded" in text
     assert get(port) == "two" and (host.etc / "nginx.conf").read_text() == conf("two")
+    no_worker = re.sub(r"events\s*{[^}]*}", "events { worker_connections 99999999999999; }", conf("four"))
+    status, text = host.roll_out(no_worker.replace("http {", f"http {{ proxy_cache_path {host.etc}/cache keys_zone=c:1m;"))
+    assert status == 1 and "no new worker" in text and get(port) == "two"
     done = bench.run([BIN / "zkfs-reload-nginx", "missing.pid"], check=False)
     assert done.returncode == 1 and "nginx is not running" in done.stderr
 
@@ -139,15 +143,17 @@ def start_prometheus(host, conf):
 
 
 @pytest.mark.interop
-def test_prometheus_drops_a_withdrawn_rule(host):
+@pytest.mark.parametrize("pattern", ["*.yml", "*"])
+def test_prometheus_drops_a_withdrawn_rule(host, near_state_dir, pattern):
     def rule(name):
         return f"groups: [{{name: web, rules: [{{alert: {name}, expr: vector(1)}}]}}]"
 
     def loaded():
         return [group["rules"][0]["name"] for group in json.loads(get(port, "api/v1/rules"))["data"]["groups"]]
 
-    host.directory("rules")
-    port = start_prometheus(host, "rule_files: [rules/*.yml]")
+    os.chown(near_state_dir, host.user, host.user)
+    (host.etc / "rules").symlink_to(near_state_dir)
+    port = start_prometheus(host, f"rule_files: [rules/{pattern}]")
     reload = ["curl", "-fsS", "-X", "POST", f"127.0.0.1:{port}/-/reload"]
     host.follow(rule("Old"), "--to", "rules/web.yml", "--check", 'promtool check rules "$ZKFS_FILE"', "--verify", "! grep Harm", "--", *reload)
     assert host.roll_out(rule("New"))[0] == 0 and loaded() == ["New"]

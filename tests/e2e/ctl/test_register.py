@@ -2,6 +2,8 @@
 """zkfsctl register."""
 import signal
 
+from kazoo.security import make_acl
+
 from harness.ctl import await_log, is_alive
 from harness.waiting import wait_for
 
@@ -66,3 +68,15 @@ def test_only_failures_in_a_row_remove_the_instance(bench, ctl, mount, zk):
     ctl.await_lines("seen", "0 0 1 1 1 1 1 1 0 0 1".split())
     assert instance.log().count("not listed") == 2 and instance.log().count("still listed after failure 2 of 3") == 2
     assert zk.get_children("/web") == ["v"]
+
+
+def test_refused_registration_fails_however_short_the_command_is(ctl, mount, zk):
+    zk.create("/fixed", None, acl=[make_acl("world", "anyone", read=True)])
+    zk.create("/static/v", b"v", makepath=True)
+    zk.create("/taken/v", b"v", makepath=True, ephemeral=True)
+    mount.shows("fixed", "static/v", "taken/v")
+    for name, *more in ["fixed"], ["fixed", "--health", "true"], ["static"], ["taken"]:
+        instance = ctl.start("register", mount / name, "v", *more, "--", "true")
+        assert instance.wait() == 69 and "cannot register" in instance.log(), name
+    zk.delete("/taken/v")
+    assert ctl.run("register", mount / "free", "v", "--", "true").returncode == 0

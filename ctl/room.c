@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/room.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/assert.h"
+#include "common/xalloc.h"
+#include "ctl/files.h"
+
+enum {
+    ROOM_ZNODES = 4,  /* the lock's queue and entry, the record of attempts, and .failed */
+    ROOM_BYTES = 512, /* in that entry and that record */
+    TRIALS_MAX = ROOM_ZNODES + 1,
+    TRIAL_BYTES_MAX = 600000, /* two hold more than the largest item */
+};
+
+/* A close alone would return before the znode is deleted. */
+static void remove_trial(const char *queue, int fd)
+{
+    char line[64] = "";
+    if (fd >= 0 && read(fd, line, sizeof(line) - 1) > 0) {
+        char *path = xasprintf("%s/%.*s", queue, (int)strcspn(line, "\n"), line);
+        unlink(path);
+        free(path);
+    }
+    files_close(fd);
+}
+
+/* Servers ignore a quota without enforceQuota, so this tries to exceed it. Consumers skip the names. */
+static bool is_refused(const char *queue, int64_t znodes, int64_t bytes)
+{
+    int fds[TRIALS_MAX];
+    int count = 0;
+    int last = 0;
+    while (last >= 0 && count < TRIALS_MAX && (count < znodes || bytes > 0)) {
+        struct buf data = BUF_EMPTY;
+        size_t len = bytes > TRIAL_BYTES_MAX ? TRIAL_BYTES_MAX : bytes > 0 ? (size_t)bytes : 1;
+        memset(buf_reserve(&data, len), '\n', len);
+        data.len = len;
+        bytes -= (int64_t)len;
+        last = fds[count++] = files_create_znode(queue, "ephemeral-sequential", ".room-", &data);
+        buf_fini(&data);
+    }
+    while (count > 0) {
+        remove_trial(queue, fds[--count]);
+    }
+    return last == -EDQUOT;
+}
+
+int room_check(const char *queue, int znodes, size_t bytes)
+{
+    zk_assert(ROOM_ZNODES + znodes <= TRIALS_MAX);
+    char text[64] = "";
+    if (getxattr(queue, "user.zk.room", text, sizeof(text) - 1) < 0) {
+        return errno == ETIMEDOUT || errno == EINTR ? -errno : -ENODATA;
+    }
+    char *rest;
+    int64_t free_znodes = strtoll(text, &rest, 10);
+    int64_t free_bytes = strtoll(rest, &rest, 10);
+    bool is_enforced = strtol(rest, NULL, 10) != 0;
+    bool lacks_znodes = free_znodes < ROOM_ZNODES + znodes;
+    bool lacks_bytes = free_bytes < ROOM_BYTES + (int64_t)bytes;
+    if (!lacks_znodes && !lacks_bytes) {
+        return 0;
+    }
+    if (!is_enforced && znodes > 0 && (free_znodes < 0 || free_bytes < 0)) {
+        return -ENODATA; /* the caller's own create is the trial */
+    }
+    return is_enforced || is_refused(queue, lacks_znodes ? ROOM_ZNODES + znodes : 0,
+                                     lacks_bytes ? ROOM_BYTES + (int64_t)bytes : 0)
+               ? -EDQUOT
+               : 0;
+}

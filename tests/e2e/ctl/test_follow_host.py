@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl follow beside the scripts, services and mounts of its host."""
+import os
+import re
+import signal
+from pathlib import Path
+
+import pytest
+
+from harness.ctl import ZKFSCTL, await_log
+from harness.waiting import holds_for, wait_for
+
+JOB = b"""import os, time
+print("begun", flush=True)
+while not os.path.exists("go"): time.sleep(0.02)
+import late
+"""
+
+
+@pytest.mark.parametrize("script", ["jobs/__main__.py", "{}/jobs/__main__.py", "{}/linked"], ids=["relative", "absolute", "link"])
+def test_script_outlasts_one_version_of_its_directory(bench, ctl, mount, script):
+    def install(version):
+        mount.write("jobs/late.py", b"print('version %d')" % version)
+        assert ctl.run("follow", mount / "jobs", "--to", "jobs", "--once", "--", "true").returncode == 0
+
+    (mount / "jobs").mkdir()
+    mount.write("jobs/__main__.py", JOB)
+    install(1)
+    bench.path("linked").symlink_to(bench.path("jobs/__main__.py"))
+    job = bench.spawn(["/usr/bin/python3", "-B", script.format(bench.folder)], "job")
+    await_log(job, "begun")
+    install(2)
+    install(2)
+    bench.path("go").touch()
+    assert job.wait() == 0 and "version 1" in job.log()
+    install(3)
+    assert len(list(bench.folder.glob(".zkfsctl*"))) == 1
+
+
+def test_service_that_loads_every_name_finds_only_its_file(ctl, mount, near_state_dir):
+    def follow(text, then=""):
+        mount.write("conf", text)
+        reload = f"echo $(ls -A {near_state_dir}; cat) >>seen; {then}"
+        return ctl.run("follow", mount / "conf", "--to", near_state_dir / "f", "--once", "--", "sh", "-c", reload).returncode
+
+    assert follow(b"one") == 0 and follow(b"crash", "kill -9 $PPID") == -signal.SIGKILL
+    assert os.listdir(near_state_dir) == ["f"]
+    assert follow(b"two") == 0 and ctl.lines("seen") == ["f one", "f crash", "f one", "f two"]
+
+
+def test_such_a_service_on_a_volume_can_load_a_first_file_and_a_restored_one(bench, mount):
+    follow = f"{ZKFSCTL} follow {mount / 'conf'} --to etc/f --once --"
+    load = "sh -c 'cd etc; cat $(ls -A) >/dev/null'"
+    script = f"""mkdir etc; mount -t tmpfs none etc
+        echo one >{mount / 'conf'}; {follow} {load}; echo $?
+        echo two >{mount / 'conf'}; {follow} {load}; echo $?
+        {follow} false; {load}; echo $?
+        echo one >{mount / 'conf'}; {follow} echo reloaded; ls -A etc"""
+    done = bench.run(["unshare", "-m", "sh", "-c", script])
+    assert done.stdout.split() == ["0", "1", "0", "reloaded", "f"] and "restored and reloaded" in done.stderr
+
+
+def test_install_that_0_3_0_left_unverified_is_rolled_back(ctl, mount, near_state_dir):
+    work = near_state_dir / ".zkfsctl-work.f~"
+    work.mkdir()
+    for path, text in (work / "old", "good"), (work / "unverified", ""), (near_state_dir / "f", "harm"):
+        path.write_text(text)
+    assert ctl.run("follow", mount / "missing", "--to", near_state_dir / "f", "--once", "--", "cat").stdout == "good"
+    assert os.listdir(near_state_dir) == ["f"]
+
+
+@pytest.mark.parametrize("name", ["conf", "conf/own"])
+def test_file_that_the_reload_rewrites_is_applied(bench, ctl, mount, name):
+    if "/" in name:
+        (mount / "conf").mkdir()
+        mount.write("conf/other", b"x")
+    mount.write(name, b"one\n")
+    follower = ctl.start("follow", mount / "conf", "--to", "conf", "--", "sh", "-c", f"echo state >>{name}")
+    await_log(follower, "applied")
+    bench.sh(f"echo more >>{name}")
+    assert holds_for(0.3, lambda: "failed" not in follower.log())
+    mount.write(name, b"two\n")
+    await_log(follower, "applied", 2)
+    assert ctl.lines(name) == ["two", "state"]
+    if "/" in name:
+        bench.path("conf/other").write_text("y")
+        await_log(follower, "other was changed on this host")
+
+
+def test_file_that_is_rewritten_while_the_reload_settles_is_applied(bench, ctl, mount):
+    mount.write("conf", b"one\n")
+    follower = ctl.start("follow", mount / "conf", "--to", "conf", "--group", mount / "group", "--settle", "1h", "--", "true")
+    wait_for("its turn has ended", lambda: b"applied" in mount.read("group/turns/1"), ignoring=[FileNotFoundError])
+    bench.sh("echo state >>conf")
+    assert holds_for(0.3, lambda: "failed" not in follower.log())
+    assert follower.terminate() == 0 and "applied" in follower.log()
+
+
+@pytest.mark.parametrize("mask, more", [("022", ""), ("027", ""), ("022", "--mode 640")])
+def test_copy_keeps_the_group_of_a_set_gid_volume(bench, new_mount, mask, more):
+    mount = new_mount(options=["posix"])
+    bench.sh("install -d -m 2775 -g 4712 volume")
+    follow = f"umask {mask}; {ZKFSCTL} follow {mount / 'd'} --to volume/d --once {more} -- true"
+    (mount / "d/sub").mkdir(parents=True)
+    for name in "d/sub/first", "d/sub/later":
+        mount.write(name, b"x")
+        bench.sh(follow)
+        for path in "d", "d/sub", name:
+            status = bench.path("volume", path).stat()
+            assert status.st_gid == 4712 and status.st_mode & 0o040, path
+    (mount / "d/sub/first").chmod(0o600)
+    mount.write("d/sub/first", b"secret")
+    bench.sh(follow)
+    assert bench.path("volume/d/sub/first").stat().st_mode & 0o777 == (0o640 if more else 0o600)
+
+
+def test_only_a_mount_on_its_paths_makes_the_follower_read_again(bench, ctl, mount):
+    def bytes_read():
+        return int(re.search(r"rchar: (\d+)", Path(f"/proc/{follower.pid}/io").read_text())[1])
+
+    (mount / "a b").mkdir()
+    for number in range(8):
+        mount.write(f"a b/{number}", b"x" * 1000000)
+    mount.write("other", b"bound")
+    bench.path("unrelated").mkdir()
+    mount.sync()
+    follower = ctl.start("follow", mount / "a b", "--to", "copy", prefix=["unshare", "-m"])
+    inside = ["nsenter", "-m", "-t", follower.pid, "mount"]
+    await_log(follower, "applied")
+
+    def is_idle():
+        count = bytes_read()
+        return holds_for(0.5, lambda: bytes_read() == count)
+
+    wait_for("it is idle", is_idle)
+    before = bytes_read()
+    bench.run([*inside, "-t", "tmpfs", "none", bench.path("unrelated")])
+    bench.run([*inside, "--bind", mount.path, bench.path("unrelated")])
+    assert holds_for(1.5, lambda: bytes_read() < before + 1000000)
+    bench.run([*inside, "--bind", mount / "other", mount / "a b/0"])
+    wait_for("the bound file is installed", lambda: ctl.lines("copy/0") == ["bound"])

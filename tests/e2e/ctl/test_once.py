@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""follow --once before a service's start, beside the service's follower."""
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from harness.bench import BIN, REPO
+from harness.ctl import ZKFSCTL, await_log
+from harness.waiting import wait_for
+
+FAST = ["--debounce", "0", "--settle", "0"]
+
+
+@pytest.mark.parametrize("has_group", [False, True], ids=["alone", "group"])
+def test_service_that_its_follower_restarts_comes_up(bench, ctl, mount, has_group):
+    words = ["follow", str(mount / "conf"), "--to", "conf", *["--group", str(mount / "group")] * has_group]
+    restart = ["sh", "-c", f"{ZKFSCTL} {' '.join(words)} --once && cat conf >>starts"]
+    mount.write("conf", b"one\n")
+    bench.run(restart)
+    follower = ctl.start(*words, *FAST, "--verify", "! grep harm", "--", *restart)
+    await_log(follower, "applied")
+    bench.run(restart)
+    mount.write("conf", b"two\n")
+    await_log(follower, "applied", 2)
+    mount.write("conf", b"harm\n")
+    await_log(follower, "restored and reloaded")
+    assert "has rejected this version" in bench.run(restart).stderr
+    assert ctl.lines("starts") == ["one", "one", "two", "harm", "two", "two"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("below", ["", "/f"], ids=["file", "directory"])
+def test_hosts_that_boot_with_a_bad_version_go_back(bench, ctl, mount, near_state_dir, below):
+    def words(name):
+        return ["follow", mount / "conf", "--to", near_state_dir / name, "--group", mount / "group", "--name", name]
+
+    if below:
+        (mount / "conf").mkdir()
+    for text in b"older", b"good", b"harm":
+        mount.write(f"conf{below}", text)
+        assert [ctl.run(*words(name), "--once").returncode for name in "ab"] == [0, 0]
+    assert len(os.listdir(near_state_dir)) == (4 if below else 2)
+    for name in "ab":
+        ctl.start(*words(name), *FAST, "--verify", f'grep -q good "$ZKFS_FILE{below}"', "--", "true")
+    for follower in ctl.started:
+        await_log(follower, "restored and reloaded")
+    done = ctl.run("wait", mount / "conf", "--group", mount / "group", "--hosts", 2)
+    assert done.returncode == 1 and "failed: verify" in done.stdout and "held" in done.stdout
+    assert [(near_state_dir / f"{name}{below}").read_text() for name in "ab"] == ["good", "good"]
+
+
+@pytest.mark.parametrize("has_attributes", [True, False], ids=["xattr", "ramfs"])
+def test_service_that_is_still_starting_is_verified_once_and_not_reloaded(bench, ctl, mount, has_attributes):
+    mount.write("conf", b"one")
+    bench.path("etc").mkdir()
+    bench.run(["mount", *(["--bind", "etc"] if has_attributes else ["-t", "ramfs", "none"]), "etc"])
+    try:
+        words = ["follow", mount / "conf", "--to", "etc/conf", "--group", mount / "group"]
+        assert ctl.run(*words, "--once").returncode == 0
+        for _ in range(2):
+            follower = ctl.start(*words, *FAST, "--verify", "echo v >>log; [ $(wc -l <log) -gt 1 ]", "--", "sh", "-c", "echo reload >>log")
+            await_log(follower, "applied")
+            follower.terminate()
+        assert ctl.lines("log") == ["v", "v"] and os.listdir(bench.path("etc")) == ["conf"]
+    finally:
+        bench.run(["umount", "-l", "etc"])
+
+
+def test_followers_exclude_each_other_while_the_working_directory_is_away(bench, ctl, mount, near_state_dir):
+    mount.write("conf", b"one")
+    words = ["follow", mount / "conf", "--to", near_state_dir / "conf"]
+    follower = ctl.start(*words, "--", "sh", "-c", "touch reloading; until [ -e go ]; do sleep 0.02; done")
+    wait_for("it reloads", bench.path("reloading").exists)
+    assert ctl.run(*words, "--once", "--", "true").returncode == 75
+    bench.path("go").touch()
+    await_log(follower, "applied")
+
+
+@pytest.mark.long("it boots systemd")
+def test_under_systemd(bench):
+    """The system is an overlay of this one, and has only the units of the story."""
+    story = bench.path("story")
+    story.mkdir()
+    for file in Path(__file__).with_name("once_under_systemd.sh"), BIN / "zkfs", BIN / "zkserver", ZKFSCTL:
+        shutil.copy(file, story)
+    (story / "story.service").write_text(
+        "[Unit]\nDefaultDependencies=no\nSuccessAction=exit-force\nFailureAction=exit-force\n"
+        "[Service]\nType=oneshot\nExecStart=/bin/sh /story/once_under_systemd.sh\nStandardOutput=file:/story/output\n"
+    )
+    script = f"""mkdir top; mount -t tmpfs top top; cd top; mkdir upper work root; cp -r ../story upper
+        mount -t overlay -o lowerdir=/,upperdir=upper,workdir=work root root
+        unshare --mount --pid --fork --kill-child --net --uts --ipc --cgroup {REPO}/tests/packages/boot "$PWD/root" \
+            env SYSTEMD_UNIT_PATH=/story SYSTEMD_GENERATOR_PATH=/none /lib/systemd/systemd --unit=story.service || true
+        cat upper/story/output upper/story/log"""
+    said = bench.run(["unshare", "--mount", "sh", "-ec", script], check=False)
+    assert "\nthe story has ended\n" in said.stdout, said.stdout + said.stderr
