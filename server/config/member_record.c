@@ -139,6 +139,17 @@ static bool is_of_non_member(const struct record *r, const char *dir, const stru
            (r->place == 0 || r->place == find_place(dir));
 }
 
+/* A static list of only this server takes its address from zoo.cfg, and lets the server lead while the ensemble grows. */
+static bool is_foreign(const struct record *active, const struct record *next, const char *dir,
+                       const struct ensemble *e)
+{
+    const struct quorum_config *c = active->config;
+    bool is_sole = c->is_static && e->wanted->is_static && !next->config && c->server_count == 1 &&
+                   c->servers[0].sid == e->self_sid;
+    return !is_sole && !is_of_non_member(active, dir, e) &&
+           !shares_a_server(active, dir, e->wanted) && !shares_a_server(next, dir, e->wanted);
+}
+
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,
                        const char **name)
 {
@@ -161,9 +172,7 @@ int member_record_load(const struct fsops *fs, const char *dir, struct ensemble 
             err = MEMBER_RECORD_STALE;
         } else if (ensemble_is_renumbered(e, active.config)) {
             err = MEMBER_RECORD_RENUMBERED;
-        } else if (!is_of_non_member(&active, dir, e) &&
-                   !shares_a_server(&active, dir, e->wanted) &&
-                   !shares_a_server(&next, dir, e->wanted)) {
+        } else if (is_foreign(&active, &next, dir, e)) {
             err = MEMBER_RECORD_FOREIGN;
         } else {
             take(e, &active, next.config);

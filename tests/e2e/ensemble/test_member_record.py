@@ -245,3 +245,11 @@ def test_the_record_follows_members_that_move_one_by_one(bench):
         ensemble.start_some(THREE, THREE).close()
         assert all(ensemble.lines[sid] in record(server).read_text() for server in ensemble.servers)
         assert not any("ignoring" in server.process.log() for server in ensemble.servers)
+
+
+def test_a_sole_member_that_gets_a_new_address_serves_while_it_grows(bench):
+    ensemble = with_data(Filed(bench, [OURS] * 3, standaloneEnabled="false").start_some((1,), (1,)))
+    ensemble.lines[1] = ensemble.lines[1].replace("127.0.0.1", "127.0.0.2")
+    everybody_has(ensemble.start_some((1,), THREE).start_some((2, 3), THREE), [1, 2, 3])
+    assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
