@@ -22,6 +22,7 @@ static void check_commit(const char **broken, const struct handle *h)
             "a handle with a setData is in flight");
     require(broken, commit->in_flight || list_is_empty(&commit->waiters),
             "a handle with waiting commits is in flight");
+    require(broken, commit->in_flight || !commit->readers, "readers wait only for a store");
 }
 
 static void check_handle(struct hlink *link, void *arg)

@@ -112,6 +112,7 @@ static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int d
 {
     switch (kind) {
     case EVENT_FILE_CHANGED:
+    case EVENT_FILE_MODIFIED:
         return raise_modify_only(dir_fd, name);
     case EVENT_FILE_DELETED:
         return unlinkat(dir_fd, name, 0) == 0 ? 0 : -errno;
@@ -132,13 +133,18 @@ static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int d
     }
 }
 
+static int raise_written(const struct mount_ref *ref, const char *path)
+{
+    return modify_and_close(mount_ref_open(ref, path, O_WRONLY | O_NONBLOCK | O_NOCTTY));
+}
+
 static int child_raise(const struct mount_ref *ref, enum event_kind kind, const char *path)
 {
     if (kind == EVENT_FILE_CREATED) {
         return modify_and_close(mount_ref_open(ref, path, O_WRONLY | O_CREAT | O_EXCL));
     }
     if (kind == EVENT_FILE_CHANGED) {
-        int refused = modify_and_close(mount_ref_open(ref, path, O_WRONLY | O_NONBLOCK | O_NOCTTY));
+        int refused = raise_written(ref, path);
         if (refused != -EACCES && refused != -EPERM && refused != -ETXTBSY) {
             return refused;
         }
@@ -150,7 +156,8 @@ static int child_raise(const struct mount_ref *ref, enum event_kind kind, const 
     }
     int err = raise_in_dir(ref, kind, dir_fd, name, path + strlen(path) + 1);
     close(dir_fd);
-    return err;
+    /* Only the owner may set a time, and uid= can name another user than an unprivileged daemon's. */
+    return kind == EVENT_FILE_MODIFIED && err == -EPERM ? raise_written(ref, path) : err;
 }
 
 /* Serves one packet; false when the daemon has closed its end. */

@@ -514,6 +514,30 @@ int call_chown(const char *path, uid_t uid)
     return with_inode(SYS_fchownat, path, change_attr, &in);
 }
 
+int call_set_mtime(const char *path, uint64_t seconds)
+{
+    const char *name;
+    struct vnode *dir;
+    struct vnode *v = NULL;
+    int rc = vnode_walk(enter(SYS_utimensat), path, &name, &dir);
+    if (rc) {
+        return rc;
+    }
+    rc = vnode_look_up(dir, name, 0, &v);
+    if (rc == 0) {
+        rc = set_attr(v, &(struct fuse_setattr_in){ .valid = FATTR_MTIME, .mtime = seconds });
+    }
+    if (rc == 0) {
+        inotify_tell(dir, IN_MODIFY, name);
+        inotify_tell(v, IN_MODIFY, NULL);
+    }
+    if (v) {
+        vnode_unref(v);
+    }
+    vnode_unref(dir);
+    return rc;
+}
+
 static int set_quiet(struct vnode *v, void *arg)
 {
     static const char name_and_value[] = "user.zk.quiet\0001";

@@ -43,6 +43,8 @@ int call_symlink(const char *target, const char *path);
 ssize_t call_readlink(const char *path, char *out, size_t size);
 int call_chmod(const char *path, mode_t mode);
 int call_chown(const char *path, uid_t uid);
+/* utimensat that omits the access time, which raises MODIFY. */
+int call_set_mtime(const char *path, uint64_t seconds);
 /* Sets the attribute user.zk.quiet. */
 int call_mark_quiet(const char *path);
 /* Calls fn for each name but "." and "..". */

@@ -87,11 +87,20 @@ static int raise_attrib(const char *path)
     return S_ISLNK(attr.mode) ? call_chown(path, attr.uid) : call_chmod(path, attr.mode & 07777);
 }
 
+static int raise_modify(const char *path)
+{
+    struct fuse_attr attr;
+    int rc = call_stat(path, &attr);
+    return rc ? rc : call_set_mtime(path, attr.mtime);
+}
+
 static int raise_event(enum event_kind kind, const char *path, const char *from)
 {
     switch (kind) {
     case EVENT_LINK_CREATED:
         return call_symlink(".", path);
+    case EVENT_FILE_MODIFIED:
+        return raise_modify(path);
     case EVENT_FILE_CHANGED:
         return write_nothing(call_open(path, O_WRONLY));
     case EVENT_FILE_CREATED:

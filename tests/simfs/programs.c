@@ -23,6 +23,7 @@
 #include "tests/simfs/modes.h"
 #include "tests/simfs/process_model.h"
 #include "tests/simfs/queue.h"
+#include "tests/simfs/reloads.h"
 #include "tests/simfs/saves.h"
 #include "tests/simfs/services.h"
 #include "tests/simfs/takeovers.h"
@@ -128,6 +129,15 @@ static void diarist(int arg)
     while (goes_on()) {
         diary_change();
         fiber_pause(chance_below(chance_one_in(3) ? 1000 : 100000));
+    }
+}
+
+static void configurer(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        reloads_save();
+        fiber_pause(chance_below(400000));
     }
 }
 
@@ -300,6 +310,24 @@ static void counter(int arg)
     inotify_end(&i);
 }
 
+static void reloader(int arg)
+{
+    struct inotify i;
+    struct inotify_news news;
+    (void)arg;
+    begin_watching(&i, reloads_path);
+    for (bool is_due = true;; is_due = reloads_hear(&news)) {
+        while (is_due && !reloads_load()) {
+            fiber_pause(RETRY_US);
+        }
+        if (!await_event(&i, &news)) {
+            break;
+        }
+    }
+    reloads_check();
+    inotify_end(&i);
+}
+
 /* ---- elsewhere ---------------------------------------------------------------------------------------------------------- */
 
 /* Changes files. If he takes rights away, he gives them back when every line has been back for a while. Else his last changes may
@@ -436,6 +464,10 @@ static void start_programs(struct machine *m)
         start(m, "a diarist", diarist, 0);
         start(m, "who counts events", counter, 0);
     }
+    if (chance_one_in(2)) {
+        start(m, "a configurer", configurer, 0);
+        start(m, "a reloader", reloader, 0);
+    }
     for (int64_t i = chance_below(SAVERS_PER_MACHINE + 1); i > 0; i--) {
         start(m, "a forking writer", saver, 0);
     }
@@ -461,6 +493,7 @@ void programs_run(void)
     queue_begin();
     services_begin();
     diaries_begin();
+    reloads_begin();
     saves_begin();
     modes_begin();
     bool has_posix = chance_one_in(3);

@@ -8,7 +8,7 @@ const char *event_kind_name(enum event_kind kind)
         [EVENT_FILE_DELETED] = "file_deleted",   [EVENT_DIR_CREATED] = "dir_created",
         [EVENT_DIR_DELETED] = "dir_deleted",     [EVENT_ATTRIB] = "attrib",
         [EVENT_FILE_MOVED_IN] = "file_moved_in", [EVENT_FILE_MOVED] = "file_moved",
-        [EVENT_LINK_CREATED] = "link_created",
+        [EVENT_LINK_CREATED] = "link_created",   [EVENT_FILE_MODIFIED] = "file_modified",
     };
     return names[kind];
 }

@@ -14,9 +14,10 @@ enum event_kind {
     EVENT_FILE_MOVED_IN, /* MOVED_TO */
     EVENT_FILE_MOVED,    /* MOVED_FROM too, with the same cookie, and MOVE_SELF on the file */
     EVENT_LINK_CREATED,  /* CREATE */
+    EVENT_FILE_MODIFIED, /* MODIFY */
 };
 
-enum { EVENT_KIND_COUNT = EVENT_LINK_CREATED + 1 };
+enum { EVENT_KIND_COUNT = EVENT_FILE_MODIFIED + 1 };
 
 /* Returns the name that the log and .zk/stats have for it. */
 const char *event_kind_name(enum event_kind kind);

@@ -12,6 +12,7 @@
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
+#include "fusefs/core/file/early_reader.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/pass.h"
 #include "fusefs/core/step/action.h"
@@ -346,7 +347,7 @@ double page_cache_getattr(struct core *core, struct inode *inode, struct handle 
                           const struct proc_query *where, bool is_discarded, struct stat *out)
 {
     if (h && h->cached) {
-        handle_note_read(h); /* it is about to, from cached pages */
+        early_reader_note_read(h); /* it is about to, from cached pages */
     }
     bool is_reverted;
     const struct handle *seen_by = choose(inode, h, where, is_discarded, &is_reverted);

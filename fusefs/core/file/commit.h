@@ -18,6 +18,7 @@ struct core;
 struct handle;
 struct inode;
 struct request;
+struct store_wait;
 struct value;
 
 /* The setData of a handle, from its sending until its outcome is known. */
@@ -33,6 +34,8 @@ struct commit_sent {
 struct handle_commit {
     struct commit_sent sent;
     bool in_flight;
+    int64_t began_ms;           /* monotonic start of the commit in flight */
+    struct store_wait *readers; /* of that commit, or NULL; see early_reader.h */
     struct list waiters; /* struct commit, queued after that one */
     int failure;         /* errno of the last commit that has failed, for the log; 0: none */
 };

@@ -20,6 +20,7 @@
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/commit_acl.h"
 #include "fusefs/core/file/compat_hooks.h"
+#include "fusefs/core/file/early_reader.h"
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
@@ -179,10 +180,12 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
     if (write_error && inode->stat.dataLength == 0) {
         inode_need_local(inode)->write_error = write_error;
     }
-    if (inode_local(inode)->read_early && !inode->dead &&
-        !handle_find(inode, handle_has_unstored)) {
-        inode_need_local(inode)->read_early = false; /* a local reader may have got only a part */
-        core->cache.on_change(core, CHANGE_DATA, inode);
+    if (!handle_find(inode, handle_has_unstored)) {
+        /* A local reader may have got only a part. */
+        const struct finished_store store = { .began_ms = core->now.ms,
+                                              .changes_bytes = true,
+                                              .precedes_close = writer };
+        early_reader_notify(core, inode, store);
     }
     free(name);
 }

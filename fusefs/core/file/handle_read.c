@@ -201,17 +201,3 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     *len = h->value->len;
     return h->value->bytes;
 }
-
-void handle_note_read(const struct handle *h)
-{
-    struct inode *inode = h->inode;
-    if (open_files_of(inode)->writers == 0 || inode_local(inode)->read_early) {
-        return;
-    }
-    list_for_each (l, &open_files_of(inode)->active_writers) {
-        const struct handle *other = list_entry(l, struct handle, writer_link);
-        if (other != h && handle_has_unstored(other)) {
-            inode_need_local(inode)->read_early = true;
-        }
-    }
-}

@@ -74,7 +74,4 @@ void handle_hold_unstored(struct handle *h, const struct draft *draft);
  * direct reader advances here if the present value is cached; a cached reader has done so at GETATTR. */
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len);
 
-/* Records a read through h, which did not include the unstored changes of other handles. */
-void handle_note_read(const struct handle *h);
-
 #endif

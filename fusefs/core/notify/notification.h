@@ -17,6 +17,8 @@ enum notification_type {
     NOTIFICATION_DELETED,
     NOTIFICATION_DATA,
     NOTIFICATION_ACL,
+    NOTIFICATION_MODIFY,      /* see file/early_reader.h */
+    NOTIFICATION_LATE_MODIFY, /* becomes NOTIFICATION_MODIFY at due_ms */
 };
 
 /* What to deliver, according to the inode's state when delivery began. */
@@ -30,12 +32,13 @@ struct task {
 };
 
 struct fs_notification {
-    struct list link; /* in notification_queue.queue, until it is delivered */
+    struct list link;             /* in notification_queue.queue or .late, until it is delivered */
     struct fs_notification *next; /* in inode->events */
     enum notification_type type;
     struct inode *inode; /* referenced */
     struct inode *dir;   /* referenced; NOTIFICATION_DELETED: that it was deleted from; else NULL */
     struct rename_end end; /* NOTIFICATION_CREATED, NOTIFICATION_DELETED and NOTIFICATION_DATA */
+    int64_t due_ms;        /* monotonic; NOTIFICATION_LATE_MODIFY */
     struct task task;
     /* While it is delivered as the target of a rename, the notification of the source; else NULL. */
     struct fs_notification *source;

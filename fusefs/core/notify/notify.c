@@ -10,6 +10,7 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/early_reader.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
@@ -35,6 +36,7 @@ enum { SCAN_INODES = 256 };
 void notifications_init(struct notification_queue *all)
 {
     list_init(&all->queue);
+    list_init(&all->late);
 }
 
 /* ---- queueing ---------------------------------------------------------------------------------------------------------- */
@@ -153,6 +155,30 @@ static void push_data(struct core *core, struct inode *inode)
     }
 }
 
+static void push_modify(struct core *core, struct inode *inode)
+{
+    if (!find_waiting(inode, NOTIFICATION_MODIFY)) {
+        push(core, NOTIFICATION_MODIFY, inode);
+    }
+}
+
+/* A further save postpones the event, so that the last one follows a pause. */
+static void push_late_modify(struct core *core, struct inode *inode, int64_t due_ms)
+{
+    struct fs_notification *n = find_waiting(inode, NOTIFICATION_LATE_MODIFY);
+    if (!n) {
+        n = push(core, NOTIFICATION_LATE_MODIFY, inode);
+    }
+    n->due_ms = due_ms;
+    list_remove(&n->link);
+    struct list *late = &core->notifications->late;
+    struct list *before = late->prev;
+    while (before != late && list_entry(before, struct fs_notification, link)->due_ms > due_ms) {
+        before = before->prev;
+    }
+    list_push_front(before, &n->link);
+}
+
 /* The restored tree may use the numbers of an open file's version for other bytes. So that version becomes older than any, and
  * a change in place that builds on it fails. */
 static void rewind_open_files(struct inode *inode)
@@ -209,6 +235,13 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         break;
     case CHANGE_DATA:
         push_data(core, inode);
+        break;
+    case CHANGE_STORED:
+        invalidation_add(core, inode, STALE_DATA);
+        push_modify(core, inode);
+        break;
+    case CHANGE_STORED_LATE:
+        push_late_modify(core, inode, inode_local(inode)->late.due_ms);
         break;
     case CHANGE_ACL:
         push_acl(core, inode);
@@ -288,16 +321,18 @@ unsigned notify_count(const struct core *core, uint64_t ino)
 
 unsigned notify_undelivered(const struct inode *inode)
 {
-    static const unsigned bit_of[] = { [NOTIFICATION_CREATED] = UNDELIVERED_CREATE,
-                                       [NOTIFICATION_DELETED] = UNDELIVERED_DELETE,
-                                       [NOTIFICATION_DATA] = UNDELIVERED_DATA,
-                                       [NOTIFICATION_ACL] = UNDELIVERED_ACL };
+    static const unsigned bit_of[] = {
+        [NOTIFICATION_CREATED] = UNDELIVERED_CREATE, [NOTIFICATION_DELETED] = UNDELIVERED_DELETE,
+        [NOTIFICATION_DATA] = UNDELIVERED_DATA,      [NOTIFICATION_ACL] = UNDELIVERED_ACL,
+        [NOTIFICATION_MODIFY] = UNDELIVERED_MODIFY,  [NOTIFICATION_LATE_MODIFY] = UNDELIVERED_MODIFY
+    };
     unsigned bits = 0;
     for (const struct fs_notification *n = inode->events; n; n = n->next) {
         bits |= bit_of[n->type];
     }
     /* A successor invalidates all attributes, and the data of each event. */
-    unsigned implied = STALE_ATTR | STALE_SIZE | (bits & UNDELIVERED_DATA ? STALE_DATA : 0);
+    bool has_data = bits & (UNDELIVERED_DATA | UNDELIVERED_MODIFY);
+    unsigned implied = STALE_ATTR | STALE_SIZE | (has_data ? STALE_DATA : 0);
     if ((inode->kernel.stale | inode->kernel.invalidating) & ~implied) {
         bits |= UNDELIVERED_INVALIDATION;
     }
@@ -321,6 +356,10 @@ void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
     }
     if (undelivered & UNDELIVERED_DATA) {
         (inode_is_control(inode) ? push_control_file : push_data)(core, inode);
+    }
+    if (undelivered & UNDELIVERED_MODIFY) {
+        invalidation_add(core, inode, STALE_DATA);
+        push_late_modify(core, inode, core->now.ms + EARLY_READER_PAUSE_MS);
     }
     if (undelivered & UNDELIVERED_ACL) {
         push_acl(core, inode);
@@ -366,6 +405,23 @@ static int64_t event_due_ms(const struct core *core)
     return n ? renames_wait_ms(core, &n->end) : INT64_MAX;
 }
 
+static int64_t late_due_ms(const struct core *core)
+{
+    const struct list *late = &core->notifications->late;
+    return list_is_empty(late) ? INT64_MAX
+                               : list_entry(late->next, struct fs_notification, link)->due_ms;
+}
+
+static void queue_late_events(struct core *core)
+{
+    while (late_due_ms(core) <= core->now.ms) {
+        struct fs_notification *n =
+            list_entry(list_take_front(&core->notifications->late), struct fs_notification, link);
+        push_modify(core, n->inode);
+        notification_finish(core, n);
+    }
+}
+
 /* Scans advance only as fast as their invalidations are sent. */
 static bool is_scan_due(const struct core *core)
 {
@@ -394,7 +450,7 @@ int64_t notify_due_ms(const struct core *core)
     if (core->notifications->is_helper_busy) {
         return INT64_MAX;
     }
-    int64_t due_ms = event_due_ms(core);
+    int64_t due_ms = notification_oldest(core) ? event_due_ms(core) : late_due_ms(core);
     return due_ms < core->eviction->due_ms ? due_ms : core->eviction->due_ms;
 }
 
@@ -415,6 +471,7 @@ void notify_run(struct core *core)
     if (!all->is_helper_busy) {
         eviction_run(core);
     }
+    queue_late_events(core);
     struct fs_notification *n = notification_oldest(core);
     if (n && !all->is_helper_busy && core->now.ms >= event_due_ms(core)) {
         begin_event(core, n);
@@ -433,6 +490,7 @@ void notify_run(struct core *core)
 void notify_drop_all(struct core *core)
 {
     invalidation_drop_all(core);
+    list_move_all(&core->notifications->late, &core->notifications->queue);
     while (!list_is_empty(&core->notifications->queue)) {
         notification_finish(core, list_entry(list_take_front(&core->notifications->queue),
                                              struct fs_notification, link));

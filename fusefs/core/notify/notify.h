@@ -22,7 +22,8 @@ struct inode;
 
 struct notification_queue {
     struct list queue; /* struct fs_notification, the oldest first */
-    size_t count;
+    struct list late;  /* those that join the queue later, the next one first */
+    size_t count;      /* of both */
     bool is_helper_busy; /* with the oldest, or with an eviction */
 };
 
@@ -58,6 +59,7 @@ enum {
     UNDELIVERED_DATA = 4,
     UNDELIVERED_ACL = 8,
     UNDELIVERED_INVALIDATION = 16, /* of pages or of the directory entry */
+    UNDELIVERED_MODIFY = 32,
 };
 
 /* Returns what is queued for the inode, or being delivered. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/base/errno_map.h"
+#include "fusefs/core/file/early_reader.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
@@ -65,6 +66,20 @@ void deferred_op_on_stored(void *take, int rc)
         reply_err(&deferred->r, errno_of_inode(rc));
     }
     deferred_op_resume(deferred);
+}
+
+bool deferred_op_await_store(struct request *r, const struct op *op, struct handle *writer)
+{
+    if (r->results && r->results->has_awaited_store) {
+        return false;
+    }
+    /* The wait is short, and a cached read must not fail with EINTR. */
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_STANDS);
+    if (deferred) {
+        deferred->results.has_awaited_store = true;
+        early_reader_wait(writer, deferred_op_on_stored, deferred);
+    }
+    return true;
 }
 
 static void on_queried(void *arg, const struct proc_query *p)

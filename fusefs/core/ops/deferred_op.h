@@ -12,6 +12,7 @@
 #include "fusefs/core/mount.h"
 #include "fusefs/core/step/request.h"
 
+struct handle;
 struct inode;
 
 /* The results that a deferred operation has collected. */
@@ -23,6 +24,7 @@ struct query_results {
     uint64_t awaited_ino;            /* of the file whose create it has waited for, */
     int create_rc;                   /* with this result */
     bool has_cleared_privileges;     /* see chmod_defers_write */
+    bool has_awaited_store;          /* see deferred_op_await_store */
 };
 
 struct deferred_op {
@@ -40,6 +42,9 @@ void deferred_op_resume(struct deferred_op *take);
 
 /* The callback for a write that the operation waits for. It resumes the operation, or fails it with the write's error. */
 void deferred_op_on_stored(void *take, int rc);
+
+/* Defers the operation for the writer's store (file/early_reader.h), and returns true. An operation waits only once. */
+bool deferred_op_await_store(struct request *r, const struct op *op, struct handle *writer);
 
 /* Returns true if the result of this query about the caller is known, and stores it in *found, which may be NULL. Otherwise
  * defers the operation, which has to return now. The query's thread is filled in here. */

@@ -181,6 +181,12 @@ static void allow_helper(const struct request *r, struct stat *attr, double *tim
     }
 }
 
+/* Such a writer may be about to map the file, so an event must not shrink the kernel's size. */
+static bool has_grown(const struct handle *h)
+{
+    return h->draft.is_dirty && handle_size(h) > (size_t)h->node->stat.dataLength;
+}
+
 /* The kernel takes the answer to a SETATTR over whatever it has heard since, so that has the size of who still reads an older
  * version, or may do so. */
 void ops_helper_attr(struct request *r, const struct op *op)
@@ -198,7 +204,8 @@ void ops_helper_attr(struct request *r, const struct op *op)
     }
     bool is_set = op->kind == OP_SETATTR;
     double timeout = attr_timeout(core, inode);
-    attr_fill(core, inode, is_set ? handle_find(inode, page_cache_is_stale) : NULL, &attr);
+    const struct handle *seen_by = is_set ? handle_find(inode, page_cache_is_stale) : NULL;
+    attr_fill(core, inode, seen_by ? seen_by : handle_find_writer(inode, has_grown), &attr);
     const struct handle *leaving = is_set ? handle_find(inode, page_cache_may_revert) : NULL;
     if (leaving) {
         attr.st_size = (off_t)leaving->cached->left->len;

@@ -233,6 +233,10 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (!r->log) {
         inode->was_opened = !is_unopened;
     }
+    pid_t early_stat = (pid_t)record_number(r, inode_local(inode)->early_stat);
+    if (early_stat != 0 && !r->log) {
+        inode_need_local(inode)->early_stat = early_stat;
+    }
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */
