@@ -127,6 +127,7 @@ static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int d
     case EVENT_FILE_MOVED_IN:
         return raise_moved(ref, EVENT_HELPER_DIR "/" EVENT_HELPER_FILE, dir_fd, name);
     case EVENT_FILE_MOVED:
+    case EVENT_FILE_MOVED_OUT:
         return raise_moved(ref, from, dir_fd, name);
     default:
         return -EINVAL;
@@ -149,12 +150,17 @@ static int child_raise(const struct mount_ref *ref, enum event_kind kind, const 
             return refused;
         }
     }
+    const char *from = path + strlen(path) + 1;
+    if (kind == EVENT_FILE_MOVED_OUT) {
+        from = path;
+        path = EVENT_HELPER_DIR "/" EVENT_HELPER_GONE;
+    }
     const char *name;
     int dir_fd = mount_ref_open_parent(ref, path, &name);
     if (dir_fd < 0) {
         return dir_fd;
     }
-    int err = raise_in_dir(ref, kind, dir_fd, name, path + strlen(path) + 1);
+    int err = raise_in_dir(ref, kind, dir_fd, name, from);
     close(dir_fd);
     /* Only the owner may set a time, and uid= can name another user than an unprivileged daemon's. */
     return kind == EVENT_FILE_MODIFIED && err == -EPERM ? raise_written(ref, path) : err;

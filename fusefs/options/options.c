@@ -88,9 +88,10 @@ static const struct option_row rows[] = {
     VALUE("tree_watch=", OPTION_INT, tree_watch, 0, 10000000, "COUNT",
           "use one recursive watch for a directory with at\n"
 "least COUNT files (100); 0: never"),
-    CHOICE("announce=", announce, "written|moved_to",
+    CHOICE("announce=", announce, "written|moved_to|moved_from",
            "how inotify reports a remote change: as a write\n"
-"in place, or as a rename over the file"),
+"in place, or as a rename over the file; moved_from:\n"
+"as a write, and no DELETE of a recreated file"),
     VALUE("idle_time=", OPTION_TIME, idle_time_ms, 0, TIME_MS_MAX, "SECONDS",
           "above 10000 cached znodes, evict those unused for\n"
 "this long and remove their watches (300); 0: never"),

@@ -29,8 +29,9 @@ enum fusefs_offline {
 };
 
 enum fusefs_announce {
-    FUSEFS_ANNOUNCE_WRITTEN,  /* a file changed elsewhere: as if written in place */
-    FUSEFS_ANNOUNCE_MOVED_TO, /* ... as if another one was renamed over it */
+    FUSEFS_ANNOUNCE_WRITTEN,    /* a file changed elsewhere: as if written in place */
+    FUSEFS_ANNOUNCE_MOVED_TO,   /* ... as if another one was renamed over it */
+    FUSEFS_ANNOUNCE_MOVED_FROM, /* as WRITTEN, and a recreated file as if the old one was renamed */
 };
 
 enum fusefs_control {

@@ -115,6 +115,8 @@ static int raise_event(enum event_kind kind, const char *path, const char *from)
         return raise_attrib(path);
     case EVENT_FILE_MOVED_IN:
         return call_rename("/" EVENT_HELPER_DIR "/" EVENT_HELPER_FILE, path);
+    case EVENT_FILE_MOVED_OUT:
+        return call_rename(path, "/" EVENT_HELPER_DIR "/" EVENT_HELPER_GONE);
     case EVENT_FILE_MOVED:
         return call_rename(from, path);
     }

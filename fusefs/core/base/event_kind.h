@@ -5,19 +5,20 @@
 /* The inotify events that the core can have raised, and the names that the event helper uses for them. */
 
 enum event_kind {
-    EVENT_FILE_CHANGED,  /* OPEN, MODIFY, CLOSE_WRITE */
-    EVENT_FILE_CREATED,  /* CREATE, OPEN, MODIFY, CLOSE_WRITE */
-    EVENT_FILE_DELETED,  /* DELETE, and DELETE_SELF on the file */
-    EVENT_DIR_CREATED,   /* CREATE,ISDIR */
-    EVENT_DIR_DELETED,   /* DELETE,ISDIR, and DELETE_SELF on the directory */
-    EVENT_ATTRIB,        /* ATTRIB: the ACL changed */
-    EVENT_FILE_MOVED_IN, /* MOVED_TO */
-    EVENT_FILE_MOVED,    /* MOVED_FROM too, with the same cookie, and MOVE_SELF on the file */
-    EVENT_LINK_CREATED,  /* CREATE */
-    EVENT_FILE_MODIFIED, /* MODIFY */
+    EVENT_FILE_CHANGED,   /* OPEN, MODIFY, CLOSE_WRITE */
+    EVENT_FILE_CREATED,   /* CREATE, OPEN, MODIFY, CLOSE_WRITE */
+    EVENT_FILE_DELETED,   /* DELETE, and DELETE_SELF on the file */
+    EVENT_DIR_CREATED,    /* CREATE,ISDIR */
+    EVENT_DIR_DELETED,    /* DELETE,ISDIR, and DELETE_SELF on the directory */
+    EVENT_ATTRIB,         /* ATTRIB: the ACL changed */
+    EVENT_FILE_MOVED_IN,  /* MOVED_TO */
+    EVENT_FILE_MOVED,     /* MOVED_FROM too, with the same cookie, and MOVE_SELF on the file */
+    EVENT_LINK_CREATED,   /* CREATE */
+    EVENT_FILE_MODIFIED,  /* MODIFY */
+    EVENT_FILE_MOVED_OUT, /* MOVED_FROM, and MOVE_SELF on the file */
 };
 
-enum { EVENT_KIND_COUNT = EVENT_FILE_MODIFIED + 1 };
+enum { EVENT_KIND_COUNT = EVENT_FILE_MOVED_OUT + 1 };
 
 /* Returns the name that the log and .zk/stats have for it. */
 const char *event_kind_name(enum event_kind kind);
@@ -28,5 +29,6 @@ const char *event_kind_name(enum event_kind kind);
 #define EVENT_HELPER_DIR  "\001"
 #define EVENT_HELPER_FILE "new"
 #define EVENT_HELPER_NODE "node"
+#define EVENT_HELPER_GONE "gone" /* the target of EVENT_FILE_MOVED_OUT */
 
 #endif

@@ -28,7 +28,7 @@ struct task {
     bool is_dir;
     bool is_void;     /* nothing to do after all */
     bool has_view;    /* the helper can be shown the way there */
-    bool is_move;     /* watchers of its directory are told that it was renamed to its name */
+    bool is_move;     /* it is reported as renamed: to its name, or from it if it was deleted */
 };
 
 struct fs_notification {

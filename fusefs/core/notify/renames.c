@@ -8,10 +8,8 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-enum {
-    WAIT_MS = 200,     /* for the other end, at most, from when the first one was queued */
-    SEARCHED_MAX = 64, /* changes behind it */
-};
+/* Changes behind the first end. */
+enum { SEARCHED_MAX = 64 };
 
 void renames_init(struct renames *all)
 {
@@ -24,15 +22,15 @@ void renames_add(struct core *core, struct rename_end *e, struct inode *inode, e
     e->change = change;
     e->queued_ms = core->now.ms;
     list_push_back(&core->renames->queued, &e->link);
+    backups_note(core, e);
 }
 
-static bool is_plain_file(const struct inode *inode)
+bool renames_is_plain_file(const struct inode *inode)
 {
     return inode->kind == INODE_FILE && inode->stat_known && inode->stat.ephemeralOwner == 0;
 }
 
-/* As far as both are known. */
-static bool has_same_bytes(const struct inode *a, const struct inode *b)
+bool renames_has_same_bytes(const struct inode *a, const struct inode *b)
 {
     bool knows_both = a->value && b->value;
     return a->stat.dataLength == b->stat.dataLength &&
@@ -48,8 +46,9 @@ static bool is_rename(const struct rename_end *from, const struct rename_end *to
     const struct inode *now = to->inode;
     bool is_created = to->change == CHANGE_CREATED && !now->is_replacement;
     int64_t zxid = is_created ? now->stat.czxid : now->stat.mzxid;
-    return gone->end.zxid != 0 && gone->end.zxid == zxid && !now->dead && is_plain_file(gone) &&
-           is_plain_file(now) && has_same_bytes(gone, now);
+    return gone->end.zxid != 0 && gone->end.zxid == zxid && !now->dead &&
+           renames_is_plain_file(gone) && renames_is_plain_file(now) &&
+           renames_has_same_bytes(gone, now);
 }
 
 struct rename_end *renames_find_other(const struct core *core, const struct rename_end *e)
@@ -66,16 +65,26 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
 
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
 {
-    bool may_be_first = e->inode && !e->is_told && is_plain_file(e->inode) &&
+    bool may_be_first = e->inode && !e->is_told && renames_is_plain_file(e->inode) &&
                         (e->change != CHANGE_CREATED || e->inode->is_replacement);
-    bool may_come =
-        may_be_first && core->refetch->name_reads > 0 && core->now.ms < e->queued_ms + WAIT_MS;
-    return may_come && !renames_find_other(core, e) ? e->queued_ms + WAIT_MS : 0;
+    int64_t until_ms = (e->fetched_ms ? e->fetched_ms : e->queued_ms) + RENAMES_WAIT_MS;
+    bool may_come = may_be_first && core->refetch->name_reads > 0 && core->now.ms < until_ms;
+    return may_come && !renames_find_other(core, e) ? until_ms : 0;
+}
+
+bool renames_fetch_backup(struct core *core, struct rename_end *e)
+{
+    bool is_open = e->inode && e->change == CHANGE_DELETED && !e->fetched_ms;
+    if (!is_open || renames_find_other(core, e) || !backups_fetch(core, e)) {
+        return false;
+    }
+    e->fetched_ms = core->now.ms;
+    return true;
 }
 
 bool renames_is_moved_in(const struct inode *inode)
 {
     const struct inode *dir = inode->parent;
-    return is_plain_file(inode) && dir && inode->stat.mzxid != inode->stat.czxid &&
+    return renames_is_plain_file(inode) && dir && inode->stat.mzxid != inode->stat.czxid &&
            inode->stat.mzxid == dir->dir.deletions.zxid;
 }

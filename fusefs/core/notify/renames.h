@@ -16,10 +16,14 @@
 #include <stdint.h>
 
 #include "common/list.h"
+#include "fusefs/core/notify/backups.h"
 #include "fusefs/core/tree/cache.h"
 
 struct core;
 struct inode;
+
+/* How long the first end waits for the other one, at most. */
+enum { RENAMES_WAIT_MS = 200 };
 
 /* One change that is queued; embedded in its notification. */
 struct rename_end {
@@ -28,11 +32,13 @@ struct rename_end {
     struct inode *inode;
     enum change change; /* CHANGE_CREATED, CHANGE_DELETED or CHANGE_DATA */
     int64_t queued_ms;  /* monotonic */
+    int64_t fetched_ms; /* monotonic time of renames_fetch_backup; 0: it has read nothing */
     bool is_told;       /* with the other end */
 };
 
 struct renames {
     struct list queued; /* struct rename_end, oldest first */
+    struct recent_changes recent;
 };
 
 void renames_init(struct renames *all);
@@ -45,6 +51,14 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
 
 /* Returns the monotonic time until which the oldest change is to wait for its other end, or 0 if it need not. */
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e);
+
+/* True: the oldest change waits once more, for the value of a file that may be its backup (backups.h). */
+bool renames_fetch_backup(struct core *core, struct rename_end *e);
+
+/* Whether a mount can rename it: it is a persistent file. */
+bool renames_is_plain_file(const struct inode *inode);
+/* Compares the bytes of two files, or their lengths unless both values are cached. */
+bool renames_has_same_bytes(const struct inode *a, const struct inode *b);
 
 /* Whether the file's present bytes came by a rename, of whatever. */
 bool renames_is_moved_in(const struct inode *inode);

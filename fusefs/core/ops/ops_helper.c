@@ -153,6 +153,10 @@ void ops_helper_delete(struct request *r, const struct op *op)
 
 void ops_helper_rename(struct request *r, const struct op *op)
 {
+    if (op->new_dir == HELPER_DIR_INO) {
+        ops_helper_delete(r, op);
+        return;
+    }
     struct helper_view *view = r->core->view;
     struct inode *inode = find_last(r->core, op->new_dir, op->new_name);
     if (inode && view->creates && inode->dead) {

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/notify/backups.h"
+
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/notify/renames.h"
+#include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/refresh_plan.h"
+
+void backups_note(struct core *core, const struct rename_end *e)
+{
+    struct recent_changes *recent = &core->renames->recent;
+    const struct inode *file = e->inode;
+    if (renames_is_plain_file(file)) {
+        recent->ring[recent->count++ % RECENT_CHANGES_MAX] =
+            (struct recent_change){ .change = e->change,
+                                    .len = file->stat.dataLength,
+                                    .ino = file->ino,
+                                    .dir_ino = file->parent->ino,
+                                    .path_hash = file->by_path.hash,
+                                    .mzxid = file->stat.mzxid,
+                                    .queued_ms = e->queued_ms };
+    }
+}
+
+/* Returns the change that has this many after it; NULL if it is too old to be of the same txn as the deletion. */
+static const struct recent_change *change_at(const struct core *core,
+                                             const struct rename_end *deletion, size_t age)
+{
+    const struct recent_changes *recent = &core->renames->recent;
+    if (age >= recent->count || age >= RECENT_CHANGES_MAX) {
+        return NULL;
+    }
+    const struct recent_change *c = &recent->ring[(recent->count - 1 - age) % RECENT_CHANGES_MAX];
+    return c->queued_ms >= deletion->queued_ms - RENAMES_WAIT_MS ? c : NULL;
+}
+
+/* Returns the file that has the deleted file's name now, or NULL. */
+static const struct inode *find_successor(const struct core *core, const struct inode *gone)
+{
+    const struct inode *now = renames_is_plain_file(gone) ? core_find_path(core, gone->path) : NULL;
+    return now && now != gone && now->parent == gone->parent && renames_is_plain_file(now) ? now
+                                                                                           : NULL;
+}
+
+/* Returns the last write of that length to a sibling before the successor's create, or NULL. Empty files are no evidence. */
+static const struct recent_change *find_candidate(const struct core *core,
+                                                  const struct rename_end *deletion,
+                                                  const struct inode *successor)
+{
+    const struct inode *gone = deletion->inode;
+    const struct recent_change *found = NULL;
+    const struct recent_change *c;
+    for (size_t age = 0; (c = change_at(core, deletion, age)) != NULL; age++) {
+        bool is_sibling = c->dir_ino == gone->parent->ino && c->path_hash != gone->by_path.hash;
+        int64_t after = found ? found->mzxid : gone->stat.mzxid;
+        if (is_sibling && c->change != CHANGE_DELETED && c->len > 0 &&
+            c->len == gone->stat.dataLength && c->mzxid > after &&
+            c->mzxid <= successor->stat.czxid) {
+            found = c;
+        }
+    }
+    return found;
+}
+
+/* Returns the candidate's inode if it is still at that version, or NULL. */
+static struct inode *find_unchanged(const struct core *core, const struct recent_change *candidate)
+{
+    struct inode *file = inode_find(&core->cache.table, candidate->ino);
+    return file && file->stat.mzxid == candidate->mzxid ? file : NULL;
+}
+
+static bool is_recreated(const struct core *core, const struct rename_end *deletion,
+                         const struct recent_change *candidate)
+{
+    const struct recent_change *c;
+    for (size_t age = 0; (c = change_at(core, deletion, age)) != NULL; age++) {
+        if (c->change == CHANGE_DELETED && c->path_hash == candidate->path_hash &&
+            c->mzxid < candidate->mzxid) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool backups_fetch(struct core *core, const struct rename_end *deletion)
+{
+    static const struct refresh_plan plan = { .value = true, .is_of_names = true };
+    const struct inode *gone = deletion->inode;
+    bool can_compare = gone->value && core->session.is_connected;
+    const struct inode *successor = can_compare ? find_successor(core, gone) : NULL;
+    const struct recent_change *c = successor ? find_candidate(core, deletion, successor) : NULL;
+    struct inode *backup = c ? find_unchanged(core, c) : NULL;
+    if (!backup || backup->value || backup->dead || !renames_is_plain_file(backup)) {
+        return false;
+    }
+    fetch_planned(core, backup, &plan, NULL);
+    return true;
+}
+
+bool backups_is_saved(const struct core *core, const struct rename_end *deletion)
+{
+    const struct inode *gone = deletion->inode;
+    const struct inode *successor = find_successor(core, gone);
+    if (!successor) {
+        return false;
+    }
+    if (core->options->announce == FUSEFS_ANNOUNCE_MOVED_FROM) {
+        return true;
+    }
+    const struct recent_change *c = find_candidate(core, deletion, successor);
+    if (!c) {
+        return false;
+    }
+    /* A job that deletes and creates several similar files renames none of them. */
+    bool may_be_bulk = is_recreated(core, deletion, c);
+    const struct inode *backup = find_unchanged(core, c);
+    if (gone->value && backup && backup->value) {
+        return renames_has_same_bytes(gone, backup) &&
+               !(may_be_bulk && renames_has_same_bytes(gone, successor));
+    }
+    return c->mzxid + 1 == successor->stat.czxid && !may_be_bulk;
+}
