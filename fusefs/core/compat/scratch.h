@@ -9,7 +9,7 @@
  *      closed and unused for a moment    at once; if only its creator would use it, as soon as that exits
  *      kept open                         after half a minute, like a dirty page
  *      of an editor's session            when the editor exits
- *      fsync, or unmount                 at once (create_barrier.h)
+ *      fsync, lock or unmount            at once (create_barrier.h)
  *
  * Without an ACL of its own, a copy (f~) gets that of its original, so that it is not more widely readable.
  */
@@ -28,9 +28,12 @@ bool scratch_is_name(const struct core *core, const char *name);
 /* Whether programs also rename a file to this name to claim it, which other hosts must see at once. */
 bool scratch_may_be_claim(const char *name);
 
-/* Whether a process that renames the file to this scratch name in dir seems to be about to save it. The name then contains the
- * file's. A name that may be a claim counts only in an in-place edit, or if the process has the new contents in a scratch file
- * beside it. process may be 0. */
+/* Whether a scratch name is also that of a lock file, NAME.lock. */
+bool scratch_is_lock(const char *name);
+
+/* Whether a process that renames the file to this name in dir seems to be about to save it. The name then contains the file's, is a
+ * scratch name without the help of mkstemp, and is no lock. A name that may be a claim counts only in an in-place edit, or if the
+ * process has the new contents in a scratch file beside it. process may be 0. */
 bool scratch_is_backup(const struct core *core, const struct inode *file, const struct inode *dir,
                        const char *name, pid_t process, bool is_in_place_edit);
 

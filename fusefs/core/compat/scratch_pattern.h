@@ -17,6 +17,9 @@
 /* Those that only the program which made them goes on with. The others are renamed by the next command of a script, too. */
 #define SCRATCH_OWN_PATTERNS "*~:.goutputstream-*:config.lock:.gitconfig.lock"
 
+/* Those that are lock files too. They are created in the ensemble if possible, see ops/ops_memfile.c. */
+#define SCRATCH_LOCK_PATTERNS "config.lock:.gitconfig.lock"
+
 /* Whether one of the patterns matches. One that ends in ?????? stands for what mkstemp(3) makes up: it
  * matches only what is created as mkstemp does, since any word of six letters would fit. */
 bool scratch_pattern_match(const char *patterns, const char *name, bool is_mkstemp);

@@ -168,15 +168,17 @@ static struct inode *find_pending_create(const struct core *core, const struct o
     return *is_complete && inode->memfile->draft.error ? NULL : inode;
 }
 
-/* Returns the in-memory file that the operation synchronizes, or NULL. */
+/* Returns the in-memory file that the operation stores with its bytes, or NULL. A lock does that to a scratch file, whose next
+ * holder may be on another host. */
 static struct inode *find_synced(const struct core *core, const struct op *op)
 {
-    struct inode *inode = is_sync(op) ? inode_find(&core->cache.table, op->ino) : NULL;
+    struct inode *inode =
+        is_sync(op) || ops_takes_lock(op) ? inode_find(&core->cache.table, op->ino) : NULL;
     if (!inode || inode->dead || !memfile_is(inode)) {
         return NULL;
     }
     if (!inode->memfile->is_new) {
-        return scratch_is_session(inode) ? NULL : inode;
+        return is_sync(op) && scratch_is_session(inode) ? NULL : inode;
     }
     return op->kind == OP_FSYNC && handle_from_fh(core, op->file.fh)->is_writable ? inode : NULL;
 }
@@ -345,7 +347,7 @@ bool create_barrier_defers(struct request *r, const struct op *op)
         return defers_for_unmount(r, op);
     }
     bool is_question = op->kind != OP_FORGET && op->kind != OP_RELEASEDIR;
-    if (!is_question || (r->core->creates->count == 0 && !is_sync(op))) {
+    if (!is_question || (r->core->creates->count == 0 && !is_sync(op) && !ops_takes_lock(op))) {
         return false;
     }
     return defers_for_file(r, op) || defers_for_control(r, op);

@@ -15,6 +15,9 @@
 struct handle;
 struct inode;
 
+/* Where a lock file with a scratch name is created; see ops_memfile.c. */
+enum lock_file_place { LOCK_FILE_UNDECIDED, LOCK_FILE_IN_ENSEMBLE, LOCK_FILE_IN_MEMORY };
+
 /* The results that a deferred operation has collected. */
 struct query_results {
     unsigned known;                  /* a bit for each enum proc_query_kind */
@@ -25,6 +28,7 @@ struct query_results {
     int create_rc;                   /* with this result */
     bool has_cleared_privileges;     /* see chmod_defers_write */
     bool has_awaited_store;          /* see deferred_op_await_store */
+    enum lock_file_place lock_file;
 };
 
 struct deferred_op {

@@ -20,12 +20,11 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Whether it is a znode, or stands for one. */
+/* A lock belongs to a name, so a removed file can have one. Any other file in memory is stored first (create_barrier.h). */
 static bool can_be_locked(const struct handle *h)
 {
     enum inode_kind kind = h->inode->kind;
-    return kind == INODE_CONTROL_LOCK || kind == INODE_CONTROL_DATA ||
-           !(inode_is_control(h->inode) || memfile_is(h->inode));
+    return kind == INODE_CONTROL_LOCK || kind == INODE_CONTROL_DATA || !inode_is_control(h->inode);
 }
 
 /* ---- giving up a lock -------------------------------------------------------------------------------------------------- */
@@ -121,7 +120,8 @@ static bool is_downgrade(const struct lock_spec *spec)
 static void acquire(struct request *r, const struct lock_spec *spec)
 {
     int err = precheck_write(r->core);
-    if (!can_be_locked(spec->handle)) {
+    const struct memfile *file = spec->handle->inode->memfile;
+    if (!can_be_locked(spec->handle) || (file && file->error)) {
         err = ENOLCK;
     } else if (handle_lock_state(spec->handle) == HANDLE_LOCK_LOST) {
         err = EIO;
@@ -139,6 +139,14 @@ static void acquire(struct request *r, const struct lock_spec *spec)
 static bool is_whole_file(const struct flock *range)
 {
     return range->l_start == 0 && range->l_len == 0;
+}
+
+bool ops_takes_lock(const struct op *op)
+{
+    if (op->kind == OP_SETLK) {
+        return op->range.l_type != F_UNLCK && is_whole_file(&op->range);
+    }
+    return op->kind == OP_FLOCK && !(op->flags & LOCK_UN);
 }
 
 /* Programs say of it that the file is locked, or nothing. Logged once: they try again and again. */

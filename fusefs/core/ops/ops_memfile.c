@@ -1,23 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <fuse_lowlevel.h>
 
+#include "client/base/errno_map.h"
 #include "fusefs/core/base/lock_name.h"
+#include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
+#include "fusefs/core/read/perms.h"
 #include "fusefs/core/reply/reply.h"
 #include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 
@@ -90,6 +97,71 @@ static bool may_create(struct request *r, const struct op *op, struct inode *dir
     return !err;
 }
 
+/* Returns the path of NAME for the lock file NAME.lock. The caller frees it. */
+static char *original_path(const struct inode *dir, const char *name)
+{
+    char *path = name_join(dir->path, name);
+    *strrchr(path, '.') = '\0';
+    return path;
+}
+
+/* Gives the lock file's name this ACL, if git can work with it. git writes the file, sets its mode and renames it. */
+static enum lock_file_place protect_lock_file(const struct deferred_op *create,
+                                              const struct inode *dir, const struct ACL_vector *acl)
+{
+    struct core *core = create->r.core;
+    unsigned needed = (unsigned)(ZOO_PERM_READ | ZOO_PERM_WRITE);
+    needed |= core->options->posix ? (unsigned)ZOO_PERM_ADMIN : 0;
+    if (acl->count == 0 || perms_are_masked(acl) ||
+        (perms_of_mount(core, acl) & needed) != needed) {
+        return LOCK_FILE_IN_MEMORY;
+    }
+    char *path = name_join(dir->path, create->op.name);
+    former_acl_note(core, path, acl, create->r.thread);
+    free(path);
+    return LOCK_FILE_IN_ENSEMBLE;
+}
+
+static void on_original_acl(void *arg, const struct zkc_result *result)
+{
+    struct deferred_op *create = arg;
+    const struct inode *dir = inode_find(&create->r.core->cache.table, create->op.ino);
+    if (!dir || result->rc == ZNOAUTH) {
+        create->results.lock_file = LOCK_FILE_IN_MEMORY;
+    } else if (result->rc == ZOK) {
+        create->results.lock_file = protect_lock_file(create, dir, result->acl);
+    } else if (result->rc == ZNONODE) {
+        char *path = original_path(dir, create->op.name);
+        const struct former_acl *former = former_acl_find(create->r.core, path);
+        create->results.lock_file =
+            former ? protect_lock_file(create, dir, &former->grants) : LOCK_FILE_IN_ENSEMBLE;
+        free(path);
+    } else {
+        reply_err(&create->r, errno_from_zk(result->rc));
+    }
+    deferred_op_resume(create);
+}
+
+/* git writes the new contents of NAME into NAME.lock, which therefore needs the ACL of NAME. A lock file that cannot be protected
+ * or removed stays in memory. LOCK_FILE_UNDECIDED: the request has been answered or deferred. */
+static enum lock_file_place place_lock_file(struct request *r, const struct op *op,
+                                            const struct inode *dir)
+{
+    if (!(dir->perms & (unsigned)ZOO_PERM_DELETE)) {
+        return LOCK_FILE_IN_MEMORY;
+    }
+    if (r->results && r->results->lock_file != LOCK_FILE_UNDECIDED) {
+        return r->results->lock_file;
+    }
+    struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_READS);
+    if (deferred) {
+        char *path = original_path(dir, op->name);
+        zk_request_get_acl(r->core, path, 0, on_original_acl, deferred);
+        free(path);
+    }
+    return LOCK_FILE_UNDECIDED;
+}
+
 bool ops_memfile_create(struct request *r, const struct op *op, struct inode *dir)
 {
     struct core *core = r->core;
@@ -103,6 +175,12 @@ bool ops_memfile_create(struct request *r, const struct op *op, struct inode *di
     }
     if (is_scratch && !is_there && !may_create(r, op, dir)) {
         return true;
+    }
+    if (is_scratch && !is_there && scratch_is_lock(op->name)) {
+        enum lock_file_place place = place_lock_file(r, op, dir);
+        if (place != LOCK_FILE_IN_MEMORY) {
+            return place == LOCK_FILE_UNDECIDED;
+        }
     }
     if (is_scratch && !deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &maker)) {
         return true;
