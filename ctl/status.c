@@ -50,10 +50,11 @@ struct finding {
     char server[128];
     char cache[16];
     char cache_age_s[24];
-    long long last_contact_s; /* -1: unknown, as the next three */
+    long long last_contact_s; /* -1: unknown, as the next four */
     long long unregistered_services;
     long long sessions_lost;
     long long locks_lost;
+    long long saves_dropped;
     int64_t round_trip_us; /* 0: none was made */
 };
 
@@ -111,6 +112,7 @@ static void copy_metrics(const char *path, struct finding *f)
     f->unregistered_services = find_metric(stats, "zkfs_services_unregistered");
     f->sessions_lost = find_metric(stats, "zkfs_sessions_expired_total");
     f->locks_lost = find_metric(stats, "zkfs_locks_lost_total");
+    f->saves_dropped = find_metric(stats, "zkfs_saves_dropped_total");
     free(stats);
 }
 
@@ -189,9 +191,11 @@ static int run_probes(struct probe *probes, size_t count, int64_t timeout_ms)
     }
     int64_t deadline_ms = signals_after(timeout_ms);
     for (size_t i = 0; i < count; i++) {
-        shared[i] = (struct finding){
-            .last_contact_s = -1, .unregistered_services = -1, .sessions_lost = -1, .locks_lost = -1
-        };
+        shared[i] = (struct finding){ .last_contact_s = -1,
+                                      .unregistered_services = -1,
+                                      .sessions_lost = -1,
+                                      .locks_lost = -1,
+                                      .saves_dropped = -1 };
         set_health(&shared[i], HEALTH_DEAD, "the daemon does not answer");
         int forked = child_fork(&probes[i].child, false);
         if (forked < 0) {
@@ -249,6 +253,9 @@ static void print_line(struct buf *out, const struct probe *p)
     if (f->unregistered_services > 0) {
         buf_printf(out, ", unregistered services: %lld", f->unregistered_services);
     }
+    if (f->saves_dropped > 0) {
+        buf_printf(out, ", dropped saves: %lld", f->saves_dropped);
+    }
     buf_append_str(out, "\n");
 }
 
@@ -282,6 +289,7 @@ static void print_json(struct buf *out, const struct probe *p)
     print_known(out, "unregistered_services", f->unregistered_services);
     print_known(out, "sessions_lost", f->sessions_lost);
     print_known(out, "locks_lost", f->locks_lost);
+    print_known(out, "saves_dropped", f->saves_dropped);
     buf_append_str(out, "}");
 }
 

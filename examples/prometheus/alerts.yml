@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: A process has lost its lock in the mount {{ $labels.path }} on {{ $labels.instance }}.
           description: Another host may have held the lock at the same time. The mount's log names the lock and the process.
+      - alert: ZkfsSaveDropped
+        expr: increase(zkfs_saves_dropped_total[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A save has failed in the mount {{ $labels.path }} on {{ $labels.instance }}.
+          description: A shell reports no error for it. The mount's log names the file and the cause.
       - alert: ZkfsServiceUnregistered
         expr: zkfs_services_unregistered > 0
         for: 2m

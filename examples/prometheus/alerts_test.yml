@@ -60,6 +60,13 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="ZkfsLockLost",alertstate="firing"})', eval_time: 20m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="ZkfsLockLost",alertstate="firing"})', eval_time: 3m, exp_samples: [{value: 1}]}
+  - name: ZkfsSaveDropped
+    interval: 1m
+    input_series:
+      - {series: 'zkfs_saves_dropped_total{path="/mnt/zk"}', values: 0 0 1x30}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZkfsSaveDropped",alertstate="firing"})', eval_time: 20m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZkfsSaveDropped",alertstate="firing"})', eval_time: 3m, exp_samples: [{value: 1}]}
   - name: ZkfsServiceUnregistered
     interval: 1m
     input_series:

@@ -52,6 +52,7 @@ struct stats {
     uint64_t events_failed;
     uint64_t invalidations; /* notifications to the kernel */
     uint64_t watches_fired;
+    uint64_t saves_dropped;
     uint64_t locks_lost;
     uint64_t partial_dirs; /* directories with too many children to watch each */
 };

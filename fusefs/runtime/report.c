@@ -161,6 +161,8 @@ static void print_stats(struct zkc *zkc, const struct stats *stats, const struct
     print_requests(zkc, stats, out);
     print_metric(out, "zkfs_events_failed_total", "counter",
                  "Remote changes that could not be reported.", stats->events_failed);
+    print_metric(out, "zkfs_saves_dropped_total", "counter",
+                 "Saves and appends that have failed, and may be lost.", stats->saves_dropped);
     /* Obsolete; the two names were released. */
     print_metric(out, "zkfs_head_starts_total", "counter", "Always 0.", 0);
     print_metric(out, "zkfs_head_starts_refused_total", "counter", "Always 0.", 0);

@@ -118,6 +118,7 @@ static void on_acl_committed(void *arg, int err)
     struct acl_flush *f = arg;
     if (err) {
         draft_on_refused(&f->handle->draft);
+        f->handle->commit.failure = err;
     }
     action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
     reply_err(&f->r, err);
@@ -170,7 +171,11 @@ static void acl_flush(struct request *r, struct handle *h)
 
 static void acl_release(struct handle *h)
 {
-    handle_drop_draft(h); /* close has said why */
+    /* An ACL that is malformed or masked has its own log line. */
+    if (h->draft.is_dirty && h->commit.failure && h->commit.failure != EINVAL) {
+        commit_log_dropped(h->core, h->inode, h->commit.failure);
+    }
+    handle_drop_draft(h);
 }
 
 static const struct handle_ops acl_ops = { .flush = acl_flush, .release = acl_release };

@@ -58,6 +58,7 @@ static void control_deferred_end(struct control_deferred *create)
     dirty_note(&create->handle->dirty);
     create->core->creates->count--;
     if (create->is_closed && create->rc != ZOK) {
+        create->core->stats.saves_dropped++;
         action_log(create->core, LOG_WARN, "control", "cannot create the znode path=%s: %s",
                    create->handle->inode->path, strerror(errno_from_zk(create->rc)));
     } else if (create->is_closed) {

@@ -68,11 +68,16 @@ void commit_lines(struct handle *h, done_fn done, void *arg);
 /* Resolves the setData that a predecessor has left in h->commit.sent, as after a connection loss. If its outcome stays unknown,
  * a whole value is never sent again, and the handle fails with EIO. */
 void commit_resume(struct handle *h, struct value *take_value, const char *guard);
+
+/* The next four also count a dropped save. */
+
 /* Logs a failure that no caller is left to receive. */
 void commit_log_lost(struct core *core, const struct inode *inode, int err);
 /* Logs the loss of appended bytes that write(2) has accepted, if len is not 0. A shell ignores the result of close. */
 void commit_log_discarded(struct core *core, const struct inode *inode, size_t len, int err);
-/* Does the same for what a handle still holds when it is freed. */
+/* Logs a save that is given up, although close may have reported the error. */
+void commit_log_dropped(struct core *core, const struct inode *inode, int err);
+/* Logs what a handle still holds when it is freed. */
 void commit_log_rest(const struct handle *h);
 
 /* Stores what no close has stored or failed for, when the last descriptor is gone. Until the reply the inode counts as closing,

@@ -224,6 +224,7 @@ static void on_newer_stored(void *arg, int rc)
 {
     struct deferred_create *create = arg;
     if (rc != ZOK) {
+        create->core->stats.saves_dropped++;
         action_log(create->core, LOG_ERROR, "scratch",
                    "cannot store the latest write to a scratch file path=%s: %s", create->path,
                    strerror(errno_from_zk(rc)));

@@ -241,6 +241,8 @@ void memfile_drop(struct core *core, struct inode *inode, int err)
         commit_log_lost(core, inode, err);
     } else if (handle_find(inode, is_appender)) {
         commit_log_discarded(core, inode, inode->memfile->draft.len, err);
+    } else {
+        commit_log_dropped(core, inode, err);
     }
 }
 

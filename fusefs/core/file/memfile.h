@@ -66,7 +66,7 @@ static inline bool memfile_is_new(const struct inode *inode)
     return inode->memfile && inode->memfile->is_new && !inode->dead;
 }
 
-/* Records that the file can never be stored. Its writers get err; if there is none, the loss is logged. */
+/* Records that the file can never be stored. Its writers get err, and the loss is logged. */
 void memfile_drop(struct core *core, struct inode *inode, int err);
 
 /* Whether the option scratch_max leaves room for one more file of that length. */

@@ -182,7 +182,8 @@ static void store_rest(struct handle *h)
     } else if (h->writer.is_flushed && memfile_is_new(h->inode) &&
                !deferred_create_is_sent(h->inode)) {
         /* Its close has failed. */
-        memfile_drop(h->core, h->inode, h->commit.failure ? h->commit.failure : EIO);
+        int err = h->draft.error ? h->draft.error : h->commit.failure;
+        memfile_drop(h->core, h->inode, err ? err : EIO);
         cache_learn_gone(&h->core->cache, h->inode);
     } else if (h->is_writable && memfile_is_new(h->inode)) {
         deferred_create_complete(h->core, h->inode, NULL, NULL);
