@@ -12,7 +12,7 @@ before_unmount=stop_nginx
 mount_as admin -o posix
 mkdir "$dir/admin/configuration"
 conf=$dir/admin/configuration/nginx.conf
-cat "$here/nginx.conf" >"$conf"
+tee "$conf" <"$here/nginx.conf" >/dev/null
 
 for number in 1 2 3; do
     host=web$number
