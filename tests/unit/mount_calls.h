@@ -99,7 +99,8 @@ static inline void signal_caller(enum caller spec)
 
 static inline void drain_notifier(void)
 {
-    while (notify_due_ms(core) != INT64_MAX) {
+    for (int64_t due_ms; (due_ms = notify_due_ms(core)) != INT64_MAX;) {
+        now_ms = due_ms > now_ms ? due_ms : now_ms;
         run_notifier((struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     }
 }

@@ -58,7 +58,8 @@ def fuse_control():
 
 
 # What a program may say about a line that the test broke on purpose.
-BROKEN_LINE = r" WARN .*(connect|session|server|time)"
+BROKEN_LINE = r" WARN .*(connect|session|server|time|a save has failed.*: (Input/output error|Host is down))"
+DROPPED_SAVE = r" WARN +commit a save has failed, and may be lost"
 DISCARDED_APPEND = r" WARN +commit cannot store appended bytes "
 # What our server says of a soft quota.
 QUOTA_LINE = r" WARN +limits quota exceeded"

@@ -54,6 +54,9 @@ class Mount:
         wait_for(self._why_not, self.answers)
         return self
 
+    def daemon_pid(self):
+        return self.process.pid
+
     def _why_not(self):
         return f"zkfs does not answer at {self.path}:\n{self.process.log()[-2000:]}"
 
@@ -214,7 +217,8 @@ def helpers():
 def helper_and_begin(mount):
     """Of the mount's event helper. Its process id alone may be one that was used before: see
     test_no_stranger_is_taken_for_the_helper."""
-    ours = ((pid, begin) for pid, state, parent, begin in helpers() if parent == mount.process.pid and state != "Z")
+    daemon = mount.daemon_pid()
+    ours = ((pid, begin) for pid, state, parent, begin in helpers() if parent == daemon and state != "Z")
     return next(ours, (None, None))
 
 

@@ -3,14 +3,15 @@
 import errno
 import fcntl
 import os
+import sys
 
 import pytest
 
 from harness import rawzk
-from harness.bench import DISCARDED_APPEND
+from harness.bench import DISCARDED_APPEND, DROPPED_SAVE
 from harness.files import fails_with
 from harness.takeover import PATIENT, prepare_successor
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 pytestmark = pytest.mark.parametrize("server_kind", ["zkserver"])
 
@@ -24,6 +25,7 @@ RELEASES = {
 }
 
 
+@pytest.mark.settings
 @pytest.mark.threads
 @pytest.mark.parametrize("start", [b"", None], ids=["existing", "new"])
 @pytest.mark.parametrize("how", RELEASES)
@@ -56,9 +58,19 @@ def test_lock_is_free_for_its_own_host_while_its_lines_are_stored(mount, zk):
     assert zk.get("/journal")[0] == b"line\n" * 30
 
 
-@pytest.mark.parametrize("has_takeover", [False, True], ids=["same-daemon", "takeover"])
+@pytest.mark.settings
 @pytest.mark.parametrize("is_applied", [True, False], ids=["applied", "not-applied"])
-def test_append_of_unknown_outcome_is_stored_once(new_mount, tap, zk, is_applied, has_takeover):
+def test_append_of_unknown_outcome_is_stored_once(new_mount, tap, zk, is_applied):
+    append_through_an_outage(new_mount, tap, zk, is_applied, has_takeover=False)
+
+
+@pytest.mark.settings("host", "user", "page_cache")  # a PID namespace ends with its daemon
+@pytest.mark.parametrize("is_applied", [True, False], ids=["applied", "not-applied"])
+def test_append_of_unknown_outcome_is_stored_once_by_a_successor(new_mount, tap, zk, is_applied):
+    append_through_an_outage(new_mount, tap, zk, is_applied, has_takeover=True)
+
+
+def append_through_an_outage(new_mount, tap, zk, is_applied, has_takeover):
     zk.create("/log", b"first\n")
     mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "timeout=2"])
     take_over = prepare_successor(mount) if has_takeover else None
@@ -97,6 +109,7 @@ def test_append_continues_after_efbig_and_a_discard_is_logged(bench, new_mount, 
     wait_for("the loss is logged", lambda: f"path=/{name} bytes=4: File too large" in mount.process.log())
 
 
+@pytest.mark.settings
 def test_bytes_that_a_remote_rotation_discards_are_logged(bench, mount, zk):
     bench.expect_log(DISCARDED_APPEND)
     zk.create("/log", b"first\n")
@@ -107,3 +120,34 @@ def test_bytes_that_a_remote_rotation_discards_are_logged(bench, mount, zk):
     mount.sync()
     fails_with(errno.ESTALE, os.close, fd)
     wait_for("the loss is logged", lambda: "path=/log bytes=6: Stale file handle" in mount.process.log())
+
+
+def test_write_after_a_truncation_does_not_split_another_hosts_line(bench, mount, zk):
+    bench.expect_log(DROPPED_SAVE)
+    line = b"a line of another host\n"
+    mount.write("f", b"old\n")
+    fd = os.open(mount / "f", os.O_RDWR)
+    assert os.read(fd, 100) == b"old\n"
+    zk.set("/f", b"old\n" + line)
+    os.ftruncate(fd, 0)
+    os.fsync(fd)
+    os.pwrite(fd, b"new\n", 0)
+    fails_with(errno.ESTALE, os.close, fd)
+    assert zk.get("/f")[0] == line
+
+
+def test_successor_does_not_take_a_lost_truncation_for_stored(bench, new_mount, tap, zk):
+    """As copytruncate empties a log. Another host appends before the successor reads it back."""
+    bench.expect_log(DROPPED_SAVE)
+    zk.create("/log", b"old\n")
+    mount = new_mount(hosts=tap.hosts, options=[*PATIENT, f"timeout={TIMEOUT}"])
+    take_over = prepare_successor(mount)
+    tap.lose_answer(rawzk.SET_DATA, before=True, then=tap.cut)
+    script = "import os, sys; fd = os.open(sys.argv[1], os.O_RDWR); os.read(fd, 100); os.ftruncate(fd, 0); os.close(fd)"
+    rotation = bench.spawn([sys.executable, "-c", script, mount / "log"], "rotation")
+    wait_for("the connection is cut", lambda: not tap.reachable)
+    zk.set("/log", b"old\nnew\n")
+    mount.kill9()
+    tap.mend()
+    assert take_over()
+    assert (rotation.wait(), zk.get("/log")[0]) in [(0, b"new\n"), (1, b"old\nnew\n")]

@@ -33,6 +33,7 @@ def check_names(zk, mount, watcher, directory, prefix="new"):
         assert name not in os.listdir(mount / directory)
 
 
+@pytest.mark.settings
 @pytest.mark.threads
 @pytest.mark.apache_ci
 @pytest.mark.apache_versions
@@ -51,6 +52,7 @@ def test_unreadable_names_in_a_large_directory(zk, tap, new_mount, child_watches
     check_names(zk, mount, watcher, "d", prefix="reconnected")
 
 
+@pytest.mark.settings
 def test_unreadable_names_below_a_large_directory(server, zk, new_mount):
     mount = new_mount(hosts=f"{server.hosts}/top", options=[NO_RECHECK])
     watcher = mount.watch("d", events=["create"])
@@ -62,6 +64,7 @@ def test_unreadable_names_below_a_large_directory(server, zk, new_mount):
         check_names(zk, mount, mount.watch(directory, events=["create", "delete"]), directory)
 
 
+@pytest.mark.settings
 @pytest.mark.apache_ci
 @pytest.mark.parametrize("server_kind", ["apache"])
 @pytest.mark.own_server(watchManagerName=OPTIMIZED)

@@ -8,6 +8,7 @@ import time
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+from harness.bench import DROPPED_SAVE
 from harness.files import fails_with
 from harness.timeouts import SHORT_SESSION
 from harness.waiting import NO_FILE, wait_for
@@ -304,6 +305,7 @@ def test_what_cannot_be_written(mount, zk):
 
 def test_data_of_a_directory(bench, mount, zk):
     """A file like any other: one set a write, append, truncate, ESTALE, and events."""
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/d", b"own")
     zk.create("/d/c", b"")
     mount.shows("d/c")

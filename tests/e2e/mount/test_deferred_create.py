@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
+from harness.bench import DROPPED_SAVE
 from harness.files import fails_with
 from harness.txnlog import read_changes
 from harness.waiting import wait_for
@@ -204,7 +205,8 @@ def test_who_edits_a_new_file_builds_on_what_another_host_has_just_put_there(ben
     assert zk.get("/f")[0] == local.read_bytes() == mount.read("f")
 
 
-def test_who_has_not_emptied_a_new_file_replaces_nothing_unseen(folder, zk):
+def test_who_has_not_emptied_a_new_file_replaces_nothing_unseen(bench, folder, zk):
+    bench.expect_log(DROPPED_SAVE)
     fd = os.open(folder / "f", os.O_WRONLY | os.O_CREAT)
     os.write(fd, b"ours")
     os.getxattr(fd, "user.zk.czxid")
@@ -272,8 +274,9 @@ def test_errors_reach_the_writer(mount, zk):
     fails_with(errno.ENOENT, os.open, mount / "none/f", FLAGS)
 
 
-def test_nothing_is_stored_of_a_value_that_is_too_large(mount, zk):
+def test_nothing_is_stored_of_a_value_that_is_too_large(bench, mount, zk):
     """Whoever does not look at what write says hears it from close."""
+    bench.expect_log(DROPPED_SAVE)
     fd = os.open(mount / "f", FLAGS)
     os.write(fd, b"x" * 1_000_000)
     for _ in range(2):

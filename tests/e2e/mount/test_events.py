@@ -242,6 +242,7 @@ def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount
 # ---- not twice -----------------------------------------------------------------------------------
 
 
+@pytest.mark.settings
 @pytest.mark.apache_ci
 def test_local_changes_are_not_announced_twice(bench, zk, new_mount):
     zk.create("/d", None)
@@ -366,6 +367,7 @@ def test_thousand_changes_with_kill_9_and_restart_of_the_server_in_the_middle(
     announced.wait_for_last_values(values)
 
 
+@pytest.mark.settings
 @pytest.mark.apache_ci
 def test_changes_while_the_line_was_cut(server, tap, new_mount, zk, hundred):
     mount = new_mount(hosts=tap.hosts)
@@ -402,6 +404,7 @@ def test_tree_that_is_deleted_while_the_line_is_cut(tap, new_mount, zk):
     assert {e.path for e in directory.of_kind("DELETE")} == set(files[::4])
 
 
+@pytest.mark.settings
 @pytest.mark.apache_ci
 def test_changes_over_an_expired_session(server, tap, new_mount, zk, hundred):
     mount = new_mount(hosts=tap.hosts)

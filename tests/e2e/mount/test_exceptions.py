@@ -12,6 +12,7 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness import rawzk
+from harness.bench import DROPPED_SAVE
 from harness.files import fails_with
 from harness.mounts import Mount
 from harness.waiting import wait_for
@@ -107,7 +108,8 @@ def test_any_close_stores_an_append_or_a_locked_file(zk, f, mode):
         assert b"new" in zk.get("/f")[0]
 
 
-def test_o_append_that_is_set_later_leaves_a_change_in_place(zk, f):
+def test_o_append_that_is_set_later_leaves_a_change_in_place(bench, zk, f):
+    bench.expect_log(DROPPED_SAVE)
     fd = os.open(f, os.O_WRONLY)
     fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
     os.write(fd, b"line\n")
@@ -162,7 +164,8 @@ def test_exclusive_create_of_a_scratch_file_succeeds_on_each_host(mount, new_mou
             os.unlink(host / "f.tmp")
 
 
-def test_loser_of_an_exclusive_create_under_a_read_only_acl_fails_at_close(mount, zk):
+def test_loser_of_an_exclusive_create_under_a_read_only_acl_fails_at_close(bench, mount, zk):
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old", acl=READ_ONLY)
     mount.sync()
     os.listdir(mount.path)

@@ -15,6 +15,7 @@ import pytest
 
 from harness import rawzk as z
 from harness import write_as
+from harness.bench import DROPPED_SAVE
 from harness.ensemble import Ensemble
 from harness.files import fails_with
 from harness.mounts import helper_and_begin, helper_of, helpers
@@ -45,6 +46,7 @@ def test_connection_lost_and_found_again(bench, tap, new_mount, zk):
     assert mount.session_id() == number
 
 
+@pytest.mark.settings
 @pytest.mark.own_server()
 @pytest.mark.parametrize("offline", ["stale", "error"])
 @pytest.mark.slow
@@ -243,6 +245,7 @@ def test_lazy_unmount_lets_open_files_go_on(bench, new_mount, zk):
     assert mount.process.wait() == 0, "the last user has gone"
 
 
+@pytest.mark.settings
 def test_daemon_that_crashes_under_all_kinds_of_use(bench, server, new_mount, zk):
     """ENOTCONN for everybody, nobody in D state, and the mount point is free again."""
     zk.create("/f", b"v")
@@ -267,8 +270,9 @@ def test_daemon_that_crashes_under_all_kinds_of_use(bench, server, new_mount, zk
 
 
 @pytest.mark.no_sanitizer("RLIMIT_AS does not limit a sanitizer's allocator as it limits malloc")
-def test_daemon_that_gets_no_memory(mount, zk):
+def test_daemon_that_gets_no_memory(bench, mount, zk):
     """The write that finds none says so; everything else goes on, and nothing half is written."""
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"value")
     mount.shows("f")
     # Buffers are whole MiB. The half is left for the small allocations, whose failure aborts the daemon.

@@ -16,7 +16,7 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness import rawzk as z
-from harness.bench import BROKEN_LINE, QUOTA_LINE, ZKCLI
+from harness.bench import BROKEN_LINE, DROPPED_SAVE, QUOTA_LINE, ZKCLI
 from harness.files import LIBC, LIMIT, fails_with, rename2
 from harness.timeouts import LONG_SESSION, SHORT_TIMEOUT, long_sessions
 from harness.txnlog import read_changes
@@ -345,6 +345,7 @@ for i in range(1, int(count) + 1):
 """
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("mount_count, writers, lines", [pytest.param(1, 8, 500, marks=pytest.mark.slow), (2, 2, 150)])
 def test_appending_processes_lose_no_line(bench, new_mount, zk, mount_count, writers, lines):
     zk.create("/log", b"")
@@ -391,7 +392,7 @@ def test_append_that_is_truncated(mount, zk):
 
 @pytest.mark.settings
 def test_conflicting_change_is_estale_and_overwrites_nothing(bench, mount, zk):
-    bench.expect_log(r" WARN .*write that close reported as failed")
+    bench.expect_log(r" WARN .*write that close reported as failed", DROPPED_SAVE)
     zk.create("/f", b"0123456789")
     descriptor = os.open(mount / "f", os.O_RDWR)
     assert os.read(descriptor, 4) == b"0123"
@@ -449,7 +450,8 @@ def test_truncating_writers_overwrite_each_other_as_in_a_shell(mount, zk):
 
 
 @pytest.mark.apache_ci
-def test_largest_value_fits_and_one_byte_more_is_efbig(mount, zk):
+def test_largest_value_fits_and_one_byte_more_is_efbig(bench, mount, zk):
+    bench.expect_log(DROPPED_SAVE)
     room = LIMIT - len("/f")
     mount.write("f", b"x" * room)
     assert len(zk.get("/f")[0]) == room
@@ -578,6 +580,7 @@ def test_rename_to_a_new_name(mount, zk):
     assert mount.read("new") == b"value" and not (mount / "old").exists()
 
 
+@pytest.mark.settings
 @pytest.mark.apache_ci
 def test_rename_over_a_file_changes_the_target_in_one_multi(server, zk, tap, new_mount):
     mount = new_mount(hosts=tap.hosts)
@@ -756,6 +759,7 @@ def empties(bench, mount, name="f"):
 
 def test_truncation_alone_is_refused_at_open(bench, tap, new_mount, zk):
     """Of a file that may not be written, also if its ACL has been changed elsewhere since."""
+    bench.expect_log(DROPPED_SAVE)
     mount = new_mount(hosts=tap.hosts)
     zk.create("/f", b"kept", acl=[make_acl("world", "anyone", read=True, admin=True)])
     status, said = empties(bench, mount)
@@ -926,10 +930,11 @@ def test_cached_files_stay_readable_while_no_server_answers(tap, new_mount, zk):
     assert zk.get("/f")[0] == b"w"
 
 
+@pytest.mark.settings
 @pytest.mark.own_server(enforceQuota="true")
 def test_who_hears_of_an_error_at_close(bench, server, mount, zk):
     """docs/guides/from-zkcli.md: a program does, `echo` as a part of the shell does not."""
-    bench.expect_log(QUOTA_LINE)
+    bench.expect_log(QUOTA_LINE, DROPPED_SAVE)
     zk.create("/full", b"old")
     bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "3", "/full"])
     story = """echo large > full; echo $?

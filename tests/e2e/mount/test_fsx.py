@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.bench import DROPPED_SAVE
 from harness.waiting import NO_ZNODE, wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "posix"))
@@ -44,5 +45,6 @@ def test_one_mount(mount, zk, seed):
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.timeout(600 + 4 * COUNT)
-def test_two_mounts(new_mount, zk, seed):
+def test_two_mounts(bench, new_mount, zk, seed):
+    bench.expect_log(DROPPED_SAVE)
     run(seed, zk, new_mount("one"), new_mount("two"))

@@ -46,7 +46,7 @@ def test_mapped_program_is_never_changed_by_another_host(mount, zk, change):
         assert os.fstat(file.fileno()).st_ino != os.stat(mount / "program").st_ino
 
 
-@pytest.mark.settings("host", "page_cache")
+@pytest.mark.settings
 @pytest.mark.parametrize("is_open", [False, True])
 @pytest.mark.parametrize("script", ["sed -i s/old/new/ f", "echo new > g; mv g f", "rm f", "mv f f~; echo new > f; rm f~", None])
 def test_bound_file_stays_readable(bench, mount, zk, script, is_open):
@@ -77,6 +77,7 @@ def test_bound_file_stays_readable_when_it_gets_a_new_inode(bench, new_mount):
         assert reader.read("f") == b"new\n"
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("save", ["sed -i s/green/amber/ live", "mv live live~; echo amber > live; rm live~"])
 def test_exchanged_files_keep_distinct_numbers(bench, mount, save):
     live, spare = mount / "live", mount / "spare"
@@ -88,6 +89,7 @@ def test_exchanged_files_keep_distinct_numbers(bench, mount, save):
     assert spare.stat().st_ino == number != live.stat().st_ino
 
 
+@pytest.mark.settings
 def test_replaced_open_file_and_its_successor_have_distinct_numbers(bench, mount):
     mount.write("f", b"old")
     with open(mount / "f", "rb") as file:
@@ -95,6 +97,7 @@ def test_replaced_open_file_and_its_successor_have_distinct_numbers(bench, mount
         assert os.fstat(file.fileno()).st_ino != os.stat(mount / "f").st_ino
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("removal", ["rm -r ../d", "mkdir ../e; rm f; mv -T ../e ../d"])
 def test_removed_directory_lists_as_empty(bench, mount, removal):
     assert bench.sh(f"mkdir d; cd d; : > f; {removal}; ls; stat -c %h .", cwd=mount.path) == "0\n"

@@ -68,7 +68,7 @@ def shell(bench):
 # ---- replacing a file ----------------------------------------------------------------------------
 
 
-@pytest.mark.settings("host", "pid-namespace")
+@pytest.mark.settings
 @pytest.mark.parametrize("options", [[], ["posix"], ["posix", "replacers=off", "scratch=off"]], ids=",".join)
 def test_name_keeps_its_acl(zk, new_mount, shell, options):
     for name in REPLACEMENTS:
@@ -182,13 +182,17 @@ def test_read_only_file_is_replaced_with_its_acl(zk, new_mount, shell):
     assert state(zk, "/f") == (b"new\n", OPEN_ACL_UNSAFE), "rm is the only way to get rid of such an ACL"
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("acl", [BOB, BOB + READ_ONLY, BOB + [make_acl("ip", "127.0.0.1", read=True, write=True)]], ids=["-", "r", "rw"])
-def test_replacement_fails_if_the_acl_cannot_be_kept(bench, zk, new_mount, shell, acl):
+def test_replacement_fails_if_the_acl_cannot_be_kept(bench, zk, new_mount, shell, acl, setting):
     bench.expect_log("cannot replace the file and keep its ACL")
     zk.add_auth("digest", "bob:pw")
     zk.create("/f", b"old", acl=acl)
     mount = new_mount(options=["posix"])
     assert "Permission denied" in shell(mount, REPLACEMENTS["install"], check=False).stderr
+    if setting == "pid-namespace":  # replacers= is off, so install has removed the file
+        assert not zk.exists("/f")
+        return
     assert state(zk, "/f") == (b"old", acl)
     os.unlink(mount / "f")
     fails_with(errno.EACCES, mount.write, "f", b"secret")

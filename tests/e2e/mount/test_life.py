@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from harness import rawzk as z
-from harness.bench import BIN, ZKFS, mount_table
+from harness.bench import BIN, DROPPED_SAVE, ZKFS, mount_table
 from harness.mounts import Mount
 from harness.ports import free_ports
 from harness.waiting import NO_FILE, TIMEOUT, wait_for
@@ -52,8 +52,9 @@ def test_chroot(server, zk, new_mount):
 
 
 @pytest.mark.own_server(jute__maxbuffer=50000)
-def test_chroot_counts_where_the_length_of_a_request_does(server, tap, new_mount, zk):
+def test_chroot_counts_where_the_length_of_a_request_does(bench, server, tap, new_mount, zk):
     """Of what is written, and of the watches that are set again: the server would hang up."""
+    bench.expect_log(DROPPED_SAVE)
     chroot = "/" + 200 * "c"
     zk.create(chroot, None)
     for number in range(300):

@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
-from harness.bench import DROPPED_SAVE, ZKCLI, ZKFSCTL
+from harness.bench import DROPPED_SAVE, ZKCLI
+from harness.ctl import ZKFSCTL
 from harness.takeover import HOW, PATIENT, replace
 from harness.waiting import TIMEOUT, wait_for
 
@@ -57,8 +58,7 @@ def test_early_reader_gets_another_modify_and_no_job_runs_twice(mount, look, eve
 
 
 @pytest.mark.parametrize("how", HOW)
-def test_early_reader_outlasts_a_takeover(bench, new_mount, how):
-    bench.expect_log("the daemon")
+def test_early_reader_outlasts_a_takeover(new_mount, how):
     mount = new_mount(options=PATIENT)
     with open(mount / "d/f", "wb", buffering=0) as file:
         file.write(b"new")

@@ -14,7 +14,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from harness import rawzk as z
-from harness.bench import BIN
+from harness.bench import BIN, DROPPED_SAVE
 from harness.curator import Curator, compile_curator
 from harness.files import LIMIT, fails_with
 from harness.mounts import metric
@@ -487,7 +487,7 @@ def test_tokens_grow(hosts, opened):
 @pytest.mark.apache_ci
 def test_lock_that_an_operator_breaks(bench, hosts, opened, zk):
     """What was written under it, but not committed yet, does not reach the znode."""
-    bench.expect_log(r" WARN +lock lost ")
+    bench.expect_log(r" WARN +lock lost ", DROPPED_SAVE)
     fd = opened(hosts[0] / "f")
     fcntl.flock(fd, fcntl.LOCK_EX)
     os.write(fd, b"late")
@@ -505,7 +505,7 @@ def test_lock_that_an_operator_breaks(bench, hosts, opened, zk):
 @pytest.mark.apache_ci
 def test_write_is_checked_against_the_lock_by_the_ensemble(bench, new_mount, zk, opened, tap):
     """The mount has not heard of the loss yet."""
-    bench.expect_log(r" WARN +lock lost ")
+    bench.expect_log(r" WARN +lock lost ", DROPPED_SAVE)
     zk.create("/f", b"value")
     mount = new_mount("a", hosts=tap.hosts)
     fd = opened(mount / "f")

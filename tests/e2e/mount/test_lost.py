@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
+from harness.bench import DROPPED_SAVE
 from harness.files import fails_with, rename2
 from harness.timeouts import SHORT_TIMEOUT
 from harness.waiting import TIMEOUT, holds_for, wait_for
@@ -225,8 +226,10 @@ def test_scratch_file_gets_a_name(mount, zk, lose):
     assert lost.wait(TIMEOUT) and zk.get("/f")[0] == b"value"
 
 
-def test_set_that_somebody_else_overwrote_before_it_was_read_back(mount, zk, tap):
+@pytest.mark.settings
+def test_set_that_somebody_else_overwrote_before_it_was_read_back(bench, mount, zk, tap):
     """Ours may have come before theirs, or have failed because of it: nothing tells."""
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
     mount.read("f")
     fd = os.open(mount / "f", os.O_WRONLY | os.O_TRUNC)

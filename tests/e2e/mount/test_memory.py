@@ -11,7 +11,7 @@ import struct
 
 import pytest
 
-from harness.bench import BIN, DISCARDED_APPEND
+from harness.bench import BIN, DISCARDED_APPEND, DROPPED_SAVE
 from harness.waiting import NO_FILE, wait_for
 
 ALLOCATIONS_MAX = 2000
@@ -93,7 +93,7 @@ def write(path, data, flags):
 
 
 def test_reading_and_writing_files(bench, zk, mount, turns):
-    bench.expect_log(DISCARDED_APPEND)
+    bench.expect_log(DISCARDED_APPEND, DROPPED_SAVE)
     zk.create("/f", b"old")
     mount.shows("f")
 
@@ -236,8 +236,9 @@ def test_renames(zk, mount, turns):
     assert turns.run(rename_tree, before=prepare_tree, after=check_tree) > 0
 
 
-def test_scratch_files(zk, mount, turns):
+def test_scratch_files(bench, zk, mount, turns):
     """An editor's save, in both ways: through a temporary name, and past a backup."""
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
     mount.shows("f")
 
@@ -271,7 +272,8 @@ def test_scratch_files(zk, mount, turns):
     assert turns.run(save_past_backup, after=nothing_is_lost) > 0
 
 
-def test_attributes_and_control_files(zk, mount, turns):
+def test_attributes_and_control_files(bench, zk, mount, turns):
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/d", None)
     zk.create("/d/f", b"x")
     mount.shows("d/f")

@@ -9,7 +9,7 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk as z
-from harness.bench import BIN
+from harness.bench import BIN, DROPPED_SAVE
 from harness.files import fails_with, rename2
 from harness.namespaces import AS_NOBODY
 from harness.timeouts import SHORT_TIMEOUT
@@ -157,6 +157,7 @@ def test_chmod_of_another_clients_znode(here, there, zk, kind):
     assert acl(zk, f"/{name}") == [*grants, entry(0o750)]
 
 
+@pytest.mark.settings
 def test_chmod_fails_if_it_cannot_be_stored(here, zk):
     zk.create("/f", b"v", acl=[make_acl("world", "anyone", read=True, write=True), entry(0o640)])
     here.shows("f")
@@ -179,6 +180,7 @@ def test_chmod_over_a_lost_connection(new_mount, there, tap, op, before):
     assert shown(here / "f")[0] == shown(there / "f")[0] == "-rw-------"
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("op", [z.SET_ACL, z.MULTI], ids=["setACL", "notification"])
 def test_chmod_is_announced_after_an_outage(bench, new_mount, tap, op):
     here = new_mount("here", hosts=tap.hosts, options=[*POSIX, SHORT_TIMEOUT])
@@ -223,6 +225,7 @@ while not os.path.exists(sys.argv[2]):
 """
 
 
+@pytest.mark.settings
 @pytest.mark.threads
 @pytest.mark.parametrize("copy", ["f.new", "f.tmp"])
 def test_secret_is_never_readable_in_between(bench, here, there, copy):
@@ -241,6 +244,7 @@ def test_secret_is_never_readable_in_between(bench, here, there, copy):
     assert [reader.wait() for reader in readers] == [0] * 4, [reader.log() for reader in readers]
 
 
+@pytest.mark.settings
 def test_new_bytes_come_with_their_mode(bench, there, zk):
     """No watch reports the setACL, and the kernel has cached the old mode."""
     zk.create("/f", b"public", acl=[*OPEN_ACL_UNSAFE, entry(0o644)])
@@ -272,7 +276,8 @@ def test_wider_mode_does_not_expose_truncated_bytes(here, zk):
     assert zk.get("/f")[0] == b"public"
 
 
-def test_secret_does_not_go_into_a_rivals_znode(here, zk):
+def test_secret_does_not_go_into_a_rivals_znode(bench, here, zk):
+    bench.expect_log(DROPPED_SAVE)
     descriptor = os.open(here / "f", os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600)
     os.write(descriptor, b"secret")
     zk.create("/f", b"rival")
@@ -355,6 +360,7 @@ while not os.path.exists(sys.argv[2]):
 """
 
 
+@pytest.mark.settings
 @pytest.mark.threads
 @pytest.mark.parametrize("owners", [(0, 0), (1, 2)], ids=["one owner", "two owners"])
 def test_swapping_a_link_is_atomic(bench, here, there, owners):
@@ -416,6 +422,7 @@ def test_ordinary_users_mount_gets_events_in_roots_directory(bench, server, here
 # ---- other clients and mounts --------------------------------------------------------------------
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize(
     "entries",
     [

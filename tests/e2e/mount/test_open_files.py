@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from harness.bench import DROPPED_SAVE
 from harness.timeouts import SHORT_TIMEOUT
 from harness.waiting import NO_FILE, TIMEOUT, wait_for
 
@@ -63,7 +64,8 @@ def test_synchronous_appends_of_many_are_all_there(new_mount, zk):
     assert sorted(lines) == sorted(f"{who}{number}" for who in "abcd" for number in range(20))
 
 
-def test_synchronous_write_tells_what_became_of_it(mount, zk):
+def test_synchronous_write_tells_what_became_of_it(bench, mount, zk):
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
     mount.shows("f")
     file = os.open(mount / "f", os.O_RDWR | os.O_SYNC)

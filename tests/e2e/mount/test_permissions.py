@@ -31,6 +31,7 @@ def test_rename_carries_the_acl_that_was_set(mount, zk, copy):
     assert mount.read("db") == b"secret" and not zk.exists(f"/{copy}")
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("names", [("secret", "db"), ("secret", "secret~", "db")], ids=["direct", "scratch"])
 def test_rename_never_widens_the_acl(zk, new_mount, names):
     zk.create("/secret", b"secret", acl=PRIVATE)
@@ -81,6 +82,7 @@ def test_exchange_never_widens_an_acl(server, zk, new_mount, names, before, afte
     assert (mount.read("a"), mount.read("b")) == (b"other", b"secret")
 
 
+@pytest.mark.settings
 def test_rename_fails_if_it_cannot_carry_the_acl(zk, new_mount):
     zk.create("/masked", b"secret", acl=BOB + [make_acl("ip", "127.0.0.1", read=True)])
     zk.create("/large", b"x" * (LIMIT - 100), acl=PRIVATE)

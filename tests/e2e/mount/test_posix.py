@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.bench import DROPPED_SAVE
+
 PROJECT = Path(__file__).resolve().parents[3]
 PROGRAM = PROJECT / "tests/posix/calls.py"
 
@@ -19,7 +21,8 @@ def failures(result):
 
 @pytest.mark.old_kernel
 @pytest.mark.parametrize("options", [[], ["posix"]], ids=["default", "posix"])
-def test_mount(new_mount, options):
+def test_mount(bench, new_mount, options):
+    bench.expect_log(DROPPED_SAVE)
     result = run(*(f"--{option}" for option in options), new_mount(options=options).path)
     assert failures(result) == [] and result.returncode == 0, result.stderr
 

@@ -79,6 +79,7 @@ def has_alias(tree):
     return any(len(name) > 1024 for path in tree for name in path.split("/"))
 
 
+@pytest.mark.settings
 @pytest.mark.apache_ci
 def test_mv_is_exact_or_refused(bench, new_mount, zk):
     mount = new_mount(options=["max_data=16384"])

@@ -16,6 +16,7 @@ import pytest
 from kazoo.security import make_acl
 
 from harness import rawzk as z
+from harness.bench import DROPPED_SAVE
 from harness.files import fails_with
 from harness.mounts import metric
 from harness.txnlog import read_changes
@@ -163,12 +164,13 @@ def test_saves(bench, config, script):
 
 
 def test_git_config(bench, config):
-    """git locks FILE.lock, which is a scratch file for the files that are git's own."""
+    """git locks FILE.lock, which other hosts must see."""
     os.rename(config.folder / "app.conf", config.folder / "config")
     config.before = config.zk.get("/etc/config")[1]
     bench.sh("git config -f config colour.name green", cwd=config.folder)
     assert b"green" in config.zk.get("/etc/config")[0]
-    assert config.changes() == [("setData", "/etc/config")]
+    assert [c for c in config.changes() if c[1] != "/etc/config.lock"] == [("setData", "/etc/config")]
+    assert config.zk.get_children("/etc") == ["config"]
 
 
 def test_scratch_file_is_a_file_in_this_mount_only(config, new_mount, zk):
@@ -296,7 +298,7 @@ def test_what_is_away_is_renamed_before_the_mount_ends(config, zk):
 def test_scratch_files_die_with_their_directory(bench, config, zk):
     """A swap file stays in memory while its process runs."""
     said = "cannot store after the last close; the writer got no error path=/etc/.x.swp"
-    bench.expect_log(said)
+    bench.expect_log(said, DROPPED_SAVE)
     (config.folder / ".x.swp").write_bytes(b"1" * 1000)
     with open(config.folder / "y~", "w+b") as held:
         held.write(b"held")

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
-from harness.bench import DISCARDED_APPEND
+from harness.bench import DISCARDED_APPEND, DROPPED_SAVE
 from harness.files import fails_with
 from harness.settings import IS_OLD_KERNEL, mount_in
 from harness.waiting import wait_for
@@ -119,8 +119,8 @@ def test_unstored_bytes_are_private(bench, target, mount):
     watcher.wait("d/f", "MODIFY", count=events + 1)
 
 
-@OPENER_IS_KNOWN
 def test_close_of_a_child_reports_a_new_acl(bench, target, zk):
+    bench.expect_log(DROPPED_SAVE)
     before = target.stored()
     fd = os.open(target.path, REPLACE)
     zk.set_acls("/d/f" if before[0] else "/d", READ_ONLY)
@@ -131,8 +131,9 @@ def test_close_of_a_child_reports_a_new_acl(bench, target, zk):
     assert target.stored() == before
 
 
-def test_failed_write_is_not_stored_by_a_later_truncate(target):
+def test_failed_write_is_not_stored_by_a_later_truncate(bench, target):
     """As rsync --inplace does it."""
+    bench.expect_log(DROPPED_SAVE)
     before = target.stored()
     fd = os.open(target.path, REPLACE)
     os.write(fd, b"part")
@@ -144,6 +145,7 @@ def test_failed_write_is_not_stored_by_a_later_truncate(target):
 
 @pytest.mark.parametrize("name, flag", [("f", os.O_TRUNC), ("f", os.O_APPEND), ("f.tmp", os.O_TRUNC)])
 def test_writes_fail_once_the_directory_is_gone(bench, target, mount, zk, name, flag):
+    bench.expect_log(DROPPED_SAVE)
     if flag == os.O_APPEND:
         bench.expect_log(DISCARDED_APPEND)
     fd = os.open(target.path.with_name(name), os.O_WRONLY | os.O_CREAT | flag)

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from harness import rawzk as z
-from harness.bench import DISCARDED_APPEND
+from harness.bench import DISCARDED_APPEND, DROPPED_SAVE
 from harness.timeouts import LONG_SESSION, long_sessions
 from harness.tree import differences, read_tree
 from harness.waiting import NO_ZNODE, holds_for, wait_for
@@ -253,9 +253,11 @@ def call_back(bench, tap, mount, server, number):
     return sorted(line for line in process.log().splitlines() if line != "ready")
 
 
+@pytest.mark.settings
 @long_sessions
 def test_what_was_not_sent_is_called_back(bench, tap, new_mount, server):
     """Who is interrupted while there is no server hears so, and nothing happens later."""
+    bench.expect_log(DROPPED_SAVE)
     mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     said = call_back(bench, tap, mount, server, signal.SIGINT)
     assert said == sorted(f"{name}: -1 EINTR" for name in WITHOUT_SERVER)
@@ -263,6 +265,7 @@ def test_what_was_not_sent_is_called_back(bench, tap, new_mount, server):
 
 @long_sessions
 def test_who_was_killed_changes_nothing_later(bench, tap, new_mount, server):
+    bench.expect_log(DROPPED_SAVE)
     mount = new_mount(hosts=tap.hosts, options=[LONG_SESSION])
     assert call_back(bench, tap, mount, server, signal.SIGKILL) == []
 

@@ -12,6 +12,7 @@ from harness.waiting import wait_for
 pytestmark = pytest.mark.threads
 
 
+@pytest.mark.settings
 def test_a_lock_holder_sees_every_change_while_no_event_is_raised(new_mount, zk):
     zk.create("/d", None)
     for name in "first", "deleted", "changed", "lock":

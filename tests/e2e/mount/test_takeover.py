@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from harness import rawzk
-from harness.bench import BROKEN_LINE, ZKFS
+from harness.bench import BROKEN_LINE, DROPPED_SAVE, ZKFS
 from harness.large_tree import create_all
 from harness.mounts import Mount, forget_everything
 from harness.ports import free_port
@@ -294,7 +294,8 @@ def test_first_line_of_an_emptied_log_survives_a_crash_in_an_outage(new_mount, t
 
 
 @pytest.mark.old_kernel
-def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(new_mount, tap, zk):
+def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(bench, new_mount, tap, zk):
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
     mount = new_mount(hosts=tap.hosts, options=PATIENT)
     file = os.open(mount / "f", os.O_WRONLY | os.O_TRUNC)

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from kazoo.security import make_acl
 
+from harness.bench import DROPPED_SAVE
 from harness.files import fails_with
 from harness.settings import IS_OLD_KERNEL
 from harness.waiting import wait_for
@@ -22,18 +23,23 @@ REPLACE = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 READ_ONLY = [make_acl("world", "anyone", read=True)]
 
 
-@pytest.mark.settings("host", "page_cache")
-def test_empty_file_is_stored_at_its_last_close(mount, zk):
+def test_empty_file_is_stored_at_its_last_close(mount, zk, setting):
+    def empty(name):
+        open(mount / name, "w").close()
+        if setting in ("pid-namespace", "user"):  # the daemon cannot count the descriptors, and stores just after the close
+            wait_for("it is stored", lambda: zk.exists(f"/{name}") and not zk.get(f"/{name}")[0])
+
     os.close(fcntl.fcntl(2, fcntl.F_DUPFD, 1000))  # the descriptor table stays large
     for number in range(20):
-        open(mount / f"marker{number}", "w").close()
+        empty(f"marker{number}")
         assert zk.exists(f"/marker{number}")
         mount.write("f", b"full")
-        open(mount / "f", "w").close()
+        empty("f")
         assert zk.get("/f")[0] == b""
 
 
-def test_close_reports_a_refused_truncation(mount, zk):
+def test_close_reports_a_refused_truncation(bench, mount, zk):
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
     fd = os.open(mount / "f", REPLACE)
     zk.set_acls("/f", READ_ONLY)
@@ -79,7 +85,8 @@ def test_rename_stores_its_source_first(mount, zk, flags):
 
 
 @pytest.mark.parametrize("name, flags", [("new", os.O_TRUNC), ("new", os.O_EXCL), ("new.tmp", os.O_TRUNC)])
-def test_rename_after_a_failed_write_fails(mount, zk, name, flags):
+def test_rename_after_a_failed_write_fails(bench, mount, zk, name, flags):
+    bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
     fd = os.open(mount / name, os.O_WRONLY | os.O_CREAT | flags)
     fails_with(errno.EFBIG, os.pwrite, fd, b"x", 2_000_000)
@@ -88,7 +95,6 @@ def test_rename_after_a_failed_write_fails(mount, zk, name, flags):
     assert zk.get("/f")[0] == b"old"
 
 
-@pytest.mark.settings("host", "user", "page_cache")
 @pytest.mark.parametrize("taker", ["thread", "child"])
 def test_lock_ends_the_pass_of_the_thread_that_opened_the_lock_file(mount, zk, taker):
     zk.create("/f", b"head-old")
@@ -119,7 +125,7 @@ def test_earlier_o_trunc_does_not_erase_what_another_open_has_stored(bench, moun
     assert mount.read("f") == zk.get("/f")[0] == b"new\n"
 
 
-@pytest.mark.settings("host", "pid-namespace")
+@pytest.mark.settings("host", "pid-namespace", "user")  # with page_cache it does; see locks.md
 @pytest.mark.parametrize("claim", ["mkdir", "O_EXCL"])
 def test_exclusive_create_does_not_end_a_sequential_pass(new_mount, zk, claim):
     """tar creates each member between two reads of its archive."""
@@ -135,7 +141,6 @@ def test_exclusive_create_does_not_end_a_sequential_pass(new_mount, zk, claim):
         assert file.read() == b"old"
 
 
-@pytest.mark.settings("host", "page_cache")
 def test_scratch_file_is_not_stored_or_renamed_after_a_failed_write(bench, mount, zk):
     bench.expect_log(r" WARN +scratch cannot store a scratch file")
     zk.create("/f", b"old")
@@ -151,7 +156,6 @@ def test_scratch_file_is_not_stored_or_renamed_after_a_failed_write(bench, mount
     assert zk.get("/f")[0] == b"new"
 
 
-@pytest.mark.settings("host", "page_cache")
 def test_file_that_a_failed_write_has_left_empty_is_not_renamed(mount, zk):
     """As in `cp big f.new; mv f.new f`."""
     zk.create("/f", b"old")
@@ -164,16 +168,15 @@ def test_file_that_a_failed_write_has_left_empty_is_not_renamed(mount, zk):
     assert zk.get("/f")[0] == b"new"
 
 
-@pytest.mark.settings("host")
 @pytest.mark.parametrize("release", [fcntl.LOCK_UN, fcntl.LOCK_SH], ids=["unlock", "downgrade"])
-def test_giving_up_an_exclusive_lock_stores_writes_and_mapped_pages(mount, zk, release):
+def test_giving_up_an_exclusive_lock_stores_writes_and_mapped_pages(mount, zk, release, setting):
     zk.create("/f", b"000")
     with open(mount / "f", "r+b", buffering=0) as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         file.write(b"1")
         fcntl.flock(file, release)
         assert zk.get("/f")[0] == b"100"
-        if IS_OLD_KERNEL:
+        if IS_OLD_KERNEL or setting == "page_cache":
             fails_with(errno.ENODEV, mmap.mmap, file.fileno(), 3)
             return
         with mmap.mmap(file.fileno(), 3) as mapped:
@@ -184,7 +187,6 @@ def test_giving_up_an_exclusive_lock_stores_writes_and_mapped_pages(mount, zk, r
                 assert zk.get("/f")[0] == b"1%c0" % digit
 
 
-@pytest.mark.settings("host")
 def test_appended_lines_are_tried_again_after_a_refusal(mount, zk):
     zk.create("/log", b"", acl=[make_acl("world", "anyone", all=True)])
     with open(mount / "log", "ab", buffering=0) as log:
