@@ -20,11 +20,12 @@ libzookeeper-version:
 $(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | libzookeeper-version
 
 # The library without its threading module. Its socket calls go to client/libzookeeper/transport.c, and so do its calls
-# of serialize_SetWatches and serialize_CreateRequest; the object that defines those functions keeps its names.
+# of three serialize_ functions; the object that defines those functions keeps its names.
 $(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
 	@$(OBJCOPY) $(foreach f,send recv poll close getaddrinfo,--redefine-sym $(f)=transport_$(f)) \
 		--redefine-sym serialize_CreateRequest=transport_serialize_create \
+		--redefine-sym serialize_GetDataRequest=transport_serialize_get \
 		--redefine-sym serialize_SetWatches=transport_serialize_watches $(ZOOKEEPER_A) $@ $(or_missing)
 	@$(AR) d $@ libzkmt_la-mt_adaptor.o
 	@$(AR) p $(ZOOKEEPER_A) $(ZOOKEEPER_JUTE_O) >$(@D)/$(ZOOKEEPER_JUTE_O)

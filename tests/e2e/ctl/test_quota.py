@@ -15,7 +15,7 @@ def server_kind():
     return "zkserver"
 
 
-@pytest.fixture(params=[""], ids=["root"])
+@pytest.fixture(params=["", "/app"], ids=["root", "chroot"])
 def new_queue(request, bench, server, new_mount, zk):
     def make(*quota):
         zk.create("/app/q", None, makepath=True)
