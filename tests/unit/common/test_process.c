@@ -110,18 +110,23 @@ static bool child_passes(pid_t child, bool (*check)(void))
     return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
-static void assert_as_root(bool (*check)(void))
-{
-    if (geteuid() != 0) {
-        skip(); /* make check needs no root; in the tiers this is a failure */
-    }
-    assert_true(child_passes(fork(), check));
-}
-
 static bool mount_own_proc(const char *options)
 {
     return unshare(CLONE_NEWNS) == 0 && mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
            mount("proc", "/proc", "proc", 0, options) == 0;
+}
+
+static bool may_mount(void)
+{
+    return mount_own_proc("");
+}
+
+static void assert_as_root(bool (*check)(void))
+{
+    if (geteuid() != 0 || !child_passes(fork(), may_mount)) {
+        skip(); /* in CI this is a failure */
+    }
+    assert_true(child_passes(fork(), check));
 }
 
 static bool is_unknown(pid_t pid)
