@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from harness import privileges
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.machines import Machines
 from harness.pages import ELSEWHERE, PAGES, is_played, read_blocks, set_up_ensemble
@@ -75,6 +76,7 @@ def test_operating_servers(bench, new_network):
 
 def test_configurations_to_begin_with(bench):
     """Those of zoo.cfg(5)."""
+    privileges.require(privileges.NAMESPACES)  # `zkserver initialize` probes their port, 2181
     data, file = bench.path("data"), bench.path("zoo.cfg")
     blocks = [text for _, text in read_blocks("docs/man/zoo.cfg.5")]
     assert len(blocks) == 2
