@@ -15,7 +15,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
-/* These two replace the resolver with one that never answers, so no address from the input is
+/* These replace the resolver with one that never answers, so no address from the input is
  * looked up or dialled. */
 struct resolver_query *resolver_ask(struct resolver *r, const char *host, int port,
                                     resolver_answer_fn *fn, void *arg)
@@ -26,6 +26,12 @@ struct resolver_query *resolver_ask(struct resolver *r, const char *host, int po
     zk_assert(host[0] != '\0');
     zk_assert(port > 0 && port <= 65535);
     return (struct resolver_query *)xstrdup(host);
+}
+
+void resolver_prefetch(struct resolver *r, const char *host)
+{
+    (void)r;
+    (void)host;
 }
 
 void resolver_cancel(struct resolver_query *q)
