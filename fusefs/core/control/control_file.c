@@ -157,6 +157,7 @@ static void acl_flush(struct request *r, struct handle *h)
     struct ACL_vector acl = { 0, NULL };
     int err = has_text ? parse_written(r->core, h, &acl) : h->draft.error;
     if (!has_text || err) {
+        h->commit.failure = err;
         reply_err(r, err);
         return;
     }
@@ -171,8 +172,9 @@ static void acl_flush(struct request *r, struct handle *h)
 
 static void acl_release(struct handle *h)
 {
-    /* An ACL that is malformed or masked has its own log line. */
-    if (h->draft.is_dirty && h->commit.failure && h->commit.failure != EINVAL) {
+    if (h->draft.is_dirty && h->commit.failure == EINVAL) {
+        h->core->stats.saves_dropped++; /* a malformed or masked ACL has its own log line */
+    } else if (h->draft.is_dirty && h->commit.failure) {
         commit_log_dropped(h->core, h->inode, h->commit.failure);
     }
     handle_drop_draft(h);

@@ -270,6 +270,7 @@ static void note_refused(struct core *core, struct memfile *file, int rc)
         return;
     }
     if (file->retry_ms == 0) {
+        core->stats.saves_dropped++;
         action_log(core, LOG_WARN, "scratch",
                    "cannot store a scratch file; it stays in memory only path=%s: %s", inode->path,
                    strerror(errno_from_zk(rc)));

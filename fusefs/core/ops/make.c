@@ -33,6 +33,7 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/times.h"
 
 struct make {
     struct request r;
@@ -131,6 +132,9 @@ static void on_known(void *arg, int rc)
     struct inode *node = inode_find_child(&core->cache.table, m->dir, name_base(m->path));
     int err = rc == ZOK || rc == ZNONODE ? check_made(m, node) : errno_from_zk(rc);
     if (!err && request_is_open(&m->r)) {
+        if (m->was_hidden && node->stat.czxid == m->hidden_czxid) {
+            times_renumber(&core->cache.table, node);
+        }
         struct fuse_entry_param e;
         attr_fill_entry(core, node, &e);
         /* If it is as we would have made it, a read that came first has queued a notification of our own doing. */

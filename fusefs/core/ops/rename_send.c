@@ -30,6 +30,7 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
+#include "fusefs/core/tree/times.h"
 #include "fusefs/core/tree/watch_state.h"
 
 /* ---- what is here now --------------------------------------------------------------------------------------- */
@@ -147,6 +148,9 @@ static void rename_apply(struct rename *n)
         }
         char *taken = n->has_successor ? xstrdup(inode_name(n->from)) : NULL;
         cache_renamed(&core->cache, n->from, n->to_dir, n->to_name);
+        if (n->from_scratch && n->to_exists && !n->replaces_to) {
+            times_renumber(&core->cache.table, n->from);
+        }
         if (taken) {
             refetch_successor(core, n->from_dir, taken);
             free(taken);

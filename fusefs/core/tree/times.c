@@ -121,8 +121,7 @@ void times_attach(struct inode_table *t, struct inode *inode)
         }
     }
     if (htable_first(&t->held_numbers, znode)) {
-        inode->st_ino = st_ino_of_znode(znode ^ t->seed, (int64_t)inode->ino);
-        need(inode); /* which keeps that number */
+        times_renumber(t, inode);
     }
 }
 
@@ -140,6 +139,12 @@ void times_resume(struct inode_table *t, struct inode *inode)
     if (inode->times && (inode->dead || inode->st_ino != znode_of(t, inode))) {
         times_hold_number(t, inode);
     }
+}
+
+void times_renumber(const struct inode_table *t, struct inode *inode)
+{
+    inode->st_ino = st_ino_of_znode(znode_of(t, inode) ^ t->seed, (int64_t)inode->ino);
+    need(inode); /* which keeps that number */
 }
 
 void times_detach(struct inode_table *t, struct inode *inode)

@@ -59,6 +59,9 @@ void times_fini(struct inode_table *t);
 void times_hold_number(struct inode_table *t, struct inode *inode);
 /* Does that again for a predecessor's inode. */
 void times_resume(struct inode_table *t, struct inode *inode);
+/* Gives the inode another number than its znode's, because it replaces an inode of that znode. The kernel ends the old one's
+ * inotify watches, and a watcher that finds the same number does not renew them. */
+void times_renumber(const struct inode_table *t, struct inode *inode);
 
 /* Moves the directory's time, because an entry has come or gone at about now_ms. */
 void times_entries_changed(struct inode *dir, int64_t now_ms);

@@ -10,6 +10,7 @@ import pytest
 from harness import rawzk as z
 from harness.bench import DROPPED_SAVE, ZKCLI
 from harness.ctl import ZKFSCTL
+from harness.mounts import forget_everything
 from harness.takeover import HOW, PATIENT, replace
 from harness.waiting import TIMEOUT, wait_for
 
@@ -116,6 +117,21 @@ def test_close_write_is_repeated_for_a_store_after_the_last_close(bench, mount):
     jobs.wait("d/f", "CLOSE_WRITE", count=2)
 
 
+@pytest.mark.parametrize("save", ["sed -i s/^/+/ f", "echo new > f.tmp && mv f.tmp f", "install /etc/passwd f", "cp --backup=t /etc/passwd f"])
+def test_file_that_this_host_replaces_gets_a_new_inode_number(bench, mount, zk, save):
+    """The kernel ends the old file's watches, and chokidar watches the name again only if its number has changed."""
+    czxid, numbers = zk.exists("/d/f").czxid, [os.stat(mount / "d/f").st_ino]
+    for _ in range(3):
+        bench.sh(save, cwd=mount / "d")
+        numbers.append(os.stat(mount / "d/f").st_ino)
+    assert len(set(numbers)) == 4 and zk.exists("/d/f").czxid == czxid
+    mount.take_over()
+    zk.set("/d/f", b"remote")
+    mount.sync()
+    forget_everything(mount)
+    assert os.stat(mount / "d/f").st_ino == numbers[-1]
+
+
 # ---- failed saves --------------------------------------------------------------------------------
 
 LONG = "0123456789abcdef"
@@ -156,6 +172,16 @@ def test_save_that_meets_a_partition_is_logged_and_counted(bench, tap, new_mount
         tap.cut()
     assert [path for path, _ in dropped(mount)] == ["/" + name.removesuffix("/.zk/data")]
     tap.mend()
+
+
+@pytest.mark.own_server(enforceQuota="true")
+@pytest.mark.parametrize("name, line", [("f.tmp", "cannot store a scratch file"), (".zk/acl", "cannot set the ACL")])
+def test_failure_with_its_own_log_line_is_counted(bench, server, mount, name, line):
+    bench.expect_log(line, "[Qq]uota")
+    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "12", "/d"])
+    bench.sh(f"echo {LONG} > {name}", cwd=mount / "d")
+    wait_for(mount.process.log, lambda: line in mount.process.log() and mount.stats()["zkfs_saves_dropped_total"] == 1)
+    (mount / "d/f.tmp").unlink(missing_ok=True)
 
 
 def test_save_that_succeeds_at_the_second_attempt_is_not_counted(mount, zk):
