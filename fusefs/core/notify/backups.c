@@ -37,17 +37,16 @@ static const struct recent_change *change_at(const struct core *core,
 }
 
 /* Returns the file that has the deleted file's name now, or NULL. */
-static const struct inode *find_successor(const struct core *core, const struct inode *gone)
+static struct inode *find_successor(const struct core *core, const struct inode *gone)
 {
-    const struct inode *now = renames_is_plain_file(gone) ? core_find_path(core, gone->path) : NULL;
+    struct inode *now = renames_is_plain_file(gone) ? core_find_path(core, gone->path) : NULL;
     return now && now != gone && now->parent == gone->parent && renames_is_plain_file(now) ? now
                                                                                            : NULL;
 }
 
-/* Returns the last write of that length to a sibling before the successor's create, or NULL. Empty files are no evidence. */
-static const struct recent_change *find_candidate(const struct core *core,
-                                                  const struct rename_end *deletion,
-                                                  const struct inode *successor)
+/* Returns the last write of that length to a sibling up to that txn, or NULL. Empty files are no evidence. */
+static const struct recent_change *
+find_candidate(const struct core *core, const struct rename_end *deletion, int64_t last_zxid)
 {
     const struct inode *gone = deletion->inode;
     const struct recent_change *found = NULL;
@@ -56,8 +55,7 @@ static const struct recent_change *find_candidate(const struct core *core,
         bool is_sibling = c->dir_ino == gone->parent->ino && c->path_hash != gone->by_path.hash;
         int64_t after = found ? found->mzxid : gone->stat.mzxid;
         if (is_sibling && c->change != CHANGE_DELETED && c->len > 0 &&
-            c->len == gone->stat.dataLength && c->mzxid > after &&
-            c->mzxid <= successor->stat.czxid) {
+            c->len == gone->stat.dataLength && c->mzxid > after && c->mzxid <= last_zxid) {
             found = c;
         }
     }
@@ -84,19 +82,39 @@ static bool is_recreated(const struct core *core, const struct rename_end *delet
     return false;
 }
 
-bool backups_fetch(struct core *core, const struct rename_end *deletion)
+/* rsync and vim delete the old backup first, which hides the txn of their rename. */
+static bool is_half_saved(const struct core *core, const struct rename_end *deletion,
+                          const struct recent_change *candidate)
+{
+    return candidate->mzxid >= deletion->inode->parent->stat.pzxid &&
+           is_recreated(core, deletion, candidate);
+}
+
+bool backups_prepare(struct core *core, const struct rename_end *deletion)
 {
     static const struct refresh_plan plan = { .value = true, .is_of_names = true };
     const struct inode *gone = deletion->inode;
-    bool can_compare = gone->value && core->session.is_connected;
-    const struct inode *successor = can_compare ? find_successor(core, gone) : NULL;
-    const struct recent_change *c = successor ? find_candidate(core, deletion, successor) : NULL;
-    struct inode *backup = c ? find_unchanged(core, c) : NULL;
-    if (!backup || backup->value || backup->dead || !renames_is_plain_file(backup)) {
+    if (!gone->value || !renames_is_plain_file(gone) || !core->session.is_connected) {
         return false;
     }
-    fetch_planned(core, backup, &plan, NULL);
-    return true;
+    struct inode *successor = find_successor(core, gone);
+    const struct recent_change *c =
+        find_candidate(core, deletion, successor ? successor->stat.czxid : INT64_MAX);
+    struct inode *backup = c ? find_unchanged(core, c) : NULL;
+    if (!backup || backup->dead || !renames_is_plain_file(backup) ||
+        !renames_has_same_bytes(gone, backup) || !(successor || is_half_saved(core, deletion, c))) {
+        return false;
+    }
+    if (!backup->value) {
+        fetch_planned(core, backup, &plan, NULL);
+    }
+    bool reads_successor = successor && !successor->value &&
+                           renames_has_same_bytes(gone, successor) &&
+                           is_recreated(core, deletion, c);
+    if (reads_successor) {
+        fetch_planned(core, successor, &plan, NULL);
+    }
+    return !backup->value || !successor || reads_successor;
 }
 
 bool backups_is_saved(const struct core *core, const struct rename_end *deletion)
@@ -109,7 +127,7 @@ bool backups_is_saved(const struct core *core, const struct rename_end *deletion
     if (core->options->announce == FUSEFS_ANNOUNCE_MOVED_FROM) {
         return true;
     }
-    const struct recent_change *c = find_candidate(core, deletion, successor);
+    const struct recent_change *c = find_candidate(core, deletion, successor->stat.czxid);
     if (!c) {
         return false;
     }

@@ -40,8 +40,8 @@ struct recent_changes {
 /* Records a change that has been queued. */
 void backups_note(struct core *core, const struct rename_end *e);
 
-/* Starts to read the value that backups_is_saved lacks for this deletion, and returns true; or returns false. */
-bool backups_fetch(struct core *core, const struct rename_end *deletion);
+/* Returns whether the deletion should wait for evidence: the new file, or a value that is read here. */
+bool backups_prepare(struct core *core, const struct rename_end *deletion);
 
 /* Whether the deletion is to be reported as a rename, because a new file has replaced the deleted one in such a save. */
 bool backups_is_saved(const struct core *core, const struct rename_end *deletion);

@@ -458,7 +458,7 @@ static void begin_event(struct core *core, struct fs_notification *n)
 {
     if (n->end.is_told || core->phase != CORE_SERVING) {
         notification_finish(core, n);
-    } else if (!renames_fetch_backup(core, &n->end)) {
+    } else if (!renames_await_backup(core, &n->end)) {
         deliver_notification(core, n);
     }
 }

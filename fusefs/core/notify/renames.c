@@ -10,6 +10,8 @@
 
 /* Changes behind the first end. */
 enum { SEARCHED_MAX = 64 };
+/* One for the new file, and one for its value. */
+enum { AWAITS_MAX = 2 };
 
 void renames_init(struct renames *all)
 {
@@ -67,18 +69,22 @@ int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
 {
     bool may_be_first = e->inode && !e->is_told && renames_is_plain_file(e->inode) &&
                         (e->change != CHANGE_CREATED || e->inode->is_replacement);
-    int64_t until_ms = (e->fetched_ms ? e->fetched_ms : e->queued_ms) + RENAMES_WAIT_MS;
-    bool may_come = may_be_first && core->refetch->name_reads > 0 && core->now.ms < until_ms;
+    int64_t until_ms = (e->awaits ? e->awaited_ms : e->queued_ms) + RENAMES_WAIT_MS;
+    bool lacks_successor = may_be_first && e->awaits && !core_find_path(core, e->inode->path);
+    bool may_come = may_be_first && (core->refetch->name_reads > 0 || lacks_successor) &&
+                    core->now.ms < until_ms;
     return may_come && !renames_find_other(core, e) ? until_ms : 0;
 }
 
-bool renames_fetch_backup(struct core *core, struct rename_end *e)
+bool renames_await_backup(struct core *core, struct rename_end *e)
 {
-    bool is_open = e->inode && e->change == CHANGE_DELETED && !e->fetched_ms;
-    if (!is_open || renames_find_other(core, e) || !backups_fetch(core, e)) {
+    bool is_open = e->inode && e->change == CHANGE_DELETED && e->awaits < AWAITS_MAX;
+    if (!is_open || renames_find_other(core, e) || !backups_prepare(core, e)) {
         return false;
     }
-    e->fetched_ms = core->now.ms;
+    if (e->awaits++ == 0) {
+        e->awaited_ms = core->now.ms;
+    }
     return true;
 }
 

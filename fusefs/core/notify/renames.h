@@ -32,7 +32,8 @@ struct rename_end {
     struct inode *inode;
     enum change change; /* CHANGE_CREATED, CHANGE_DELETED or CHANGE_DATA */
     int64_t queued_ms;  /* monotonic */
-    int64_t fetched_ms; /* monotonic time of renames_fetch_backup; 0: it has read nothing */
+    int64_t awaited_ms; /* monotonic time of the first of the */
+    int awaits;         /* calls of renames_await_backup that made it wait */
     bool is_told;       /* with the other end */
 };
 
@@ -52,8 +53,8 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
 /* Returns the monotonic time until which the oldest change is to wait for its other end, or 0 if it need not. */
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e);
 
-/* True: the oldest change waits once more, for the value of a file that may be its backup (backups.h). */
-bool renames_fetch_backup(struct core *core, struct rename_end *e);
+/* True: the oldest change waits once more, for the evidence of a save with a backup (backups.h). */
+bool renames_await_backup(struct core *core, struct rename_end *e);
 
 /* Whether a mount can rename it: it is a persistent file. */
 bool renames_is_plain_file(const struct inode *inode);

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Saves that rename a file to its backup, and changes that only resemble them."""
 import contextlib
+import itertools
 import os
 
 import pytest
 
 from harness.takeover import PATIENT
+from harness.waiting import wait_for
 
 pytestmark = [pytest.mark.watches, pytest.mark.parametrize("server_kind", ["zkserver"])]
 
@@ -59,6 +61,26 @@ def test_bytes_are_the_evidence_on_a_busy_ensemble(far, tap, mount, zk):
         zk.create("/unrelated")
         mount.write("d/f", b"new")
     assert directory.kinds("d/f") == ["MOVED_FROM", *CREATED]
+
+
+def test_delete_waits_for_the_new_file_if_the_old_backup_was_deleted_first(far, tap, mount, zk):
+    """As rsync -b saves. The wait is short, so a slow machine needs several attempts."""
+    directory = far.watch("d", events=["delete", "move"])
+    numbers = itertools.count()
+
+    def save():
+        far.read("d/f")
+        far.sync()
+        tap.hold()
+        os.unlink(mount / "d/g")
+        os.rename(mount / "d/f", mount / "d/g")
+        tap.release()
+        wait_for("the rename has arrived", lambda: os.listdir(far / "d") == ["g"] and not far.stats()["zkfs_pending_requests"])
+        zk.create("/d/f", b"%05d" % next(numbers))
+        far.sync()
+        return directory.of("d/f", "MOVED_FROM")
+
+    wait_for(directory.story, save)
 
 
 @pytest.mark.parametrize("was_read", [True, False])
