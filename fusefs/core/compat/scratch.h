@@ -28,8 +28,8 @@ bool scratch_is_name(const struct core *core, const char *name);
 /* Whether programs also rename a file to this name to claim it, which other hosts must see at once. */
 bool scratch_may_be_claim(const char *name);
 
-/* Whether a scratch name is also that of a lock file, NAME.lock. */
-bool scratch_is_lock(const char *name);
+/* Whether the name is a scratch name, and also that of a lock file, NAME.lock. */
+bool scratch_is_lock(const struct core *core, const char *name);
 
 /* Whether a process that renames the file to this name in dir seems to be about to save it. The name then contains the file's, is a
  * scratch name without the help of mkstemp, and is no lock. A name that may be a claim counts only in an in-place edit, or if the

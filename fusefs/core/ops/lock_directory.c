@@ -36,7 +36,7 @@ static void end_removal(struct removal *m, bool is_gone)
 {
     if (!is_gone) {
         action_log(m->core, LOG_WARN, "lock",
-                   "path=%s may remain although its rmdir has succeeded; remove it if no host "
+                   "path=%s may remain although its holder has removed it; remove it if no host "
                    "holds that lock",
                    m->path);
     }

@@ -176,7 +176,7 @@ bool ops_memfile_create(struct request *r, const struct op *op, struct inode *di
     if (is_scratch && !is_there && !may_create(r, op, dir)) {
         return true;
     }
-    if (is_scratch && !is_there && scratch_is_lock(op->name)) {
+    if (is_scratch && !is_there && scratch_is_lock(core, op->name)) {
         enum lock_file_place place = place_lock_file(r, op, dir);
         if (place != LOCK_FILE_IN_MEMORY) {
             return place == LOCK_FILE_UNDECIDED;

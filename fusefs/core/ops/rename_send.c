@@ -15,6 +15,7 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
+#include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
@@ -360,7 +361,7 @@ static void send_exchange(struct rename *n)
 /* The target is overwritten, or what was in memory gets a znode. */
 static void send_value(struct rename *n)
 {
-    struct zkc_step steps[3];
+    struct zkc_step steps[5];
     int count = 0;
     if (n->to_exists) {
         count = overwrite_steps(steps, n->to->path, -1, n->from_value,
@@ -370,6 +371,13 @@ static void send_value(struct rename *n)
     }
     if (!n->from_scratch) {
         steps[count++] = delete_step(n->from->path, n->from_stat.version);
+    }
+    /* Other mounts report a save through a scratch name as a write, and watchers rely on its CLOSE_WRITE. Two more changes of the
+     * entries keep those mounts from taking this txn for a rename (deletion_record.h). */
+    if (!n->from_scratch && scratch_is_lock(n->r.core, inode_name(n->from))) {
+        steps[count++] =
+            (struct zkc_step){ .type = ZKC_STEP_CREATE, .path = n->from->path, .data = "" };
+        steps[count++] = delete_step(n->from->path, -1);
     }
     zk_request_multi(n->r.core, steps, count, &n->r, on_multi, n);
 }

@@ -8,7 +8,8 @@ import pytest
 from kazoo.security import make_acl
 
 from harness.files import fails_with
-from harness.takeover import is_locked
+from harness.takeover import PATIENT, is_locked
+from harness.waiting import wait_for
 
 pytestmark = pytest.mark.parametrize("server_kind", ["zkserver"])
 
@@ -71,6 +72,27 @@ def test_git_config_keeps_the_znode_and_its_acl(bench, new_mount, zk, may_delete
     bench.run(["git", "config", "-f", new_mount() / "d/config", "a.token", "new"])
     value, stat = zk.get("/d/config")
     assert (b"new" in value, stat.czxid, zk.get_acls("/d/config")[0], zk.get_children("/d")) == (True, czxid, NARROW, ["config"])
+
+
+def test_git_config_is_a_write_for_other_hosts(bench, mount, other):
+    mount.write("config", b"")
+    other.announces("config")
+    watcher = other.watch("")
+    for number in range(3):
+        bench.run(["git", "config", "-f", mount / "config", "a.b", str(number)])
+        other.sync()
+    assert watcher.kinds("config") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"] * 3
+
+
+def test_config_lock_is_removed_after_an_outage(tap, new_mount, zk):
+    mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "timeout=3"])
+    create_exclusively(mount / "config.lock")
+    mount.sync()
+    tap.cut()
+    with pytest.raises(OSError):
+        os.unlink(mount / "config.lock")
+    tap.mend()
+    wait_for("the lock is removed", lambda: not zk.exists("/config.lock"))
 
 
 @pytest.mark.parametrize("is_removed", [False, True])
