@@ -274,6 +274,13 @@ static void on_vote_of_leader(struct zab *z, const struct notification *n)
     }
 }
 
+/* E9: a low vote would elect the sender, which lacks this server's database. */
+static bool is_low_vote_futile(const struct zab *z, int64_t sid, const struct notification *n)
+{
+    return z->role == STATE_LOOKING && !z->is_draining && z->low_vote_until_ms != 0 &&
+           n->leader == sid && n->peer_epoch == z->current_epoch && zab_is_sender_behind(z, n);
+}
+
 static void on_notification(struct zab *z, const struct zab_event *ev)
 {
     if (z->is_draining) {
@@ -282,6 +289,10 @@ static void on_notification(struct zab *z, const struct zab_event *ev)
     if (!zab_admit_vote(z, ev->notification.sid, ev->notification.message) ||
         win_over(z, ev->notification.sid, ev->notification.message)) {
         return;
+    }
+    if (is_low_vote_futile(z, ev->notification.sid, ev->notification.message)) {
+        z->low_vote_until_ms = 0;
+        start_election(z);
     }
     if (zab_sole_is_invited(z, ev->notification.sid, ev->notification.message)) {
         zab_look(z,

@@ -80,6 +80,14 @@ bool zab_is_sender_related(const struct zab *z, const struct notification *n)
     return is_compatible(judge(z, &other, false));
 }
 
+bool zab_is_sender_behind(const struct zab *z, const struct notification *n)
+{
+    const struct identity other = identity_parse(n->config);
+    const struct identity own = own_identity(z);
+    bool is_announced = other.zxid > 0;
+    return is_announced && identity_compare(&other, &own, false) == IDENTITY_BEHIND;
+}
+
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
 {
     const struct ensemble *e = &z->ensemble;

@@ -19,6 +19,8 @@ bool zab_is_unused(const struct zab *z);
 
 /* Whether the sender of a notification may have the same database. */
 bool zab_is_sender_related(const struct zab *z, const struct notification *n);
+/* Whether the sender has none of this server's committed data, and so must not lead it. */
+bool zab_is_sender_behind(const struct zab *z, const struct notification *n);
 /* Checks the sender of a notification. False: the election must not see it. */
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);
 /* Checks the payload of LEADERINFO, and notes the leader's id. False: the role has ended. */

@@ -602,6 +602,20 @@ static void test_E9_it_yields_to_no_earlier_epoch_and_not_for_long(void **state)
     fini(&f);
 }
 
+static void test_E9_it_does_not_yield_to_a_member_without_the_database(void **state)
+{
+    (void)state;
+    static const char unused[] = "\n#database=1,0,0,400000001";
+    const struct slice config = { (const uint8_t *)unused, sizeof(unused) - 1 };
+    struct fixture f;
+    lead(&f);
+    f.tree->database_id = identity_of_origin((struct origin){ .zxid = 0x400000002 });
+    tick(&f, (int64_t)INIT_TICKS * TICK_MS);
+    hear(&f, 1, (struct notification){ STATE_LOOKING, 1, 0x400000001, 2, 4, 0, config });
+    assert_int_equal(f.z.election.proposal.leader, 3);
+    fini(&f);
+}
+
 static void test_ZAB_11_a_leader_whose_voter_chooses_another_looks_at_once(void **state)
 {
     (void)state;
@@ -658,6 +672,7 @@ int main(void)
         cmocka_unit_test(test_a_sync_is_answered_before_later_proposals_are_committed),
         cmocka_unit_test(test_E9_an_unreachable_leader_yields),
         cmocka_unit_test(test_E9_it_yields_to_no_earlier_epoch_and_not_for_long),
+        cmocka_unit_test(test_E9_it_does_not_yield_to_a_member_without_the_database),
         cmocka_unit_test(test_ZAB_11_a_leader_whose_voter_chooses_another_looks_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
