@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from harness.bench import BIN
+from harness.bench import BIN, DROPPED_SAVE
 from harness.ctl import ZKFSCTL, await_log
 
 enforced = pytest.mark.own_server(enforceQuota="true")
@@ -50,7 +50,8 @@ def test_items_of_a_full_queue_are_set_aside(bench, ctl, new_queue):
 
 
 @enforced
-def test_jammed_consumer_names_the_remedy(ctl, new_queue, zk):
+def test_jammed_consumer_names_the_remedy(bench, ctl, new_queue, zk):
+    bench.expect_log(DROPPED_SAVE)
     queue = new_queue("-N", 5, "/app/q")
     for name in "abcd":
         (queue / name).write_text(f"{name}\n")

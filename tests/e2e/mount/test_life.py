@@ -348,7 +348,7 @@ def paste_what_it_prints(bench, told, checkout):
     sleep = "sleep() { until grep -qs ^inotify /proc/$!/fdinfo/*; do command sleep 0.02; done; }"
     done = bench.run(["bash", "--norc", "-i"], stdin=f"{sleep}\n{session}\nwait\n", cwd=checkout)
     assert done.stdout.startswith("hello\n\n"), done
-    assert "mnt/greeting MODIFY" in done.stdout and "\nstate connected\n" in done.stdout
+    assert "mnt/greeting CLOSE_WRITE" in done.stdout and "\nstate connected\n" in done.stdout
     page = re.search(r"http://127\.0\.0\.1:\d+/", told)[0]
     assert b"<html" in urllib.request.urlopen(page, timeout=TIMEOUT).read()
 

@@ -36,7 +36,7 @@ class KnownFailure(NamedTuple):
 SCRATCH = Excuse(
     "scratch-file-stored-later",
     "reference/files.md",
-    "| in general | 0.5 s after close, 30 s after creation if still open, or at fsync |",
+    "| in general | 0.5 s after close, 30 s after creation if still open, at fsync, or when it is locked |",
     lambda case: "scratch=off" not in case[0].options and case[1].endswith(".tmp"),
 )
 

@@ -611,7 +611,8 @@ static void test_E9_it_does_not_yield_to_a_member_without_the_database(void **st
     lead(&f);
     f.tree->database_id = identity_of_origin((struct origin){ .zxid = 0x400000002 });
     tick(&f, (int64_t)INIT_TICKS * TICK_MS);
-    hear(&f, 1, (struct notification){ STATE_LOOKING, 1, 0x400000001, 2, 4, 0, config });
+    struct notification n = { STATE_LOOKING, 1, 0x400000001, 2, 4, NOTIFICATION_VERSION, config };
+    step(&f, (struct zab_event){ .type = ZAB_ON_NOTIFICATION, .notification = { 1, &n } });
     assert_int_equal(f.z.election.proposal.leader, 3);
     fini(&f);
 }
