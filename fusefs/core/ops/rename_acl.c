@@ -14,6 +14,7 @@
 #include "client/base/errno_map.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/former_acl.h"
@@ -182,6 +183,9 @@ void rename_update_former_acls(const struct rename *n)
         former_acl_copy_below(n->r.core, n->tree->nodes[0]->path, n->to->path);
     }
     former_acl_forget(n->r.core, n->to->path);
+    if (scratch_is_lock(n->r.core, inode_name(n->from))) {
+        former_acl_forget(n->r.core, n->from->path); /* it had the ACL of its original */
+    }
     for (size_t i = 1; n->tree && i < n->tree->count; i++) {
         char *path = new_path(n, n->tree->nodes[i]);
         former_acl_forget(n->r.core, path);

@@ -122,7 +122,8 @@ def test_bytes_that_a_remote_rotation_discards_are_logged(bench, mount, zk):
     wait_for("the loss is logged", lambda: "path=/log bytes=6: Stale file handle" in mount.process.log())
 
 
-def test_write_after_a_truncation_does_not_split_another_hosts_line(bench, mount, zk):
+@pytest.mark.parametrize("whence", [os.SEEK_SET, os.SEEK_END])
+def test_write_after_a_truncation_does_not_split_another_hosts_line(bench, mount, zk, whence):
     bench.expect_log(DROPPED_SAVE)
     line = b"a line of another host\n"
     mount.write("f", b"old\n")
@@ -131,9 +132,13 @@ def test_write_after_a_truncation_does_not_split_another_hosts_line(bench, mount
     zk.set("/f", b"old\n" + line)
     os.ftruncate(fd, 0)
     os.fsync(fd)
-    os.pwrite(fd, b"new\n", 0)
-    fails_with(errno.ESTALE, os.close, fd)
-    assert zk.get("/f")[0] == line
+    os.lseek(fd, 0, whence)
+    os.write(fd, b"new\n")
+    if whence == os.SEEK_END:
+        os.close(fd)
+    else:
+        fails_with(errno.ESTALE, os.close, fd)
+    assert zk.get("/f")[0] == line + b"new\n" * (whence == os.SEEK_END)
 
 
 def test_successor_does_not_take_a_lost_truncation_for_stored(bench, new_mount, tap, zk):

@@ -5,7 +5,7 @@ import fcntl
 import os
 
 import pytest
-from kazoo.security import make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.files import fails_with
 from harness.takeover import PATIENT, is_locked
@@ -69,9 +69,12 @@ def test_git_config_keeps_the_znode_and_its_acl(bench, new_mount, zk, may_delete
     zk.create("/d", None, acl=[make_acl("world", "anyone", read=True, write=True, create=True, admin=True, delete=may_delete)])
     zk.create("/d/config", b"[a]\n\ttoken = old\n", acl=NARROW)
     czxid = zk.exists("/d/config").czxid
-    bench.run(["git", "config", "-f", new_mount() / "d/config", "a.token", "new"])
+    mount = new_mount()
+    bench.run(["git", "config", "-f", mount / "d/config", "a.token", "new"])
     value, stat = zk.get("/d/config")
     assert (b"new" in value, stat.czxid, zk.get_acls("/d/config")[0], zk.get_children("/d")) == (True, czxid, NARROW, ["config"])
+    (mount / "d/config.lock").touch()  # as flock(1) creates it, for all hosts
+    assert zk.get_acls("/d/config.lock")[0] == OPEN_ACL_UNSAFE
 
 
 def test_git_config_is_a_write_for_other_hosts(bench, mount, other):
