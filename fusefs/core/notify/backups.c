@@ -24,16 +24,26 @@ void backups_note(struct core *core, const struct rename_end *e)
     }
 }
 
-/* Returns the change that has this many after it; NULL if it is too old to be of the same txn as the deletion. */
-static const struct recent_change *change_at(const struct core *core,
-                                             const struct rename_end *deletion, size_t age)
+/* Returns the change that has this many after it; NULL if it is too old to belong to a change at that time. */
+static const struct recent_change *change_at(const struct core *core, int64_t queued_ms, size_t age)
 {
     const struct recent_changes *recent = &core->renames->recent;
     if (age >= recent->count || age >= RECENT_CHANGES_MAX) {
         return NULL;
     }
     const struct recent_change *c = &recent->ring[(recent->count - 1 - age) % RECENT_CHANGES_MAX];
-    return c->queued_ms >= deletion->queued_ms - RENAMES_WAIT_MS ? c : NULL;
+    return c->queued_ms >= queued_ms - RENAMES_WAIT_MS ? c : NULL;
+}
+
+bool backups_was_just_created_empty(const struct core *core, const struct inode *file)
+{
+    const struct recent_change *c;
+    for (size_t age = 0; (c = change_at(core, core->now.ms, age)) != NULL; age++) {
+        if (c->ino == file->ino) {
+            return c->change == CHANGE_CREATED && c->len == 0;
+        }
+    }
+    return false;
 }
 
 /* Returns the file that has the deleted file's name now, or NULL. */
@@ -51,7 +61,7 @@ find_candidate(const struct core *core, const struct rename_end *deletion, int64
     const struct inode *gone = deletion->inode;
     const struct recent_change *found = NULL;
     const struct recent_change *c;
-    for (size_t age = 0; (c = change_at(core, deletion, age)) != NULL; age++) {
+    for (size_t age = 0; (c = change_at(core, deletion->queued_ms, age)) != NULL; age++) {
         bool is_sibling = c->dir_ino == gone->parent->ino && c->path_hash != gone->by_path.hash;
         int64_t after = found ? found->mzxid : gone->stat.mzxid;
         if (is_sibling && c->change != CHANGE_DELETED && c->len > 0 &&
@@ -73,7 +83,7 @@ static bool is_recreated(const struct core *core, const struct rename_end *delet
                          const struct recent_change *candidate)
 {
     const struct recent_change *c;
-    for (size_t age = 0; (c = change_at(core, deletion, age)) != NULL; age++) {
+    for (size_t age = 0; (c = change_at(core, deletion->queued_ms, age)) != NULL; age++) {
         if (c->change == CHANGE_DELETED && c->path_hash == candidate->path_hash &&
             c->mzxid < candidate->mzxid) {
             return true;

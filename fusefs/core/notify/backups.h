@@ -40,6 +40,9 @@ struct recent_changes {
 /* Records a change that has been queued. */
 void backups_note(struct core *core, const struct rename_end *e);
 
+/* Whether the file's last recorded change was an empty create a moment ago. cp creates the new file that way, with O_EXCL. */
+bool backups_was_just_created_empty(const struct core *core, const struct inode *file);
+
 /* Returns whether the deletion should wait for evidence: the new file, or a value that is read here. */
 bool backups_prepare(struct core *core, const struct rename_end *deletion);
 

@@ -14,6 +14,7 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
+#include "fusefs/core/notify/backups.h"
 #include "fusefs/core/notify/eviction.h"
 #include "fusefs/core/notify/helper_view.h"
 #include "fusefs/core/notify/invalidation.h"
@@ -234,6 +235,11 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         push_deleted(core, inode);
         break;
     case CHANGE_DATA:
+        /* A watcher that has just read the empty file may drop the event of its contents. */
+        if (inode->was_opened && inode->stat.version == 1 &&
+            backups_was_just_created_empty(core, inode)) {
+            push_late_modify(core, inode, core->now.ms + EARLY_READER_PAUSE_MS);
+        }
         push_data(core, inode);
         break;
     case CHANGE_STORED:

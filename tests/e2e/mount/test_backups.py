@@ -109,6 +109,24 @@ def test_backup_that_is_removed_at_once_is_no_evidence(bench, far, tap, mount, z
     assert kinds == [[event, *CREATED], ["DELETE", *CREATED], ["DELETE"]]
 
 
+def test_reader_of_a_copy_that_is_still_empty_gets_a_late_modify(mount, zk):
+    """As cp -b creates the new file. The window is short, so a slow machine needs several attempts."""
+    watcher = mount.watch("", events=["close_write"])
+    names = map(str, itertools.count())
+
+    def copy(look):
+        name = next(names)
+        zk.create(f"/{name}", b"")
+        watcher.wait(name, "CLOSE_WRITE")
+        look(name)
+        zk.set(f"/{name}", b"new")
+        mount.sync()
+        return mount.stats()['zkfs_events_raised_total{kind="file_modified"}']
+
+    assert copy(lambda name: None) == 0
+    wait_for("a late MODIFY", lambda: copy(mount.read))
+
+
 @pytest.mark.settings("host", "pid-namespace")
 def test_backup_with_a_scratch_name_keeps_the_znode(bench, new_mount, zk):
     mount = new_mount(options=["scratch=*~:*.bak:*.tmp:sed??????"])
