@@ -28,6 +28,7 @@ def test_line_that_loses_an_option_is_refused(bench):
     for line in (
         "ZKFS_OPTS=ro", "ZKFS_OTPIONS='allow_other,tls'", "ZKFS_MOUNT_OPTIONS=umask=077", "ZKFS_OPTIONS+=,ro", "ZKFS_OPTIONS ro",
         "export ZKFS_OPTIONS=ro", "  umask=077", ",ro", "MORE=acl=auth::r", "ZKFS_ACL=auth::r", ",zk2/app",
+        "ZKFS_MOUNTOPTIONS=ro,tls", "ZKFS-OPTIONS=ro", "ZKFS_POTIONS=tls",
     ):
         done = check(bench, f"{GOOD}\n{line}")
         assert done.returncode == 1 and done.stderr.startswith("conf:3: expected"), line
