@@ -320,7 +320,20 @@ static bool await_verification(struct apply *a)
         }
     }
     buf_fini(&failure);
+    a->service = is_verified ? APPLY_SERVICE_UP : APPLY_SERVICE_STARTING;
     return is_verified;
+}
+
+bool apply_probe_service(struct apply *a)
+{
+    struct buf failure = BUF_EMPTY;
+    setenv("ZKFS_FILE", a->target.path, 1);
+    if (run(a, "verify", a->o->verify, &a->installed, NULL, &failure)) {
+        say("the service of %s has come up; trying the version again", a->target.path);
+        a->service = APPLY_SERVICE_LATE;
+    }
+    buf_fini(&failure);
+    return a->service == APPLY_SERVICE_LATE;
 }
 
 /* A provisional install that fails its verification is repeated as an ordinary one. */
@@ -434,6 +447,7 @@ static bool reload(struct apply *a, const struct content *value, struct buf *cau
         a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
     }
     a->loaded = content_hash(value);
+    a->service = APPLY_SERVICE_UP;
     return true;
 }
 
@@ -485,6 +499,9 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
         read_installed(a); /* not the value: the check may have changed the candidate */
     }
     a->is_overlapped = false;
+    if (a->service == APPLY_SERVICE_LATE) {
+        a->service = APPLY_SERVICE_UP;
+    }
     if (reload(a, a->value, cause)) {
         return FOLLOW_ON_OK;
     }

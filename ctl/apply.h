@@ -16,6 +16,13 @@
 #include "ctl/monitor.h"
 #include "ctl/target.h"
 
+/* A verification that fails while the service is still starting says nothing about the version. */
+enum apply_service {
+    APPLY_SERVICE_UP,
+    APPLY_SERVICE_STARTING, /* no verification has passed since a provisional install */
+    APPLY_SERVICE_LATE,     /* it has come up after a failure, which this host may repeat once */
+};
+
 struct apply {
     const struct ctl_options *o;
     struct target target;        /* with --to */
@@ -29,6 +36,7 @@ struct apply {
     bool is_reinstall;           /* the value is installed already, provisionally (target.h) */
     bool has_yielded;            /* --once has left the target to a running follower */
     int reloading, rejection;    /* descriptors of notice.h; negative: none */
+    enum apply_service service;
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o);
@@ -41,6 +49,8 @@ enum follow_event apply_recover(struct apply *a);
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause);
 /* FOLLOW_INSTALL. A stop signal does not interrupt it: an unfinished turn would halt the group. */
 enum follow_event apply_install(struct apply *a, struct buf *cause);
+/* Verifies a service that is APPLY_SERVICE_STARTING, without a reload. Returns whether it has come up. */
+bool apply_probe_service(struct apply *a);
 /* Without --verify, waits until --settle after the reload, which may have returned before the service rewrites its file. */
 void apply_settle(struct apply *a);
 /* FOLLOW_INSPECT. Watches what it compares. A file that was added to a directory is no change. */

@@ -187,7 +187,8 @@ static enum follow_event check_turns(struct follower *f, struct buf *cause)
 {
     struct report outcome = f->sm.report;
     int err = group_check_turns(&f->group, &f->monitor, &outcome);
-    if (err || outcome.state == REPORT_PENDING) {
+    bool may_repeat = outcome.state != REPORT_HELD && f->apply.service == APPLY_SERVICE_LATE;
+    if (err || outcome.state == REPORT_PENDING || may_repeat) {
         return conclude(f, err, "take a turn in", f->o->group);
     }
     buf_append_str(cause, outcome.message);
@@ -279,6 +280,15 @@ static enum follow_event await_change(struct follower *f, int64_t deadline_ms)
     return FOLLOW_ON_STOP;
 }
 
+static enum follow_event idle(struct follower *f)
+{
+    if (f->sm.outcome != FOLLOW_FAILED || f->apply.service != APPLY_SERVICE_STARTING) {
+        return await_change(f, CTL_NEVER);
+    }
+    return apply_probe_service(&f->apply) ? FOLLOW_ON_HANGUP
+                                          : await_change(f, signals_after(CTL_RETRY_MS));
+}
+
 /* --once waits only for what time can mend, and at most for --timeout. */
 static bool gives_up(struct follower *f)
 {
@@ -361,7 +371,7 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
     case FOLLOW_REPORT_ERROR:
         return report(f);
     case FOLLOW_IDLE:
-        return f->o->once ? FOLLOW_ON_STOP : await_change(f, CTL_NEVER);
+        return f->o->once ? FOLLOW_ON_STOP : idle(f);
     case FOLLOW_BACK_OFF:
         return back_off(f);
     case FOLLOW_DONE:

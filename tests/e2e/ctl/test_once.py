@@ -68,6 +68,28 @@ def test_service_that_is_still_starting_is_verified_once_and_not_reloaded(bench,
         bench.run(["umount", "-l", "etc"])
 
 
+@pytest.mark.parametrize("version", ["good", "harm"])
+def test_version_is_tried_once_more_when_a_slow_service_is_up(bench, ctl, mount, near_state_dir, version):
+    mount.write("conf", version.encode())
+    (near_state_dir / "conf").write_text("old")
+    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
+    slow = [*words, "--to", near_state_dir / "conf"]
+    assert ctl.run(*slow, "--once").returncode == 0
+    follower = ctl.start(*slow, "--timeout", 2, "--verify", "[ -e up ] && ! grep -q harm", "--", "true")
+    await_log(follower, "restored, but verify")
+    other = ctl.start(*words, "--to", "other", "--name", "other", "--", "true")
+    await_log(other, "held")
+    bench.path("up").touch()
+    if version == "good":
+        await_log(follower, "applied")
+        await_log(other, "applied")
+    else:
+        await_log(follower, "restored and reloaded")
+    done = ctl.run("wait", mount / "conf", "--group", mount / "group", "--hosts", 2)
+    found = done.returncode, (near_state_dir / "conf").read_text(), bench.path("other").exists()
+    assert found == ((0, "good", True) if version == "good" else (1, "old", False))
+
+
 def test_followers_exclude_each_other_while_the_working_directory_is_away(bench, ctl, mount, near_state_dir):
     mount.write("conf", b"one")
     words = ["follow", mount / "conf", "--to", near_state_dir / "conf"]
