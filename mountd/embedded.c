@@ -160,7 +160,8 @@ static bool is_foreign_config(const char *path)
     bool has_header = false;
     while (!has_header && fgets(line, sizeof(line), file) != NULL) {
         has_text = has_text || *line != '\0';
-        has_header = strcmp(line, CONFIG_HEADER) == 0;
+        has_header =
+            strncmp(line, CONFIG_HEADER, strlen(CONFIG_HEADER) - 1) == 0; /* or with CRLF */
     }
     fclose(file);
     return has_text && !has_header;

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -18,7 +19,7 @@ static const struct {
     size_t offset;
     enum start_kind refused_from;
 } rows[] = {
-    { "embedded", AT(embedded_dir), START_FOREGROUND },
+    { "embedded", AT(embedded_dir), START_TAKEOVER },
     { "cache_dir", AT(fs.cache_dir), START_FOREGROUND },
     { "log_file", AT(log_file), START_BACKGROUND },
     { "pid_file", AT(pid_file), START_TAKEOVER },
@@ -53,7 +54,8 @@ static bool is_inside(const char *mountpoint, const char *path, enum start_kind 
            (start == START_TAKEOVER && mountpoint_has_file(mountpoint, AT_FDCWD, path));
 }
 
-/* The directory may be the default one, or the mount point may be its data directory. */
+/* The directory may be the default one, or the mount point may be its data directory. Earlier releases accepted such a
+ * directory, whose server works until it is restarted. So one that has data only gets a warning. */
 static char *check_embedded_data(const struct mountd_options *o, const char *mountpoint,
                                  enum start_kind start)
 {
@@ -63,7 +65,13 @@ static char *check_embedded_data(const struct mountd_options *o, const char *mou
     }
     char *data = xasprintf("%s/data/version-2", dir);
     char *error = NULL;
-    if (is_inside(mountpoint, data, start)) {
+    bool is_hidden = is_inside(mountpoint, dir, start) || is_inside(mountpoint, data, start);
+    if (is_hidden && !mountpoint_is_zkfs(mountpoint, NULL) && access(data, F_OK) == 0) {
+        fprintf(stderr,
+                "zkfs: the mount hides %s, so the embedded server cannot be restarted; "
+                "unmount, and move that directory outside the mount point\n",
+                dir);
+    } else if (is_hidden) {
         error = xasprintf("embedded=%s: its data must be outside the mount point", dir);
     }
     free(data);

@@ -38,7 +38,8 @@ def test_takeover_finds_a_foreign_configuration_before_the_daemon_leaves(bench, 
     embedded.write("f", b"still served")
 
 
-@pytest.mark.parametrize("text", [HEADER + FOREIGN, FOREIGN + HEADER, "", "\0" * 200], ids=["own", "edited", "killed", "power-loss"])
+@pytest.mark.parametrize("text", [HEADER + FOREIGN, FOREIGN + HEADER, "", "\0" * 200, HEADER.replace("\n", "\r\n")],
+                         ids=["own", "edited", "killed", "power-loss", "crlf"])
 def test_own_configuration_is_replaced(bench, embedded, text):
     config = bench.path("state/zoo.cfg")
     config.write_text(text)
@@ -54,6 +55,15 @@ def test_data_below_the_mount_point_are_refused(bench, option):
     done = bench.run([ZKFS, option, point], env={"XDG_STATE_HOME": str(point)}, check=False)
     assert done.returncode == 1 and "must be outside the mount point" in done.stderr
     assert os.listdir(point) == []
+
+
+def test_existing_data_below_the_mount_point_get_a_warning(bench, embedded):
+    embedded.start().write("f", b"kept")
+    embedded.unmount()
+    bench.path("state").rename(embedded / "state")
+    embedded.arguments = ["--embedded=mnt/state"]
+    assert embedded.start().read("f") == b"kept"
+    assert "move that directory outside the mount point" in embedded.process.log()
 
 
 def test_paths_that_work_are_accepted(bench):
