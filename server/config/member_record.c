@@ -30,8 +30,8 @@ static const char current_name[] = "currentEpoch";
 struct record {
     struct quorum_config *config; /* owned reference; NULL: there is no file */
     uint64_t heeded;
-    int64_t epoch; /* -1: the file does not say */
-    int64_t sid;   /* likewise */
+    int64_t epoch;  /* -1: the file does not say */
+    int64_t sid;    /* likewise */
     uint64_t place; /* the inode number of the directory for which it was written; 0: unknown */
 };
 
@@ -139,6 +139,17 @@ static bool is_of_non_member(const struct record *r, const char *dir, const stru
            (r->place == 0 || r->place == find_place(dir));
 }
 
+/* The old members may still be serving. Without the record, a quorum of other ids would elect a second leader. */
+static bool is_member_change(const struct record *r, const char *dir,
+                             const struct quorum_config *file)
+{
+    bool has_same_ids = file->server_count == r->config->server_count;
+    for (size_t i = 0; has_same_ids && i < file->server_count; i++) {
+        has_same_ids = quorum_config_find(r->config, file->servers[i].sid) != NULL;
+    }
+    return !has_same_ids && file->server_count > 1 && r->place == find_place(dir);
+}
+
 /* A static list of only this server takes its address from zoo.cfg, and lets the server lead while the ensemble grows. */
 static bool is_foreign(const struct record *active, const struct record *next, const char *dir,
                        const struct ensemble *e)
@@ -147,7 +158,8 @@ static bool is_foreign(const struct record *active, const struct record *next, c
     bool is_sole = c->is_static && e->wanted->is_static && !next->config && c->server_count == 1 &&
                    c->servers[0].sid == e->self_sid;
     return !is_sole && !is_of_non_member(active, dir, e) &&
-           !shares_a_server(active, dir, e->wanted) && !shares_a_server(next, dir, e->wanted);
+           !is_member_change(active, dir, e->wanted) && !shares_a_server(active, dir, e->wanted) &&
+           !shares_a_server(next, dir, e->wanted);
 }
 
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,

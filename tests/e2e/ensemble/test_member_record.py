@@ -226,6 +226,29 @@ def test_a_wildcard_line_binds_only_the_original_directory(bench, is_copy):
     ensemble.close()
 
 
+@pytest.mark.parametrize("own, name", [("0.0.0.0", "127.0.0.1"), (None, "localhost")])
+def test_the_only_voter_that_stays_keeps_its_record(bench, own, name):
+    ensemble = Filed(bench, [OURS] * 5)
+    stays = ensemble.servers[2]
+
+    def start(host, members):
+        ensemble.write_file(stays, members)
+        stays.settings["server.3"] = ensemble.lines[3].replace("127.0.0.1", host)
+        stays.write_config()
+        stays.start(wait=False)
+        ensemble.wait_until_serving()
+
+    ensemble.start_some((1, 2), THREE)
+    start(own or "127.0.0.1", THREE)
+    with_data(ensemble).start_some((1, 2), THREE).client(ensemble.running()).create("/later")
+    ensemble.lines[3] = ensemble.lines[3].replace("127.0.0.1", name)
+    start(own or name, (3, 4, 5))
+    assert "they name none of its servers" not in stays.process.log()
+    everybody_has(ensemble.start_some((4, 5), (3, 4, 5)), [3, 4, 5], ensemble.servers[3:])
+    assert ensemble.client(ensemble.servers[3:]).exists("/later")
+    ensemble.close()
+
+
 def test_a_copy_at_a_new_address_ignores_the_record(bench):
     ensemble = with_data(Filed(bench, [OURS] * 4, standaloneEnabled="false").start_some(THREE, THREE))
     *originals, copy = ensemble.servers
