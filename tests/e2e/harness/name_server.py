@@ -4,6 +4,7 @@ import socket
 import struct
 import threading
 
+from . import privileges
 from .waiting import TIMEOUT
 
 A, NO_SUCH_NAME = 1, 3
@@ -13,6 +14,7 @@ class NameServer:
     """Answers on UDP port 53 of an address, with what `known` (name -> address) has then."""
 
     def __init__(self, address, known):
+        privileges.require(privileges.NAMESPACES)
         self.known, self.is_silent = known, False
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind((address, 53))
