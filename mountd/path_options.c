@@ -55,7 +55,7 @@ static bool is_inside(const char *mountpoint, const char *path, enum start_kind 
 }
 
 /* The directory may be the default one, or the mount point may be its data directory. Earlier releases accepted such a
- * directory, whose server works until it is restarted. So one that has data only gets a warning. */
+ * directory, whose server works until its next snapshot. So one that has data only gets a warning. */
 static char *check_embedded_data(const struct mountd_options *o, const char *mountpoint,
                                  enum start_kind start)
 {
@@ -68,7 +68,7 @@ static char *check_embedded_data(const struct mountd_options *o, const char *mou
     bool is_hidden = is_inside(mountpoint, dir, start) || is_inside(mountpoint, data, start);
     if (is_hidden && !mountpoint_is_zkfs(mountpoint, NULL) && access(data, F_OK) == 0) {
         fprintf(stderr,
-                "zkfs: the mount hides %s, so the embedded server cannot be restarted; "
+                "zkfs: the mount hides %s, so its server will stop at its next snapshot; "
                 "unmount, and move that directory outside the mount point\n",
                 dir);
     } else if (is_hidden) {
