@@ -248,10 +248,14 @@ def test_local_changes_are_not_announced_twice(bench, zk, new_mount):
     zk.create("/d", None)
     mount = new_mount()
     watcher = mount.watch("d", events=["create", "delete", "modify", "close_write", "move"])
-    mount.write("d/f", b"one")
-    mount.write("d/f", b"two")
+    for value in (b"one", b"two"):
+        # Python's open calls fstat, which earns an unknown caller a late MODIFY.
+        fd = os.open(mount / "d/f", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
+        os.write(fd, value)
+        os.close(fd)
     bench.sh("echo three >> f; mkdir sub; rmdir sub; mv f g; rm g", cwd=mount / "d")
     mount.sync()
+    assert mount.stats()['zkfs_events_raised_total{kind="file_modified"}'] == 0
     kinds = watcher.kinds("d/f") + watcher.kinds("d/g") + watcher.kinds("d/sub")
     # A truncation and a write make two MODIFY, which the kernel merges if they wait together.
     merged = [kind for kind, before in zip(kinds, [None] + kinds) if kind != before]
