@@ -96,9 +96,9 @@ def test_open_files_survive_a_takeover_from_a_released_daemon(new_mount, zk, rel
     }
     fds = {name: os.open(mount / "app" / name, flag) for name, flag in flags.items()}
     try:
+        fcntl.flock(fds["job"], fcntl.LOCK_EX)  # first, since it would end the pass
         assert os.read(fds["read"], 5) == b"first"
         number = os.fstat(fds["read"]).st_ino
-        fcntl.flock(fds["job"], fcntl.LOCK_EX)
         os.unlink(mount / "app/unlinked")
         for name in ("log", "edited", "unlinked", "new", "copy.tmp", ".zk/service/web", ".zk/ephemeral/member"):
             os.write(fds[name], b"before, ")
