@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """This build continues from what a released daemon leaves: its disk cache, and the state of its running mount."""
-import fcntl
 import os
 import select
+import subprocess
 
 import pytest
 
@@ -96,9 +96,10 @@ def test_open_files_survive_a_takeover_from_a_released_daemon(new_mount, zk, rel
     }
     fds = {name: os.open(mount / "app" / name, flag) for name, flag in flags.items()}
     try:
-        fcntl.flock(fds["job"], fcntl.LOCK_EX)  # first, since it would end the pass
         assert os.read(fds["read"], 5) == b"first"
         number = os.fstat(fds["read"]).st_ino
+        # Another process takes the lock, because the reader's own lock would end its pass.
+        subprocess.run(["flock", "0"], stdin=fds["job"], check=True, timeout=TIMEOUT)
         os.unlink(mount / "app/unlinked")
         for name in ("log", "edited", "unlinked", "new", "copy.tmp", ".zk/service/web", ".zk/ephemeral/member"):
             os.write(fds[name], b"before, ")
