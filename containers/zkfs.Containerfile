@@ -1,4 +1,4 @@
-# The mount, from the packages of `make deb`: docs/guides/containers.md says what it has to be allowed.
+# The mount, from the packages of `make deb`: docs/containers.md says what it has to be allowed.
 ARG DEBIAN=12
 FROM debian:${DEBIAN}-slim
 

@@ -1,4 +1,4 @@
-# The server and its shell, from the packages of `make deb`: docs/guides/containers.md.
+# The server and its shell, from the packages of `make deb`: docs/containers.md.
 ARG DEBIAN=12
 FROM debian:${DEBIAN}-slim
 

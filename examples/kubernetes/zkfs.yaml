@@ -1,4 +1,4 @@
-# The tree as files, on each node at /run/zkfs/tree, for pods that mount that directory: docs/guides/containers.md.
+# The tree as files, on each node at /run/zkfs/tree, for pods that mount that directory: docs/containers.md.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

@@ -1,4 +1,4 @@
-# An ensemble of three, each with its own volume: docs/guides/containers.md.
+# An ensemble of three, each with its own volume: docs/containers.md.
 apiVersion: v1
 kind: Service
 metadata:
