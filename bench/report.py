@@ -292,7 +292,7 @@ def write_report(results, folder):
         f"{about['processors']}, Linux {about['kernel']}, {about['date']}. The load"
         " generators run on the same machine. Every write is on disk before it is answered, Redis' too."
         f" Apache's server is {about.get('apache', 'that of Debian')}."
-        " docs/reference/performance.md explains the figures.\n",
+        " docs/capacity.md explains the figures.\n",
     ]
     plots = {"server": results.get("server"), "ensembles": results.get("ensembles", {}).get("rows")}
     for part, title, describe in SECTIONS:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Benchmarks (docs/reference/performance.md).
+# Benchmarks (docs/capacity.md).
 
 .PHONY: bench
 BENCH_PROGRAMS := $(foreach p,zkload zkfanout baresender zkchurn fsload rawload barecall passthrough,$(B)/bin/$(p))

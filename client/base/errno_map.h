@@ -3,7 +3,7 @@
 #define CLIENT_BASE_ERRNO_MAP_H
 
 /*
- * ZooKeeper error -> errno: the only place where the two families meet (docs/reference/files.md shows the
+ * ZooKeeper error -> errno: the only place where the two families meet (docs/mount/control-files.md shows the
  * same table). Pure.
  */
 

@@ -12,7 +12,7 @@
  *      operator_restore.c   stops all servers, and begins anew with a backup (zkserver restore)
  *      operator_emptied.c   empties the disks of any servers but one, at any time and without any care
  *
- * Otherwise careful as docs/guides/runbook.md asks for: a disk is given away only while the others can do without it
+ * Otherwise careful as docs/server/runbook.md asks for: a disk is given away only while the others can do without it
  * (truth_can_spare), a new one that is empty is said to be so, and an old one comes back only when that is safe
  * (truth_can_go_back). Then nothing is lost.
  */

@@ -16,19 +16,19 @@ TUTORIAL = "docs/tutorial.md"
 SHELL = "docs/guides/from-zkcli.md"
 # Each with the host where `$ ` is typed.
 ENSEMBLE = {
-    "docs/guides/servers.md": "admin",
+    "docs/server/setup.md": "admin",
     "docs/try-it.md": "admin",
-    "docs/guides/recipes.md": "web1",
-    "docs/guides/tls.md": "admin",
+    "docs/mount/recipes.md": "web1",
+    "docs/server/security.md": "admin",
     "docs/guides/logins.md": "admin",
     "docs/man/zkfs.8": "app",
     "docs/man/zkserver.8": "app",
     "docs/man/zkcli.1": "app",
 }
 ALONE = {
-    "docs/guides/monitoring.md": "zk",
-    "docs/guides/undo.md": "zk",
-    "docs/guides/runbook.md": "zk",
+    "docs/monitoring.md": "zk",
+    "docs/server/undo.md": "zk",
+    "docs/server/runbook.md": "zk",
     "docs/man/zkserver-tools.8": "zk",
 }
 
@@ -147,7 +147,7 @@ def is_a_test(name, sources):
 
 def test_each_guarantee_and_exception_has_a_test():
     """If this fails after an edit of the page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
-    page = (REPO / "docs/reference/guarantees.md").read_text()
+    page = (REPO / "docs/mount/corner-cases.md").read_text()
     sections = page.split("\n## Consistency\n")[1].split("\n## Unknown callers\n")[0]
     items = [item.split("\n  - ") for item in re.findall(r"^- (.*\n(?:  .*\n)*)", sections, re.M)]
     exceptions = {guarantee: [re.sub(r"\[(.*?)\]\(.*?\)", r"\1", text) for text in rest] for guarantee, *rest in items}

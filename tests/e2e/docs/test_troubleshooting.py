@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mistakes that people make, and what they are told. docs/reference/troubleshooting.md quotes it."""
+"""The mistakes that people make, and what they are told. docs/troubleshooting.md quotes it."""
 import errno
 import os
 import re
@@ -9,7 +9,7 @@ import pytest
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.ports import free_port
 
-PAGE = "docs/reference/troubleshooting.md"
+PAGE = "docs/troubleshooting.md"
 IN_A_MOUNT = "A program fails in a mount"
 OF_OTHERS = ["target is busy", "zkfs: not found"]  # of umount, and of the shell that mount.fuse3 runs
 # What printf puts between the parts of a message: the text of an error number, too, and zkCli's names of errors.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The servers of an ensemble are replaced by the other kind, one at a time, on the same data
-directories, ports and ids, while clients work: docs/guides/replace-apache.md tells users how."""
+directories, ports and ids, while clients work: docs/server/from-apache.md tells users how."""
 import itertools
 
 import pytest

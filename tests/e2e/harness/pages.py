@@ -54,7 +54,7 @@ ELSEWHERE = {
     "examples/": ("tests/e2e/docs/test_examples.py", '"run.sh"'),
     "(echo 10.0.0.7:8000 >&9; exec ./server)": ("examples/service-discovery/run.sh", ".zk/service/"),
     "systemctl restart zkserver": ("tests/packages/story", "systemctl restart zkserver"),
-    "zkserver start": ("docs/guides/servers.md", "zkserver start zoo$n.cfg"),
+    "zkserver start": ("docs/server/setup.md", "zkserver start zoo$n.cfg"),
     "zkserver check-config": ("tests/packages/story", "zkserver check-config"),
     "zkfs zk1:2181,zk2:2181,zk3:2181 /mnt/zk -o kerberos": ("tests/e2e/security/test_mount_sasl.py", '"kerberos", f"kerberos_keytab='),
     "zkcli -server zk1:2181 -o kerberos": ("tests/e2e/security/test_cli_sasl.py", '"-o", "kerberos", "whoami"'),
@@ -100,7 +100,7 @@ def runs_elsewhere(page, command):
 
 def set_up_ensemble(hosts):
     """The steps that make an ensemble of them, as the page for it has them."""
-    steps = itertools.takewhile(lambda step: step.host in ("*", *hosts), read_steps("docs/guides/servers.md"))
+    steps = itertools.takewhile(lambda step: step.host in ("*", *hosts), read_steps("docs/server/setup.md"))
     for step in steps:
         for host in hosts if step.host == "*" else [step.host]:
             yield replace(step, host=host)

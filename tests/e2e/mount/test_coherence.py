@@ -245,7 +245,7 @@ def test_every_way_of_reading_sees_the_current_version(new_mount, zk, read):
         wait_for("the new value", lambda v=value: mount.read("f") == v)
         assert read(mount / "f") == value
         value += b"local"
-        mount.sync()  # an event that is raised during the write can reset the kernel's size: docs/reference/guarantees.md
+        mount.sync()  # an event that is raised during the write can reset the kernel's size: docs/mount/corner-cases.md
         mount.write("f", value)
         assert read(mount / "f") == value
 
@@ -263,7 +263,7 @@ def test_truncation_is_seen_at_once_by_all(new_mount, zk):
 
 
 def value_of(number):
-    """All of one length: for others docs/reference/files.md names a window beside local writers."""
+    """All of one length: for others docs/mount/control-files.md names a window beside local writers."""
     return bytes([ord("a") + number % 20]) * 20_000
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is in use survives its replacement, and keeps its identity: see docs/reference/guarantees.md."""
+"""What is in use survives its replacement, and keeps its identity: see docs/mount/corner-cases.md."""
 import contextlib
 import ctypes
 import mmap

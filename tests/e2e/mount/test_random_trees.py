@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds random trees with a ZooKeeper client, moves and copies them through a mount, and compares them with the client.
-The result is equal, refused, or differs as docs/guides/applications.md says. With -o posix, random operations on two mounts
+The result is equal, refused, or differs as docs/mount/programs.md says. With -o posix, random operations on two mounts
 are compared with a local directory. TREE_SEEDS=N runs more trees."""
 import errno
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every way to read gives the same bytes, with no stat before: see docs/reference/guarantees.md."""
+"""Every way to read gives the same bytes, with no stat before: see docs/mount/corner-cases.md."""
 import errno
 import fcntl
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Empty files, new files, renames of open files, and locks: see docs/reference/guarantees.md."""
+"""Empty files, new files, renames of open files, and locks: see docs/mount/corner-cases.md."""
 import contextlib
 import errno
 import fcntl

@@ -21,7 +21,7 @@ def tool(bench, *args, status=0):
 
 
 def undo_recipe(server):
-    section = (REPO / "docs/guides/undo.md").read_text().split("## Undo a mistake")[1]
+    section = (REPO / "docs/server/undo.md").read_text().split("## Undo a mistake")[1]
     export, import_ = re.search(r"(?m)^\$ zkserver (export .*) \| zkcli (.*)", section).groups()
     return f"{ZKSERVER} {export} {server.config} | {ZKCLI} -server {server.hosts} {import_}"
 

@@ -35,7 +35,7 @@ class KnownFailure(NamedTuple):
 # Its argument is a setup and a name. The run then waits for the store, and compares again.
 SCRATCH = Excuse(
     "scratch-file-stored-later",
-    "reference/files.md",
+    "mount/control-files.md",
     "| in general | 0.5 s after close, 30 s after creation if still open, at fsync, or when it is locked |",
     lambda case: "scratch=off" not in case[0].options and case[1].endswith(".tmp"),
 )
@@ -121,25 +121,25 @@ def loses_its_acl(finding, tag):
 EXCUSES = [
     Excuse(
         "no-shared-mapping-with-direct_io",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "| `-o direct_io` | before 6.6 otherwise | ENODEV |",
         lambda f: is_refused_mapping(f, "direct_io"),
     ),
     Excuse(
         "no-shared-mapping-during-a-change",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "for reading, while the file is not being changed; otherwise ENODEV",
         lambda f: is_refused_mapping(f, "page_cache") and was_being_changed(f),
     ),
     Excuse(
         "page_cache-reader-in-an-older-version",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "or while a [`page_cache`](#read-modes) reader is in an older version, only `read` is exact",
         lambda f: reads_pages_beside_an_older_version(f) and is_cut_or_padded(f),
     ),
     Excuse(
         "page_cache-pages-of-an-emptied-file",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "those calls can return the earlier version until the descriptor's next `read`",
         reads_pages_of_an_emptied_file,
     ),
@@ -153,7 +153,7 @@ EXCUSES = [
     ),
     Excuse(
         "bind-mount-of-uncached-bytes",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "A read fails with ESTALE if the mount has not cached those bytes, as when the file was not read since its last change.",
         lambda f: holds(f, "bind") and f.held.displaced_by and not f.held.is_cached and failed_with(f, errno.ESTALE),
     ),
@@ -165,31 +165,31 @@ EXCUSES = [
     ),
     Excuse(
         "path-through-a-directory-removed-remotely",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "A call whose path leads through the directory during that removal can fail with ESTALE instead of ENOENT.",
         lambda f: f.check == "poll" and f.got == -errno.ESTALE and f.held.stale_reads <= f.held.lost_parents,
     ),
     Excuse(
         "target-renamed-over-its-link",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "While the link's own target is renamed over it, a call can fail with ENOENT.",
         lambda f: f.check == "poll" and f.got == -errno.ENOENT and f.held.missing_reads <= f.held.lost_targets,
     ),
     Excuse(
         "exclusive-create-is-empty-first",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "**`cp` to a new name creates an empty file first**, as does every open with O_EXCL.",
         lambda f: polled_empty(f, creates_exclusively),
     ),
     Excuse(
         "new-file-is-empty-on-its-host",
-        "reference/guarantees.md",
+        "mount/corner-cases.md",
         "The writer's host also reads a new file as it is being written",
         lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(
         "copy-of-the-acl",
-        "reference/files.md",
+        "mount/control-files.md",
         "`rsync -aX`, `tar --xattrs` and `cp -a` restore ACLs",
         lambda f: loses_its_acl(f, "copies-acl") and not f.run.hosts.is_protected(f.step.g),
     ),

@@ -47,7 +47,7 @@ class Deployment:
         self.files[f"/{name}"] = value
 
     def roll_to(self, program):
-        """The leader last, as in docs/guides/runbook.md. It first rejoins unchanged, so that each version leads the other."""
+        """The leader last, as in docs/server/runbook.md. It first rejoins unchanged, so that each version leads the other."""
         leader = self.ensemble.leader()
         for server in self.scene.servers:
             if server is not leader:
