@@ -6,7 +6,7 @@
  * Decides when a command under a lock is signalled. Pure; times are milliseconds on a clock that counts suspension.
  *
  * A confirmation that was requested at time t proves that the session lasts until t + T/2, where T is the session timeout
- * (docs/reference/locks.md). Without a newer one the command gets SIGTERM at t + T/3 and SIGKILL at t + T/2.
+ * (docs/mount/control-files.md). Without a newer one the command gets SIGTERM at t + T/3 and SIGKILL at t + T/2.
  *
  *      LEASE_HELD --> LEASE_TERMINATING --> LEASE_KILLING
  */

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """calls.py DIR: which calls of POSIX and Linux work on the files below DIR as the manual pages say, and
-which are refused, with which errno. Names each call and errno that it checks; docs/mount/semantics.md is this
+which are refused, with which errno. Names each call and errno that it checks; docs/mount/corner-cases.md is this
 program's output on a mount. With --posix on a mount with -o posix. With --local on a file system that refuses
 nothing: the checks themselves are right if they pass there.
 

@@ -576,7 +576,7 @@ static struct refused {
 } refused[REFUSED_MAX];
 static int refused_count;
 
-/* Whether the error of a write says that it may have been carried out (docs/mount/control-files.md). Who is killed hears of none. */
+/* Whether the error of a write says that it may have been carried out (docs/mount/corner-cases.md). Who is killed hears of none. */
 static bool leaves_it_open(int rc)
 {
     return rc == -EIO || rc == -ETIMEDOUT || process_current()->is_killed;

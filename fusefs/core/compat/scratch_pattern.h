@@ -5,7 +5,7 @@
 /* Which names are those of scratch files, by the list of option scratch=. PURE. */
 #include <stdbool.h>
 
-/* Shell patterns, each but the last followed by a colon. See docs/mount/control-files.md for whose names they are. */
+/* Shell patterns, each but the last followed by a colon. See docs/mount/programs.md for whose names they are. */
 #define SCRATCH_PATTERNS                                                                           \
     ".*.sw?:.*.swpx:4913:*~:.#*:#*#:*.tmp:.goutputstream-*:config.lock:.gitconfig.lock:"           \
     "sed??????:XX??????:.*.??????"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkcli and Apache's zkCli.sh go through one long script, each with a new server of ours, and must
-print the same, line by line, on standard output and standard error together. What docs/reference/differences.md
+print the same, line by line, on standard output and standard error together. What docs/server/from-apache.md
 lists is not in the script, or is taken out below."""
 import re
 import shlex

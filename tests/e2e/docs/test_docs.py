@@ -13,14 +13,14 @@ from harness.transcript import play_on
 
 TOUR = "README.md"
 TUTORIAL = "docs/tutorial.md"
-SHELL = "docs/guides/from-zkcli.md"
+SHELL = "docs/server/from-apache.md"
 # Each with the host where `$ ` is typed.
 ENSEMBLE = {
     "docs/server/setup.md": "admin",
-    "docs/try-it.md": "admin",
+    "docs/install.md": "admin",
     "docs/mount/recipes.md": "web1",
     "docs/server/security.md": "admin",
-    "docs/guides/logins.md": "admin",
+    "docs/mount/security.md": "admin",
     "docs/man/zkfs.8": "app",
     "docs/man/zkserver.8": "app",
     "docs/man/zkcli.1": "app",

@@ -22,7 +22,7 @@ def read_manual(*pages):
 
 def documented_metrics(section):
     """The names in the first column of the section's tables."""
-    text = (REPO / "docs/reference/metrics.md").read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
+    text = (REPO / "docs/monitoring.md").read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
     return {name for cell in re.findall(r"^\| (`[^|]*) \|", text, re.M) for name in re.findall(r"`(\w+)`", cell)}
 
 
@@ -36,7 +36,7 @@ def test_every_metric_of_a_mount(new_mount, bench):
     in_sources = set(re.findall(r'"(?:# TYPE )?(zkfs_\w+)', sources))
     mount = new_mount(options=[f"cache_dir={bench.path('cache')}"])
     assert set() < prometheus_names(mount.read(".zk/stats").decode()) <= in_sources
-    assert in_sources == documented_metrics("Mounts")
+    assert in_sources == documented_metrics("Metrics of a mount")
 
 
 def test_every_metric_of_a_server(new_server):
@@ -47,7 +47,7 @@ def test_every_metric_of_a_server(new_server):
     admin = AdminPort(server)
     server.start()
     assert set() < prometheus_names(admin.get("/metrics").text) <= in_sources
-    assert in_sources == documented_metrics("Servers")
+    assert in_sources == documented_metrics("Metrics of a server")
 
 
 def test_every_mount_option(bench):

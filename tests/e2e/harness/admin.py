@@ -19,7 +19,7 @@ approximate_data_size open_file_descriptor_count max_file_descriptor_count uptim
 local_sessions""".split()
 
 # What Grafana's board 10465 and the alert rules in Apache's documentation ask for, less what
-# docs/reference/differences.md says is not there.
+# docs/server/from-apache.md says is not there.
 CHARTED = """
 znode_count ephemerals_count global_sessions local_sessions packets_sent packets_received
 dbinittime_sum startup_snap_load_time_sum startup_txns_loaded_sum approximate_data_size uptime

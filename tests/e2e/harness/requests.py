@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Random conversations from a seed, for two servers to answer alike: every opcode, odd paths, versions,
-ACLs, multis, watches, sessions that end and move. What docs/*/differences.md list is left out."""
+ACLs, multis, watches, sessions that end and move. What from-apache.md and dev/differences.md list is left out."""
 import random
 
 from . import rawzk as z

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The settings in which the guarantees of docs/mount/corner-cases.md are tested."""
+"""The settings in which the guarantees of docs/mount/semantics.md are tested."""
 import os
 import sys
 

@@ -19,7 +19,7 @@ KAZOO = {
     "watchers": "watchers partitioner",
     "client": "client connection security",
 }
-# What is different on purpose (docs/reference/differences.md): the answer to a request that is too large, and
+# What is different on purpose (docs/server/from-apache.md): the answer to a request that is too large, and
 # a server.999 that joins.
 KAZOO_LEFT_OUT = "not test_create_large_value and not test_no_super_auth"
 

@@ -263,7 +263,7 @@ def test_truncation_is_seen_at_once_by_all(new_mount, zk):
 
 
 def value_of(number):
-    """All of one length: for others docs/mount/control-files.md names a window beside local writers."""
+    """All of one length: for others docs/mount/corner-cases.md names a window beside local writers."""
     return bytes([ord("a") + number % 20]) * 20_000
 
 

@@ -933,7 +933,7 @@ def test_cached_files_stay_readable_while_no_server_answers(tap, new_mount, zk):
 @pytest.mark.settings
 @pytest.mark.own_server(enforceQuota="true")
 def test_who_hears_of_an_error_at_close(bench, server, mount, zk):
-    """docs/guides/from-zkcli.md: a program does, `echo` as a part of the shell does not."""
+    """docs/mount/semantics.md: a program does, `echo` as a part of the shell does not."""
     bench.expect_log(QUOTA_LINE, DROPPED_SAVE)
     zk.create("/full", b"old")
     bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "3", "/full"])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/posix/calls.py on a mount, on a local file system as its own test, and beside docs/mount/semantics.md."""
+"""tests/posix/calls.py on a mount, on a local file system as its own test, and beside docs/mount/corner-cases.md."""
 import subprocess
 from pathlib import Path
 
@@ -40,7 +40,7 @@ def read_calls(page):
 
 
 def test_document_is_the_programs_output():
-    text = (PROJECT / "docs/mount/semantics.md").read_text()
+    text = (PROJECT / "docs/mount/corner-cases.md").read_text()
     rows = run("--markdown").stdout.splitlines()
     same = [row for row in rows if row.endswith("| as POSIX | as POSIX |")]
     assert read_calls(text) == [row for row in rows if row not in same]

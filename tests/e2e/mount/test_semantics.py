@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The guarantees of docs/mount/corner-cases.md about writes, in each setting of harness/settings.py."""
+"""The guarantees of docs/mount/semantics.md about writes, in each setting of harness/settings.py."""
 import contextlib
 import errno
 import mmap

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Empty files, new files, renames of open files, and locks: see docs/mount/corner-cases.md."""
+"""Empty files, new files, renames of open files, and locks: see docs/mount/semantics.md."""
 import contextlib
 import errno
 import fcntl
@@ -125,7 +125,7 @@ def test_earlier_o_trunc_does_not_erase_what_another_open_has_stored(bench, moun
     assert mount.read("f") == zk.get("/f")[0] == b"new\n"
 
 
-@pytest.mark.settings("host", "pid-namespace", "user")  # with page_cache it does; see locks.md
+@pytest.mark.settings("host", "pid-namespace", "user")  # with page_cache it does; see corner-cases.md
 @pytest.mark.parametrize("claim", ["mkdir", "O_EXCL"])
 def test_exclusive_create_does_not_end_a_sequential_pass(new_mount, zk, claim):
     """tar creates each member between two reads of its archive."""

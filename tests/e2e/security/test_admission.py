@@ -17,7 +17,7 @@ from harness.waiting import NO_SERVER, wait_for
 
 
 ADMIT, REFUSE = (True, True), (False, False)  # by Apache's server, by zkserver
-ONLY_APACHE = (True, False)  # each such row is in docs/reference/differences.md
+ONLY_APACHE = (True, False)  # each such row is in docs/server/from-apache.md
 
 CANONICAL = "zookeeper/node7.example.test"
 POLICY = x509.CertificatePolicies([x509.PolicyInformation(x509.ObjectIdentifier("1.2.3.4"), None)])

@@ -33,7 +33,7 @@ conf config crst cons env envi gtmk icfg isro lsnp lead mntr orst obsr srvr srst
 wchs""".split()
 
 # What only Java, Jetty or Netty can tell, or was told on its command line, secrets, and what we do not count
-# (docs/reference/differences.md).
+# (docs/server/from-apache.md).
 NOT_OURS = re.compile(
     r"java|\.jdk|sun\.|jetty|jdk\.|non_mtls|reachable|wildcard|fastleader"
     r"|file\.|line\.|path\.|native\.|user\.(lang|time)|^(os|user)\.\w+$|superDigest"

@@ -35,7 +35,7 @@ class KnownFailure(NamedTuple):
 # Its argument is a setup and a name. The run then waits for the store, and compares again.
 SCRATCH = Excuse(
     "scratch-file-stored-later",
-    "mount/control-files.md",
+    "mount/programs.md",
     "| in general | 0.5 s after close, 30 s after creation if still open, at fsync, or when it is locked |",
     lambda case: "scratch=off" not in case[0].options and case[1].endswith(".tmp"),
 )

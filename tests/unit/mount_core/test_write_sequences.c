@@ -19,7 +19,7 @@ struct sequence {
     int count;
 };
 
-/* ---- the model: the rules of docs/mount/corner-cases.md --------------------------------------------------------------- */
+/* ---- the model: the rules of docs/mount/semantics.md --------------------------------------------------------------- */
 
 struct bytes {
     char data[ZNODE_BYTES_MAX];
