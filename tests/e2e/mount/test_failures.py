@@ -129,6 +129,7 @@ print("go", flush=True)
 @long_sessions
 def test_every_operation_can_be_interrupted(bench, server, tap, new_mount, zk):
     """^C works while the ensemble is silent, whatever a process waits for."""
+    bench.expect_log(DROPPED_SAVE + " path=/(hot|cold)")  # the operations conflict, and their callers are killed
     zk.create("/dir", None)
     for name in ("hot", "cold", "cold2", "cold3", "dir/f"):
         zk.create(f"/{name}", b"0123456789")
