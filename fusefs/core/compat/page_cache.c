@@ -318,6 +318,9 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
     if (!subject || !handle_is_old(subject)) {
         return own;
     }
+    if (h && handle_has_unread_lines(h)) {
+        return NULL;
+    }
     bool has_new_size = inode->kernel.size_mzxid == inode->stat.mzxid;
     if (is_reading && is_discarded && !has_new_size) {
         h->reader.pass = (struct pass){ .has_read = true };

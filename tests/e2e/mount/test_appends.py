@@ -122,8 +122,10 @@ def test_bytes_that_a_remote_rotation_discards_are_logged(bench, mount, zk):
     wait_for("the loss is logged", lambda: "path=/log bytes=6: Stale file handle" in mount.process.log())
 
 
+@pytest.mark.settings
 @pytest.mark.parametrize("whence", [os.SEEK_SET, os.SEEK_END])
 def test_write_after_a_truncation_does_not_split_another_hosts_line(bench, mount, zk, whence):
+    """A request for the size proves nothing: the kernel discards a reply that overlaps an invalidation."""
     bench.expect_log(DROPPED_SAVE)
     line = b"a line of another host\n"
     mount.write("f", b"old\n")
@@ -132,6 +134,8 @@ def test_write_after_a_truncation_does_not_split_another_hosts_line(bench, mount
     zk.set("/f", b"old\n" + line)
     os.ftruncate(fd, 0)
     os.fsync(fd)
+    mount.sync()
+    assert os.lseek(fd, 0, os.SEEK_END) == len(line)
     os.lseek(fd, 0, whence)
     os.write(fd, b"new\n")
     if whence == os.SEEK_END:
