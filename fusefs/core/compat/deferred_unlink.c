@@ -20,7 +20,6 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/file/writeback_timer.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"

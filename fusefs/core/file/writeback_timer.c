@@ -5,13 +5,13 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/compat_hooks.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 

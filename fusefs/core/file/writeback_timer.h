@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "fusefs/core/mount.h"
+#include "fusefs/core/actions.h"
 
 struct core;
 struct handle;

@@ -6,11 +6,11 @@
 
 #include "common/list.h"
 #include "common/xalloc.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 

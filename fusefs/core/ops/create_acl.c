@@ -5,14 +5,15 @@
 #include <stdlib.h>
 
 #include "client/base/errno_map.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/compat/scratch_pattern.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/memfile.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/perms.h"

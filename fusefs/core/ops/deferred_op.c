@@ -5,8 +5,9 @@
 #include <string.h>
 
 #include "client/base/errno_map.h"
+#include "fusefs/core/actions.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/file/early_reader.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/action.h"

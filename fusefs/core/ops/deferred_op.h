@@ -9,7 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fusefs/core/mount.h"
+#include "fusefs/core/actions.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/step/request.h"
 
 struct handle;

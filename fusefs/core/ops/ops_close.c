@@ -5,8 +5,10 @@
 
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -14,7 +16,6 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/opener.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/ops/create_barrier.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"

@@ -5,13 +5,14 @@
 
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/event_kind.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/handle.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/notify/helper_view.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/ops/ops.h"

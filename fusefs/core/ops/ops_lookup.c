@@ -6,14 +6,15 @@
 #include <fuse_lowlevel.h>
 
 #include "client/base/errno_map.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/file/attr.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/ops/create_run.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"

@@ -7,15 +7,16 @@
 #include <fuse_lowlevel.h>
 
 #include "client/base/errno_map.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/file/attr.h"
 #include "fusefs/core/file/commit.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"

@@ -9,7 +9,7 @@
 #include "fusefs/core/base/alias.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/mount.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"

@@ -11,7 +11,7 @@
 #include "common/proto/quota_text.h"
 #include "common/xalloc.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/mount.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/ops/xattr.h"
 #include "fusefs/core/reply/precheck.h"

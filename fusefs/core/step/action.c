@@ -10,8 +10,8 @@
 #include "common/list.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/mount.h"
 
 void actions_init(struct mount_actions *actions)
 {

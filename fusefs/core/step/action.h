@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "common/log.h"
-#include "fusefs/core/mount.h"
+#include "fusefs/core/actions.h"
 
 struct core;
 struct fuse_pollhandle;

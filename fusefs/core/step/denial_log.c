@@ -10,10 +10,10 @@
 #include "client/security.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/st_ino.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/options/options.h"
 

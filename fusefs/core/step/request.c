@@ -7,10 +7,11 @@
 #include "common/list.h"
 #include "common/try_alloc.h"
 #include "client/base/errno_map.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/mount.h"
+#include "fusefs/core/events.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 

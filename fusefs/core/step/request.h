@@ -25,7 +25,8 @@
 #include <fuse_lowlevel.h>
 
 #include "common/list.h"
-#include "fusefs/core/mount.h"
+#include "fusefs/core/actions.h"
+#include "fusefs/core/events.h"
 
 struct core;
 struct query_results;

@@ -12,9 +12,9 @@
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/core/base/backoff.h"
 #include "fusefs/core/core.h"
-#include "fusefs/core/mount.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 

@@ -7,7 +7,7 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/lock/lock.h"
-#include "fusefs/core/mount.h"
+#include "fusefs/core/predecessor.h"
 #include "fusefs/core/takeover/format.h"
 #include "fusefs/core/takeover/load.h"
 #include "fusefs/core/tree/times.h"
